@@ -4,7 +4,7 @@
 #define BROKER_API_BATCH_VALIDATION_JOB_H
 
 #include "broker/api/api.h"
-#include "broker/log/batch_validator.h"
+#include "broker/log/write/batch_validator.h"
 
 struct validation_job;
 

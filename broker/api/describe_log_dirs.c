@@ -6,7 +6,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/config/cordoned_dirs.h"
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/replica/statistics.h"
 

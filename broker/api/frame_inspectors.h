@@ -1,6 +1,6 @@
 /* Checks the record batches in a frame on a network thread (broker/env/offload.h), and attaches the
- * results to the frame (broker/log/frame_summary.h). Both functions accept any bytes, and leave the
- * reporting of errors to the event loop. */
+ * results to the frame (broker/log/write/frame_summary.h). Both functions accept any bytes, and
+ * leave the reporting of errors to the event loop. */
 #ifndef BROKER_API_FRAME_INSPECTORS_H
 #define BROKER_API_FRAME_INSPECTORS_H
 

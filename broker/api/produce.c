@@ -18,7 +18,7 @@
 #include "broker/api/batch_validation_job.h"
 #include "broker/coordinator/transaction/verification.h"
 #include "broker/api/request_metrics.h"
-#include "broker/log/frame_summary.h"
+#include "broker/log/write/frame_summary.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 

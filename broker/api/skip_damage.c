@@ -10,7 +10,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/env/audit.h"
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
 
 enum { SKIP_TIMEOUT_MS = 10000 };

@@ -1,7 +1,7 @@
 /* Checks a partition directory: every batch, the offsets between segments, and the derived files.
  *
- * Invalid bytes are classified as recovery classifies them (broker/log/recover.c). Above the
- * checkpointed offsets they are an incomplete write, unless a single bit explains them. */
+ * Invalid bytes are classified as recovery classifies them (broker/log/lifecycle/recover.c). Above
+ * the checkpointed offsets they are an incomplete write, unless a single bit explains them. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>

@@ -9,10 +9,10 @@
 #ifndef BROKER_LOG_LOG_INTERNAL_H
 #define BROKER_LOG_LOG_INTERNAL_H
 
-#include "broker/log/batch_position_cache.h"
+#include "broker/log/read/batch_position_cache.h"
 #include "broker/log/cleaner/removal_state.h"
 #include "broker/log/dir/log_dir.h"
-#include "broker/log/segment_roll_retention_policy.h"
+#include "broker/log/trim/segment_roll_retention_policy.h"
 
 /* The state of this many producers fits in one disk block, and is too cheap to ration. */
 enum { FEW_PRODUCERS = 16 };

@@ -15,7 +15,7 @@
  * and logs the remedy periodically. */
 #include <inttypes.h>
 
-#include "broker/log/metadata_headers.h"
+#include "broker/log/write/metadata_headers.h"
 #include "broker/quorum/snapshot.h"
 
 const struct log_damage *quorum_damage_at(const struct quorum *quorum, int64_t offset)

@@ -1,6 +1,6 @@
 /* Reads the metadata records of the newest snapshot and the log segments directly from disk,
  * without modifying any file. This allows the metadata to be checked before the quorum starts. */
-#include "broker/log/offline_reader.h"
+#include "broker/log/read/offline_reader.h"
 
 #include <stdio.h>
 

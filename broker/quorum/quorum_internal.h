@@ -8,7 +8,7 @@
 #ifndef BROKER_QUORUM_QUORUM_INTERNAL_H
 #define BROKER_QUORUM_QUORUM_INTERNAL_H
 
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/quorum/state_types.h"
 #include "common/base/assert.h"
 #include "common/base/logger_limit.h"

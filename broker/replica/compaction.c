@@ -17,7 +17,7 @@
  * - An Apache Kafka leader returns nothing, so its followers wait for their timeout. */
 #include "broker/replica/compaction.h"
 
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

@@ -15,7 +15,7 @@
  * - A response for an outdated leader epoch or fetch offset is ignored. */
 #include "broker/replica/follower.h"
 
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"

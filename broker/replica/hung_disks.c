@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/log/dir_statistics.h"
+#include "broker/log/dir/dir_statistics.h"
 #include "broker/replica/replica_internal.h"
 #include "common/base/mem.h"
 

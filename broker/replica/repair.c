@@ -13,8 +13,8 @@
  * no available source if a replica did not respond, and is tried again every few seconds. A log
  * that has missed a compaction cannot take single batches, and is copied again (compaction.c). */
 #include "broker/log/cleaner/removal.h"
-#include "broker/log/damage.h"
-#include "broker/log/tiering.h"
+#include "broker/log/repair/damage.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
 #include "common/base/assert.h"

@@ -4,7 +4,7 @@
 #include "broker/rpc/node_tokens.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/topic_creator.h"
-#include "broker/log/batch_cache.h"
+#include "broker/log/read/batch_cache.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"

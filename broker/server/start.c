@@ -10,7 +10,7 @@
 #include "broker/connections/listener_tls.h"
 #include "broker/security/sasl_server.h"
 #include "broker/server/cluster_id.h"
-#include "broker/log/batch_cache.h"
+#include "broker/log/read/batch_cache.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/quorum_recovery.h"
 #include "broker/server/server_internal.h"

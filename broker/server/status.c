@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 
-#include "broker/log/load_progress.h"
+#include "broker/log/lifecycle/load_progress.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 

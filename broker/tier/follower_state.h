@@ -5,7 +5,7 @@
 #ifndef BROKER_TIER_FOLLOWER_STATE_H
 #define BROKER_TIER_FOLLOWER_STATE_H
 
-#include "broker/log/tiering.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/tier/tier.h"
 
 struct follower_state_load;

@@ -3,7 +3,7 @@
 #define BROKER_TIER_TIER_INTERNAL_H
 
 #include "broker/env/worker_task.h"
-#include "broker/log/tiering.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/metrics/counters.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"

@@ -1,6 +1,6 @@
 /* Tests how brokers handle replicas with corrupt files, and partition directories that are not in
  * the cluster metadata. */
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/three_broker_fixture.h"

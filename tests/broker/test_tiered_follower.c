@@ -1,7 +1,7 @@
 /* Replicas of tiered topics: followers that skip remote records, and replicas that recover their
  * files from remote storage. Source: KIP-405, KIP-1023, and observations of Kafka 4.4.0. */
-#include "broker/log/damage.h"
-#include "broker/log/tiering.h"
+#include "broker/log/repair/damage.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/replica/replica.h"
 #include "tests/broker/tiered_fixture.h"
 

@@ -3,8 +3,8 @@
 
 #include "broker/api/statistics/sections.h"
 #include "broker/config/cordoned_dirs.h"
-#include "broker/log/damage.h"
-#include "broker/log/dir_statistics.h"
+#include "broker/log/repair/damage.h"
+#include "broker/log/dir/dir_statistics.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/hung_disks.h"
 #include "common/base/version.h"

@@ -1,6 +1,6 @@
 /* The partitions section of DescribeStatistics: the local replicas that have changed. */
 #include "broker/api/statistics/sections.h"
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/replica/statistics.h"
 
 void statistics_begin_partitions(struct statistics_call *call)

@@ -5,7 +5,7 @@
  * coordinator epoch is rejected, because it could end a later transaction of the producer. */
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
-#include "broker/log/txn_marker.h"
+#include "broker/log/write/txn_marker.h"
 #include "common/base/assert.h"
 
 struct marker_writes {

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/log/derived_files.h"
+#include "broker/log/files/derived_files.h"
 #include "broker/log/dir/durability_marker.h"
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"

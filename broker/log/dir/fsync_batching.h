@@ -7,7 +7,7 @@
 #define BROKER_LOG_DIR_FSYNC_BATCHING_H
 
 #include "broker/log/dir/group_write.h"
-#include "broker/log/io_job.h"
+#include "broker/log/files/io_job.h"
 #include "broker/log/journal/journal.h"
 #include "common/base/buf.h"
 

@@ -2,7 +2,7 @@
 #ifndef BROKER_LOG_DIR_GROUP_WRITE_H
 #define BROKER_LOG_DIR_GROUP_WRITE_H
 
-#include "broker/log/io_job.h"
+#include "broker/log/files/io_job.h"
 
 struct sync_item;
 struct sync_round;

@@ -2,10 +2,10 @@
 #ifndef BROKER_LOG_DIR_LOG_DIR_H
 #define BROKER_LOG_DIR_LOG_DIR_H
 
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/log/dir/fsync_batching.h"
 #include "broker/log/log.h"
-#include "broker/log/segment.h"
+#include "broker/log/files/segment.h"
 #include "broker/metrics/histogram.h"
 #include "common/base/intern.h"
 #include "common/base/logger_limit.h"

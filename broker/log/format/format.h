@@ -210,7 +210,7 @@ struct producers_damage {
     int64_t stable_limit; /* The outcome of transactions is certain only below this offset. */
 };
 
-/* One client's part of the producer state (broker/log/producer_memory.c). */
+/* One client's part of the producer state (broker/log/producers/producer_memory.c). */
 struct producer_owner {
     struct memory_charge charge;
     size_t producers;

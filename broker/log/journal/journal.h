@@ -17,7 +17,7 @@
 #ifndef BROKER_LOG_JOURNAL_JOURNAL_H
 #define BROKER_LOG_JOURNAL_JOURNAL_H
 
-#include "broker/log/dir_statistics.h"
+#include "broker/log/dir/dir_statistics.h"
 #include "broker/log/format/journal_file.h"
 
 struct segment_write;

@@ -1,9 +1,9 @@
 /* A log's list of damaged ranges, and the jobs that work on it. Private to the log module; the
- * interface is broker/log/damage.h. Event-loop thread only. */
+ * interface is broker/log/repair/damage.h. Event-loop thread only. */
 #ifndef BROKER_LOG_REPAIR_DAMAGE_LIST_H
 #define BROKER_LOG_REPAIR_DAMAGE_LIST_H
 
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
 
 /* A segment with a file of this suffix had lasting damage, and is checked when the log is opened.

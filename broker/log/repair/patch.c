@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "broker/log/txn_marker.h"
+#include "broker/log/write/txn_marker.h"
 #include "common/base/assert.h"
 
 enum { LOCAL_PATCH_MAX_BYTES = 16 << 20, MAGIC_AT = 16 };

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/log/derived_files.h"
+#include "broker/log/files/derived_files.h"
 #include "broker/log/scrub/scrub_position.h"
 #include "broker/log/scrub/segment_scrub.h"
 #include "common/base/assert.h"

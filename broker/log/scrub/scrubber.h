@@ -1,6 +1,6 @@
 /* The scrubber of a log directory rereads the stored data from the disk at a bounded rate, so that
  * damage is found and repaired while other replicas still have an intact copy. It reports damage
- * to the affected log (broker/log/damage.h). Event-loop thread only. */
+ * to the affected log (broker/log/repair/damage.h). Event-loop thread only. */
 #ifndef BROKER_LOG_SCRUB_SCRUBBER_H
 #define BROKER_LOG_SCRUB_SCRUBBER_H
 

@@ -1,6 +1,6 @@
 /* The metrics whose number does not grow with topics or groups. */
-#include "broker/log/dir_statistics.h"
-#include "broker/log/batch_cache.h"
+#include "broker/log/dir/dir_statistics.h"
+#include "broker/log/read/batch_cache.h"
 #include "broker/memory/budget.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape_internal.h"

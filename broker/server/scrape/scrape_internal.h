@@ -6,7 +6,7 @@
 
 #include "broker/coordinator/group/group_scan.h"
 #include "broker/coordinator/transaction/txn_scan.h"
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/server_internal.h"

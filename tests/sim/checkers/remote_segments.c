@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/log/tiering.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/remote_metadata.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/metadata/internal_topics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "broker/coordinator/group/group_internal.h"
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"

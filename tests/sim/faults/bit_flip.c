@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/server/server_internal.h"

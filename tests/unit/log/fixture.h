@@ -2,7 +2,7 @@
 #ifndef TESTS_UNIT_LOG_FIXTURE_H
 #define TESTS_UNIT_LOG_FIXTURE_H
 
-#include "broker/log/batch_cache.h"
+#include "broker/log/read/batch_cache.h"
 #include "broker/log/log.h"
 #include "tests/support/rng.h"
 #include "common/wire/batch.h"

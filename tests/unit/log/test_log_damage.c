@@ -1,6 +1,6 @@
-/* Tests a log whose owner repairs damage (broker/log/damage.h). The reference model plays the other
- * replica. Whatever the damage, only the damaged batches may become unreadable, and their repair
- * must restore the files byte for byte. */
+/* Tests a log whose owner repairs damage (broker/log/repair/damage.h). The reference model plays
+ * the other replica. Whatever the damage, only the damaged batches may become unreadable, and their
+ * repair must restore the files byte for byte. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "tests/unit/log/keyed_log_fixture.h"

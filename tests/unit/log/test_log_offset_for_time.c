@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "broker/log/damage.h"
+#include "broker/log/repair/damage.h"
 #include "tests/unit/log/fixture.h"
 
 static struct log_fixture *open_new_log(uint64_t seed, int32_t segment_bytes)

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "broker/log/damage.h"
-#include "broker/log/tiering.h"
+#include "broker/log/repair/damage.h"
+#include "broker/log/trim/tiering.h"
 #include "tests/unit/log/fixture.h"
 #include "tests/unit/log/txn_batches.h"
 

@@ -1,0 +1,28 @@
+/* Rewrites the damaged files of an open log that hold no records. Event-loop thread only.
+ *
+ * Each call starts a background job and reports nothing to the caller. The job examines the files
+ * itself, so a false suspicion changes nothing. It logs one line if it rewrites files, and counts
+ * them in log_damage_stats.rebuilt_files. Reads are correct meanwhile, and need not wait.
+ *
+ * A call does nothing if the log is not open, or if its files change before the job ends. */
+#ifndef BROKER_LOG_FILES_DERIVED_FILES_H
+#define BROKER_LOG_FILES_DERIVED_FILES_H
+
+#include "broker/log/format/format.h"
+#include "broker/log/log.h"
+
+/* Scans the segment with this base offset, and rebuilds those of its .index, .timeindex, .txnindex
+ * and .snapshot that disagree with it (format/derived_check.h). Repeated calls are merged. Nothing
+ * is rebuilt from a segment that has damaged batches. */
+void log_rebuild_derived_files(struct log *log, int64_t base_offset);
+/* Checks leader-epoch-checkpoint, partition.metadata, and the producer snapshots that are not named
+ * after a segment. It reads no segment. */
+void log_check_small_files(struct log *log);
+/* Checks the offset checkpoints and meta.properties of an open log directory. */
+void log_dir_check_small_files(struct log_dir *dir);
+
+/* These log and count the files that a job has rebuilt, if any. Private to the log module. */
+void log_report_rebuilt_files(struct log *log, const struct rebuilt_files *files);
+void dir_report_rebuilt_files(struct log_dir *dir, const struct rebuilt_files *files);
+
+#endif

@@ -1,0 +1,66 @@
+/* The in-memory state of one log segment. Event loop only. */
+#ifndef BROKER_LOG_FILES_SEGMENT_H
+#define BROKER_LOG_FILES_SEGMENT_H
+
+#include "broker/log/format/segment_file.h"
+
+/* The producer snapshot at the end offset of a rolled segment. */
+enum snapshot_state {
+    SNAPSHOT_SETTLED, /* The snapshot is on disk, or the log can do without it. */
+    SNAPSHOT_PENDING, /* segment.producers has yet to be written. */
+    SNAPSHOT_SKIPPED  /* Recovery needs the segment's batches until a later snapshot is on disk. */
+};
+
+struct segment {
+    int64_t base_offset;
+    int64_t end_offset;    /* next offset, including batches that are queued for writing */
+    int64_t size;          /* in bytes, including queued batches */
+    int64_t written;       /* bytes that are already in the file */
+    int64_t max_timestamp; /* -1 if the segment is empty */
+    int64_t max_timestamp_offset;
+    int64_t first_timestamp; /* timestamp of the first batch, for segment.ms; -1 if empty */
+    int64_t created_ms;      /* Unix time */
+    /* Unix time of the last write. Retention uses it if the records have no timestamps. */
+    int64_t modified_ms;
+    /* The segment's largest timestamp, as rechecked on disk before retention.ms deletes the segment
+     * (timestamp_check.c). 0 until that check has run. */
+    int64_t confirmed_timestamp;
+    /* The monotonic time from which its derived files may be checked again (derived_files.c). */
+    int64_t rebuild_after_ms;
+    int64_t jitter_ms;       /* random share of segment.jitter.ms, subtracted from segment.ms */
+    int32_t unindexed_bytes; /* bytes appended since the last index entry */
+    /* True if max_timestamp was loaded at startup. Older broker versions could store a value that
+     * is too low, so retention rechecks it before deleting the segment. */
+    bool age_unconfirmed;
+    bool exists;     /* the .log file has been created */
+    bool dirty;      /* written since the last sync began */
+    bool name_dirty; /* the new file's directory entry needs a sync */
+    bool sealed;     /* the segment was rolled and accepts no more batches */
+    bool flushed;    /* the segment is rolled and synced; its indexes are only on disk */
+    bool busy;       /* a roll, deletion, compaction or rebuild job is using it */
+    /* True if the file has not been used since the last periodic check for idle files. The next
+     * check closes it. */
+    bool idle;
+    enum snapshot_state snapshot;
+    struct producer_table *producers; /* the content of a pending snapshot, or NULL */
+    struct segment_index index;
+    struct env_file *file; /* NULL while the file is closed */
+    struct list lru;       /* links the segment into the file cache's LRU list of evictable files */
+    struct log_dir *dir;   /* the log directory whose open file cache holds `file` */
+    /* Links the segment into file_cache.pinned while a fetch response may be sending its file. */
+    struct list pin_node;
+    struct log *log; /* the segment's log; set only while its file is pinned for a fetch */
+};
+
+struct segment *segment_new(int64_t base_offset, int64_t created_ms);
+/* Creates a segment for an existing file and takes ownership of the summary's index. */
+struct segment *segment_from_summary(struct segment_summary *summary, int64_t now_ms);
+/* Returns the timestamp that retention uses: the largest record timestamp, or the modification time
+ * if there is none (Kafka's LogSegment.largestTimestamp). */
+int64_t segment_largest_timestamp(const struct segment *segment);
+void segment_append(struct segment *segment, const struct batch *batch,
+                    int32_t index_interval_bytes);
+/* Adds the final time index entry when the segment is rolled or closed. */
+void segment_finish_time_index(struct segment *segment);
+
+#endif

@@ -1,0 +1,313 @@
+/* The first part of opening a log, on a worker thread: checks partition.metadata, removes temporary
+ * files, completes interrupted compactions and lists the segments. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/log/format/checked_file.h"
+#include "broker/log/lifecycle/load.h"
+#include "common/base/assert.h"
+
+static void free_names(char **names, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        mem_free(names[i]);
+    }
+    mem_free(names);
+}
+
+void load_release(struct task *task)
+{
+    struct load *load = CONTAINER_OF(task, struct load, task);
+    for (size_t i = 0; i < load->segment_count; i++) {
+        index_free(&load->segments[i].index);
+    }
+    mem_free(load->segments);
+    epochs_free(&load->epochs);
+    producers_free(&load->producers);
+    damage_findings_free(&load->damage);
+    epochs_free(&load->saved_epochs);
+    mem_free(load->marked);
+    mem_free(load->indexed);
+    mem_free(load->bases);
+    mem_free(load->manifest);
+    mem_free(load->snapshots);
+    mem_free(load->txn_sums);
+    free_names(load->leftovers, load->leftover_count);
+    free_names(load->swaps, load->swap_count);
+}
+
+static bool ends_with(const char *name, const char *suffix)
+{
+    size_t length = strlen(name);
+    size_t tail = strlen(suffix);
+    return length > tail && strcmp(name + length - tail, suffix) == 0;
+}
+
+static void on_name(void *ctx, const char *name, bool is_dir)
+{
+    struct load *load = ctx;
+    int64_t offset = 0;
+    if (is_dir) {
+        return;
+    }
+    if (segment_name_parse(name, ".log", &offset)) {
+        *MEM_PUSH(load->bases, load->base_count, load->base_capacity) = offset;
+    } else if (segment_name_parse(name, ".snapshot", &offset)) {
+        *MEM_PUSH(load->snapshots, load->snapshot_count, load->snapshot_capacity) = offset;
+    } else if (segment_name_parse(name, ".index", &offset)) {
+        *MEM_PUSH(load->indexed, load->index_count, load->indexed_capacity) = offset;
+    } else if (segment_name_parse(name, ".timeindex", &offset)) {
+        load->time_index_count++;
+        load->lowest_index = offset < load->lowest_index ? offset : load->lowest_index;
+    } else if (segment_name_parse(name, ".txnindex", &offset)) {
+        load->txns = true;
+        load->lowest_index = offset < load->lowest_index ? offset : load->lowest_index;
+    } else if (segment_name_parse(name, ".txnsum", &offset)) {
+        load->txns = true;
+        *MEM_PUSH(load->txn_sums, load->txn_sum_count, load->txn_sum_capacity) = offset;
+    } else if (strcmp(name, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX) == 0 ||
+               strcmp(name, EPOCH_CHECKPOINT_FILE CHECKED_COPY_SUFFIX) == 0) {
+        return; /* These copies are not temporary. */
+    } else if (segment_name_parse(name, DAMAGE_MARKER_SUFFIX, &offset)) {
+        *MEM_PUSH(load->marked, load->marked_count, load->marked_capacity) = offset;
+        *MEM_PUSH(load->leftovers, load->leftover_count, load->leftover_capacity) =
+            mem_strdup(name);
+    } else if (segment_name_parse(name, ".log.swap", &offset)) {
+        *MEM_PUSH(load->swaps, load->swap_count, load->swap_capacity) = mem_strdup(name);
+    } else if (strcmp(name, REMOVAL_FILE) == 0) {
+        load->found_removal_file = true;
+    } else if (ends_with(name, ".deleted") || ends_with(name, ".cleaned") ||
+               ends_with(name, ".tmp") || ends_with(name, ".swap")) {
+        /* Delete index and producer snapshot files with the .swap suffix. Recovery rebuilds
+         * them. */
+        *MEM_PUSH(load->leftovers, load->leftover_count, load->leftover_capacity) =
+            mem_strdup(name);
+    }
+}
+
+static int by_offset(const void *a, const void *b)
+{
+    int64_t x = *(const int64_t *)a;
+    int64_t y = *(const int64_t *)b;
+    return x < y ? -1 : x > y;
+}
+
+static enum err list_names(struct load *load, struct env_fs *fs)
+{
+    load->base_count = 0;
+    load->snapshot_count = 0;
+    load->txn_sum_count = 0;
+    load->index_count = 0;
+    load->time_index_count = 0;
+    load->lowest_index = INT64_MAX;
+    enum err e = env_fs_list(fs, load->task.path, on_name, load, &load->task.text);
+    if (load->base_count > 1) {
+        qsort(load->bases, load->base_count, sizeof *load->bases, by_offset);
+    }
+    if (load->snapshot_count > 1) {
+        qsort(load->snapshots, load->snapshot_count, sizeof *load->snapshots, by_offset);
+    }
+    return e;
+}
+
+/* Replaces partition.metadata durably. */
+static enum err write_metadata(struct load *load, struct env_fs *fs)
+{
+    struct bytes content = {0};
+    partition_metadata_format(&load->topic_id, &content);
+    enum err e = checked_file_replace(fs, load->task.path, PARTITION_METADATA_FILE, &content,
+                                      &load->task.text);
+    bytes_free(&content);
+    return e;
+}
+
+/* Fsyncs the log directory, and then writes the partition's partition.metadata. In this order, the
+ * presence of that file proves that the partition directory will survive a crash. */
+static enum err init_directory(struct load *load, struct env_fs *fs)
+{
+    enum err e = env_fs_sync_dir(fs, load->task.dir->path, &load->task.text);
+    return e == ERR_NONE && !uuid_is_zero(&load->topic_id) ? write_metadata(load, fs) : e;
+}
+
+/* A partition without a usable partition.metadata adopts the expected topic ID. */
+static enum err check_metadata(struct load *load, struct env_fs *fs)
+{
+    bool used = load->base_count > 0 || load->snapshot_count > 0;
+    struct bytes content = {0};
+    struct uuid found = uuid_zero();
+    enum checked_state state = CHECKED_ABSENT;
+    char *path = path_join(load->task.path, PARTITION_METADATA_FILE);
+    enum err e = checked_file_read(fs, path, &content, &state, &load->task.text);
+    mem_free(path);
+    bool valid = e == ERR_NONE && content.size > 0 &&
+                 partition_metadata_parse(content.data, content.size, &found, NULL) == ERR_NONE;
+    const char *damage =
+        valid || state == CHECKED_ABSENT ? checked_state_damage(state) : "is corrupt";
+    if (valid && !uuid_equal(&found, &load->topic_id) && !uuid_is_zero(&load->topic_id)) {
+        char actual[UUID_TEXT_BYTES];
+        char expected[UUID_TEXT_BYTES];
+        err_set(&load->task.text, "%s belongs to topic id %s, not to %s", load->task.path,
+                uuid_format(&found, actual), uuid_format(&load->topic_id, expected));
+        e = ERR_STALE;
+    } else if (valid && used) {
+        e = checked_file_repair(fs, load->task.path, PARTITION_METADATA_FILE, &content, state,
+                                &load->task.text);
+    } else if (e == ERR_NONE) {
+        /* If the partition has no data, a crash may have interrupted its creation, and even a valid
+         * file may be unsynced. */
+        e = init_directory(load, fs);
+    }
+    if (used && damage != NULL) {
+        rebuilt_files_add(&load->rebuilt, PARTITION_METADATA_FILE, damage);
+    }
+    bytes_free(&content);
+    return e;
+}
+
+static enum err remove_leftovers(struct load *load, struct env_fs *fs)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < load->leftover_count; i++) {
+        e = file_remove_in(fs, load->task.path, load->leftovers[i], &load->task.text);
+    }
+    if (e == ERR_NONE && load->leftover_count > 0) {
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
+    }
+    return e;
+}
+
+static void on_leading_index(void *ctx, const char *name, bool is_dir)
+{
+    struct load *load = ctx;
+    int64_t offset = 0;
+    if (!is_dir &&
+        (segment_name_parse(name, ".timeindex", &offset) ||
+         segment_name_parse(name, ".txnindex", &offset)) &&
+        offset < load->bases[0]) {
+        *MEM_PUSH(load->leftovers, load->leftover_count, load->leftover_capacity) =
+            mem_strdup(name);
+    }
+}
+
+enum err load_remove_leading_indexes(struct load *load, struct env_fs *fs)
+{
+    if (load->base_count == 0 || load->lowest_index >= load->bases[0]) {
+        return ERR_NONE;
+    }
+    enum err e = env_fs_list(fs, load->task.path, on_leading_index, load, &load->task.text);
+    return e == ERR_NONE ? remove_leftovers(load, fs) : e;
+}
+
+/* Only the end offset of a .swap file matters here. Other damage is found when it is read. */
+static bool is_followed_by_batch(void *ctx, struct segment_checker *checker,
+                                 const struct err_text *cause)
+{
+    (void)ctx;
+    (void)cause;
+    return checker->damage.next_offset != INT64_MAX || segment_checker_found_bit_flip(checker);
+}
+
+/* Completes an interrupted compaction: the .swap file replaces every segment that it covers. */
+static enum err finish_swap(struct load *load, struct env_fs *fs, const char *name)
+{
+    int64_t base = 0;
+    bool named = segment_name_parse(name, ".log.swap", &base);
+    ASSERT(named);
+    char *from = path_join(load->task.path, name);
+    char *to = segment_path(load->task.path, base, ".log");
+    struct env_file *file = NULL;
+    struct segment_summary summary = {.base_offset = base};
+    int64_t size = 0;
+    enum err e = env_fs_open(fs, from, ENV_OPEN_READ, &file, &load->task.text);
+    if (e == ERR_NONE) {
+        e = env_fs_size(fs, file, &size, &load->task.text);
+    }
+    if (e == ERR_NONE) {
+        struct segment_scan_options options = {
+            .context = {.base_offset = base, .end_offset = INT64_MAX},
+            .index_interval_bytes = load->index_interval_bytes,
+            .on_damage = load->keeps_damage ? is_followed_by_batch : NULL};
+        e = segment_scan(fs, file, size, &options, &summary, &load->task.text);
+    }
+    for (size_t i = 0; e == ERR_NONE && i < load->base_count; i++) {
+        /* The segment with the same base offset is removed even if the .swap file is empty, so that
+         * its stale indexes are not reused. */
+        if (load->bases[i] == base ||
+            (load->bases[i] > base && load->bases[i] < summary.end_offset)) {
+            e = load_remove_segment(load, fs, load->bases[i], load->bases[i] == base);
+        }
+    }
+    if (e == ERR_NONE) {
+        /* The removals must be durable before the rename, or segments could overlap. */
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
+    }
+    if (e == ERR_NONE) {
+        e = env_fs_rename(fs, from, to, &load->task.text);
+    }
+    if (e == ERR_NONE) {
+        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
+    }
+    index_free(&summary.index);
+    env_file_unref(file);
+    mem_free(from);
+    mem_free(to);
+    return e;
+}
+
+/* Kafka does not know .txnsum files, and leaves them behind when it deletes a segment. */
+static enum err remove_orphaned_checksums(struct load *load, struct env_fs *fs)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && load->base_count > 0 && i < load->txn_sum_count; i++) {
+        if (bsearch(&load->txn_sums[i], load->bases, load->base_count, sizeof *load->bases,
+                    by_offset) == NULL) {
+            e = segment_remove_file(fs, load->task.path, load->txn_sums[i], ".txnsum",
+                                    &load->task.text);
+        }
+    }
+    return e;
+}
+
+static enum err clean_up_directory(struct load *load, struct env_fs *fs)
+{
+    enum err e = remove_leftovers(load, fs);
+    for (size_t i = 0; e == ERR_NONE && i < load->swap_count; i++) {
+        e = finish_swap(load, fs, load->swaps[i]);
+    }
+    if (e == ERR_NONE && load->swap_count > 0) {
+        e = list_names(load, fs);
+    }
+    return e == ERR_NONE ? remove_orphaned_checksums(load, fs) : e;
+}
+
+void load_run(struct task *task, struct env_fs *fs)
+{
+    struct load *load = CONTAINER_OF(task, struct load, task);
+    if (task->error != ERR_NONE) {
+        return; /* Opening the log had already failed. This job runs only to report the error. */
+    }
+    if (load->fresh) {
+        load->opened.created = true;
+        return;
+    }
+    enum err e = list_names(load, fs);
+    if (e == ERR_NOT_FOUND) {
+        e = env_fs_mkdir(fs, load->task.path, &task->text);
+        if (e == ERR_NONE) {
+            load->opened.created = true;
+            e = init_directory(load, fs);
+        }
+    } else if (e == ERR_NONE) {
+        e = check_metadata(load, fs);
+        if (e == ERR_NONE) {
+            e = clean_up_directory(load, fs);
+        }
+    }
+    if (e == ERR_NONE && load->found_removal_file) {
+        e = removal_read(fs, load->task.path, &load->removal, &task->text);
+    }
+    if (e == ERR_NONE) {
+        e = load_segments(load, fs);
+    }
+    task->error = e;
+}

@@ -1,0 +1,132 @@
+/* Notices segments that are missing or too short when a log is opened. Runs on a worker thread.
+ *
+ * A placeholder segment of invalid bytes takes the place of the lost records. They are then found
+ * as damage, now and after any restart, and are repaired like any other damage. */
+#include <string.h>
+
+#include "broker/log/lifecycle/load.h"
+
+/* The transactions of the lost records may be missing from the .txnindex files, so the producer
+ * state is replayed from here. */
+static enum err write_placeholder(struct load *load, struct env_fs *fs, int64_t base)
+{
+    static const uint8_t zeros[BATCH_HEADER_BYTES];
+    char *path = segment_path(load->task.path, base, ".log");
+    enum err e = producers_remove_snapshots_above(fs, load->task.path, base, &load->task.text);
+    e = e == ERR_NONE ? segment_remove_indexes(fs, load->task.path, base, &load->task.text) : e;
+    e = e == ERR_NONE ? file_put(fs, path, zeros, sizeof zeros, true, &load->task.text) : e;
+    mem_free(path);
+    while (load->snapshot_count > 0 && load->snapshots[load->snapshot_count - 1] > base) {
+        load->snapshot_count--;
+    }
+    return e == ERR_NONE ? env_fs_sync_dir(fs, load->task.path, &load->task.text) : e;
+}
+
+static void insert_base(struct load *load, size_t i, int64_t base)
+{
+    (void)MEM_PUSH(load->bases, load->base_count, load->base_capacity);
+    memmove(load->bases + i + 1, load->bases + i, (load->base_count - i - 1) * sizeof *load->bases);
+    load->bases[i] = base;
+}
+
+/* Retention raises the log start offset checkpoint before it deletes a segment, and the first
+ * leader epoch soon after. Kafka raises only the latter reliably. If both are lower than the first
+ * segment, something else has removed the earlier ones, and the other replicas must not follow.
+ *
+ * Local retention raises neither, so only the manifest shows where a tiered log's segments began.
+ */
+enum err load_replace_missing_start(struct load *load, struct env_fs *fs)
+{
+    if (load->base_count == 0 || load->epochs.count == 0 || load->is_metadata_log ||
+        (load->may_lack_start && (!load->clean || load->manifest_count == 0))) {
+        return ERR_NONE;
+    }
+    int64_t start =
+        load->may_lack_start ? load->manifest[0].base_offset : load->epochs.entries[0].start_offset;
+    start = start > load->start_offset ? start : load->start_offset;
+    if (start >= load->bases[0] || load->bases[0] - start > INT32_MAX ||
+        load->bases[0] > load_checkpointed_end(load)) {
+        return ERR_NONE;
+    }
+    insert_base(load, 0, start);
+    return write_placeholder(load, fs, start);
+}
+
+/* Returns true if the manifest of the last clean shutdown lists more data between the beginning of
+ * segment `i` and the next segment than the files hold. */
+static bool manifest_shows_loss(const struct load *load, size_t i)
+{
+    for (size_t k = 0; load->clean && k + 1 < load->manifest_count; k++) {
+        if (load->manifest[k].base_offset == load->bases[i]) {
+            return load->manifest[k].size > load->segments[i].size ||
+                   load->manifest[k + 1].base_offset < load->bases[i + 1];
+        }
+    }
+    return false;
+}
+
+/* Returns true if an index remains of a segment in the gap after segment `i`. Compaction leaves
+ * one only if it is interrupted. */
+static bool index_shows_loss(const struct load *load, size_t i)
+{
+    for (size_t k = 0; load->swap_count == 0 && k < load->index_count; k++) {
+        if (load->indexed[k] > load->bases[i] && load->indexed[k] >= load->segments[i].end_offset &&
+            load->indexed[k] < load->bases[i + 1]) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool lacks_synced_records(const struct load *load, size_t i)
+{
+    int64_t end = load->segments[i].end_offset;
+    if (end >= load_checkpointed_end(load)) {
+        return false;
+    }
+    if (i + 1 == load->base_count) {
+        return load->start_offset < load_checkpointed_end(load);
+    }
+    return load_has_lost_tail(load, i + 1) ||
+           (end < load->bases[i + 1] && load->bases[i + 1] > load->start_offset &&
+            (manifest_shows_loss(load, i) || index_shows_loss(load, i)));
+}
+
+enum err load_replace_missing_after(struct load *load, struct env_fs *fs, size_t i)
+{
+    if (!lacks_synced_records(load, i)) {
+        return ERR_NONE;
+    }
+    int64_t base = load->segments[i].end_offset;
+    if (base > load->bases[i]) {
+        insert_base(load, i + 1, base);
+    } else {
+        index_free(&load->segments[--load->segment_count].index);
+    }
+    return write_placeholder(load, fs, base);
+}
+
+static bool has_segment(const struct load *load, int64_t base)
+{
+    size_t low = 0;
+    for (size_t high = load->base_count; low < high;) {
+        size_t middle = low + (high - low) / 2;
+        if (load->bases[middle] < base) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low < load->base_count && load->bases[low] == base;
+}
+
+enum err load_remove_orphaned_indexes(struct load *load, struct env_fs *fs)
+{
+    enum err e = ERR_NONE;
+    for (size_t k = 0; e == ERR_NONE && load->base_count > 0 && k < load->index_count; k++) {
+        if (!has_segment(load, load->indexed[k])) {
+            e = segment_remove_indexes(fs, load->task.path, load->indexed[k], &load->task.text);
+        }
+    }
+    return e;
+}

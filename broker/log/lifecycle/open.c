@@ -1,0 +1,364 @@
+/* Opens and frees a log, and delivers its events to the owner. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "broker/log/files/derived_files.h"
+#include "broker/log/dir/segment_manifest.h"
+#include "broker/log/lifecycle/load.h"
+#include "common/base/assert.h"
+
+/* The maximum number of load jobs per directory. A job is larger than its log, and the heap would
+ * keep the holes if there were one for every partition at once. */
+enum { LOADS_MAX = 128 };
+
+static void start_waiting_loads(struct log_dir *dir)
+{
+    while (dir->opening.running < LOADS_MAX && !list_empty(&dir->opening.waiting)) {
+        log_open_step(CONTAINER_OF(dir->opening.waiting.next, struct log_opening, node)->log);
+    }
+}
+
+void dir_resume_opening(struct log_dir *dir)
+{
+    list_splice(&dir->opening.waiting, &dir->opening.blocked);
+    start_waiting_loads(dir);
+}
+
+static void apply_load(struct log *log, struct load *load)
+{
+    for (size_t i = 0; i < load->segment_count; i++) {
+        struct segment *segment = segment_from_summary(&load->segments[i], env_wall_ms(log->env));
+        segment->exists = true;
+        segment->age_unconfirmed = segment->size > 0;
+        segment->sealed = i + 1 < load->segment_count;
+        if (segment->sealed && segment->size == 0) {
+            /* Make this empty segment end where the next one starts, because the search for an
+             * offset's segment compares end offsets. */
+            segment->end_offset = load->segments[i + 1].base_offset;
+        }
+        log_add_segment(log, segment);
+        log->bytes += segment->size;
+    }
+    log->start = load->opened.start_offset;
+    log->local_start = load->local_start_offset;
+    log->assigned = load->opened.end_offset;
+    log->written = log->assigned;
+    log->durable = log->assigned;
+    log->epochs = load->epochs;
+    load->epochs = (struct epochs){0};
+    log->epoch_file.dirty = true;
+    log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
+    producers_swap(log_edit_producers(log), &load->producers);
+    log->producers_loaded = true;
+    int64_t high_watermark = load->high_watermark;
+    if (high_watermark < log->local_start) {
+        high_watermark = log->local_start;
+    }
+    log->recovered_high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
+    log->high_watermark = log->recovered_high_watermark;
+    producers_on_high_watermark(log_edit_producers(log), log->high_watermark);
+    producer_memory_recount(log);
+    log->created = !load->fresh;
+    log->entry->on_disk = log->created;
+    log->entry->topic_id = log->topic_id;
+    removal_init(log, &load->removal);
+    if (log_first_unflushed(log) + 1 < log->segment_count) {
+        /* If the disk was full during recovery, some rolled segments have no index files yet. The
+         * write queue writes them. */
+        write_queue_schedule(log);
+    }
+}
+
+/* Returns true unless the error indicates a failure of the whole disk. */
+static bool is_partition_error(enum err error)
+{
+    return error == ERR_NONE || error == ERR_CORRUPT || error == ERR_STALE ||
+           error == ERR_NO_SPACE || error == ERR_CANCELLED || error == ERR_UNSUPPORTED;
+}
+
+static void report_opened(struct log *log, const struct log_open_result *opened)
+{
+    struct log_opening opening = *log->opening;
+    mem_free(log->opening);
+    log->opening = NULL;
+    opening.done(log->owner.ctx, log, opened); /* This may free the log. */
+}
+
+static void load_finished(struct task *task)
+{
+    struct load *load = CONTAINER_OF(task, struct load, task);
+    struct log *log = task->log;
+    ASSERT(log->state == LOG_OPENING);
+    log->dir->opening.running--;
+    start_waiting_loads(log->dir);
+    load->opened.error = task->error;
+    if (task->error != ERR_NONE) {
+        load->opened.text = task->text;
+    }
+    if (task->error == ERR_NONE && log->dir->failed) {
+        load->opened.error = log->dir->error;
+        load->opened.text = log->dir->text;
+    }
+    if (log->opening->counted) {
+        log->dir->loads.finished++;
+        log->dir->loads.failed += load->opened.error != ERR_NONE;
+    }
+    if (load->opened.error != ERR_NONE) {
+        err_wrap(&load->opened.text, "cannot open log %s", log->name);
+        /* A log that failed to open must be recovered again at the next start. */
+        log->dir->close.unclean = log->dir->close.unclean || !load->fresh;
+        log->state = LOG_BROKEN;
+        if (!is_partition_error(task->error)) {
+            dir_fail(log->dir, task->error, &load->opened.text);
+        }
+        report_opened(log, &load->opened);
+        return;
+    }
+    apply_load(log, load);
+    log->state = LOG_OPEN;
+    damage_list_adopt(log, &load->damage);
+    if (log_has_unsaved_epoch(log, log->written)) {
+        epoch_checkpoint_schedule(log); /* Persist the epochs that recovery found in the batches. */
+    }
+    log->entry->clean =
+        load->clean && load->opened.truncated_bytes == 0 && load->opened.recovered_bytes == 0;
+    log_report_rebuilt_files(log, &load->rebuilt);
+    if (load->restored_headers > 0) {
+        log_report(log, LOGGER_WARN,
+                   "restored the damaged headers of %" PRId64 " batches of %s; check the disk",
+                   load->restored_headers, log->name);
+    }
+    if (load->opened.truncated_bytes > 0) {
+        log_report(log, LOGGER_WARN,
+                   "recovered %s: truncated %" PRId64
+                   " bytes of incomplete writes; the log ends at offset %" PRId64 " (%" PRId64
+                   " bytes were checked)",
+                   log->name, load->opened.truncated_bytes, log->assigned,
+                   load->opened.recovered_bytes);
+    }
+    report_opened(log, &load->opened);
+}
+
+void log_deliver_events(struct env_post *post)
+{
+    struct log *log = CONTAINER_OF(post, struct log_activity, events.post)->log;
+    bool written = log->activity->events.written;
+    bool durable = log->activity->events.durable;
+    bool failed = log->activity->events.failed;
+    bool full = log->activity->events.full;
+    bool compacted = log->activity->events.compacted;
+    bool damaged = log->activity->events.damaged;
+    log_activate(log)->events.damaged = false;
+    log_activate(log)->events.written = false;
+    log_activate(log)->events.durable = false;
+    log_activate(log)->events.failed = false;
+    log_activate(log)->events.full = false;
+    log_activate(log)->events.compacted = false;
+    if (log->state != LOG_OPEN) {
+        return;
+    }
+    if (failed) {
+        if (log->owner.events->failed != NULL) {
+            log->owner.events->failed(log->owner.ctx, log, log->error, log_error_text(log));
+        }
+        return;
+    }
+    if (written && log->owner.events->written != NULL) {
+        log->owner.events->written(log->owner.ctx, log);
+    }
+    /* A callback may close or delete the log, but the log is not freed until later. */
+    if (durable && log->state == LOG_OPEN && log->owner.events->durable != NULL) {
+        log->owner.events->durable(log->owner.ctx, log);
+    }
+    if (full && log->state == LOG_OPEN && log->owner.events->full != NULL) {
+        log->owner.events->full(log->owner.ctx, log);
+    }
+    if (compacted && log->state == LOG_OPEN && log->owner.events->compacted != NULL) {
+        log->owner.events->compacted(log->owner.ctx, log);
+    }
+    if (damaged && log->state == LOG_OPEN) {
+        log->owner.events->damaged(log->owner.ctx, log);
+    }
+}
+
+/* Copies the partition's checkpointed offsets and manifest entries into the load job. */
+static void copy_entry(struct load *load, const struct log *log)
+{
+    struct dir_entry *entry = log->entry;
+    load->fresh = !entry->on_disk && log->append_worker != ENV_WORKER_META;
+    load->counted = log->opening->counted;
+    load->clean = entry->clean;
+    load->is_metadata_log = strcmp(log->name, "__cluster_metadata-0") == 0;
+    load->old_time_indexes = log->dir->old_time_indexes;
+    load->had_write_failure = log->dir->had_write_failure;
+    load->manifest = entry->manifest;
+    load->manifest_count = entry->manifest_count;
+    entry->manifest = NULL;
+    dir_entry_clear_manifest(entry);
+    /* A log that was ever compacted may have offset gaps. */
+    load->compacted = log->config->compacted || entry->first_dirty_offset >= 0;
+    load->recovery_point = entry->recovery_point;
+    load->high_watermark = entry->high_watermark < 0 ? 0 : entry->high_watermark;
+    load->start_offset = entry->start < 0 ? 0 : entry->start;
+}
+
+static struct load *load_new(struct log *log)
+{
+    static const struct task_ops task_ops = {load_run, load_finished, load_release};
+    struct load *load = task_new(sizeof *load, log->dir, log, &task_ops);
+    load->topic_id = log->topic_id;
+    load->tiered = log->config->tiered;
+    load->may_lack_start = log->config->tiered || log->config->remote_delete_on_disable;
+    load->verify = log->config->verify;
+    load->epoch_limit = log->config->epoch_limit;
+    load->keeps_damage = log->owner.events->damaged != NULL;
+    load->index_interval_bytes = log->config->index_interval_bytes;
+    return load;
+}
+
+static void set_path(struct log *log)
+{
+    mem_free(log->path);
+    log->path = path_join(log->dir->path, log->entry->name);
+    log->name = strrchr(log->path, '/') + 1;
+}
+
+void log_change_dir(struct log *log, struct log_dir *dir, struct dir_entry *entry)
+{
+    const struct log_config *config = intern(&dir->shared, log->config, sizeof *config);
+    const struct log_events *events = intern(&dir->shared, log->owner.events, sizeof *events);
+    intern_release(&log->dir->shared, log->config);
+    intern_release(&log->dir->shared, log->owner.events);
+    log->config = config;
+    log->owner.events = events;
+    producer_expiry_cancel(log);
+    log->dir = dir;
+    log->entry = entry;
+    set_path(log);
+    list_remove(&log_activate(log)->node);
+    list_push(&dir->active.logs, &log_activate(log)->node);
+}
+
+struct log *
+log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct uuid *topic_id,
+         const struct log_config *config, enum env_worker append, enum env_worker commit,
+         const struct log_events *events,
+         void (*opened)(void *ctx, struct log *log, const struct log_open_result *opened),
+         void *ctx)
+{
+    ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
+    ASSERT(opened != NULL && partition >= 0);
+    struct log *log = mem_zalloc(sizeof *log);
+    log->dir = dir;
+    log->env = dir->env;
+    log->entry = dir_find_or_add_entry(dir, topic, partition);
+    ASSERT(log->entry->log == NULL);
+    log->entry->log = log;
+    log->topic_id = *topic_id;
+    set_path(log);
+    log->config = intern(&dir->shared, config, sizeof *config);
+    log->append_worker = append;
+    log->has_followers = append == ENV_WORKER_META;
+    log->commit_worker = commit;
+    log->owner.events = intern(&dir->shared, events, sizeof *events);
+    log->opening = mem_zalloc(sizeof *log->opening);
+    log->opening->log = log;
+    log->opening->done = opened;
+    log->opening->counted = log->entry->on_disk && append != ENV_WORKER_META;
+    dir->loads.started += log->opening->counted;
+    log->owner.ctx = ctx;
+    log_init_optional_state(log);
+    list_push(&dir->opening.waiting, &log->opening->node);
+    log_open_step(log);
+    return log;
+}
+
+void log_open_step(struct log *log)
+{
+    if (log->opening == NULL || list_empty(&log->opening->node)) {
+        return;
+    }
+    struct log_dir *dir = log->dir;
+    const struct dir_entry *entry = log->entry;
+    bool awaits_purge = !entry->on_disk && dir->checkpoints.completed < dir->checkpoints.purge;
+    bool cannot_wait = awaits_purge && dir->space.full && dir->shutting_down;
+    list_remove(&log->opening->node);
+    if (!dir->failed && (entry->renaming || (awaits_purge && !cannot_wait))) {
+        list_push(&dir->opening.blocked, &log->opening->node);
+        return;
+    }
+    if (dir->opening.running >= LOADS_MAX) {
+        list_push(&dir->opening.waiting, &log->opening->node);
+        return;
+    }
+    dir->opening.running++;
+    struct load *load = load_new(log);
+    /* A log cannot be opened in an offline log directory, even if it is new. It could inherit the
+     * checkpointed offsets of a deleted partition with the same name. */
+    if (dir->failed) {
+        load->task.error = dir->error;
+        load->task.text = dir->text;
+    } else if (cannot_wait) {
+        load->task.error = ERR_CANCELLED;
+        err_set(&load->task.text, "the broker is shutting down, and log directory %s is full",
+                dir->path);
+    }
+    copy_entry(load, log);
+    task_submit(&load->task, log_queue(log, LOG_QUEUE_BULK));
+}
+
+void log_destroy(struct log *log)
+{
+    env_post_cancel(log->env, &log_activate(log)->events.post);
+    env_post_cancel(log->env, &log_activate(log)->closing.post);
+    env_post_cancel(log->env, &log_activate(log)->writer.post);
+    group_commit_cancel(log);
+    sync_group_leave(&log_activate(log)->writer.sync);
+    sync_group_leave(&log_activate(log)->creation);
+    sync_group_leave(&log_activate(log)->epoch_write);
+    list_remove(&log_activate(log)->writer.file_wait_node);
+    file_cache_unreserve(log);
+    cleaner_discard(log);
+    env_tasks_free(&log_activate(log)->tasks);
+    write_queue_drop(log, -1);
+    for (size_t i = 0; i < log->segment_count; i++) {
+        segment_free(log->segments[i]);
+    }
+    mem_free(log->segments);
+    damage_list_free(log);
+    position_cache_free(&log->positions);
+    epochs_free(&log->epochs);
+    log_clear_producers(log);
+    log_clear_truncation(log);
+    removal_destroy(log);
+    log_activity_free(log);
+    if (log->opening != NULL) {
+        list_remove(&log->opening->node);
+        mem_free(log->opening);
+    }
+    intern_release(&log->dir->shared, log->config);
+    intern_release(&log->dir->shared, log->owner.events);
+    mem_free(log->error_text);
+    mem_free(log->path);
+    mem_free(log);
+}
+
+void log_free(struct log *log)
+{
+    log_detach(log);
+    log_destroy(log);
+}
+
+void log_configure(struct log *log, const struct log_config *config)
+{
+    log->config = intern_replace(&log->dir->shared, log->config, config, sizeof *config);
+    if (!log->config->compacted) {
+        cleaner_cancel(log); /* cleanup.policy does not include "compact", so stop compacting. */
+    }
+    if (log->state == LOG_OPEN && !log->config->tiered) {
+        log_advance_start(log, log->local_start);
+    }
+    if (log->state == LOG_OPEN && log->written > log->durable) {
+        group_commit_schedule(log);
+    }
+}

@@ -1,0 +1,101 @@
+/* The part of a read that needs no disk job: locating batches in the log's position cache, and
+ * either copying them from the broker's batch cache or confirming that their pages have stayed in
+ * memory since the append. Bytes that may have come from the disk are left to a job to check. */
+#include "broker/log/read/batch_cache.h"
+#include "broker/log/cleaner/consumer_view.h"
+#include "broker/log/log_internal.h"
+
+/* After each small read of recent batches, a log adds this many bytes to the batch cache. A log
+ * without such readers therefore soon stops copying its batches. */
+enum { CACHE_CREDIT_BYTES = 4 * BATCH_CACHE_READ_MAX_BYTES };
+
+void log_dir_set_batch_cache(struct log_dir *dir, struct batch_cache *cache)
+{
+    dir->batch_cache = cache;
+}
+
+void log_remember_batch(struct log *log, const struct pending_batch *pending)
+{
+    const struct batch *batch = &pending->batch;
+    if (batch_is_placeholder(batch)) {
+        /* Only a read job can omit this batch, and the cache must have no holes. */
+        position_cache_drop_before(&log->positions, batch_next_offset(batch));
+        return;
+    }
+    struct batch_position entry = {.base_offset = batch->base_offset,
+                                   .last_offset = batch_last_offset(batch),
+                                   .segment_base = pending->segment->base_offset,
+                                   .cache_address = BATCH_NOT_CACHED,
+                                   .appended_ms = env_now_ms(log->env),
+                                   .position = (int32_t)pending->position,
+                                   .size = batch->size & INT32_MAX};
+    if (log->cache_credit_bytes > 0) {
+        log->cache_credit_bytes -= (int32_t)batch->size;
+        entry.cache_address =
+            batch_cache_put(log->dir->batch_cache, pending->buf->data + pending->at, batch->size);
+    }
+    position_cache_push(&log->positions, &entry);
+}
+
+/* Returns NULL unless the batch cache holds all of the entries [first, end). */
+static struct buf *copy_from_batch_cache(struct log *log, size_t first, size_t end, size_t size)
+{
+    struct batch_cache *cache = log->dir->batch_cache;
+    int64_t oldest = INT64_MAX;
+    log->cache_credit_bytes = CACHE_CREDIT_BYTES;
+    for (size_t slot = first; slot < end; slot++) {
+        int64_t address = position_cache_at(&log->positions, slot)->cache_address;
+        oldest = address < oldest ? address : oldest;
+    }
+    if (!batch_cache_lookup(cache, oldest)) {
+        return NULL;
+    }
+    struct buf *bytes = buf_new(size);
+    for (size_t slot = first; slot < end; slot++) {
+        const struct batch_position *batch = position_cache_at(&log->positions, slot);
+        batch_cache_copy(cache, batch->cache_address, batch->size, bytes->data + bytes->size);
+        bytes->size += batch->size;
+    }
+    return bytes;
+}
+
+bool log_read_cached(struct log *log, struct log_read *read, const struct segment *segment,
+                     bool may_send_file, int64_t *limit_offset)
+{
+    size_t first = 0;
+    const struct batch_position *start = position_cache_find(&log->positions, read->offset, &first);
+    if (start == NULL || start->segment_base != segment->base_offset) {
+        return false;
+    }
+    uint64_t size = 0;
+    int64_t next_offset = read->offset;
+    size_t end = first;
+    for (const struct batch_position *entry = start; entry != NULL;
+         entry = position_cache_at(&log->positions, ++end)) {
+        bool fits = size + entry->size <= read->max_bytes ||
+                    (entry == start && !entry->merged && read->min_one_batch);
+        if (entry->segment_base != start->segment_base || entry->last_offset >= *limit_offset ||
+            !fits) {
+            break;
+        }
+        size += entry->size;
+        next_offset = entry->last_offset + 1;
+    }
+    if (start->merged && (size == 0 || read->offset > start->base_offset)) {
+        *limit_offset = size > 0 ? next_offset : *limit_offset;
+        return false;
+    }
+    if (size > 0 && size <= read->copy_max_bytes && !read->skip_batch_cache &&
+        log->dir->batch_cache != NULL) {
+        read->bytes = copy_from_batch_cache(log, first, end, size);
+    }
+    if (size > 0 && read->bytes == NULL &&
+        !(may_send_file && env_file_stayed_cached(log->env, segment->file, start->position, size,
+                                                  start->appended_ms))) {
+        return false;
+    }
+    read->at = start->position;
+    read->size = (uint32_t)size;
+    read->next_offset = next_offset;
+    return true;
+}

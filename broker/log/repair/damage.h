@@ -1,0 +1,88 @@
+/* The damaged ranges of a log's segments, and their repair. Event-loop thread only.
+ *
+ * Damage is found by recovery, reads, lookups, truncation and log_check_segment. The log stays
+ * online: it lists the range, calls log_events.damaged, and fails only the reads that begin inside
+ * the range. The owner then obtains the batches elsewhere and passes them to log_repair.
+ *
+ * A range leaves the list when it is repaired or skipped, when a truncation removes it, or when the
+ * log start offset passes it. Kafka has no equivalent. */
+#ifndef BROKER_LOG_REPAIR_DAMAGE_H
+#define BROKER_LOG_REPAIR_DAMAGE_H
+
+#include "broker/log/log.h"
+
+/* While a log lists this many ranges, it adds no more, and reads of other damage return ERR_IO. */
+enum { LOG_DAMAGE_MAX = 1024 };
+
+/* Each state names the error of a read that begins inside the range. */
+enum log_damage_state {
+    LOG_DAMAGE_REPAIRING,          /* ERR_BUSY */
+    LOG_DAMAGE_SOURCE_UNAVAILABLE, /* ERR_IO: a replica that may have a copy cannot be reached. */
+    LOG_DAMAGE_NO_COPY             /* ERR_CORRUPT: no replica has an intact copy. */
+};
+
+struct log_damage {
+    int64_t first_offset; /* The offsets [first_offset, next_offset) cannot be read. */
+    int64_t next_offset;
+    int64_t segment_base_offset;
+    int64_t position; /* The bytes [position, position + size) of that segment's .log file. */
+    int64_t size;
+    bool missing;     /* The segment file is gone, and those bytes are only a placeholder. */
+    int64_t found_ms; /* Unix time */
+    enum log_damage_state state;
+};
+
+size_t log_damage_count(const struct log *log);
+/* Returns a range, in offset order. The pointer is valid until control returns to the event loop or
+ * the log is changed. */
+const struct log_damage *log_damage_at(const struct log *log, size_t index);
+/* Returns the first range that ends above `offset`, or NULL. */
+const struct log_damage *log_damage_from(const struct log *log, int64_t offset);
+/* Sets the state of the range that contains `offset`, if there is one. */
+void log_damage_set_state(struct log *log, int64_t offset, enum log_damage_state state);
+
+/* Totals of a log directory since the broker started. */
+struct log_damage_stats {
+    int64_t found;          /* damaged ranges */
+    int64_t repaired;       /* ranges that were repaired completely */
+    int64_t skipped;        /* ranges that an operator has skipped */
+    int64_t repaired_bytes; /* bytes of batches that were put in place */
+    int64_t rebuilt_files;  /* indexes, producer snapshots and other derived files */
+};
+
+struct log_damage_stats log_dir_damage_stats(const struct log_dir *dir);
+
+/* Rereads the segment that contains `offset` in the background, through the page cache, and lists
+ * its damaged ranges. Repeated calls for a segment are merged while its check is pending. */
+void log_check_segment(struct log *log, int64_t offset);
+
+/* Reports the end of a change to a damaged range. It runs once, later, unless the log is freed
+ * first. `text` explains an error, and is valid during the call.
+ *
+ * Errors: ERR_NOT_FOUND if the range is not listed; ERR_BUSY during another change or a truncation;
+ * ERR_CANCELLED if the log was closed or truncated meanwhile; ERR_NO_SPACE; or ERR_IO, which takes
+ * the directory offline. */
+typedef void log_repair_done(void *ctx, enum err error, const struct err_text *text);
+
+/* Replaces damaged bytes with another replica's batches, and syncs them.
+ *
+ * offset   An offset inside a damaged range.
+ * records  `size` bytes that the other replica returned for a fetch at `offset`. They are copied.
+ *          The leading batches that are intact, lie within the range and have this log's leader
+ *          epochs are used. A gap before or between them counts as compacted.
+ *
+ * What the batches do not cover stays listed. A crash leaves each batch repaired or still damaged.
+ * Further error: ERR_CORRUPT if no batch is usable. */
+void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t size,
+                log_repair_done *done, void *ctx);
+/* Repairs the range that contains `offset` from its own bytes. That is possible if they have become
+ * readable again, or if only the header fields outside the CRC are wrong.
+ * Further error: ERR_CORRUPT if it is not possible. */
+void log_repair_locally(struct log *log, int64_t offset, log_repair_done *done, void *ctx);
+/* Gives up the records of the listed range [first_offset, next_offset): replaces it with a batch
+ * without records, and with the abort markers that are known to have been in it. The damaged bytes
+ * are kept in the partition directory, in the file FIRST_OFFSET.skipped. */
+void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,
+                     log_repair_done *done, void *ctx);
+
+#endif

@@ -1,0 +1,391 @@
+/* Advances the log start offset for DeleteRecords, followers and retention, and deletes segments.
+ *
+ * The offset changes immediately. The segments below it are deleted in three steps: the log start
+ * offset is checkpointed, the files are renamed to .deleted (oldest first), and they are removed
+ * after file.delete.delay.ms. After a crash, the next start removes the remaining files.
+ *
+ * Local retention of a tiered log advances only the local log start offset. No checkpoint has that
+ * offset, here or in Kafka: after a restart it is the base offset of the first segment. */
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/log/repair/damage_list.h"
+#include "broker/log/trim/tiering.h"
+#include "common/base/assert.h"
+
+struct drop_task {
+    struct task task;
+    int64_t *bases;
+    size_t base_count;
+    size_t base_capacity;
+    int64_t next_base; /* the base offset of the first segment that remains */
+    bool creates_next; /* That segment has no file yet. */
+    bool tiered;
+    bool checkpointed; /* A checkpointed log start offset has passed all the segments. */
+};
+
+static void drop_release(struct task *task)
+{
+    struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
+    mem_free(t->bases);
+}
+
+/* Adds the suffix .deleted to one of a segment's files. A missing file is ignored. */
+static enum err rename_to_deleted(struct drop_task *t, struct env_fs *fs, int64_t base_offset,
+                                  const char *suffix)
+{
+    char deleted[32];
+    snprintf(deleted, sizeof deleted, "%s.deleted", suffix);
+    char *from = segment_path(t->task.path, base_offset, suffix);
+    char *to = segment_path(t->task.path, base_offset, deleted);
+    enum err e = env_fs_rename(fs, from, to, &t->task.text);
+    if (e == ERR_NO_SPACE) {
+        /* The disk is too full even for a rename, so skip file.delete.delay.ms and delete at
+         * once. */
+        e = env_fs_unlink(fs, from, &t->task.text);
+    }
+    mem_free(from);
+    mem_free(to);
+    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
+static enum err drop_segment(struct drop_task *t, struct env_fs *fs, int64_t base_offset)
+{
+    enum err e = ERR_NONE;
+    if (!t->checkpointed) {
+        /* A segment that reappears after a crash is served again. It must then have its .txnindex,
+         * and the later segments, or recovery would treat the gap after it as data loss. */
+        e = rename_to_deleted(t, fs, base_offset, ".log");
+        e = e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+    }
+    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
+        e = rename_to_deleted(t, fs, base_offset, segment_suffixes[i]);
+    }
+    return e;
+}
+
+/* Any replica may have to export the remaining segments, each with the producer state at its end.
+ * That state can only be replayed from a snapshot at the first of them. Damage or a full disk must
+ * not prevent the deletion, and recovery has a later snapshot (snapshot_covered_segments). */
+static enum err save_first_snapshot(struct drop_task *t, struct env_fs *fs)
+{
+    struct bytes content = {0};
+    bool replayed = false;
+    enum err e = ERR_NONE;
+    if (snapshot_read_or_replay(fs, t->task.path, t->bases, t->base_count, t->bases[0],
+                                t->next_base, &content, &replayed, NULL) == ERR_NONE &&
+        replayed) {
+        char *path = segment_path(t->task.path, t->next_base, ".snapshot");
+        e = env_fs_replace(fs, path, content.data, content.size, &t->task.text);
+        mem_free(path);
+    }
+    bytes_free(&content);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
+static void drop_run(struct task *task, struct env_fs *fs)
+{
+    struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
+    enum err e = ERR_NONE;
+    if (t->creates_next) {
+        /* Create the empty active segment before deleting all the others, so that its file name
+         * preserves the log end offset. */
+        struct env_file *file = NULL;
+        e = segment_open_file(fs, t->task.path, t->next_base, ".log",
+                              ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &task->text);
+        env_file_unref(file);
+        if (e == ERR_NONE) {
+            e = env_fs_sync_dir(fs, t->task.path, &task->text);
+        }
+    }
+    e = e == ERR_NONE && t->tiered ? save_first_snapshot(t, fs) : e;
+    for (size_t i = 0; e == ERR_NONE && i < t->base_count; i++) {
+        e = drop_segment(t, fs, t->bases[i]);
+    }
+    task->error = e;
+}
+
+static void drop_finished(struct task *task)
+{
+    struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
+    struct log *log = task->log;
+    log_activate(log)->jobs.segment_changes--;
+    if (task->error == ERR_NO_SPACE) {
+        for (size_t i = 0; i < t->base_count; i++) {
+            log->segments[i]->busy = false;
+        }
+        log_activate(log)->retention.checkpoint =
+            dir_request_checkpoint(log->dir, CHECKPOINT_START);
+        disk_space_mark_full(log->dir, &task->text);
+        return;
+    }
+    if (task->error != ERR_NONE) {
+        err_wrap(&task->text, "cannot delete segments of %s", log->name);
+        log_fail(log, task->error, &task->text);
+        return;
+    }
+    for (size_t i = 0; i < t->base_count; i++) {
+        struct segment *first = log->segments[i];
+        ASSERT(first->base_offset == t->bases[i] && first->busy);
+        char *path = segment_path(t->task.path, first->base_offset, "");
+        dir_remove_segment_later(log->dir, path,
+                                 log->dir->space.full ? 0 : log->config->file_delete_delay_ms);
+        mem_free(path);
+        log_resize(log, -first->size);
+        segment_free(first);
+    }
+    log->segment_count -= t->base_count;
+    memmove(log->segments, log->segments + t->base_count,
+            log->segment_count * sizeof *log->segments);
+    txns_keep(&log_edit_producers(log)->aborted, log->segments[0]->base_offset, INT64_MAX);
+    producer_memory_recount(log);
+    /* If the job deleted every segment, it also created the file of a new, empty active segment.
+     * Record that this file exists. */
+    if (t->creates_next && log->segments[0]->base_offset == t->next_base) {
+        log->segments[0]->exists = true;
+    }
+    write_queue_schedule(log);
+}
+
+static bool below_start(const struct log *log, size_t i)
+{
+    return i + 1 < log->segment_count && log->segments[i + 1]->base_offset <= log->local_start;
+}
+
+/* Returns true if retention may delete the segment now. Normally it must be flushed first, which
+ * writes any producer snapshot. On a full disk this is not required, because the flush
+ * itself needs space. Its journal entries must then be released, because a crash can undo the
+ * deletion, and later checkpoints would not sync the file. */
+static bool is_deletable(struct log *log, const struct segment *segment)
+{
+    return !segment->busy &&
+           (segment->flushed || (log->dir->space.full && segment->end_offset <= log->written &&
+                                 journal_release(log, segment->end_offset)));
+}
+
+void retention_step(struct log *log)
+{
+    static const struct task_ops task_ops = {drop_run, drop_finished, drop_release};
+    if (log->activity->retention.checkpoint == 0 || log_is_truncating(log) || log->failed ||
+        log->state != LOG_OPEN) {
+        return;
+    }
+    /* Normally the new log start offset is checkpointed before segments are deleted. A full disk
+     * may have no space for the checkpoint, so delete first. After a crash, the log then starts at
+     * its first remaining record. */
+    bool checkpointed = log->dir->checkpoints.completed >= log->activity->retention.checkpoint;
+    if (!checkpointed && !log->dir->space.full) {
+        return;
+    }
+    size_t count = 0;
+    while (below_start(log, count) && is_deletable(log, log->segments[count])) {
+        count++;
+    }
+    bool more = below_start(log, count);
+    if (!log->dir->space.full) {
+        /* The next retention check takes the missing snapshot, or tries again. */
+        size_t covered = snapshot_covered_segments(log, count);
+        more = more && covered == count;
+        count = covered;
+    }
+    if (count == 0) {
+        log_activate(log)->retention.checkpoint = more ? log->activity->retention.checkpoint : 0;
+        return;
+    }
+    struct drop_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
+    task->next_base = log->segments[count]->base_offset;
+    task->creates_next = !log->segments[count]->exists;
+    task->tiered = log->config->tiered;
+    task->checkpointed = checkpointed && !task->tiered;
+    for (size_t i = 0; i < count; i++) {
+        log->segments[i]->busy = true;
+        *MEM_PUSH(task->bases, task->base_count, task->base_capacity) =
+            log->segments[i]->base_offset;
+    }
+    log_activate(log)->retention.checkpoint = more ? log->activity->retention.checkpoint : 0;
+    log_activate(log)->jobs.segment_changes++;
+    task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
+}
+
+/* Starts deleting the segments below the log start offset, if there are any. */
+static void delete_below_start(struct log *log)
+{
+    if (below_start(log, 0)) {
+        log_activate(log)->retention.checkpoint =
+            dir_request_checkpoint(log->dir, CHECKPOINT_START);
+        /* Segment deletion normally starts after the log start offset is checkpointed. Schedule it
+         * now too, because on a full disk it runs without the checkpoint. */
+        write_queue_schedule(log);
+    }
+}
+
+static void advance_local_start(struct log *log, int64_t offset)
+{
+    ASSERT(offset <= log->assigned);
+    log_activate(log); /* Checkpoints look for changed offsets only in active logs. */
+    if (offset <= log->local_start) {
+        return;
+    }
+    log->local_start = offset;
+    damage_list_remove(log, 0, offset);
+    if (log->high_watermark < offset) {
+        log->high_watermark = offset;
+    }
+    delete_below_start(log);
+}
+
+void log_advance_start(struct log *log, int64_t offset)
+{
+    ASSERT(log->state == LOG_OPEN);
+    if (log->failed || offset <= log->start) {
+        return;
+    }
+    log->start = offset;
+    log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
+    epoch_checkpoint_schedule(log);
+    advance_local_start(log, offset);
+    log_report_change(log);
+}
+
+void log_advance_local_start(struct log *log, int64_t offset)
+{
+    ASSERT(log->state == LOG_OPEN);
+    if (!log->config->tiered) {
+        log_advance_start(log, offset);
+    } else if (!log->failed) {
+        advance_local_start(log, offset);
+    }
+}
+
+/* Rolls the active segment of an idle log after segment.ms, so that its records can be compacted.
+ * (Kafka rolls only on append.) The segment's age counts from its creation or from its first
+ * record's timestamp, whichever is later. Timestamps in the future are ignored. */
+static void roll_by_age(struct log *log)
+{
+    const struct segment *active = log_active_segment(log);
+    if (active == NULL || active->size == 0) {
+        return;
+    }
+    int64_t now = env_wall_ms(log->env);
+    int64_t since = active->first_timestamp;
+    if (since < active->created_ms || since > now) {
+        since = active->created_ms;
+    }
+    if (now - since > policy_roll_after_ms(log->config, active)) {
+        write_queue_roll(log, active->end_offset);
+        write_queue_schedule(log);
+    }
+}
+
+void log_roll(struct log *log)
+{
+    ASSERT(log->state == LOG_OPEN);
+    const struct segment *active = log_active_segment(log);
+    if (!log->failed && !log_is_truncating(log) && !log_is_paused(log) && active != NULL &&
+        active->size > 0) {
+        write_queue_roll(log, active->end_offset);
+        write_queue_schedule(log);
+    }
+}
+
+static void apply_time_and_size_limits(struct log *log, int64_t high_watermark)
+{
+    struct log_view view = log_view_of(log);
+    const struct segment *unconfirmed = NULL;
+    int64_t by_time = policy_start_by_time(&view, high_watermark, &unconfirmed);
+    if (unconfirmed != NULL) {
+        timestamp_check_start(log, unconfirmed, high_watermark);
+    }
+    int64_t by_size = policy_start_by_size(&view, high_watermark);
+    int64_t start = by_time > by_size ? by_time : by_size;
+    if (start <= log->local_start) {
+        return;
+    }
+    const struct segment *active = log_active_segment(log);
+    if (active->size > 0 && start == active->end_offset) {
+        write_queue_roll(log, active->end_offset);
+    }
+    log_report(log, LOGGER_INFO, "retention advances the log start offset of %s from %lld to %lld",
+               log->name, (long long)log->start, (long long)start);
+    log_advance_start(log, start);
+    write_queue_schedule(log);
+}
+
+static bool has_local_retention(const struct log *log)
+{
+    return log->config->tiered && !log->config->remote_copy_disabled;
+}
+
+/* Returns the offset below which the local limits no longer ask for a local copy. */
+static int64_t locally_expired_end(const struct log *log)
+{
+    struct log_config limits = *log->config;
+    limits.retention_ms = limits.local_retention_ms;
+    limits.retention_bytes = limits.local_retention_bytes;
+    struct log_view view = log_view_of(log);
+    view.config = &limits;
+    /* A wrong age costs no record here, so it need not be confirmed. */
+    int64_t by_time = policy_start_by_time(&view, log->high_watermark, NULL);
+    int64_t by_size = policy_start_by_size(&view, log->high_watermark);
+    return by_time > by_size ? by_time : by_size;
+}
+
+int64_t log_apply_local_retention(struct log *log, int64_t remote_end)
+{
+    ASSERT(log->state == LOG_OPEN);
+    const struct segment *active = log_active_segment(log);
+    if (!has_local_retention(log) || log->failed || log_is_truncating(log) || log_is_paused(log) ||
+        active == NULL) {
+        return log->local_start;
+    }
+    int64_t limit = remote_end < log->high_watermark ? remote_end : log->high_watermark;
+    int64_t expired_end = locally_expired_end(log);
+    if (expired_end == active->end_offset && limit >= active->base_offset) {
+        log_roll(log);
+    }
+    int64_t start = log->local_start;
+    for (size_t i = 0; i + 1 < log->segment_count; i++) {
+        int64_t end = log->segments[i + 1]->base_offset;
+        if (end > expired_end || end > limit) {
+            break;
+        }
+        /* Once the batches are gone, only leader-epoch-checkpoint has their epochs. On a full disk,
+         * it is written to the reserved space. */
+        if (log_has_unsaved_epoch(log, end)) {
+            log->epoch_file.is_urgent = true;
+            epoch_checkpoint_schedule(log);
+            break;
+        }
+        start = end;
+    }
+    if (start > log->local_start) {
+        log_report(log, LOGGER_INFO,
+                   "local retention advances the local log start offset of %s from %lld to %lld",
+                   log->name, (long long)log->local_start, (long long)start);
+        advance_local_start(log, start);
+    }
+    return expired_end;
+}
+
+void log_apply_retention(struct log *log, int64_t high_watermark)
+{
+    ASSERT(log->state == LOG_OPEN);
+    if (log->failed || log_is_truncating(log) || log_is_paused(log)) {
+        return;
+    }
+    log_expire_producers(log);
+    position_cache_expire(&log->positions, env_now_ms(log->env), log->written);
+    roll_by_age(log);
+    if (log->activity->retention.checkpoint == 0) {
+        /* A roll may have left a segment entirely below the start offset. */
+        delete_below_start(log);
+    }
+    if (log->config->cleanup_delete && !has_local_retention(log)) {
+        apply_time_and_size_limits(log, high_watermark);
+    }
+    size_t count = 0;
+    while (below_start(log, count)) {
+        count++;
+    }
+    snapshot_cover_segments(log, count);
+}

@@ -1,0 +1,44 @@
+/* Decides when segments are rolled, deleted and compacted. These are pure functions of a topic
+ * config and a list of segments. */
+#ifndef BROKER_LOG_TRIM_SEGMENT_ROLL_RETENTION_POLICY_H
+#define BROKER_LOG_TRIM_SEGMENT_ROLL_RETENTION_POLICY_H
+
+#include "broker/log/log.h"
+#include "broker/log/files/segment.h"
+
+/* A read-only view of a log's segments and config, for retention and compaction decisions. It is
+ * valid until the log next changes. */
+struct log_view {
+    const struct log_config *config;
+    struct segment *const *segments;
+    size_t segment_count;
+    int64_t start_offset;
+    int64_t size_bytes;
+    int64_t now_ms; /* Unix time */
+};
+
+struct cleanable_range {
+    int64_t dirty_offset; /* the first offset that has not been compacted */
+    size_t segments;      /* number of cleanable segments at the start of the log */
+    int64_t clean_bytes;
+    int64_t dirty_bytes;
+};
+
+/* Returns the age at which a segment is rolled: Kafka's LogConfig.maxSegmentMs minus jitter. */
+int64_t policy_roll_after_ms(const struct log_config *config, const struct segment *segment);
+/* Returns true if `batch` must go into a new segment (Kafka's LogSegment.shouldRoll). */
+bool policy_should_roll(const struct log_config *config, const struct segment *active,
+                        const struct batch *batch, int64_t now_ms);
+/* Returns the new log start offset after applying retention.ms. If a segment looks expired but its
+ * largest timestamp has not been verified yet, stops there and stores that segment in
+ * *unconfirmed. */
+int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
+                             const struct segment **unconfirmed);
+/* Returns the log start offset that retention.bytes allows. */
+int64_t policy_start_by_size(const struct log_view *log, int64_t high_watermark);
+bool policy_compaction_overdue(const struct log_view *log, int64_t dirty_offset);
+/* Measures the cleanable segments that end at or below the offset `limit`. */
+struct cleanable_range policy_cleanable(const struct log_view *log, int64_t dirty_offset,
+                                        int64_t limit);
+
+#endif

@@ -1,0 +1,21 @@
+/* Protects the base offset and leader epoch of the metadata log's batches.
+ *
+ * The batch CRC covers neither, and after a crash no checkpoint confirms those of the last batches.
+ * One flipped bit there could let a voter win an election without the committed records. The
+ * offsets are known because this log has no gaps. A Barnabas leader repeats its epoch in the base
+ * sequence, which Kafka ignores in a batch without a producer ID. Kafka's batches have no copy. */
+#ifndef BROKER_LOG_WRITE_METADATA_HEADERS_H
+#define BROKER_LOG_WRITE_METADATA_HEADERS_H
+
+#include "broker/env/env.h"
+#include "common/wire/batch.h"
+
+/* Returns false if the batch has a copy of its leader epoch, and the two differ. */
+bool metadata_header_has_intact_epoch(const struct batch *batch);
+/* Corrects the damaged headers that recovery would accept in a segment of `size` bytes, and adds
+ * their number to *restored. Does not sync the file. Worker threads only. Returns file system
+ * errors. */
+enum err metadata_headers_restore(struct env_fs *fs, struct env_file *file, int64_t base_offset,
+                                  int64_t size, int64_t *restored, struct err_text *text);
+
+#endif
