@@ -121,8 +121,6 @@ struct log_retention {
     /* Sequence number of the log start offset checkpoint that must be written before segments are
      * deleted, or 0 if no deletion is pending. */
     uint64_t checkpoint;
-    /* A job is verifying a segment's largest timestamp before retention.ms deletes it. */
-    bool checking_timestamps;
 };
 
 /* A pass over the producers that is in progress (producer_expiry.c). */
@@ -408,10 +406,6 @@ bool truncation_step(struct log *log);
 /* Returns the offset up to which the segments are certain to survive a crash without the journal.
  * This is the end offset of the synced records, or less during and shortly after a truncation. */
 int64_t log_recoverable_end(const struct log *log);
-
-/* Starts a background job that verifies the largest timestamp of a segment that looks expired, and
- * then applies retention again. */
-void timestamp_check_start(struct log *log, const struct segment *segment, int64_t high_watermark);
 
 /* Returns false if the batch would add producer state beyond the account's limit. */
 bool producer_memory_admit(const struct log *log, const struct producer_append *append,

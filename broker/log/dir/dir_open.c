@@ -31,7 +31,6 @@ struct open_task {
     int lost_checkpoints; /* the CHECKPOINT_* files that have no usable version */
     bool had_write_failure;
     struct err_text write_failure; /* the cause that the startup warning names */
-    bool old_time_indexes;
     struct rebuilt_files rebuilt;
     struct journal_replay replay;
     struct bytes content; /* buffer for the file being read */
@@ -274,7 +273,6 @@ static void read_manifest(struct open_task *t, struct env_fs *fs)
     char *path = path_join(t->task.path, DIR_MANIFEST_FILE);
     if (t->entry_count > 0 &&
         env_fs_read_file(fs, path, CHECKPOINT_LIMIT_BYTES, &text, NULL) == ERR_NONE) {
-        t->old_time_indexes = manifest_is_version_1(&text);
         manifest_parse(&text, t->found.clean_shutdown_broker_epoch, on_manifest_entry, t);
     }
     mem_free(path);
@@ -506,7 +504,6 @@ static void open_finished(struct task *task)
     if (task->error == ERR_NONE) {
         dir->lock = t->lock;
         t->lock = NULL;
-        dir->old_time_indexes = t->old_time_indexes;
         dir->had_write_failure = t->had_write_failure;
         if (t->had_write_failure) {
             logger_warn(

@@ -1,8 +1,7 @@
 /* Writes and removes .barnabas-synced. The marker names a broker epoch in which records were synced
  * before they were acknowledged, so a crash in that epoch lost no acknowledged records.
  *
- * That is true only after the journal has been replayed. Versions without a journal use the format
- * of .kafka_cleanshutdown, find no epoch in this one, and so report an unclean shutdown. */
+ * That is true only after the journal has been replayed. */
 #include "broker/log/dir/durability_marker.h"
 
 #include <inttypes.h>
@@ -27,9 +26,7 @@ int64_t durability_marker_parse(const struct bytes *content)
         memcpy(line, content->data, content->size);
     }
     int64_t epoch = strtoll(line, &end, 10);
-    return end != line && *end == '\n' && epoch >= 0
-               ? epoch
-               : clean_shutdown_parse(content->data, content->size);
+    return end != line && *end == '\n' && epoch >= 0 ? epoch : -1;
 }
 
 enum err durability_marker_remove(struct env_fs *fs, const char *dir_path, struct err_text *text)

@@ -201,9 +201,6 @@ struct log_dir {
     bool failed;
     enum err error;
     struct err_text text;
-    /* True if an older broker version wrote this directory. Its time indexes may omit batches whose
-     * header has no maximum timestamp. */
-    bool old_time_indexes;
     bool had_write_failure;     /* recovery must rewrite data, because of an earlier I/O error */
     _Atomic bool shutting_down; /* recovery reads this on a worker thread */
     struct dir_entry *entries;  /* hash table of partitions, by name */

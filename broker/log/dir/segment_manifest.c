@@ -115,12 +115,6 @@ static bool is_valid(const char *text, size_t size, int64_t broker_epoch)
     return manifest_has_valid_checksum(text, size);
 }
 
-bool manifest_is_version_1(const struct bytes *text)
-{
-    static const char header[] = "segments at the stop of ";
-    return text->size >= strlen(header) && memcmp(text->data, header, strlen(header)) == 0;
-}
-
 void manifest_parse(struct bytes *text, int64_t broker_epoch,
                     void (*each)(void *ctx, const char *name, const struct uuid *topic_id,
                                  const struct manifest_entry *segment),

@@ -19,8 +19,6 @@
 void manifest_record_log(struct dir_entry *entry, const struct log *log);
 /* Writes the content of the manifest to `out`, which must be empty. */
 void manifest_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out);
-/* True if the file was written by a version of Barnabas that did not validate produced records. */
-bool manifest_is_version_1(const struct bytes *text);
 bool manifest_has_valid_checksum(const void *text, size_t size);
 /* Calls `each` for every segment in the manifest, unless its checksum or broker epoch does not
  * match. Appends a NUL byte to `text`. */

@@ -42,8 +42,7 @@ struct segment *segment_from_summary(struct segment_summary *summary, int64_t no
 
 int64_t segment_largest_timestamp(const struct segment *segment)
 {
-    int64_t indexed = segment->max_timestamp >= 0 ? segment->max_timestamp : segment->modified_ms;
-    return indexed > segment->confirmed_timestamp ? indexed : segment->confirmed_timestamp;
+    return segment->max_timestamp >= 0 ? segment->max_timestamp : segment->modified_ms;
 }
 
 void segment_append(struct segment *segment, const struct batch *batch,

@@ -22,22 +22,16 @@ struct segment {
     int64_t created_ms;      /* Unix time */
     /* Unix time of the last write. Retention uses it if the records have no timestamps. */
     int64_t modified_ms;
-    /* The segment's largest timestamp, as rechecked on disk before retention.ms deletes the segment
-     * (timestamp_check.c). 0 until that check has run. */
-    int64_t confirmed_timestamp;
     /* The monotonic time from which its derived files may be checked again (derived_files.c). */
     int64_t rebuild_after_ms;
     int64_t jitter_ms;       /* random share of segment.jitter.ms, subtracted from segment.ms */
     int32_t unindexed_bytes; /* bytes appended since the last index entry */
-    /* True if max_timestamp was loaded at startup. Older broker versions could store a value that
-     * is too low, so retention rechecks it before deleting the segment. */
-    bool age_unconfirmed;
-    bool exists;     /* the .log file has been created */
-    bool dirty;      /* written since the last sync began */
-    bool name_dirty; /* the new file's directory entry needs a sync */
-    bool sealed;     /* the segment was rolled and accepts no more batches */
-    bool flushed;    /* the segment is rolled and synced; its indexes are only on disk */
-    bool busy;       /* a roll, deletion, compaction or rebuild job is using it */
+    bool exists;             /* the .log file has been created */
+    bool dirty;              /* written since the last sync began */
+    bool name_dirty;         /* the new file's directory entry needs a sync */
+    bool sealed;             /* the segment was rolled and accepts no more batches */
+    bool flushed;            /* the segment is rolled and synced; its indexes are only on disk */
+    bool busy;               /* a roll, deletion, compaction or rebuild job is using it */
     /* True if the file has not been used since the last periodic check for idle files. The next
      * check closes it. */
     bool idle;

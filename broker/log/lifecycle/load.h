@@ -12,7 +12,6 @@ struct load {
     bool fresh; /* the partition is new; its first write will create its directory */
     bool clean;
     bool counted; /* the load is included in the directory's progress counters */
-    bool old_time_indexes;
     /* An earlier run had an I/O error, so data may be in the page cache but not on disk. */
     bool had_write_failure;
     bool is_metadata_log;

@@ -98,8 +98,7 @@ enum err load_summary_from_index(struct load *load, struct env_fs *fs, struct en
         summary->max_timestamp = index.times[index.time_count - 1].timestamp;
         summary->max_timestamp_offset = base + index.times[index.time_count - 1].relative_offset;
     }
-    int64_t from =
-        load->old_time_indexes ? 0 : index_floor(&index, base, summary->max_timestamp_offset);
+    int64_t from = index_floor(&index, base, summary->max_timestamp_offset);
     batch_scanner_init(&scan, fs, file, 0, size);
     scan.exact_timestamps = true;
     enum err e = batch_scanner_next(&scan, false, &first, &load->task.text);

@@ -29,7 +29,6 @@ static void apply_load(struct log *log, struct load *load)
     for (size_t i = 0; i < load->segment_count; i++) {
         struct segment *segment = segment_from_summary(&load->segments[i], env_wall_ms(log->env));
         segment->exists = true;
-        segment->age_unconfirmed = segment->size > 0;
         segment->sealed = i + 1 < load->segment_count;
         if (segment->sealed && segment->size == 0) {
             /* Make this empty segment end where the next one starts, because the search for an
@@ -189,7 +188,6 @@ static void copy_entry(struct load *load, const struct log *log)
     load->counted = log->opening->counted;
     load->clean = entry->clean;
     load->is_metadata_log = strcmp(log->name, "__cluster_metadata-0") == 0;
-    load->old_time_indexes = log->dir->old_time_indexes;
     load->had_write_failure = log->dir->had_write_failure;
     load->manifest = entry->manifest;
     load->manifest_count = entry->manifest_count;

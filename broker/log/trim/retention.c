@@ -291,11 +291,7 @@ void log_roll(struct log *log)
 static void apply_time_and_size_limits(struct log *log, int64_t high_watermark)
 {
     struct log_view view = log_view_of(log);
-    const struct segment *unconfirmed = NULL;
-    int64_t by_time = policy_start_by_time(&view, high_watermark, &unconfirmed);
-    if (unconfirmed != NULL) {
-        timestamp_check_start(log, unconfirmed, high_watermark);
-    }
+    int64_t by_time = policy_start_by_time(&view, high_watermark);
     int64_t by_size = policy_start_by_size(&view, high_watermark);
     int64_t start = by_time > by_size ? by_time : by_size;
     if (start <= log->local_start) {
@@ -324,8 +320,7 @@ static int64_t locally_expired_end(const struct log *log)
     limits.retention_bytes = limits.local_retention_bytes;
     struct log_view view = log_view_of(log);
     view.config = &limits;
-    /* A wrong age costs no record here, so it need not be confirmed. */
-    int64_t by_time = policy_start_by_time(&view, log->high_watermark, NULL);
+    int64_t by_time = policy_start_by_time(&view, log->high_watermark);
     int64_t by_size = policy_start_by_size(&view, log->high_watermark);
     return by_time > by_size ? by_time : by_size;
 }

@@ -41,8 +41,7 @@ static int64_t end_of(const struct log_view *log, size_t i)
                                       : log->segments[i]->end_offset;
 }
 
-int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
-                             const struct segment **unconfirmed)
+int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark)
 {
     int64_t start = log->start_offset;
     if (log->config->retention_ms < 0) {
@@ -52,10 +51,6 @@ int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
         const struct segment *segment = log->segments[i];
         if (end_of(log, i) > high_watermark ||
             log->now_ms - segment_largest_timestamp(segment) <= log->config->retention_ms) {
-            break;
-        }
-        if (unconfirmed != NULL && segment->age_unconfirmed && end_of(log, i) > log->start_offset) {
-            *unconfirmed = segment;
             break;
         }
         start = end_of(log, i);

@@ -29,11 +29,8 @@ int64_t policy_roll_after_ms(const struct log_config *config, const struct segme
 /* Returns true if `batch` must go into a new segment (Kafka's LogSegment.shouldRoll). */
 bool policy_should_roll(const struct log_config *config, const struct segment *active,
                         const struct batch *batch, int64_t now_ms);
-/* Returns the new log start offset after applying retention.ms. If a segment looks expired but its
- * largest timestamp has not been verified yet, stops there and stores that segment in
- * *unconfirmed. */
-int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark,
-                             const struct segment **unconfirmed);
+/* Returns the log start offset that retention.ms allows. */
+int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark);
 /* Returns the log start offset that retention.bytes allows. */
 int64_t policy_start_by_size(const struct log_view *log, int64_t high_watermark);
 bool policy_compaction_overdue(const struct log_view *log, int64_t dirty_offset);

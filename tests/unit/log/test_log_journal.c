@@ -485,23 +485,6 @@ static void test_loss_is_reported_after_second_crash(void **state)
     }
 }
 
-/* Versions without a journal read and write the marker as they do .kafka_cleanshutdown. */
-static void test_durability_marker_across_versions(void **state)
-{
-    (void)state;
-    static const char old_marker[] = "{\"version\":0,\"brokerEpoch\":7}";
-    struct log_fixture *fx = open_log(17);
-    struct bytes marker = {0};
-    lose_five_records(fx);
-    assert_true(sim_disk_get(fx->node, DIR "/" DIR_SYNCED_FILE, &marker));
-    assert_int_equal(clean_shutdown_parse(marker.data, marker.size), -1);
-    bytes_free(&marker);
-    sim_disk_put(fx->node, DIR "/" DIR_SYNCED_FILE, old_marker, strlen(old_marker));
-    reopen(fx);
-    assert_int_equal(fx->found.intact_broker_epoch, 7);
-    fixture_free(fx);
-}
-
 static void test_rare_high_watermark_checkpoints(void **state)
 {
     (void)state;
@@ -567,7 +550,6 @@ int main(void)
         cmocka_unit_test(test_failed_writeback_releases_nothing),
         cmocka_unit_test(test_overwrite_without_space),
         cmocka_unit_test(test_loss_is_reported_after_second_crash),
-        cmocka_unit_test(test_durability_marker_across_versions),
         cmocka_unit_test(test_rare_high_watermark_checkpoints),
         cmocka_unit_test(test_removed_marker_is_restored),
         cmocka_unit_test(test_journal_needs_free_space),

@@ -22,14 +22,11 @@ static struct buf *unset_batch(struct log_fixture *fx, int64_t timestamp)
     return buf;
 }
 
-/* Appends a batch without a maximum timestamp. This bypasses produce validation, so the batch is
- * left out of the time index, as in older broker versions. */
 static void append_unset(struct log_fixture *fx, int64_t timestamp)
 {
     struct buf *buf = unset_batch(fx, timestamp);
-    struct log_append_result result;
-    log_append_as_leader(fx->log, buf, 0, buf->size, 1, &result);
-    assert_int_equal(result.error, 0);
+    int64_t end = 0;
+    assert_int_equal(log_append_as_follower(fx->log, buf, 0, buf->size, &end, NULL), ERR_NONE);
     buf_unref(buf);
 }
 
@@ -58,20 +55,19 @@ static int64_t offset_for_time(struct log_fixture *fx, int64_t timestamp)
     return lookup.offset;
 }
 
-/* A recent record in a batch without a maximum timestamp is followed by expired records, so the
- * time index makes the segment look expired. Retention must keep the segment until the recent
- * record expires too. */
+/* A recent record in a batch without a maximum timestamp is followed by expired records. Retention
+ * must keep the segment until the recent record expires too. */
 static void test_stored_batch_does_not_expire_early(void **state)
 {
     (void)state;
     for (int with_unset = 0; with_unset <= 1; with_unset++) {
         struct log_fixture *fx = open_keyed_log(false);
         int64_t now = env_wall_ms(fx->env);
+        if (with_unset) {
+            append_unset(fx, now);
+        }
         for (int i = 0; i < 200; i++) {
             assert_int_equal(put_at(fx, "o", now - 2 * HOUR_MS + i), 0);
-            if (i == 0 && with_unset) {
-                append_unset(fx, now);
-            }
         }
         assert_true(fixture_close(fx) && fixture_open(fx));
         assert_int_equal(log_start_after(fx, HOUR_MS / 2), with_unset ? 0 : 200);
@@ -92,8 +88,7 @@ static void test_stored_batch_is_indexed_on_load(void **state)
         assert_int_equal(put_at(fx, "o", now - 1000 + i), 0);
     }
     assert_true(fixture_close(fx));
-    static const char old_manifest[] = "segments at the stop of broker epoch 1\n";
-    sim_disk_put(fx->node, "/data/logs/.barnabas-segments", old_manifest, sizeof old_manifest - 1);
+    sim_disk_put(fx->node, "/data/logs/.barnabas-segments", "", 0);
     assert_true(fixture_open(fx));
     assert_int_equal(offset_for_time(fx, now + 150), 150);
     assert_int_equal(offset_for_time(fx, LOG_MAX_TIMESTAMP), 199);
@@ -105,11 +100,8 @@ static void test_follower_indexes_replicated_batch(void **state)
     (void)state;
     struct log_fixture *fx = open_keyed_log(false);
     int64_t now = env_wall_ms(fx->env);
-    int64_t end = 0;
     assert_int_equal(put_at(fx, "o", now - HOUR_MS + 1), 0);
-    struct buf *buf = unset_batch(fx, now);
-    assert_int_equal(log_append_as_follower(fx->log, buf, 0, buf->size, &end, NULL), ERR_NONE);
-    buf_unref(buf);
+    append_unset(fx, now);
     assert_int_equal(log_start_after(fx, HOUR_MS / 2), 0);
     assert_int_equal(offset_for_time(fx, now), 1);
     fixture_free(fx);
