@@ -583,21 +583,6 @@ static bool has_snapshot(const struct compaction *c, struct env_fs *fs, int64_t 
     return has;
 }
 
-/* Removes the files of a segment that compaction has merged into another. Its producer snapshot is
- * removed only if `with_snapshot` is set. The usual rename to .deleted is skipped, because a rename
- * can fail on a full disk. */
-static enum err drop_source(struct compaction *c, struct env_fs *fs, int64_t base_offset,
-                            bool with_snapshot, struct err_text *text)
-{
-    enum err e = ERR_NONE;
-    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
-        if (with_snapshot || strcmp(segment_suffixes[i], ".snapshot") != 0) {
-            e = segment_remove_file(fs, c->path, base_offset, segment_suffixes[i], text);
-        }
-    }
-    return e;
-}
-
 static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
     int64_t base = c->sources[c->group].base_offset;
@@ -609,7 +594,9 @@ static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_te
         e = env_fs_sync_dir(fs, c->path, text);
     }
     for (size_t i = c->group + 1; e == ERR_NONE && i < c->group_end; i++) {
-        e = drop_source(c, fs, c->sources[i].base_offset, has_later_snapshot, text);
+        /* The usual rename to .deleted could fail on a full disk. */
+        e = segment_remove_files(fs, c->path, c->sources[i].base_offset,
+                                 has_later_snapshot ? 0 : SEGMENT_SNAPSHOT, text);
     }
     if (e == ERR_NONE && c->group_end - c->group > 1) {
         /* Make the removal of the old segments durable before renaming the .swap file. On a file

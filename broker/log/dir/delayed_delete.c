@@ -57,9 +57,9 @@ enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struc
 static enum err remove_segment(struct env_fs *fs, const char *path, struct err_text *text)
 {
     enum err e = ERR_NONE;
-    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
+    for (size_t i = 0; e == ERR_NONE && i < segment_file_kind_count; i++) {
         struct bytes name = {0};
-        bytes_printf(&name, "%s%s.deleted", path, segment_suffixes[i]);
+        bytes_printf(&name, "%s%s.deleted", path, segment_file_kinds[i].suffix);
         e = file_remove(fs, (const char *)name.data, text);
         bytes_free(&name);
     }

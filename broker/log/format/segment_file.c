@@ -5,8 +5,16 @@
 
 #include "common/base/assert.h"
 
-const char *const segment_suffixes[] = {".index",    ".timeindex", ".txnindex", ".txnsum",
-                                        ".snapshot", ".log",       NULL};
+const struct segment_file_kind segment_file_kinds[] = {
+    {.suffix = ".index", .content = SEGMENT_INDEXES},
+    {.suffix = ".timeindex", .content = SEGMENT_INDEXES},
+    {.suffix = DAMAGE_MARKER_SUFFIX, .content = SEGMENT_INDEXES},
+    {.suffix = ".txnindex", .content = SEGMENT_TXNS},
+    {.suffix = ".txnsum", .content = SEGMENT_TXNS},
+    {.suffix = ".snapshot", .content = SEGMENT_SNAPSHOT},
+    {.suffix = ".log", .content = SEGMENT_RECORDS},
+};
+const size_t segment_file_kind_count = sizeof segment_file_kinds / sizeof *segment_file_kinds;
 
 struct segment_summary segment_summary_empty(int64_t base_offset)
 {
@@ -178,6 +186,18 @@ enum err segment_remove_file(struct env_fs *fs, const char *dir_path, int64_t ba
     char *path = segment_path(dir_path, base_offset, suffix);
     enum err e = file_remove(fs, path, text);
     mem_free(path);
+    return e;
+}
+
+enum err segment_remove_files(struct env_fs *fs, const char *dir_path, int64_t base_offset,
+                              int kept, struct err_text *text)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < segment_file_kind_count; i++) {
+        if (((int)segment_file_kinds[i].content & kept) == 0) {
+            e = segment_remove_file(fs, dir_path, base_offset, segment_file_kinds[i].suffix, text);
+        }
+    }
     return e;
 }
 

@@ -75,8 +75,30 @@ enum err file_remove_in(struct env_fs *fs, const char *dir_path, const char *nam
 /* Removes a file. A missing file is not an error. */
 enum err file_remove(struct env_fs *fs, const char *path, struct err_text *text);
 
-/* The suffixes of a segment's files, NULL-terminated. ".log" is last, so that an interrupted
- * deletion leaves no orphaned indexes. */
-extern const char *const segment_suffixes[];
+/* What one of a segment's files holds. The values can be combined as a bit mask. */
+enum segment_content {
+    SEGMENT_RECORDS = 1,
+    SEGMENT_INDEXES = 2,  /* anything that depends on the positions of the batches */
+    SEGMENT_TXNS = 4,     /* the aborted transactions */
+    SEGMENT_SNAPSHOT = 8, /* the producer state before the segment */
+};
+
+struct segment_file_kind {
+    const char *suffix;
+    enum segment_content content;
+};
+
+/* A segment with a file of this suffix had lasting damage, and is checked when the log opens. */
+#define DAMAGE_MARKER_SUFFIX ".damaged"
+
+/* Every file that is named after a segment's base offset. Deletion follows this order, so that an
+ * interruption leaves no orphans. A move copies them in the reverse order. */
+extern const struct segment_file_kind segment_file_kinds[];
+extern const size_t segment_file_kind_count;
+
+/* Removes a segment's files, except for those whose content is in the mask `kept`. Missing files
+ * are not an error. The caller syncs the directory. */
+enum err segment_remove_files(struct env_fs *fs, const char *dir_path, int64_t base_offset,
+                              int kept, struct err_text *text);
 
 #endif

@@ -202,19 +202,15 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
 {
     enum err e = ERR_NONE;
     for (size_t i = load->base_count; e == ERR_NONE && i > keep; i--) {
-        for (int k = 0; e == ERR_NONE && segment_suffixes[k] != NULL; k++) {
-            char *path = segment_path(load->task.path, load->bases[i - 1], segment_suffixes[k]);
-            struct env_file *file = NULL;
-            int64_t size = 0;
-            if (strcmp(segment_suffixes[k], ".log") == 0 &&
-                env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL) == ERR_NONE &&
-                env_fs_size(fs, file, &size, NULL) == ERR_NONE) {
-                load->opened.truncated_bytes += size;
-            }
-            env_file_unref(file);
-            e = file_remove(fs, path, &load->task.text);
-            mem_free(path);
+        struct env_file *file = NULL;
+        int64_t size = 0;
+        if (segment_open_file(fs, load->task.path, load->bases[i - 1], ".log", ENV_OPEN_READ, &file,
+                              NULL) == ERR_NONE &&
+            env_fs_size(fs, file, &size, NULL) == ERR_NONE) {
+            load->opened.truncated_bytes += size;
         }
+        env_file_unref(file);
+        e = segment_remove_files(fs, load->task.path, load->bases[i - 1], 0, &load->task.text);
         if (e == ERR_NONE) {
             e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
         }
@@ -541,16 +537,7 @@ enum err load_segments(struct load *load, struct env_fs *fs)
 enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_offset,
                              bool keep_txns)
 {
-    enum err e = ERR_NONE;
-    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
-        if (strcmp(segment_suffixes[i], ".snapshot") == 0 ||
-            (keep_txns && strncmp(segment_suffixes[i], ".txn", 4) == 0)) {
-            /* Keep the producer snapshot. Also keep the .txnindex if it already belongs to the
-             * compacted segment. */
-            continue;
-        }
-        e = segment_remove_file(fs, load->task.path, base_offset, segment_suffixes[i],
+    return segment_remove_files(fs, load->task.path, base_offset,
+                                SEGMENT_SNAPSHOT | (keep_txns ? SEGMENT_TXNS : 0),
                                 &load->task.text);
-    }
-    return e;
 }

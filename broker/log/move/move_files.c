@@ -14,10 +14,6 @@
 
 enum { COMPANION_LIMIT_BYTES = 1 << 30, ZEROS_MAX_BYTES = 16 << 20 };
 
-/* The files that accompany a segment's .log file. */
-static const char *const companion_suffixes[] = {".snapshot",  ".txnindex", ".txnsum",
-                                                 ".timeindex", ".index",    NULL};
-
 static enum err from_source(struct move_files *files, enum err error)
 {
     files->source_failed = error != ERR_NONE;
@@ -150,9 +146,12 @@ static enum err copy_companions(struct move_files *files, struct env_fs *fs, int
                                 struct err_text *text)
 {
     enum err e = ERR_NONE;
-    for (int i = 0; e == ERR_NONE && companion_suffixes[i] != NULL; i++) {
-        e = copy_file(files, fs, segment_path(files->source, offset, companion_suffixes[i]),
-                      segment_path(files->future, offset, companion_suffixes[i]), text);
+    for (size_t i = segment_file_kind_count; e == ERR_NONE && i > 0; i--) {
+        const struct segment_file_kind *kind = &segment_file_kinds[i - 1];
+        if (kind->content != SEGMENT_RECORDS) {
+            e = copy_file(files, fs, segment_path(files->source, offset, kind->suffix),
+                          segment_path(files->future, offset, kind->suffix), text);
+        }
     }
     return e;
 }
@@ -181,11 +180,7 @@ enum err move_copy_segment(struct move_files *files, struct env_fs *fs, struct e
 
 enum err move_remove_segment(struct move_files *files, struct env_fs *fs, struct err_text *text)
 {
-    enum err e = ERR_NONE;
-    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
-        e = segment_remove_file(fs, files->future, files->segment.base_offset, segment_suffixes[i],
-                                text);
-    }
+    enum err e = segment_remove_files(fs, files->future, files->segment.base_offset, 0, text);
     return e == ERR_NONE ? env_fs_sync_dir(fs, files->future, text) : e;
 }
 
@@ -195,13 +190,13 @@ struct offsets {
     size_t capacity;
 };
 
-/* Collects the distinct offsets in the names of companion files, which are listed in order. */
+/* Collects the distinct offsets in the names of segments' files, which are listed in order. */
 static void add_companion_offset(void *ctx, const char *name, bool is_dir)
 {
     struct offsets *offsets = ctx;
     int64_t offset = 0;
-    for (int i = 0; !is_dir && companion_suffixes[i] != NULL; i++) {
-        if (segment_name_parse(name, companion_suffixes[i], &offset) &&
+    for (size_t i = 0; !is_dir && i < segment_file_kind_count; i++) {
+        if (segment_name_parse(name, segment_file_kinds[i].suffix, &offset) &&
             (offsets->count == 0 || offsets->items[offsets->count - 1] != offset)) {
             *MEM_PUSH(offsets->items, offsets->count, offsets->capacity) = offset;
         }

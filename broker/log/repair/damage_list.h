@@ -6,10 +6,6 @@
 #include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
 
-/* A segment with a file of this suffix had lasting damage, and is checked when the log is opened.
- */
-#define DAMAGE_MARKER_SUFFIX ".damaged"
-
 struct damage_entry {
     struct log_damage range;
     bool header_only; /* as in struct damaged_range */

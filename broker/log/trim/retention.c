@@ -58,8 +58,8 @@ static enum err drop_segment(struct drop_task *t, struct env_fs *fs, int64_t bas
         e = rename_to_deleted(t, fs, base_offset, ".log");
         e = e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
     }
-    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
-        e = rename_to_deleted(t, fs, base_offset, segment_suffixes[i]);
+    for (size_t i = 0; e == ERR_NONE && i < segment_file_kind_count; i++) {
+        e = rename_to_deleted(t, fs, base_offset, segment_file_kinds[i].suffix);
     }
     return e;
 }

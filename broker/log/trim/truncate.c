@@ -73,20 +73,12 @@ static void truncate_release(struct task *task)
 
 static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, int64_t base_offset)
 {
-    enum err e = ERR_NONE;
-    for (int i = 0; e == ERR_NONE && segment_suffixes[i] != NULL; i++) {
-        if (strcmp(segment_suffixes[i], ".snapshot") == 0) {
-            /* Skip the producer snapshot; remove_snapshots() handles those. */
-            continue;
-        }
-        if (strcmp(segment_suffixes[i], ".log") == 0 && base_offset == t->summary.base_offset &&
-            t->snapshot == NULL) {
-            /* This segment becomes the empty active segment. Keep its .log file, whose name records
-             * the log end offset; it is emptied later. */
-            continue;
-        }
-        e = segment_remove_file(fs, t->task.path, base_offset, segment_suffixes[i], &t->task.text);
-    }
+    /* The name of the future active segment records the log end offset, so its file is emptied
+     * instead. remove_snapshots() handles the producer snapshots. */
+    bool stays_active = base_offset == t->summary.base_offset && t->snapshot == NULL;
+    enum err e = segment_remove_files(fs, t->task.path, base_offset,
+                                      SEGMENT_SNAPSHOT | (stays_active ? SEGMENT_RECORDS : 0),
+                                      &t->task.text);
     return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
 }
 
