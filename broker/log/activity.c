@@ -16,6 +16,7 @@ enum { RELEASE_MIN_LOGS = 256 };
 
 const struct log_activity log_no_activity = {
     EMPTY_LIST(tasks),
+    EMPTY_LIST(arbiter.claims),
     EMPTY_LIST(writer.batches),
     EMPTY_LIST(writer.file_wait_node),
     EMPTY_LIST(expiry.node),
@@ -88,6 +89,7 @@ struct log_activity *log_activity_new(struct log *log)
     activity->journal.next_first_offset = INT64_MAX;
     list_init(&activity->journal.node);
     list_init(&activity->tasks);
+    arbiter_init(&activity->arbiter);
     list_init(&activity->writer.batches);
     list_init(&activity->writer.file_wait_node);
     list_init(&activity->expiry.node);
@@ -110,6 +112,7 @@ void log_activity_free(struct log *log)
 {
     struct log_activity *activity = log_activate(log);
     log_close_queues(log);
+    env_post_cancel(log->env, &activity->arbiter.post);
     producer_expiry_cancel(log);
     journal_drop_copy(log);
     if (!list_empty(&activity->journal.node)) {
@@ -126,8 +129,7 @@ static bool has_disk_work(const struct log_activity *a)
     return !list_empty(&a->tasks) || !list_empty(&a->writer.batches) || a->writer.busy ||
            a->writer.sync.state != SYNC_IDLE || a->commit.sync.state != SYNC_IDLE ||
            a->creation.state != SYNC_IDLE || a->epoch_write.state != SYNC_IDLE ||
-           a->cleaning.state != CLEANING_IDLE || a->jobs.segment_changes > 0 ||
-           a->retention.checkpoint != 0 || !list_empty(&a->journal.node);
+           a->arbiter.held != 0 || a->retention.checkpoint != 0 || !list_empty(&a->journal.node);
 }
 
 static bool awaits_callback(const struct log_activity *a)
@@ -139,7 +141,7 @@ static bool awaits_callback(const struct log_activity *a)
 
 static bool is_idle(const struct log *log)
 {
-    return log->state == LOG_OPEN && log->durable == log->assigned && !log_is_truncating(log) &&
+    return log->state == LOG_OPEN && log->durable == log->assigned &&
            !has_disk_work(log->activity) && !awaits_callback(log->activity);
 }
 

@@ -93,15 +93,16 @@ size_t log_segment_index(const struct log *log, int64_t offset)
     return low;
 }
 
-bool log_read_hit_truncation(const struct log *log, enum err error)
+size_t log_segment_by_base(const struct log *log, int64_t base_offset)
 {
-    return error != ERR_NONE && log->truncation->running;
-}
-
-bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layout, enum err error)
-{
-    return generation != log->generation || layout != log->layout || error == ERR_CANCELLED ||
-           log_read_hit_truncation(log, error);
+    /* An empty segment ends at its base offset, so a search for that offset would pass it. */
+    size_t i = log_segment_index(log, base_offset - 1);
+    while (i < log->segment_count && log->segments[i]->base_offset < base_offset) {
+        i++;
+    }
+    return i < log->segment_count && log->segments[i]->base_offset == base_offset
+               ? i
+               : log->segment_count;
 }
 
 void log_add_segment(struct log *log, struct segment *segment)
@@ -308,12 +309,6 @@ struct log_view log_view_of(const struct log *log)
 bool log_is_truncating(const struct log *log)
 {
     return log->truncation->state != TRUNCATION_NONE;
-}
-
-bool log_is_swapping(const struct log *log)
-{
-    return log->activity->cleaning.state == CLEANING_SWAP_PAUSED ||
-           log->activity->cleaning.state == CLEANING_SWAP_RUNNING;
 }
 
 void log_unblock_delete(struct log *log)

@@ -347,8 +347,7 @@ struct log_read {
     struct err_text text;
     /* The remaining fields are private to the log. */
     void *log_task;
-    bool must_copy;         /* fetch responses hold too many files open, so copy the data */
-    bool awaits_truncation; /* the read must wait for a running truncation */
+    bool must_copy; /* fetch responses hold too many files open, so copy the data */
 };
 
 /* Reads whole batches, starting with the one that contains read->offset. Returns true if the result
@@ -369,8 +368,7 @@ struct log_lookup {
     int64_t found_timestamp_ms;
     int32_t leader_epoch;
     struct err_text text;
-    bool awaits_truncation; /* private: the lookup must wait for a running truncation */
-    bool awaits_repair;     /* private: the lookup must wait for the repair of a damaged range */
+    bool awaits_repair; /* private: the lookup must wait for the repair of a damaged range */
 };
 /* Finds the first local record whose timestamp is at least timestamp_ms, for ListOffsets. The
  * resulting offset is -1 if there is none. `done` is always called later, with ERR_CANCELLED if the

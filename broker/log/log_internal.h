@@ -4,8 +4,8 @@
  * gets its own struct task with copies and counted references, and its results are applied on the
  * event loop.
  *
- * Ordering: a log runs at most one write or truncation job at a time. A truncation also waits for
- * the log's rolls, deletions and compaction swaps. Syncs and reads run concurrently with them. */
+ * Ordering: a log runs at most one write or truncation job at a time. All other conflicts
+ * between jobs are decided by the arbiter (files/arbiter.h). */
 #ifndef BROKER_LOG_LOG_INTERNAL_H
 #define BROKER_LOG_LOG_INTERNAL_H
 
@@ -74,12 +74,6 @@ enum log_queue {
     LOG_QUEUES
 };
 
-/* The log's background disk jobs, which may run at the same time as its writes. */
-struct log_jobs {
-    struct env_queue *queues[LOG_QUEUES]; /* open only while the log has jobs */
-    int segment_changes; /* number of running segment rolls, deletions and compaction swaps */
-};
-
 enum truncation_state {
     TRUNCATION_NONE,
     TRUNCATION_TO_OFFSET, /* records at and above `offset` are being removed */
@@ -90,6 +84,7 @@ enum truncation_state {
  * complete when the segment files match them. */
 struct log_truncation {
     enum truncation_state state;
+    struct log_claim claim;
     bool running;            /* a job is changing the files */
     int64_t offset;          /* target of the latest truncation, or -1 */
     int64_t file_end_offset; /* a lower bound on the log end offset after the truncation */
@@ -129,17 +124,10 @@ struct log_expiry {
     int64_t next_id;
 };
 
-enum cleaning_state {
-    CLEANING_IDLE,
-    CLEANING_PAUSED,  /* between steps; the compaction can be cancelled immediately */
-    CLEANING_RUNNING, /* a worker thread is running a compaction step */
-    /* A compacted segment is about to replace the old ones. This cannot be cancelled. */
-    CLEANING_SWAP_PAUSED,
-    CLEANING_SWAP_RUNNING /* a worker is swapping the segment files */
-};
-
 struct log_cleaning {
-    enum cleaning_state state;
+    struct log_claim claim;
+    struct log_claim swap_claim;   /* While this is held, the compaction cannot be cancelled. */
+    bool running;                  /* A worker thread is running a step. */
     struct compaction *compaction; /* the compaction in progress, or NULL */
     bool cancelled;                /* stop compacting after the current step or segment swap */
 };
@@ -154,6 +142,7 @@ enum closing_state {
 /* The progress of log_close or log_delete. */
 struct log_closing {
     enum closing_state state;
+    struct log_claim claim;
     void (*closed)(void *ctx, enum err error, const struct err_text *text);
     void (*deleted)(void *ctx, enum err error);
     void *ctx;
@@ -169,25 +158,17 @@ struct log_activity {
     struct list tasks;
     struct log_pending_events events;
     struct log_writer writer;
-    struct log_jobs jobs;
+    struct log_arbiter arbiter;
+    struct env_queue *queues[LOG_QUEUES]; /* open only while the log has tasks */
     struct log_commit commit;
     struct journal_member journal;
     struct sync_member creation;    /* membership in a round that creates partition directories */
     struct sync_member epoch_write; /* membership in a round that writes leader-epoch-checkpoint */
+    struct log_claim epoch_claim;
     struct log_retention retention;
     struct log_expiry expiry;
     struct log_cleaning cleaning;
     struct log_closing closing;
-};
-
-/* The part of a move to another log directory that the rest of the log sees (move/log_move.c). */
-struct log_move_hooks {
-    bool suspends_cleaning;
-    bool paused; /* The log must not start any disk job. Appends stay in the write queue. */
-    struct list delayed_reads; /* read tasks that wait for the end of the pause */
-    /* Copies of segments with this or a higher base offset are stale. INT64_MAX if none is. */
-    int64_t truncated_to;
-    struct env_post wake;
 };
 
 struct log {
@@ -220,7 +201,7 @@ struct log {
     int64_t bytes;                    /* total size of the segments */
     /* incremented by every truncation, so that jobs can detect stale results */
     uint32_t generation;
-    uint32_t layout; /* incremented when segment files are rewritten */
+    uint32_t files_version; /* incremented whenever stored batches are replaced or removed */
 
     struct segment **segments; /* sorted by base offset; the last one is active */
     size_t segment_count;
@@ -237,8 +218,7 @@ struct log {
     struct log_opening *opening; /* NULL once the result has been reported */
     struct log_epoch_file epoch_file;
     struct log_removal removal;
-    struct log_move_hooks *move; /* NULL unless the log is moving to another log directory */
-    struct damage_list *damage;  /* NULL until the log needs it (repair/damage_list.h) */
+    struct damage_list *damage; /* NULL until the log needs it (repair/damage_list.h) */
 };
 
 extern const struct log_activity log_no_activity;
@@ -266,14 +246,6 @@ static inline struct log *active_log_of(struct list *node)
 {
     return CONTAINER_OF(node, struct log_activity, node)->log;
 }
-
-static inline bool log_is_paused(const struct log *log)
-{
-    return log->move != NULL && log->move->paused;
-}
-
-/* Returns true if a disk job of the log has been submitted and has not finished. */
-bool log_has_running_job(const struct log *log);
 
 /* Starts the job that loads the log's segments. Does nothing while an old partition of the same
  * name is still being renamed or removed from the checkpoint files, or while too many other logs
@@ -306,27 +278,19 @@ void log_report_change(const struct log *log); /* Calls log_events.changed. */
 void log_resize(struct log *log, int64_t added_bytes);
 void log_deliver_events(struct env_post *post);
 struct log_view log_view_of(const struct log *log);
+/* Returns true while the files may still hold batches above the log end offset. */
 bool log_is_truncating(const struct log *log);
-/* Returns true while the cleaner is replacing segment files. */
-bool log_is_swapping(const struct log *log);
 /* Returns the message of the error that failed the log, or an empty text. */
 const struct err_text *log_error_text(const struct log *log);
 struct segment *log_active_segment(const struct log *log); /* NULL if the log has no segments */
 /* Returns the index of the first segment that ends above `offset`, or segment_count if none
  * does. */
 size_t log_segment_index(const struct log *log, int64_t offset);
+/* Returns the index of the segment with this base offset, or segment_count if there is none. */
+size_t log_segment_by_base(const struct log *log, int64_t base_offset);
 /* Returns the index of the first segment that is not flushed. Segments are flushed in order. */
 size_t log_first_unflushed(const struct log *log);
 void log_add_segment(struct log *log, struct segment *segment);
-/* Returns true if a read must be repeated because it was cancelled or raced with a truncation or
- * compaction. `generation` and `layout` are the log's counters from when the read started. */
-bool log_read_is_stale(const struct log *log, uint32_t generation, uint32_t layout, enum err error);
-/* Returns true if a read failed while the log is being truncated. The read should then be retried
- * only after the truncation has finished. */
-bool log_read_hit_truncation(const struct log *log, enum err error);
-/* Delays a read task until the running truncation has finished. The task then completes
- * with ERR_CANCELLED, which makes the reader retry. */
-void log_wait_for_truncation(struct log *log, struct task *task);
 void log_destroy(struct log *log);
 /* Returns one of the log's serial queues, for submitting a task of the log at once. */
 struct env_queue *log_queue(struct log *log, enum log_queue kind);

@@ -60,39 +60,14 @@ static double dirty_ratio(const struct cleanable_range *d)
 
 static bool may_be_cleaned(const struct log *log)
 {
-    return log->state == LOG_OPEN && !log->failed && !log_is_truncating(log) &&
-           (log->move == NULL || !log->move->suspends_cleaning) && log->config->compacted &&
+    return log->config->compacted && arbiter_admits(log, ACCESS_COMPACT, NULL) &&
            log->producers_loaded && !log->producers->damage.found &&
-           log->activity->retention.checkpoint == 0 && log->activity->cleaning.compaction == NULL;
+           log->activity->retention.checkpoint == 0;
 }
 
-static bool swap_blocks_reads(const struct log *log)
+static bool is_swapping(const struct log *log)
 {
-    return log_is_swapping(log) && log->state == LOG_OPEN && !log->failed;
-}
-
-bool cleaner_delay_read(struct task *task, const struct segment *segment)
-{
-    if (log_is_paused(task->log)) {
-        list_push(&task->log->move->delayed_reads, &task->delay_node);
-        return true;
-    }
-    bool delayed = swap_blocks_reads(task->log) && segment->busy && segment->flushed;
-    if (delayed) {
-        list_push(&task->dir->cleaner.delayed_reads, &task->delay_node);
-    }
-    return delayed;
-}
-
-static void resume_reads(struct env_post *post)
-{
-    struct log_dir *dir = CONTAINER_OF(post, struct log_dir, cleaner.resume_post);
-    bool waits = dir->cleaner.log != NULL && swap_blocks_reads(dir->cleaner.log);
-    struct list *node = waits ? NULL : list_pop(&dir->cleaner.delayed_reads);
-    if (node != NULL) {
-        env_post(dir->env, post);
-        task_cancel(CONTAINER_OF(node, struct task, delay_node));
-    }
+    return log->activity->cleaning.swap_claim.access != ACCESS_NONE;
 }
 
 struct compaction_task {
@@ -117,11 +92,12 @@ static struct compaction *detach_compaction(struct log *log)
 {
     struct log_dir *dir = log->dir;
     struct compaction *c = log->activity->cleaning.compaction;
-    ASSERT(dir->cleaner.log == log && log->activity->cleaning.state == CLEANING_PAUSED);
+    ASSERT(dir->cleaner.log == log);
     env_timer_cancel(dir->env, &dir->cleaner.step_timer);
     dir->cleaner.log = NULL;
     log_activate(log)->cleaning.compaction = NULL;
-    log_activate(log)->cleaning.state = CLEANING_IDLE;
+    arbiter_release(log, &log_activate(log)->cleaning.swap_claim);
+    arbiter_release(log, &log_activate(log)->cleaning.claim);
     return c;
 }
 
@@ -159,32 +135,27 @@ static void end_compaction(struct log *log)
     task_submit(&task->task, dir->cleaner.queue);
 }
 
-static void check_cleaning(const struct log *log)
-{
-    bool active = log->activity->cleaning.state != CLEANING_IDLE;
-    ASSERT(active == (log->activity->cleaning.compaction != NULL) &&
-           active == (log->dir->cleaner.log == log));
-    ASSERT(!log_is_swapping(log) || log->activity->jobs.segment_changes > 0);
-}
-
 void cleaner_cancel(struct log *log)
 {
-    check_cleaning(log);
     if (log->activity->cleaning.compaction == NULL) {
         return;
     }
-    env_post(log->env, &log->dir->cleaner.resume_post);
-    if (log->activity->cleaning.state != CLEANING_PAUSED) {
+    if (log->activity->cleaning.running || is_swapping(log)) {
         log_activate(log)->cleaning.cancelled = true;
     } else {
         end_compaction(log);
     }
 }
 
+static void on_cancel(struct log *log, struct log_claim *claim)
+{
+    (void)claim;
+    cleaner_cancel(log);
+}
+
 void cleaner_discard(struct log *log)
 {
     if (log->activity->cleaning.compaction != NULL) {
-        log_activate(log)->cleaning.state = CLEANING_PAUSED;
         compaction_free(detach_compaction(log));
     }
 }
@@ -224,9 +195,8 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
     }
     offset_map_init(&c->map, (size_t)dir->cleaner.config.dedupe_buffer_bytes, secret);
     c->phase = COMPACTION_MAP;
-    log_activate(log)->cleaning.compaction = c;
-    log_activate(log)->cleaning.cancelled = false;
-    log_activate(log)->cleaning.state = CLEANING_PAUSED;
+    log_activate(log)->cleaning = (struct log_cleaning){.claim.cancel = on_cancel, .compaction = c};
+    arbiter_claim(log, &log_activate(log)->cleaning.claim, ACCESS_COMPACT, NULL);
     dir->cleaner.log = log;
     dir->cleaner.started++;
     log->entry->due_since = 0;
@@ -235,25 +205,23 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
 
 /* Returns true if the segments that the compaction is about to replace are unchanged and not in use
  * by another job. Sets *first to the index of the first of them. */
-static bool group_is_unchanged(const struct log *log, const struct compaction *c, size_t *first)
+static bool group_is_unchanged(struct log *log, const struct compaction *c, size_t *first)
 {
     *first = log_segment_index(log, c->sources[c->group].base_offset);
     size_t count = c->group_end - c->group;
-    if (*first + count >= log->segment_count || log_is_truncating(log)) {
+    if (*first + count >= log->segment_count) {
         return false;
     }
     for (size_t i = 0; i < count; i++) {
         const struct segment *segment = log->segments[*first + i];
-        if (segment->base_offset != c->sources[c->group + i].base_offset || segment->busy ||
-            !segment->flushed) {
+        if (segment->base_offset != c->sources[c->group + i].base_offset || !segment->flushed ||
+            !arbiter_request(log, ACCESS_SWAP, segment)) {
             return false;
         }
     }
     return true;
 }
 
-/* Prepares to swap in a compacted segment: marks the old segments as busy, and invalidates their
- * cached batch positions and any reads in flight. */
 static void begin_swap(struct log *log, size_t first)
 {
     const struct compaction *c = log->activity->cleaning.compaction;
@@ -263,28 +231,10 @@ static void begin_swap(struct log *log, size_t first)
         log->entry->first_dirty_offset = c->dirty_offset;
         dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     }
-    for (size_t i = c->group; i < c->group_end; i++) {
-        log->segments[first + i - c->group]->busy = true;
-    }
-    log->layout++;
+    struct log_claim *claim = &log_activate(log)->cleaning.swap_claim;
+    claim->segment_count = c->group_end - c->group;
+    arbiter_claim(log, claim, ACCESS_SWAP, log->segments[first]);
     position_cache_drop_before(&log->positions, c->sources[c->group_end - 1].end_offset);
-    log_activate(log)->jobs.segment_changes++;
-    log_activate(log)->cleaning.state = CLEANING_SWAP_PAUSED;
-}
-
-/* Clears the busy flag of the old segments after the swap to a compacted segment has failed. */
-static void abort_swap(struct log *log)
-{
-    const struct compaction *c = log->activity->cleaning.compaction;
-    size_t first = log_segment_index(log, c->sources[c->group].base_offset);
-    for (size_t i = c->group; i < c->group_end; i++) {
-        log->segments[first + i - c->group]->busy = false;
-    }
-    log_activate(log)->jobs.segment_changes--;
-    log_activate(log)->cleaning.state = CLEANING_PAUSED;
-    env_post(log->env, &log->dir->cleaner.resume_post);
-    /* Resume any truncation or deletion that was waiting for compaction to replace the segments. */
-    write_queue_schedule(log);
 }
 
 static void end_swap(struct log *log)
@@ -295,6 +245,7 @@ static void end_swap(struct log *log)
     int64_t end_offset = c->sources[c->group_end - 1].end_offset;
     struct segment *old = log->segments[first];
     ASSERT(old->base_offset == c->summary.base_offset && c->summary.end_offset <= end_offset);
+    arbiter_release(log, &log_activate(log)->cleaning.swap_claim);
     c->summary.flushed = true;
     struct segment *segment = segment_from_summary(&c->summary, old->created_ms);
     segment->modified_ms = log->segments[first + count - 1]->modified_ms;
@@ -313,12 +264,6 @@ static void end_swap(struct log *log)
     damage_list_remove(log, segment->base_offset, end_offset);
     txn_tracker_prune(&c->txns, &log_edit_producers(log)->aborted);
     producer_memory_recount(log);
-    log->layout++;
-    log_activate(log)->jobs.segment_changes--;
-    log_activate(log)->cleaning.state = CLEANING_PAUSED;
-    env_post(log->env, &log->dir->cleaner.resume_post);
-    /* Resume any truncation or deletion that was waiting for compaction to replace the segments. */
-    write_queue_schedule(log);
 }
 
 static void finish_compaction(struct log *log)
@@ -381,13 +326,10 @@ static void step_failed(struct log *log, struct task *task)
 {
     struct log_dir *dir = log->dir;
     err_wrap(&task->text, "cannot compact %s", log->name);
-    if (task->error == ERR_NO_SPACE && log_is_swapping(log) &&
+    if (task->error == ERR_NO_SPACE && is_swapping(log) &&
         log->activity->cleaning.compaction->swap_committed) {
         env_timer_after(dir->env, &dir->cleaner.step_timer, SWAP_RETRY_MS);
         return;
-    }
-    if (log_is_swapping(log)) {
-        abort_swap(log);
     }
     const struct compaction *c = log->activity->cleaning.compaction;
     bool is_damaged = task->error == ERR_CORRUPT && log->owner.events->damaged != NULL;
@@ -411,14 +353,12 @@ static void step_finished(struct task *task)
     struct log *log = task->log;
     struct compaction *c = log->activity->cleaning.compaction;
     size_t first = 0;
-    check_cleaning(log);
-    log_activate(log)->cleaning.state =
-        log_is_swapping(log) ? CLEANING_SWAP_PAUSED : CLEANING_PAUSED;
+    log_activate(log)->cleaning.running = false;
     if (task->error != ERR_NONE) {
         step_failed(log, task);
         return;
     }
-    if (log_is_swapping(log)) {
+    if (is_swapping(log)) {
         end_swap(log);
     }
     if (log->activity->cleaning.cancelled || log->state != LOG_OPEN || log->failed) {
@@ -450,11 +390,9 @@ static void submit_step(struct log *log)
     struct log_dir *dir = log->dir;
     struct compaction_task *task = task_new(sizeof *task, dir, log, &task_ops);
     task->clean = log->activity->cleaning.compaction;
-    ASSERT(log->activity->cleaning.state == CLEANING_PAUSED ||
-           log->activity->cleaning.state == CLEANING_SWAP_PAUSED);
-    log_activate(log)->cleaning.state =
-        log_is_swapping(log) ? CLEANING_SWAP_RUNNING : CLEANING_RUNNING;
-    task_submit(&task->task, cleaner_queue(dir));
+    ASSERT(!log->activity->cleaning.running);
+    log_activate(log)->cleaning.running = true;
+    arbiter_continue(&task->task, &log->activity->cleaning.claim, cleaner_queue(dir));
 }
 
 static void step_due(struct env_timer *timer)
@@ -546,13 +484,6 @@ void cleaner_on_checkpoint(struct log_dir *dir)
     if (log != NULL) {
         start_compaction(log, &d);
     }
-}
-
-void cleaner_init(struct log_dir *dir)
-{
-    dir->cleaner.config = log_cleaner_config_default();
-    list_init(&dir->cleaner.delayed_reads);
-    env_post_init(&dir->cleaner.resume_post, resume_reads);
 }
 
 void cleaner_start(struct log_dir *dir)

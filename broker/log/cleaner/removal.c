@@ -150,7 +150,7 @@ static void save_release(struct task *task)
 static void save_record(struct log *log)
 {
     static const struct task_ops task_ops = {save_run, save_finished, save_release};
-    if (!state_of(log)->changed || log->state != LOG_OPEN || log->failed || log_is_paused(log) ||
+    if (!state_of(log)->changed || !arbiter_admits(log, ACCESS_SMALL_FILE, NULL) ||
         !partition_ensure_created(log)) {
         return;
     }
@@ -158,7 +158,7 @@ static void save_record(struct log *log)
     encode_record(&state_of(log)->record, &task->content);
     edit_state(log)->changed = false;
     edit_state(log)->running_saves++;
-    task_submit(&task->task, cleaner_queue(log->dir));
+    arbiter_submit(&task->task, ACCESS_SMALL_FILE, NULL, cleaner_queue(log->dir));
 }
 
 static void update_record(struct log *log, const struct removal_record *record)

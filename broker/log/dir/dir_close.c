@@ -131,7 +131,6 @@ void log_dir_free(struct log_dir *dir)
     ASSERT(list_empty(&dir->active.logs));
     env_post_cancel(dir->env, &dir->active.release_post);
     env_post_cancel(dir->env, &dir->close.post);
-    env_post_cancel(dir->env, &dir->cleaner.resume_post);
     dir_drop_deletions(dir);
     remnants_free(&dir->remnants);
     env_tasks_free(&dir->tasks);

@@ -578,7 +578,7 @@ struct log_dir *log_dir_open(struct env *env, const char *path,
     dir_init_checkpoints(dir);
     sync_group_init(&dir->partition_creator, dir, &partition_create_ops, ENV_WORKER_LIFECYCLE);
     sync_group_init(&dir->epoch_writer, dir, &epoch_checkpoint_ops, ENV_WORKER_BULK);
-    cleaner_init(dir);
+    dir->cleaner.config = log_cleaner_config_default();
     dir->checkpoints.high_watermark_interval_ms = HIGH_WATERMARK_CHECKPOINT_MS;
     dir->checkpoints.recovery_interval_ms = RECOVERY_CHECKPOINT_MS;
     dir->checkpoint_queue = env_disk_queue_open(env, ENV_WORKER_COMMIT, dir->path);

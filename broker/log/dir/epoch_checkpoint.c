@@ -77,20 +77,14 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
                      log->epochs.entries[log->epochs.count - 1].start_offset < item->end_offset;
     }
     log->epoch_file.dirty = log->epoch_file.dirty || !up_to_date;
-    log_schedule_close_step(log);
-    if (!log->failed) {
-        epoch_checkpoint_schedule(log);
-        /* Resume any truncation that was waiting for leader-epoch-checkpoint to be written. */
-        write_queue_schedule(log);
-    }
+    arbiter_release(log, &log_activate(log)->epoch_claim);
+    epoch_checkpoint_schedule(log);
 }
 
 static bool needs_write(const struct log *log)
 {
-    if (!log->created || !log->epoch_file.dirty ||
-        log->activity->epoch_write.state == SYNC_RUNNING || log->failed || log_is_truncating(log) ||
-        (log->dir->space.full && !log->epoch_file.is_urgent) || log_is_paused(log) ||
-        log->state != LOG_OPEN) {
+    if (!log->created || !log->epoch_file.dirty || !arbiter_admits(log, ACCESS_EPOCHS, NULL) ||
+        (log->dir->space.full && !log->epoch_file.is_urgent)) {
         return false;
     }
     /* An epoch without records does not need to be written yet. */
@@ -123,6 +117,7 @@ static bool prepare_item(struct log *log, struct sync_item *item)
     if (!needs_write(log)) {
         return false;
     }
+    arbiter_claim(log, &log_activate(log)->epoch_claim, ACCESS_EPOCHS, NULL);
     item->end_offset = log->assigned;
     item->path = mem_strdup(log->path);
     log->epoch_file.writes++;

@@ -85,8 +85,9 @@ static enum err run_journal_round(struct sync_round *round, struct env_fs *fs,
  * open, because the files to sync are listed before the job starts. */
 static bool can_combine_write(const struct log *log)
 {
-    return log->config->flush_messages == 1 && !log->has_followers && log->state == LOG_OPEN &&
-           !log_is_truncating(log) && log->activity->writer.sync.state == SYNC_IDLE &&
+    return log->config->flush_messages == 1 && !log->has_followers &&
+           arbiter_admits(log, ACCESS_STATE, NULL) &&
+           log->activity->writer.sync.state == SYNC_IDLE &&
            write_queue_first(log)->segment->file != NULL &&
            log->dir->appends.unwritten_bytes <= COMBINED_WRITE_MAX_BYTES &&
            list_empty(&log->dir->files.waiting_logs);
@@ -271,9 +272,9 @@ static void arm_flush_timer(struct log *log)
  * which may be waiting for a synced file to be closed. */
 static bool may_be_synced(const struct log *log)
 {
-    bool steady = log->state == LOG_OPEN && !log_is_truncating(log);
+    bool steady = arbiter_admits(log, ACCESS_STATE, NULL);
     bool writable = log->state == LOG_OPEN || log->state == LOG_CLOSING;
-    return !log->failed && !log_is_paused(log) &&
+    return !log->failed && arbiter_admits(log, ACCESS_APPEND, NULL) &&
            (steady || (writable && !list_empty(&log->activity->writer.batches)));
 }
 

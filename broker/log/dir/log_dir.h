@@ -141,9 +141,7 @@ struct dir_cleaner {
     uint64_t started; /* the number of compactions */
     /* Sequence number of the recovery point checkpoint that the cleaner is waiting for, or 0. */
     uint64_t checkpoint;
-    struct env_queue *queue;   /* job queue for compaction; created on first use */
-    struct list delayed_reads; /* reads that wait for a compacted segment to be swapped in */
-    struct env_post resume_post;
+    struct env_queue *queue; /* job queue for compaction; created on first use */
 };
 
 struct dir_expiry {
@@ -286,7 +284,6 @@ void dir_drop_deletions(struct log_dir *dir);
 /* Starts all delayed deletions immediately. */
 void dir_run_deletions_now(struct log_dir *dir);
 
-void cleaner_init(struct log_dir *dir);
 void cleaner_start(struct log_dir *dir);
 void cleaner_stop(struct log_dir *dir);
 struct env_queue *cleaner_queue(struct log_dir *dir); /* The queue runs its jobs in order. */
@@ -297,9 +294,6 @@ void cleaner_on_checkpoint(struct log_dir *dir);
 void cleaner_cancel(struct log *log);
 /* Frees the log's compaction immediately, without removing its temporary files. */
 void cleaner_discard(struct log *log);
-/* Delays a read if compaction is replacing `segment` or the log is paused, and returns true in that
- * case. Afterwards, the read task completes with ERR_CANCELLED so that the reader retries. */
-bool cleaner_delay_read(struct task *task, const struct segment *segment);
 
 /* Moves the scrubber past a partition that is about to be removed from the table. */
 void scrubber_forget_entry(struct log_dir *dir, const struct dir_entry *entry);

@@ -1,8 +1,8 @@
 /* Rebuilds the derived files of one segment of an open log.
  *
  * Happy path: a first job scans the segment, compares the files with it, and prepares their new
- * content. It holds up nothing but the log's other bulk jobs. A second, short job marks the segment
- * as busy and replaces the damaged files atomically.
+ * content. It holds up nothing but the log's other bulk jobs. A second, short job claims the
+ * segment and replaces the damaged files atomically.
  *
  * Failure modes: if the segment changes between the jobs, is damaged, or the disk is full, the
  * files stay as they are until the next request. Readers never rely on them (format/index_file.h).
@@ -19,8 +19,6 @@ enum { RETRY_AFTER_MS = 60000 };
 
 struct scan_task {
     struct task task;
-    uint32_t generation;
-    uint32_t layout;
     int64_t *bases; /* the base offsets of the log's segments, up to the one to scan */
     size_t base_count;
     int64_t start_offset;
@@ -54,18 +52,8 @@ void log_report_rebuilt_files(struct log *log, const struct rebuilt_files *files
 
 static struct segment *find_segment(const struct log *log, int64_t base_offset)
 {
-    /* An empty segment ends at its base offset, so the search passes it. */
-    size_t i = log_segment_index(log, base_offset - 1);
-    while (i < log->segment_count && log->segments[i]->base_offset < base_offset) {
-        i++;
-    }
-    return i < log->segment_count && log->segments[i]->base_offset == base_offset ? log->segments[i]
-                                                                                  : NULL;
-}
-
-static bool may_start_job(const struct log *log)
-{
-    return log->state == LOG_OPEN && !log->failed && !log_is_truncating(log) && !log_is_paused(log);
+    size_t i = log_segment_by_base(log, base_offset);
+    return i < log->segment_count ? log->segments[i] : NULL;
 }
 
 /* An empty snapshot or transaction index is removed. */
@@ -104,9 +92,7 @@ static void write_finished(struct task *task)
     struct write_task *t = CONTAINER_OF(task, struct write_task, task);
     struct log *log = task->log;
     struct segment *segment = find_segment(log, t->base_offset);
-    ASSERT(segment != NULL && segment->busy);
-    segment->busy = false;
-    log_activate(log)->jobs.segment_changes--;
+    ASSERT(segment != NULL);
     log_report_rebuilt_files(log, &t->rebuilt);
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot rebuild the indexes of %s", log->name);
@@ -117,7 +103,6 @@ static void write_finished(struct task *task)
     } else if (task->error != ERR_NONE) {
         log_report(log, LOGGER_WARN, "%s; will retry later", task->text.text);
     }
-    write_queue_schedule(log);
 }
 
 static void write_release(struct task *task)
@@ -149,12 +134,10 @@ static void submit_write(struct log *log, struct segment *segment, struct scan_t
                 &t->contents[DERIVED_TXN_INDEX]);
     t->contents[DERIVED_SNAPSHOT] = scan->snapshot;
     scan->snapshot = (struct bytes){0};
-    segment->busy = true;
-    log_activate(log)->jobs.segment_changes++;
     if (!segment->flushed) {
         log->entry->clean = false; /* Closing must write files that match the manifest. */
     }
-    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_submit(&t->task, ACCESS_INDEX, segment, log_queue(log, LOG_QUEUE_BULK));
 }
 
 static enum err scan_batches(struct scan_task *t, struct env_fs *fs, struct env_file *file)
@@ -231,8 +214,8 @@ static void scan_finished(struct task *task)
         return;
     }
     segment->rebuild_after_ms = 0;
-    if (!may_start_job(log) || log_read_is_stale(log, t->generation, t->layout, task->error) ||
-        segment->busy || segment->flushed != t->flushed) {
+    if (task_is_stale(task, task->error) || !arbiter_admits(log, ACCESS_SCAN, segment) ||
+        segment->flushed != t->flushed) {
         return;
     }
     if (task->error != ERR_NONE) {
@@ -255,15 +238,13 @@ static void scan_release(struct task *task)
 void log_rebuild_derived_files(struct log *log, int64_t base_offset)
 {
     static const struct task_ops task_ops = {scan_run, scan_finished, scan_release};
-    struct segment *segment = may_start_job(log) ? find_segment(log, base_offset) : NULL;
-    if (segment == NULL || !segment->exists || segment->busy ||
+    struct segment *segment = find_segment(log, base_offset);
+    if (segment == NULL || !segment->exists || !arbiter_admits(log, ACCESS_SCAN, segment) ||
         env_now_ms(log->env) < segment->rebuild_after_ms) {
         return;
     }
     segment->rebuild_after_ms = INT64_MAX;
     struct scan_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
-    t->generation = log->generation;
-    t->layout = log->layout;
     t->bases = mem_array(log->segment_count, sizeof *t->bases);
     do {
         t->bases[t->base_count] = log->segments[t->base_count]->base_offset;
@@ -274,5 +255,5 @@ void log_rebuild_derived_files(struct log *log, int64_t base_offset)
     t->index_interval_bytes = log->config->index_interval_bytes;
     t->flushed = segment->flushed;
     t->summary = segment_summary_empty(base_offset);
-    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_submit(&t->task, ACCESS_SCAN, segment, log_queue(log, LOG_QUEUE_BULK));
 }

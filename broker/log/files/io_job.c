@@ -23,10 +23,6 @@ void dir_mark_write_failure(struct env_fs *fs, const char *dir_path)
 static void task_run(void *self, struct env_fs *fs)
 {
     struct task *task = self;
-    if (task->skip_run) {
-        task->error = ERR_CANCELLED;
-        return;
-    }
     task->ops->run(task, fs);
     if (task->error == ERR_IO) {
         dir_mark_write_failure(fs, task->dir->path);
@@ -39,7 +35,7 @@ static void task_done(void *self)
     struct log *log = task->log;
     struct log_dir *dir = task->dir;
     if (log != NULL) {
-        log_schedule_close_step(log);
+        arbiter_on_task_done(task);
     }
     if (log == NULL && dir->close.state != DIR_CLOSE_NONE) {
         env_post(dir->env, &dir->close.post);
@@ -61,6 +57,7 @@ void *task_new(size_t size, struct log_dir *dir, struct log *log, const struct t
     task->dir = dir;
     task->log = log;
     task->ops = ops;
+    task->files_version = log != NULL ? log->files_version : 0;
     task->path = log != NULL ? log->path : dir->path;
     list_init(&task->delay_node);
     return task;
@@ -69,7 +66,7 @@ void *task_new(size_t size, struct log_dir *dir, struct log *log, const struct t
 void task_submit(struct task *task, struct env_queue *queue)
 {
     ASSERT(task->ops->run != NULL && task->ops->finished != NULL);
-    ASSERT(queue != NULL);
+    ASSERT(queue != NULL && task->log == NULL);
     env_job_submit(task->dir->env, queue, &task->base.job);
 }
 
@@ -87,25 +84,25 @@ struct env_queue *log_queue(struct log *log, enum log_queue kind)
         [LOG_QUEUE_BULK] = ENV_WORKER_BULK,
         [LOG_QUEUE_READ] = ENV_WORKER_READ,
     };
-    if (log->activity->jobs.queues[kind] == NULL) {
-        log_activate(log)->jobs.queues[kind] =
+    if (log->activity->queues[kind] == NULL) {
+        log_activate(log)->queues[kind] =
             env_disk_queue_open(log->env, workers[kind], log->dir->path);
     }
-    return log->activity->jobs.queues[kind];
+    return log->activity->queues[kind];
 }
 
 void log_close_queues(struct log *log)
 {
     for (int i = 0; i < LOG_QUEUES; i++) {
-        if (log->activity->jobs.queues[i] != NULL) {
-            env_queue_close(log->env, log->activity->jobs.queues[i]);
-            log_activate(log)->jobs.queues[i] = NULL;
+        if (log->activity->queues[i] != NULL) {
+            env_queue_close(log->env, log->activity->queues[i]);
+            log_activate(log)->queues[i] = NULL;
         }
     }
 }
 
-void log_wait_for_truncation(struct log *log, struct task *task)
+bool task_is_stale(const struct task *task, enum err error)
 {
-    task->skip_run = true;
-    task_submit(task, log_queue(log, LOG_QUEUE_LIFECYCLE));
+    return task->files_version != task->log->files_version || error == ERR_CANCELLED ||
+           (error != ERR_NONE && task->log->truncation->running);
 }

@@ -3,16 +3,18 @@
 #define BROKER_LOG_FILES_IO_JOB_H
 
 #include "broker/env/worker_task.h"
+#include "broker/log/files/arbiter.h"
 
 struct task {
     struct env_task base;
     const struct task_ops *ops;
-    /* List entry for a read that is waiting while compaction replaces its segment. */
-    struct list delay_node;
+    struct list delay_node; /* links a task that waits, and will complete without running */
     struct log_dir *dir;
-    struct log *log;  /* NULL if the directory owns the task */
-    const char *path; /* the partition or log directory; worker threads may read it */
-    bool skip_run;    /* complete with ERR_CANCELLED instead of running */
+    struct log *log;        /* NULL if the directory owns the task */
+    const char *path;       /* the partition or log directory; worker threads may read it */
+    enum log_access access; /* ACCESS_NONE until a log's task is submitted */
+    struct log_claim claim;
+    uint32_t files_version; /* the log's, when the task was created */
     enum err error;
     struct err_text text;
 };
@@ -27,7 +29,11 @@ struct task_ops {
 /* Allocates `size` zeroed bytes that begin with a struct task. The task belongs to `log`, or to
  * `dir` if `log` is NULL. It is freed after `finished`, or with its owner. */
 void *task_new(size_t size, struct log_dir *dir, struct log *log, const struct task_ops *ops);
+/* Submits a task of a log directory. Those of a log go through its arbiter. */
 void task_submit(struct task *task, struct env_queue *queue);
+/* Returns true if a log's task, which read files and ended with `error`, did not run or may have
+ * seen them change. */
+bool task_is_stale(const struct task *task, enum err error);
 /* Completes a task that was never submitted, with ERR_CANCELLED. */
 void task_cancel(struct task *task);
 

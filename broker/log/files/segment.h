@@ -2,6 +2,7 @@
 #ifndef BROKER_LOG_FILES_SEGMENT_H
 #define BROKER_LOG_FILES_SEGMENT_H
 
+#include "broker/log/files/arbiter.h"
 #include "broker/log/format/segment_file.h"
 
 /* The producer snapshot at the end offset of a rolled segment. */
@@ -31,10 +32,10 @@ struct segment {
     bool name_dirty;         /* the new file's directory entry needs a sync */
     bool sealed;             /* the segment was rolled and accepts no more batches */
     bool flushed;            /* the segment is rolled and synced; its indexes are only on disk */
-    bool busy;               /* a roll, deletion, compaction or rebuild job is using it */
     /* True if the file has not been used since the last periodic check for idle files. The next
      * check closes it. */
     bool idle;
+    enum log_access access; /* that of the claim on the segment; only the arbiter sets it */
     enum snapshot_state snapshot;
     struct producer_table *producers; /* the content of a pending snapshot, or NULL */
     struct segment_index index;

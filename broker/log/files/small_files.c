@@ -144,7 +144,7 @@ static void log_check_release(struct task *task)
 void log_check_small_files(struct log *log)
 {
     static const struct task_ops task_ops = {log_check_run, log_check_finished, log_check_release};
-    if (log->state != LOG_OPEN || log->failed || !log->created || log_is_paused(log) ||
+    if (!log->created || !arbiter_admits(log, ACCESS_SMALL_FILE, NULL) ||
         log->activity->epoch_write.state != SYNC_IDLE) {
         return;
     }
@@ -158,7 +158,7 @@ void log_check_small_files(struct log *log)
     t->expects_epochs =
         log->epochs.count > 0 && log->epochs.entries[0].start_offset < log->epoch_file.end_offset;
     /* Rolls use this queue too, so no snapshot is being written while the job runs. */
-    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_submit(&t->task, ACCESS_SMALL_FILE, NULL, log_queue(log, LOG_QUEUE_BULK));
 }
 
 void dir_report_rebuilt_files(struct log_dir *dir, const struct rebuilt_files *files)

@@ -10,7 +10,7 @@
  *  1. A record below log->durable is synced in its segment, or is in an unreleased entry.
  *  2. Offset checkpoints stay below unreleased entries, so they never rely on the journal, and
  *     compaction, which stays below the recovery point, never rewrites a segment that has any.
- *  3. Any other change of a segment's bytes or name first waits for journal_release().
+ *  3. The arbiter admits any other change of a segment's size or name only after journal_release().
  *  4. A log with unreleased entries keeps its files open, so that the checkpoint sees every
  *     write-back error.
  *  5. A log has entries only while its marker file is durable (format/journal_file.h). */

@@ -244,8 +244,7 @@ static void release_entries(struct log *log)
         journal_remove_log(log);
         file_cache_on_sync(log);
     }
-    write_queue_schedule(log);
-    log_schedule_close_step(log);
+    arbiter_wake(log);
 }
 
 static void checkpoint_finished(struct task *task)

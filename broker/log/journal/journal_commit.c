@@ -49,9 +49,8 @@ static bool may_use_journal(const struct log *log)
 {
     const struct log_dir *dir = log->dir;
     return dir->journal.configured_bytes > 0 && log->config->flush_messages == 1 &&
-           log->commit_worker == ENV_WORKER_COMMIT && log->state == LOG_OPEN &&
-           !log_is_truncating(log) && !log_is_paused(log) && !dir->shutting_down &&
-           list_empty(&dir->files.waiting_logs);
+           log->commit_worker == ENV_WORKER_COMMIT && arbiter_admits(log, ACCESS_STATE, NULL) &&
+           !dir->shutting_down && list_empty(&dir->files.waiting_logs);
 }
 
 static bool is_small(const struct log *log, int64_t added_bytes)

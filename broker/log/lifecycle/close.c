@@ -125,24 +125,8 @@ static void submit_final_flush(struct log *log)
     }
     task->sync = !dir_prefers_sync_all(log->dir, HASH_COUNT(log->dir->entries));
     log->dir->close.needs_sync = log->dir->close.needs_sync || !task->sync;
-    task_submit(&task->task, log_queue(log, LOG_QUEUE_LIFECYCLE));
-}
-
-bool log_has_running_job(const struct log *log)
-{
-    LIST_FOREACH(node, &log->activity->tasks) {
-        if (list_empty(&CONTAINER_OF(node, struct task, base.node)->delay_node)) {
-            return true;
-        }
-    }
-    return log->activity->writer.busy || log->activity->commit.sync.state == SYNC_RUNNING ||
-           log->activity->creation.state == SYNC_RUNNING ||
-           log->activity->epoch_write.state == SYNC_RUNNING;
-}
-
-static bool is_idle(const struct log *log)
-{
-    return list_empty(&log->activity->tasks) && !log_has_running_job(log);
+    arbiter_continue(&task->task, &log->activity->closing.claim,
+                     log_queue(log, LOG_QUEUE_LIFECYCLE));
 }
 
 static void finish_close(struct log *log)
@@ -185,11 +169,8 @@ static void check_closing(const struct log *log)
 void log_close_step(struct log *log)
 {
     check_closing(log);
-    if (log->move != NULL) {
-        env_post(log->dir->env, &log->move->wake); /* The move ends first. */
-        return;
-    }
-    if (log->state == LOG_OPEN || !journal_release(log, INT64_MAX) || !is_idle(log) ||
+    if (log->state == LOG_OPEN || !arbiter_request(log, ACCESS_CLOSE, NULL) ||
+        !list_empty(&log->activity->tasks) ||
         log->activity->closing.state == CLOSING_AWAITS_SPACE) {
         return;
     }
@@ -216,11 +197,11 @@ void log_close(struct log *log,
     ASSERT(log->state == LOG_OPEN);
     ASSERT(done != NULL);
     log->state = LOG_CLOSING;
-    cleaner_cancel(log);
+    arbiter_claim(log, &log_activate(log)->closing.claim, ACCESS_CLOSE, NULL);
     log_activate(log)->closing.closed = done;
     log_activate(log)->closing.ctx = ctx;
     group_commit_cancel(log);
-    log_schedule_close_step(log);
+    arbiter_wake(log);
 }
 
 struct delete_task {
@@ -307,7 +288,7 @@ static void delete_submit(struct log *log)
     /* Change the state, so that the deletion job is not submitted a second time. */
     log->state = LOG_BROKEN;
     cleaner_discard(log);
-    task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_continue(&task->task, &log->activity->closing.claim, log_queue(log, LOG_QUEUE_BULK));
 }
 
 void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *ctx)
@@ -315,11 +296,11 @@ void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *
     ASSERT(log->state == LOG_OPEN);
     ASSERT(done != NULL);
     log->state = LOG_DELETING;
-    cleaner_cancel(log);
+    arbiter_claim(log, &log_activate(log)->closing.claim, ACCESS_CLOSE, NULL);
     log_activate(log)->closing.deleted = done;
     log_activate(log)->closing.ctx = ctx;
     write_queue_drop(log, -1);
     sync_group_leave(&log_activate(log)->creation);
     group_commit_cancel(log);
-    log_schedule_close_step(log);
+    arbiter_wake(log);
 }

@@ -302,11 +302,12 @@ void log_open_step(struct log *log)
                 dir->path);
     }
     copy_entry(load, log);
-    task_submit(&load->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_submit(&load->task, ACCESS_LOAD, NULL, log_queue(log, LOG_QUEUE_BULK));
 }
 
 void log_destroy(struct log *log)
 {
+    cleaner_discard(log);
     env_post_cancel(log->env, &log_activate(log)->events.post);
     env_post_cancel(log->env, &log_activate(log)->closing.post);
     env_post_cancel(log->env, &log_activate(log)->writer.post);
@@ -316,7 +317,6 @@ void log_destroy(struct log *log)
     sync_group_leave(&log_activate(log)->epoch_write);
     list_remove(&log_activate(log)->writer.file_wait_node);
     file_cache_unreserve(log);
-    cleaner_discard(log);
     env_tasks_free(&log_activate(log)->tasks);
     write_queue_drop(log, -1);
     for (size_t i = 0; i < log->segment_count; i++) {

@@ -10,6 +10,7 @@ void log_fail_alone(struct log *log, enum err error, const struct err_text *text
     }
     log->dir->close.unclean = true;
     cleaner_cancel(log);
+    arbiter_wake(log);
     log->failed = true;
     log->error = error;
     log->error_text = mem_alloc(sizeof *log->error_text);

@@ -25,7 +25,10 @@ enum move_phase {
 };
 
 struct log_move {
-    struct log_move_hooks hooks;
+    struct log_claim claim;
+    struct log_claim copy_claim;   /* held once the move has its turn */
+    struct log_claim switch_claim; /* held from MOVE_DRAINING on */
+    struct env_post wake;
     struct log *log;
     struct log_dir *destination;
     const struct log_move_events *events;
@@ -53,10 +56,11 @@ void log_move_free(struct log_move *move)
 {
     struct move_files *files = &move->files;
     struct env *env = move->destination->env;
-    move->log->move = NULL;
-    list_remove(&move->hooks.delayed_reads);
+    arbiter_release(move->log, &move->switch_claim);
+    arbiter_release(move->log, &move->copy_claim);
+    arbiter_release(move->log, &move->claim);
     env_timer_cancel(env, &move->timer);
-    env_post_cancel(env, &move->hooks.wake);
+    env_post_cancel(env, &move->wake);
     env_queue_close(env, move->queue);
     mem_free(files->source);
     mem_free(files->retired);
@@ -68,16 +72,11 @@ void log_move_free(struct log_move *move)
     mem_free(move);
 }
 
-/* Restarts the disk work that was held back while the log was paused. */
-static void resume_log(struct log *log, struct list *delayed_reads)
+/* Undoes what pause_log() has cancelled. */
+static void resume_syncs(struct log *log)
 {
-    write_queue_schedule(log);
     group_commit_schedule(log);
     epoch_checkpoint_schedule(log);
-    struct list *node;
-    while ((node = list_pop(delayed_reads)) != NULL) {
-        task_cancel(CONTAINER_OF(node, struct task, delay_node));
-    }
 }
 
 static void end_move(struct log_move *move, enum err error, const struct err_text *text)
@@ -85,13 +84,9 @@ static void end_move(struct log_move *move, enum err error, const struct err_tex
     struct log *log = move->log;
     const struct log_move_events *events = move->events;
     void *ctx = move->ctx;
-    struct list delayed_reads;
-    list_init(&delayed_reads);
-    list_splice(&delayed_reads, &move->hooks.delayed_reads);
     log_move_free(move);
     events->ended(ctx, error, text);
-    resume_log(log, &delayed_reads);
-    log_schedule_close_step(log);
+    resume_syncs(log);
 }
 
 static void abandon(struct log_move *move, enum err error, const struct err_text *text)
@@ -142,16 +137,16 @@ static enum err check_interrupted(const struct log_move *move, struct err_text *
 static bool source_has_changed(const struct log_move *move, enum err error)
 {
     return move->phase == MOVE_COPYING && (error == ERR_NOT_FOUND || error == ERR_CORRUPT) &&
-           (move->hooks.truncated_to != INT64_MAX ||
+           (move->claim.changed_from != INT64_MAX ||
             (error == ERR_NOT_FOUND && move->files.segment.base_offset < move->log->local_start));
 }
 
 static void resume_copying(struct log_move *move)
 {
     move->phase = MOVE_COPYING;
-    move->hooks.paused = false;
+    arbiter_release(move->log, &move->switch_claim);
     move->caught_up = false;
-    resume_log(move->log, &move->hooks.delayed_reads);
+    resume_syncs(move->log);
 }
 
 /* Returns true if the segment that could not be copied is damaged, and may yet be repaired. */
@@ -183,7 +178,7 @@ static void job_finished(struct task *task)
     struct log_move *move = t->move;
     bool source_failed = move->files.source_failed;
     move->busy = false;
-    env_post(task->dir->env, &move->hooks.wake);
+    env_post(task->dir->env, &move->wake);
     if (task->error == ERR_NONE) {
         t->succeeded(move);
     } else if (!source_failed || !(source_has_changed(move, task->error) ||
@@ -247,10 +242,10 @@ static size_t find_stale_copy(struct log_move *move)
     const struct log *log = move->log;
     const struct move_files *files = &move->files;
     size_t count = files->copy_count;
-    if (count > 0 && files->copies[count - 1].base_offset >= move->hooks.truncated_to) {
+    if (count > 0 && files->copies[count - 1].base_offset >= move->claim.changed_from) {
         return count - 1;
     }
-    move->hooks.truncated_to = INT64_MAX;
+    move->claim.changed_from = INT64_MAX;
     return count > 0 && files->copies[0].base_offset < log->segments[0]->base_offset ? 0 : count;
 }
 
@@ -387,19 +382,19 @@ static void complete_copy(struct log_move *move)
 static void pause_log(struct log_move *move)
 {
     move->phase = MOVE_DRAINING;
-    move->hooks.paused = true;
+    arbiter_claim(move->log, &move->switch_claim, ACCESS_SWITCH, NULL);
     group_commit_cancel(move->log);
     sync_group_leave(&log_activate(move->log)->writer.sync);
     sync_group_leave(&log_activate(move->log)->epoch_write);
-    env_post(move->destination->env, &move->hooks.wake);
+    env_post(move->destination->env, &move->wake);
 }
 
 static void drain(struct log_move *move)
 {
     struct log *log = move->log;
-    if (log_is_truncating(log)) {
+    if (!arbiter_admits(log, ACCESS_COPY, NULL)) {
         resume_copying(move);
-    } else if (!journal_release(log, INT64_MAX) || log_has_running_job(log)) {
+    } else if (!arbiter_request(log, ACCESS_SWITCH, NULL)) {
         env_timer_after(log->dir->env, &move->timer, PAUSED_POLL_MS);
     } else if (!submit_copy(move, LOG_MOVE_STEP_MAX_BYTES)) {
         complete_copy(move);
@@ -408,7 +403,7 @@ static void drain(struct log_move *move)
 
 static void advance(struct env_post *post)
 {
-    struct log_move *move = CONTAINER_OF(post, struct log_move, hooks.wake);
+    struct log_move *move = CONTAINER_OF(post, struct log_move, wake);
     struct env *env = move->destination->env;
     struct err_text text;
     if (move->busy) {
@@ -447,9 +442,14 @@ static void advance(struct env_post *post)
     }
 }
 
+static void on_cancel(struct log *log, struct log_claim *claim)
+{
+    env_post(log->env, &CONTAINER_OF(claim, struct log_move, claim)->wake);
+}
+
 static void on_timer(struct env_timer *timer)
 {
-    advance(&CONTAINER_OF(timer, struct log_move, timer)->hooks.wake);
+    advance(&CONTAINER_OF(timer, struct log_move, timer)->wake);
 }
 
 bool log_move_continue(struct log_move *move, int64_t max_bytes)
@@ -460,12 +460,13 @@ bool log_move_continue(struct log_move *move, int64_t max_bytes)
         return move->phase != MOVE_CREATING;
     }
     if (check_interrupted(move, &text) != ERR_NONE) {
-        env_post(log->dir->env, &move->hooks.wake);
+        env_post(log->dir->env, &move->wake);
         return false;
     }
-    move->hooks.suspends_cleaning = true;
-    cleaner_cancel(log);
-    if (log_is_truncating(log) || log_is_swapping(log)) {
+    if (move->copy_claim.access == ACCESS_NONE) {
+        arbiter_claim(log, &move->copy_claim, ACCESS_COPY, NULL);
+    }
+    if (!arbiter_request(log, ACCESS_COPY, NULL)) {
         return false;
     }
     move->caught_up = false;
@@ -480,7 +481,8 @@ struct log_move *log_move_start(struct log *log, struct log_dir *destination,
 {
     const char *topic = log->entry->topic;
     int32_t partition = log->entry->partition;
-    ASSERT(log->state == LOG_OPEN && log->move == NULL && destination != log->dir);
+    ASSERT(log->state == LOG_OPEN && arbiter_admits(log, ACCESS_MOVE, NULL) &&
+           destination != log->dir);
     struct log_move *move = mem_zalloc(sizeof *move);
     move->log = log;
     move->destination = destination;
@@ -496,18 +498,17 @@ struct log_move *log_move_start(struct log *log, struct log_dir *destination,
     move->files.future = dir_unique_path(destination, topic, partition, "-future");
     move->queue = env_disk_queue_open(destination->env, ENV_WORKER_BULK, destination->path);
     move->timer.fire = on_timer;
-    move->hooks.truncated_to = INT64_MAX;
-    list_init(&move->hooks.delayed_reads);
-    env_post_init(&move->hooks.wake, advance);
-    env_post(destination->env, &move->hooks.wake);
-    log->move = &move->hooks;
+    env_post_init(&move->wake, advance);
+    env_post(destination->env, &move->wake);
+    move->claim.cancel = on_cancel;
+    arbiter_claim(log, &move->claim, ACCESS_MOVE, NULL);
     return move;
 }
 
 void log_move_cancel(struct log_move *move)
 {
     move->cancelled = true;
-    env_post(move->destination->env, &move->hooks.wake);
+    env_post(move->destination->env, &move->wake);
 }
 
 int64_t log_move_copied_bytes(const struct log_move *move)

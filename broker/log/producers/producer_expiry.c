@@ -32,7 +32,7 @@ static void run_step(struct env_timer *timer)
 void log_expire_producers(struct log *log)
 {
     ASSERT(log->state == LOG_OPEN);
-    if (log->failed || log_is_truncating(log) || log_is_paused(log)) {
+    if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
         return;
     }
     struct dir_expiry *expiry = &log->dir->expiry;

@@ -12,7 +12,7 @@
 
 struct snapshot_task {
     struct task task;
-    struct segment *segment; /* It is busy, so it outlives the job. */
+    struct segment *segment; /* The job's claim keeps it in the log. */
     const struct producer_table *producers;
     int64_t offset;
 };
@@ -138,8 +138,6 @@ static void snapshot_finished(struct task *task)
 {
     struct snapshot_task *t = CONTAINER_OF(task, struct snapshot_task, task);
     struct log *log = task->log;
-    log_activate(log)->jobs.segment_changes--;
-    t->segment->busy = false;
     snapshot_end(t->segment, task->error == ERR_NONE ? SNAPSHOT_SETTLED : SNAPSHOT_SKIPPED);
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot write the producer snapshot of %s", log->name);
@@ -149,7 +147,6 @@ static void snapshot_finished(struct task *task)
     } else if (task->error != ERR_NONE) {
         log_fail(log, task->error, &task->text);
     }
-    write_queue_schedule(log);
 }
 
 /* Writes the snapshot of a segment that was flushed without one. */
@@ -160,24 +157,21 @@ static void submit_snapshot(struct log *log, struct segment *segment)
     t->segment = segment;
     t->producers = segment->producers;
     t->offset = segment->end_offset;
-    segment->busy = true;
-    log_activate(log)->jobs.segment_changes++;
-    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_submit(&t->task, ACCESS_SNAPSHOT, segment, log_queue(log, LOG_QUEUE_BULK));
 }
 
 void snapshot_cover_segments(struct log *log, size_t count)
 {
-    ASSERT(!log_is_truncating(log));
     if (count == 0 || next_with_snapshot(log, count - 1) != NULL || has_large_pending(log) ||
-        log->producers->damage.found || !log->producers_loaded || log->move != NULL ||
-        log->dir->space.full) {
+        log->producers->damage.found || !log->producers_loaded ||
+        !arbiter_admits(log, ACCESS_SNAPSHOT, log_active_segment(log)) || log->dir->space.full) {
         return;
     }
     /* The state in memory is that of the log's end, so a segment has to end there. */
     write_queue_roll(log, log_active_segment(log)->end_offset);
     write_queue_schedule(log);
     struct segment *last = log->segments[log->segment_count - 2];
-    if (last->snapshot == SNAPSHOT_SKIPPED && !last->busy) {
+    if (last->snapshot == SNAPSHOT_SKIPPED && arbiter_admits(log, ACCESS_SNAPSHOT, last)) {
         begin_snapshot(log, last);
         if (last->flushed) {
             submit_snapshot(log, last);

@@ -24,8 +24,6 @@ struct lookup_task {
     struct env_file *file;
     int64_t from;        /* file position to start at; -1 to search the index files */
     int64_t from_offset; /* the offset to start at in a MAX_TIMESTAMP search */
-    uint32_t generation;
-    uint32_t layout;
     int64_t timestamp_ms;
     bool largest;
     bool is_first_candidate; /* this is the first segment of a MAX_TIMESTAMP search */
@@ -263,10 +261,9 @@ static void lookup_finished(struct task *task)
     }
     /* If the log start offset has advanced, the error may only mean that the segment was
      * deleted. */
-    if (log_read_is_stale(log, t->generation, t->layout, task->error) ||
+    if (task_is_stale(task, task->error) ||
         (task->error != ERR_NONE && t->start_offset != log->local_start)) {
         lookup->offset = -1;
-        lookup->awaits_truncation = log_read_hit_truncation(log, task->error);
         dispatch(log, lookup, -1);
         return;
     }
@@ -363,8 +360,6 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
         i++;
     }
     task->lookup = lookup;
-    task->generation = log->generation;
-    task->layout = log->layout;
     task->timestamp_ms = lookup->timestamp_ms;
     task->largest = lookup->timestamp_ms == LOG_MAX_TIMESTAMP;
     task->start_offset = log->local_start;
@@ -391,13 +386,11 @@ static void dispatch(struct log *log, struct log_lookup *lookup, int64_t from_ba
                                      floor < limit ? floor : limit - 1);
         }
     }
-    if (lookup->awaits_repair || (segment != NULL && damage_blocks_segment(log, segment))) {
+    if (lookup->awaits_repair) {
         lookup->awaits_repair = false;
         damage_list_delay(log, &task->task);
-    } else if (lookup->awaits_truncation) {
-        log_wait_for_truncation(log, &task->task);
-    } else if (segment == NULL || !cleaner_delay_read(&task->task, segment)) {
-        task_submit(&task->task, log_queue(log, LOG_QUEUE_READ));
+    } else {
+        arbiter_submit(&task->task, ACCESS_READ, segment, log_queue(log, LOG_QUEUE_READ));
     }
 }
 
@@ -408,7 +401,6 @@ void log_lookup(struct log *log, struct log_lookup *lookup)
     lookup->offset = -1;
     lookup->found_timestamp_ms = -1;
     lookup->leader_epoch = -1;
-    lookup->awaits_truncation = false;
     lookup->awaits_repair = false;
     dispatch(log, lookup, -1);
 }

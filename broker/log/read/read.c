@@ -30,8 +30,6 @@ struct read_task {
      * return, so that it confirms the latter's base offset. */
     int64_t from;
     struct segment_reader reader;
-    uint32_t generation;
-    uint32_t layout;
     int64_t offset;
     int64_t limit_offset;
     int64_t read_limit_offset; /* the caller's limit, which may be higher */
@@ -150,21 +148,33 @@ static bool dispatch(struct log *log, struct log_read *read, int64_t from_base);
 /* Returns the segment that the job read, or NULL if it has changed or been deleted. */
 static struct segment *find_read_segment(const struct read_task *t, struct log *log)
 {
-    size_t at = log_segment_index(log, t->base_offset);
-    bool unchanged = t->generation == log->generation && t->layout == log->layout &&
-                     at < log->segment_count && log->segments[at]->base_offset == t->base_offset;
+    size_t at = log_segment_by_base(log, t->base_offset);
+    bool unchanged = !task_is_stale(&t->task, ERR_NONE) && at < log->segment_count;
     return unchanged ? log->segments[at] : NULL;
+}
+
+/* The job also waits while too many other reads are opening files. */
+static void submit_read(struct log *log, struct read_task *t, const struct segment *segment)
+{
+    struct log_dir *dir = log->dir;
+    bool opens = t->file == NULL;
+    if (opens && dir->files.reads_opening >= OPENING_MAX &&
+        arbiter_admits(log, ACCESS_READ, segment)) {
+        list_push(&dir->files.waiting_reads, &t->waiting);
+    } else if (arbiter_submit(&t->task, ACCESS_READ, segment, log_queue(log, LOG_QUEUE_READ))) {
+        t->opening = opens;
+        dir->files.reads_opening += opens ? 1 : 0;
+    }
 }
 
 static void start_waiting_read(struct log_dir *dir)
 {
     ASSERT(dir->files.reads_opening > 0);
     dir->files.reads_opening--;
-    struct list *node = list_pop(&dir->files.waiting_reads);
-    if (node != NULL) {
-        struct read_task *t = CONTAINER_OF(node, struct read_task, waiting);
-        dir->files.reads_opening++;
-        task_submit(&t->task, log_queue(t->task.log, LOG_QUEUE_READ));
+    while (dir->files.reads_opening < OPENING_MAX && !list_empty(&dir->files.waiting_reads)) {
+        struct read_task *t =
+            CONTAINER_OF(list_pop(&dir->files.waiting_reads), struct read_task, waiting);
+        submit_read(t->task.log, t, find_read_segment(t, t->task.log));
     }
 }
 
@@ -207,13 +217,13 @@ static void read_finished(struct task *task)
         return;
     }
     read->log_task = NULL;
-    if (log->state != LOG_OPEN && (log->state != LOG_CLOSING || log_is_swapping(log))) {
+    if (log->state != LOG_OPEN &&
+        (log->state != LOG_CLOSING || !arbiter_admits(log, ACCESS_READ, NULL))) {
         complete_read(read, ERR_CANCELLED);
         return;
     }
-    bool stale = log_read_is_stale(log, t->generation, t->layout, task->error) ||
+    bool stale = task_is_stale(task, task->error) ||
                  (task->error != ERR_NONE && read->offset < log->local_start);
-    read->awaits_truncation = log_read_hit_truncation(log, task->error);
     enum err reported = stale ? ERR_NONE : segment_reader_report(&t->reader, log, &task->text);
     if (task->error == ERR_CORRUPT) {
         /* Once the range is listed, starting again gives the result that its state calls for. */
@@ -262,8 +272,6 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     read->log_task = task;
     task->base_offset = segment->base_offset;
     task->file = segment->file == NULL ? NULL : env_file_ref(segment->file);
-    task->generation = log->generation;
-    task->layout = log->layout;
     segment_reader_prepare(&task->reader, log, segment);
     task->index_on_disk = segment->flushed;
     if (!segment->flushed) {
@@ -278,27 +286,6 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
         task->view = consumer_view_of(log, read->copy_max_bytes);
     }
     return task;
-}
-
-/* Submits the read job. The job is delayed during a truncation, while compaction replaces the
- * segment, or while too many other reads are opening files. */
-static void submit_read(struct log *log, struct read_task *task, const struct segment *segment)
-{
-    struct log_dir *dir = log->dir;
-    if (task->read->awaits_truncation) {
-        log_wait_for_truncation(log, &task->task);
-        return;
-    }
-    if (cleaner_delay_read(&task->task, segment)) {
-        return;
-    }
-    task->opening = task->file == NULL;
-    if (task->opening && dir->files.reads_opening >= OPENING_MAX) {
-        list_push(&dir->files.waiting_reads, &task->waiting);
-        return;
-    }
-    dir->files.reads_opening += task->opening ? 1 : 0;
-    task_submit(&task->task, log_queue(log, LOG_QUEUE_READ));
 }
 
 /* Returns true if the batches must be copied into memory instead of being sent from the file with
@@ -396,7 +383,6 @@ bool log_read(struct log *log, struct log_read *read)
     read->log_task = NULL;
     read->must_copy = false;
     read->damage_end_offset = -1;
-    read->awaits_truncation = false;
     if (log->state != LOG_OPEN) {
         read->error = ERR_CLOSED;
         err_set(&read->text, "log %s is closed", log->name);

@@ -93,11 +93,6 @@ static bool is_being_repaired_above(const struct log *log, int64_t offset)
     return false;
 }
 
-bool damage_blocks_segment(const struct log *log, const struct segment *segment)
-{
-    return log->damage != NULL && log->damage->rewritten_base == segment->base_offset;
-}
-
 bool damage_hides_timestamps(const struct log *log, const struct segment *segment)
 {
     for (size_t i = index_from(log, segment->base_offset);
@@ -152,7 +147,7 @@ static bool rebuild_producers_step(struct log *log)
         return false;
     }
     if (list->check != NULL || list->check_count > 0 || list->repair != NULL ||
-        log_is_truncating(log) || env_now_ms(log->env) < list->rebuild_after_ms) {
+        !arbiter_admits(log, ACCESS_STATE, NULL) || env_now_ms(log->env) < list->rebuild_after_ms) {
         return true;
     }
     list->rebuild_after_ms = env_now_ms(log->env) + REBUILD_INTERVAL_MS;
@@ -186,7 +181,6 @@ struct damage_list *damage_list_of(struct log *log)
     if (log->damage == NULL) {
         log->damage = mem_zalloc(sizeof *log->damage);
         log->damage->log = log;
-        log->damage->rewritten_base = -1;
         log->damage->timer.fire = on_timer;
         list_init(&log->damage->delayed_tasks);
     }
@@ -398,11 +392,11 @@ void log_damage_set_state(struct log *log, int64_t offset, enum log_damage_state
     if (entry == NULL || entry->range.state == state) {
         return;
     }
-    if (entry->range.state == LOG_DAMAGE_REPAIRING && log->state == LOG_OPEN &&
-        !log_is_paused(log)) {
+    if (entry->range.state == LOG_DAMAGE_REPAIRING &&
+        arbiter_admits(log, ACCESS_SMALL_FILE, NULL)) {
         struct marker_task *task = task_new(sizeof *task, log->dir, log, &marker_ops);
         task->base_offset = entry->range.segment_base_offset;
-        task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
+        arbiter_submit(&task->task, ACCESS_SMALL_FILE, NULL, log_queue(log, LOG_QUEUE_BULK));
     }
     entry->range.state = state;
     damage_schedule(log);
@@ -423,7 +417,7 @@ enum err damage_read_error(const struct log *log, const struct log_damage *range
 enum err damage_list_check_read(const struct log *log, const struct segment *segment,
                                 struct log_read *read, int64_t *limit_offset)
 {
-    if (damage_blocks_segment(log, segment)) {
+    if (segment->access == ACCESS_REWRITE) {
         err_set(&read->text, "segment %" PRId64 " of %s is being repaired", segment->base_offset,
                 log->name);
         return ERR_BUSY;

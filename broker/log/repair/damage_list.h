@@ -35,7 +35,6 @@ struct damage_list {
     size_t check_capacity;
     struct segment_check *check; /* the check in progress, or NULL */
     struct repair_task *repair;  /* the repair that is waiting or running, or NULL */
-    int64_t rewritten_base;      /* the segment whose files a repair is replacing, or -1 */
     bool producers_outdated;     /* Batches that the producer state lacks have become readable. */
     /* Those batches lie within these offsets. They may hold aborted records, so consumers wait. */
     int64_t repaired_from;
@@ -82,8 +81,6 @@ enum err damage_list_check_read(const struct log *log, const struct segment *seg
 /* Makes an unsubmitted task complete with ERR_CANCELLED after a short time, so that its owner
  * tries again. */
 void damage_list_delay(struct log *log, struct task *task);
-/* Returns true while a repair is replacing the segment's files. */
-bool damage_blocks_segment(const struct log *log, const struct segment *segment);
 /* Returns true if the segment's time index lacks damaged batches that may yet be repaired. */
 bool damage_hides_timestamps(const struct log *log, const struct segment *segment);
 /* Returns true while the producer state lacks batches that are about to be repaired. */

@@ -27,7 +27,7 @@ struct repair_task {
     log_repair_done *done;
     void *ctx;
     /* The remaining fields are set when the job is submitted. */
-    bool submitted;
+    enum log_access access;
     struct damage_entry entry;
     struct placement placement;
     struct segment_reader reader;
@@ -161,9 +161,6 @@ static void apply_patch(struct log *log, struct repair_task *t, struct segment *
     if (segment->flushed) {
         file_cache_evict(segment); /* The name may belong to a new file. */
     }
-    if (log->move != NULL && segment->base_offset < log->move->truncated_to) {
-        log->move->truncated_to = segment->base_offset;
-    }
     if (log->generation == t->generation) {
         learn_from_patch(log, segment, &t->patch);
     }
@@ -180,16 +177,8 @@ static void repair_finished(struct task *task)
 {
     struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
     struct log *log = task->log;
-    if (t->submitted) {
-        struct segment *segment = segment_of(log, &t->entry.range);
-        segment->busy = false;
-        log_activate(log)->jobs.segment_changes--;
-        log->damage->rewritten_base = -1;
-        log->layout++; /* A concurrent read may have seen the old bytes. */
-        if (t->written) {
-            apply_patch(log, t, segment);
-        }
-        write_queue_schedule(log);
+    if (t->written) {
+        apply_patch(log, t, segment_of(log, &t->entry.range));
     }
     log->damage->repair = NULL;
     damage_schedule(log);
@@ -219,7 +208,7 @@ static enum err check_repair(const struct log *log, struct repair_task *t)
     if (t->task.error != ERR_NONE) {
         return t->task.error;
     }
-    if (log_is_truncating(log) || log_is_paused(log)) {
+    if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
         err_set(&t->task.text, "%s is being truncated or moved; try again", log->name);
         return ERR_BUSY;
     }
@@ -250,16 +239,11 @@ static void submit(struct log *log, struct repair_task *t, struct segment *segme
 {
     segment_reader_prepare(&t->reader, log, segment);
     t->index_interval_bytes = log->config->index_interval_bytes;
-    t->submitted = true;
-    segment->busy = true;
-    log_activate(log)->jobs.segment_changes++;
     log->entry->clean = false;
     if (t->reindexes) {
-        log->damage->rewritten_base = segment->base_offset;
         position_cache_drop_before(&log->positions, segment->end_offset);
-        log->layout++;
     }
-    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_submit(&t->task, t->access, segment, log_queue(log, LOG_QUEUE_BULK));
 }
 
 /* Decides how to write the patch. Returns ERR_BUSY if the repair has to wait. */
@@ -288,7 +272,8 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
         err_set(&t->task.text, "log directory %s is full", log->dir->path);
         return log->dir->space.full ? ERR_NO_SPACE : ERR_BUSY;
     }
-    if (needs_flushed && !journal_release(log, segment->end_offset)) {
+    t->access = needs_flushed ? ACCESS_REWRITE : ACCESS_PATCH;
+    if (!arbiter_request(log, t->access, segment)) {
         return ERR_BUSY;
     }
     t->removes_snapshots = may_revive && t->patch.transactional;
@@ -301,7 +286,7 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
 bool repair_step(struct log *log)
 {
     struct repair_task *t = log->damage->repair;
-    if (t == NULL || t->submitted) {
+    if (t == NULL || t->task.access != ACCESS_NONE) {
         return false;
     }
     enum err e = check_repair(log, t);
@@ -311,8 +296,7 @@ bool repair_step(struct log *log)
     }
     t->entry = *damage_list_find(log, t->offset);
     struct segment *segment = segment_of(log, &t->entry.range);
-    if (segment->busy || log->activity->cleaning.state != CLEANING_IDLE) {
-        cleaner_cancel(log);
+    if (!arbiter_request(log, ACCESS_PATCH, segment)) {
         return true;
     }
     e = plan_write(log, t, segment);
@@ -386,8 +370,6 @@ void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t 
 struct local_task {
     struct task task;
     int64_t offset;
-    uint32_t generation;
-    uint32_t layout;
     struct damage_entry entry;
     struct segment_reader reader;
     struct patch patch;
@@ -405,7 +387,7 @@ static void local_finished(struct task *task)
 {
     struct local_task *t = CONTAINER_OF(task, struct local_task, task);
     struct log *log = task->log;
-    if (log->state != LOG_OPEN || log_read_is_stale(log, t->generation, t->layout, task->error)) {
+    if (log->state != LOG_OPEN || task_is_stale(task, task->error)) {
         err_set(&task->text, "the files of %s changed during the repair", log->name);
         task->error = ERR_CANCELLED;
     }
@@ -434,17 +416,16 @@ void log_repair_locally(struct log *log, int64_t offset, log_repair_done *done, 
     const struct damage_entry *entry = damage_list_find(log, offset);
     struct local_task *t = task_new(sizeof *t, log->dir, log, &local_ops);
     t->offset = offset;
-    t->generation = log->generation;
-    t->layout = log->layout;
     t->done = done;
     t->ctx = ctx;
-    if (entry == NULL || log_is_paused(log)) {
+    if (entry == NULL) {
         damage_list_delay(log, &t->task);
         return;
     }
     t->entry = *entry;
     segment_reader_prepare(&t->reader, log, segment_of(log, &entry->range));
-    task_submit(&t->task, log_queue(log, LOG_QUEUE_READ));
+    arbiter_submit(&t->task, ACCESS_READ, segment_of(log, &entry->range),
+                   log_queue(log, LOG_QUEUE_READ));
 }
 
 void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,

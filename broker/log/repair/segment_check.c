@@ -16,8 +16,7 @@ struct segment_check {
     int64_t offset; /* identifies the segment */
     int64_t position;
     int64_t next_offset;
-    uint32_t generation;
-    uint32_t layout;
+    uint32_t files_version;
     bool running;
 };
 
@@ -79,7 +78,7 @@ static void check_finished(struct task *task)
         return;
     }
     damage_schedule(log);
-    if (log_read_is_stale(log, check->generation, check->layout, task->error)) {
+    if (task_is_stale(task, task->error)) {
         return;
     }
     struct err_text text;
@@ -101,19 +100,17 @@ static void check_finished(struct task *task)
 static void submit_step(struct log *log, struct segment_check *check, const struct segment *segment)
 {
     static const struct task_ops task_ops = {check_run, check_finished, check_release};
-    if (check->position == 0 || check->generation != log->generation ||
-        check->layout != log->layout) {
+    if (check->position == 0 || check->files_version != log->files_version) {
         check->position = 0;
         check->next_offset = segment->base_offset;
-        check->generation = log->generation;
-        check->layout = log->layout;
+        check->files_version = log->files_version;
     }
     struct check_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     segment_reader_prepare(&t->reader, log, segment);
     t->position = check->position;
     t->next_offset = check->next_offset;
     check->running = true;
-    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_submit(&t->task, ACCESS_SCAN, segment, log_queue(log, LOG_QUEUE_BULK));
 }
 
 bool segment_check_step(struct log *log)
@@ -128,15 +125,14 @@ bool segment_check_step(struct log *log)
     if (list->check == NULL || list->check->running) {
         return false;
     }
-    if (list->repair != NULL || log_is_truncating(log) || log_is_swapping(log) ||
-        log_is_paused(log)) {
-        return true;
-    }
     size_t at = log_segment_index(log, list->check->offset);
     if (at == log->segment_count || log->segments[at]->written == 0 ||
         log->segments[at]->end_offset <= log->local_start) {
         end_check(list);
         return list->check_count > 0;
+    }
+    if (list->repair != NULL || !arbiter_admits(log, ACCESS_SCAN, log->segments[at])) {
+        return true;
     }
     submit_step(log, list->check, log->segments[at]);
     return false;

@@ -54,10 +54,7 @@ enum err segment_reader_report(const struct segment_reader *reader, struct log *
     if (reader->findings.count == 0) {
         return ERR_NONE;
     }
-    size_t at = log_segment_index(log, reader->context.base_offset);
-    bool replaced = at == log->segment_count ||
-                    log->segments[at]->base_offset != reader->context.base_offset ||
-                    (log->segments[at]->busy && log_is_swapping(log));
+    bool replaced = log_segment_by_base(log, reader->context.base_offset) == log->segment_count;
     return replaced || log_is_truncating(log) ? ERR_CANCELLED
                                               : damage_list_report(log, &reader->findings, text);
 }

@@ -58,8 +58,6 @@ struct step_task {
     struct task task;
     struct segment_scrub scrub;
     struct segment_reader reader;
-    uint32_t generation;
-    uint32_t layout;
     int64_t max_bytes;
     int64_t read_bytes;
     enum err error; /* In task.error, ERR_IO would be recorded as a failed write. */
@@ -224,7 +222,7 @@ static bool report_findings(const struct step_task *t, struct log *log)
         return true;
     }
     if (log->state != LOG_OPEN || log->failed || t->scrub.end_offset <= log->local_start ||
-        log_read_is_stale(log, t->generation, t->layout, t->error) ||
+        task_is_stale(&t->task, t->error) ||
         segment_reader_report(&t->reader, log, &text) == ERR_CANCELLED) {
         return false;
     }
@@ -289,13 +287,11 @@ static void submit_step(struct scrubber *s, struct log *log, const struct segmen
     segment_reader_prepare(&t->reader, log, segment);
     t->scrub = s->segment;
     s->segment = (struct segment_scrub){0};
-    t->generation = log->generation;
-    t->layout = log->layout;
     t->max_bytes = s->config.bytes_per_second / STEPS_PER_SECOND;
     t->max_bytes = t->max_bytes < STEP_MAX_BYTES ? t->max_bytes : STEP_MAX_BYTES;
     s->job_running = true;
     s->busy_retries = 0;
-    task_submit(&t->task, s->queue);
+    arbiter_submit(&t->task, ACCESS_SCAN, segment, s->queue);
 }
 
 enum visit { VISIT_WORKED, VISIT_BUSY, VISIT_DONE };
@@ -305,8 +301,7 @@ static enum visit visit_log(struct scrubber *s, struct log *log)
     if (log == NULL || log->failed || (log->state != LOG_OPEN && log->state != LOG_OPENING)) {
         return VISIT_DONE;
     }
-    if (log->state == LOG_OPENING || log_is_truncating(log) || log_is_swapping(log) ||
-        log_is_paused(log)) {
+    if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
         return VISIT_BUSY;
     }
     if (s->end_offset < 0 && log->created) {
@@ -322,7 +317,7 @@ static enum visit visit_log(struct scrubber *s, struct log *log)
     if (i == log->segment_count || s->offset >= s->end_offset) {
         return VISIT_DONE;
     }
-    if (log->segments[i]->busy) {
+    if (!arbiter_admits(log, ACCESS_SCAN, log->segments[i])) {
         return VISIT_BUSY;
     }
     if (s->in_segment && s->segment.end_offset <= s->offset) {

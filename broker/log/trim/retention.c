@@ -109,11 +109,7 @@ static void drop_finished(struct task *task)
 {
     struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
     struct log *log = task->log;
-    log_activate(log)->jobs.segment_changes--;
     if (task->error == ERR_NO_SPACE) {
-        for (size_t i = 0; i < t->base_count; i++) {
-            log->segments[i]->busy = false;
-        }
         log_activate(log)->retention.checkpoint =
             dir_request_checkpoint(log->dir, CHECKPOINT_START);
         disk_space_mark_full(log->dir, &task->text);
@@ -126,7 +122,7 @@ static void drop_finished(struct task *task)
     }
     for (size_t i = 0; i < t->base_count; i++) {
         struct segment *first = log->segments[i];
-        ASSERT(first->base_offset == t->bases[i] && first->busy);
+        ASSERT(first->base_offset == t->bases[i]);
         char *path = segment_path(t->task.path, first->base_offset, "");
         dir_remove_segment_later(log->dir, path,
                                  log->dir->space.full ? 0 : log->config->file_delete_delay_ms);
@@ -144,7 +140,6 @@ static void drop_finished(struct task *task)
     if (t->creates_next && log->segments[0]->base_offset == t->next_base) {
         log->segments[0]->exists = true;
     }
-    write_queue_schedule(log);
 }
 
 static bool below_start(const struct log *log, size_t i)
@@ -154,20 +149,18 @@ static bool below_start(const struct log *log, size_t i)
 
 /* Returns true if retention may delete the segment now. Normally it must be flushed first, which
  * writes any producer snapshot. On a full disk this is not required, because the flush
- * itself needs space. Its journal entries must then be released, because a crash can undo the
+ * itself needs space. The arbiter then waits for the journal, because a crash can undo the
  * deletion, and later checkpoints would not sync the file. */
 static bool is_deletable(struct log *log, const struct segment *segment)
 {
-    return !segment->busy &&
-           (segment->flushed || (log->dir->space.full && segment->end_offset <= log->written &&
-                                 journal_release(log, segment->end_offset)));
+    return (segment->flushed || (log->dir->space.full && segment->end_offset <= log->written)) &&
+           arbiter_request(log, ACCESS_REMOVE, segment);
 }
 
 void retention_step(struct log *log)
 {
     static const struct task_ops task_ops = {drop_run, drop_finished, drop_release};
-    if (log->activity->retention.checkpoint == 0 || log_is_truncating(log) || log->failed ||
-        log->state != LOG_OPEN) {
+    if (log->activity->retention.checkpoint == 0 || !arbiter_admits(log, ACCESS_STATE, NULL)) {
         return;
     }
     /* Normally the new log start offset is checkpointed before segments are deleted. A full disk
@@ -198,13 +191,12 @@ void retention_step(struct log *log)
     task->tiered = log->config->tiered;
     task->checkpointed = checkpointed && !task->tiered;
     for (size_t i = 0; i < count; i++) {
-        log->segments[i]->busy = true;
         *MEM_PUSH(task->bases, task->base_count, task->base_capacity) =
             log->segments[i]->base_offset;
     }
     log_activate(log)->retention.checkpoint = more ? log->activity->retention.checkpoint : 0;
-    log_activate(log)->jobs.segment_changes++;
-    task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
+    task->task.claim.segment_count = count;
+    arbiter_submit(&task->task, ACCESS_REMOVE, log->segments[0], log_queue(log, LOG_QUEUE_BULK));
 }
 
 /* Starts deleting the segments below the log start offset, if there are any. */
@@ -281,8 +273,7 @@ void log_roll(struct log *log)
 {
     ASSERT(log->state == LOG_OPEN);
     const struct segment *active = log_active_segment(log);
-    if (!log->failed && !log_is_truncating(log) && !log_is_paused(log) && active != NULL &&
-        active->size > 0) {
+    if (arbiter_admits(log, ACCESS_STATE, NULL) && active != NULL && active->size > 0) {
         write_queue_roll(log, active->end_offset);
         write_queue_schedule(log);
     }
@@ -329,8 +320,7 @@ int64_t log_apply_local_retention(struct log *log, int64_t remote_end)
 {
     ASSERT(log->state == LOG_OPEN);
     const struct segment *active = log_active_segment(log);
-    if (!has_local_retention(log) || log->failed || log_is_truncating(log) || log_is_paused(log) ||
-        active == NULL) {
+    if (!has_local_retention(log) || !arbiter_admits(log, ACCESS_STATE, NULL) || active == NULL) {
         return log->local_start;
     }
     int64_t limit = remote_end < log->high_watermark ? remote_end : log->high_watermark;
@@ -365,7 +355,7 @@ int64_t log_apply_local_retention(struct log *log, int64_t remote_end)
 void log_apply_retention(struct log *log, int64_t high_watermark)
 {
     ASSERT(log->state == LOG_OPEN);
-    if (log->failed || log_is_truncating(log) || log_is_paused(log)) {
+    if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
         return;
     }
     log_expire_producers(log);

@@ -100,8 +100,7 @@ struct cleanable_range policy_cleanable(const struct log_view *log, int64_t dirt
     for (size_t i = 0; i + 1 < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         bool dirty = segment->end_offset > d.dirty_offset;
-        if (!segment->flushed || segment->busy || segment->end_offset > limit ||
-
+        if (!segment->flushed || segment->access != ACCESS_NONE || segment->end_offset > limit ||
             (dirty && min_lag_ms > 0 &&
              log->now_ms - segment_largest_timestamp(segment) < min_lag_ms)) {
             break;

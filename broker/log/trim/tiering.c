@@ -16,9 +16,7 @@
 struct export_task {
     struct task task;
     struct log_export *caller; /* NULL once the export is cancelled */
-    uint32_t generation;
-    uint32_t layout;
-    int64_t *bases; /* the base offsets of the log's segments, up to the exported one */
+    int64_t *bases;            /* the base offsets of the log's segments, up to the exported one */
     size_t base_count;
     int64_t log_start_offset;
     int32_t index_interval_bytes;
@@ -34,7 +32,7 @@ const struct epochs *log_leader_epochs(const struct log *log)
 
 bool log_prepend_epoch(struct log *log, int32_t epoch, int64_t start_offset)
 {
-    if (log->failed || log_is_truncating(log)) {
+    if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
         return false;
     }
     bool changed =
@@ -162,7 +160,7 @@ static void export_finished(struct task *task)
     struct log *log = task->log;
     struct log_export *result = &t->result;
     if (log->state != LOG_OPEN || log->failed || result->end_offset <= log->local_start ||
-        log_read_is_stale(log, t->generation, t->layout, result->error)) {
+        task_is_stale(&t->task, result->error)) {
         result->error = ERR_CANCELLED;
         err_set(&result->text, "the log was changed or closed meanwhile");
     } else if (result->error == ERR_CORRUPT) {
@@ -200,7 +198,7 @@ static enum err check_exportable(const struct log *log, size_t i, struct log_exp
         err_set(&segment->text, "the log was changed or closed meanwhile");
         return ERR_CANCELLED;
     }
-    if (log_is_paused(log) || log->segments[i]->busy) {
+    if (!arbiter_admits(log, ACCESS_SCAN, log->segments[i])) {
         err_set(&segment->text, "the segment is being moved or changed");
         return ERR_BUSY;
     }
@@ -265,8 +263,6 @@ void log_export_segment(struct log *log, struct log_export *segment)
     struct export_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     segment->task = t;
     t->caller = segment;
-    t->generation = log->generation;
-    t->layout = log->layout;
     t->log_start_offset = log->start;
     t->index_interval_bytes = log->config->index_interval_bytes;
     t->bases = mem_array(i + 1, sizeof *t->bases);
@@ -276,7 +272,7 @@ void log_export_segment(struct log *log, struct log_export *segment)
     segment_reader_prepare(&t->reader, log, log->segments[i]);
     describe_export(log, i, &t->result);
     /* Deletions use this queue too, so none is half done while the producer state is replayed. */
-    task_submit(&t->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_submit(&t->task, ACCESS_SCAN, log->segments[i], log_queue(log, LOG_QUEUE_BULK));
 }
 
 static enum err check_snapshot(const struct log_remote_state *state, struct err_text *text)

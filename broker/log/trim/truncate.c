@@ -272,7 +272,7 @@ static void drop_segments_from(struct log *log, int64_t base_offset)
     while (log->segment_count > 0 &&
            log->segments[log->segment_count - 1]->base_offset >= base_offset) {
         struct segment *segment = log->segments[--log->segment_count];
-        ASSERT(!segment->busy);
+        ASSERT(segment->access == ACCESS_NONE);
         log_resize(log, -segment->size);
         segment_free(segment);
     }
@@ -313,7 +313,6 @@ static void truncate_finished(struct task *task)
     struct log *log = task->log;
     log_activate(log)->writer.busy = false;
     log_edit_truncation(log)->running = false;
-    log->layout++;
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot truncate %s to offset %lld", log->name, (long long)t->offset);
         if (task->error == ERR_NO_SPACE && log->state == LOG_CLOSING) {
@@ -348,6 +347,7 @@ static void truncate_finished(struct task *task)
         return;
     }
     log_edit_truncation(log)->state = TRUNCATION_NONE;
+    arbiter_release(log, &log_edit_truncation(log)->claim);
     if (t->snapshot != NULL) {
         set_snapshot(log, NULL);
         log_activate(log)->events.durable = true;
@@ -371,7 +371,6 @@ static void truncate_finished(struct task *task)
     write_queue_add_deferred(log);
     epoch_checkpoint_schedule(log);
     group_commit_schedule(log);
-    write_queue_schedule(log);
 }
 
 static void truncate_submit(struct log *log)
@@ -415,7 +414,7 @@ static void truncate_submit(struct log *log)
     log_activate(log)->writer.busy = true;
     log_edit_truncation(log)->running = true;
     log->entry->clean = false;
-    task_submit(&task->task, log_queue(log, LOG_QUEUE_LIFECYCLE));
+    arbiter_continue(&task->task, &log->truncation->claim, log_queue(log, LOG_QUEUE_LIFECYCLE));
 }
 
 static void check_truncation(const struct log *log)
@@ -432,8 +431,7 @@ bool truncation_step(struct log *log)
         return false;
     }
     ASSERT(!log->activity->writer.busy && list_empty(&log->activity->writer.batches));
-    if (journal_release(log, INT64_MAX) && log->activity->jobs.segment_changes == 0 &&
-        log->activity->epoch_write.state != SYNC_RUNNING &&
+    if (arbiter_request(log, ACCESS_TRUNCATE, NULL) &&
         log->dir->checkpoints.completed >= log->truncation->checkpoint) {
         truncate_submit(log);
     }
@@ -461,22 +459,28 @@ static int64_t batch_start(const struct log *log, int64_t offset)
     return offset;
 }
 
+/* Returns the base offset of the last segment that a truncation to `offset` leaves, or 0. */
+static int64_t last_base_below(const struct log *log, int64_t offset)
+{
+    size_t i = log->segment_count;
+    while (i > 0 && log->segments[i - 1]->base_offset >= offset) {
+        i--;
+    }
+    return i > 0 ? log->segments[i - 1]->base_offset : 0;
+}
+
 /* Returns a lower bound on the end offset after truncating to `offset`. The log ends earlier than
  * `offset` if that lies inside a batch or an offset gap. */
 static int64_t min_end_after_truncation(const struct log *log, int64_t offset)
 {
     size_t slot = 0;
     const struct batch_position *cached = position_cache_find(&log->positions, offset - 1, &slot);
-    size_t i = log->segment_count;
     if (cached != NULL && cached->last_offset == offset - 1) {
         return offset;
     }
-    while (i > 0 && log->segments[i - 1]->base_offset >= offset) {
-        i--;
-    }
     /* The log cannot end below the base offset of its last remaining segment. If no segment
      * remains, a crash could leave no files at all, so return 0. */
-    return i > 0 ? log->segments[i - 1]->base_offset : 0;
+    return last_base_below(log, offset);
 }
 
 /* Returns true if no record appended after the latest truncation is durable yet. */
@@ -500,22 +504,12 @@ int64_t log_recoverable_end(const struct log *log)
                : min_i64(end, log->segments[i]->base_offset);
 }
 
-/* Makes a move to another log directory copy the segments again, starting with the one that the
- * truncation leaves as the active segment. */
-static void invalidate_moved_segments(struct log *log, int64_t offset)
-{
-    int64_t base_offset = 0;
-    for (size_t i = 0; i < log->segment_count && log->segments[i]->base_offset < offset; i++) {
-        base_offset = log->segments[i]->base_offset;
-    }
-    log->move->truncated_to = min_i64(log->move->truncated_to, base_offset);
-}
-
 static void request_truncation(struct log *log, int64_t offset, bool fully)
 {
-    if (log->move != NULL) {
-        invalidate_moved_segments(log, fully ? 0 : offset);
+    if (!log_is_truncating(log)) {
+        arbiter_claim(log, &log_edit_truncation(log)->claim, ACCESS_TRUNCATE, NULL);
     }
+    arbiter_report_change(log, fully ? 0 : last_base_below(log, offset));
     log_edit_truncation(log)->file_end_offset =
         min_i64(ends_at_truncation(log) ? log->truncation->file_end_offset : offset,
                 min_end_after_truncation(log, offset));
@@ -523,7 +517,6 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     log_edit_truncation(log)->stable_offset = 0;
     damage_list_remove(log, fully ? 0 : offset, INT64_MAX);
     log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
-    cleaner_cancel(log);
     removal_on_truncate(log, offset);
     if (log->entry->first_dirty_offset > offset || (fully && log->entry->first_dirty_offset >= 0)) {
         /* Move the cleaner's first dirty offset back to the truncation offset. If the whole log is
@@ -562,7 +555,7 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
 
 void log_rebuild_producers(struct log *log)
 {
-    ASSERT(log->state == LOG_OPEN && !log->failed && !log_is_truncating(log));
+    ASSERT(arbiter_admits(log, ACCESS_STATE, NULL));
     int64_t stable_offset = log_last_stable_offset(log, log->high_watermark);
     log->producers_loaded = false;
     log_report_change(log);

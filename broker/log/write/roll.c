@@ -51,12 +51,10 @@ static void roll_finished(struct task *task)
 {
     struct roll_task *t = CONTAINER_OF(task, struct roll_task, task);
     struct log *log = task->log;
-    log_activate(log)->jobs.segment_changes--;
     size_t at = log_segment_index(log, t->base_offset);
     ASSERT(at < log->segment_count);
     struct segment *segment = log->segments[at];
-    ASSERT(segment->base_offset == t->base_offset && segment->busy);
-    segment->busy = false;
+    ASSERT(segment->base_offset == t->base_offset);
     env_file_unref(t->file);
     t->file = NULL;
     if (segment->file == NULL) {
@@ -96,13 +94,12 @@ static void roll_finished(struct task *task)
         log_notify_owner(log);
         group_commit_schedule(log);
     }
-    write_queue_schedule(log);
 }
 
 void roll_submit(struct log *log, struct segment *segment)
 {
     static const struct task_ops task_ops = {roll_run, roll_finished, roll_release};
-    ASSERT(segment->sealed && !segment->flushed && !segment->busy);
+    ASSERT(segment->sealed && !segment->flushed);
     ASSERT(segment->end_offset <= log->written);
     struct roll_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->file = segment->file == NULL ? NULL : env_file_ref(segment->file);
@@ -111,8 +108,6 @@ void roll_submit(struct log *log, struct segment *segment)
     task->index = segment->index;
     task->producers = segment->producers;
     txns_encode(&log->producers->aborted, segment->base_offset, segment->end_offset, &task->txns);
-    segment->busy = true;
-    log_activate(log)->jobs.segment_changes++;
     log->entry->clean = false;
-    task_submit(&task->task, log_queue(log, LOG_QUEUE_BULK));
+    arbiter_submit(&task->task, ACCESS_INDEX, segment, log_queue(log, LOG_QUEUE_BULK));
 }

@@ -221,8 +221,8 @@ struct pending_batch *write_queue_first(const struct log *log)
 
 static bool can_start_job(const struct log *log)
 {
-    return !log->failed && !log_is_paused(log) && !log->activity->writer.busy &&
-           log->activity->closing.state == CLOSING_IDLE &&
+    return !log->failed && arbiter_admits(log, ACCESS_APPEND, NULL) &&
+           !log->activity->writer.busy && log->activity->closing.state == CLOSING_IDLE &&
            (log->state == LOG_OPEN || log->state == LOG_CLOSING);
 }
 
@@ -240,8 +240,8 @@ static void submit_rolls(struct log *log)
     }
     for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
-        if (segment->sealed && !segment->busy && segment->exists && !log_is_truncating(log) &&
-            segment->end_offset <= log->written) {
+        if (segment->sealed && segment->exists && segment->end_offset <= log->written &&
+            arbiter_admits(log, ACCESS_INDEX, segment)) {
             roll_submit(log, segment);
         }
     }

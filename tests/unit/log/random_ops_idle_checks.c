@@ -49,7 +49,7 @@ void check_idle_state(struct scenario *s)
             continue;
         }
         for (size_t k = 0; k + 1 < log->segment_count; k++) {
-            assert_true(log->segments[k]->flushed && !log->segments[k]->busy);
+            assert_true(log->segments[k]->flushed && log->segments[k]->access == ACCESS_NONE);
         }
         bool due = log->segment_count > 1 && log->segments[1]->base_offset <= log->start;
         /* Every segment below the log start offset must be deleted by now, unless a compaction is

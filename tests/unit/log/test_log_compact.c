@@ -426,7 +426,7 @@ static void test_truncate_while_swap_waits(void **state)
         fill(fx, 200);
         fx->config.segment_bytes *= segments == 0 ? 1 : 100;
         log_configure(fx->log, &fx->config);
-        while (!log_is_swapping(fx->log)) {
+        while (fx->log->activity->cleaning.swap_claim.access == ACCESS_NONE) {
             assert_true(fixture_run(fx, 100));
         }
         assert_true(fixture_run(fx, 500));
