@@ -28,8 +28,7 @@ add_test(NAME console_evacuate
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_evacuate_broker.py -v)
 add_test(NAME console_operator_tasks
   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_keystrokes_per_task.py -v)
-add_test(NAME console_old_journal COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_old_journal.py -v)
-set_tests_properties(console_cluster console_evacuate console_operator_tasks console_old_journal
+set_tests_properties(console_cluster console_evacuate console_operator_tasks
   PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 

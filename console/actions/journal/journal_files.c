@@ -390,41 +390,6 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     return valid ? rows : -1;
 }
 
-static void upgrade_value(json_t *value)
-{
-    static const char *const renamed[][2] = {{"leader", "leaders"},
-                                             {"committed", "offsets"},
-                                             {"object", "resources"},
-                                             {"taken back", "undone"},
-                                             {"given up", "forgotten"},
-                                             {"done in part", "partly done"},
-                                             {"what was found so", JOURNAL_UNDONE_EXTERNALLY}};
-    for (size_t i = 0; i < sizeof renamed / sizeof *renamed && json_is_string(value); i++) {
-        if (strcmp(json_string_value(value), renamed[i][0]) == 0) {
-            json_string_set(value, renamed[i][1]);
-        }
-    }
-}
-
-/* Translates the names and values that development versions before 0.1.0 wrote. One file can have
- * lines of both versions, because an undo or a resume appends to it. */
-static void upgrade_line(json_t *o)
-{
-    static const char *const renamed[][2] = {
-        {"what", "title"}, {"changes", "phases"}, {"stays", "skip_reason"}};
-    for (size_t i = 0; i < sizeof renamed / sizeof *renamed; i++) {
-        json_t *value = json_object_get(o, renamed[i][0]);
-        if (value != NULL) {
-            json_object_set(o, renamed[i][1], value);
-        }
-    }
-    for (size_t i = 0; i < json_array_size(json_object_get(o, "phases")); i++) {
-        upgrade_value(json_array_get(json_object_get(o, "phases"), i));
-    }
-    upgrade_value(json_object_get(o, "end"));
-    upgrade_value(json_object_get(o, "undone_by"));
-}
-
 static void mark_failed_rows(struct journal_entry *r, const json_t *indexes)
 {
     for (size_t i = 0; i < json_array_size(indexes); i++) {
@@ -479,7 +444,6 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
     for (char *line = data, *next; (next = strchr(line, '\n')) != NULL; line = next + 1) {
         json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
         if (o != NULL) {
-            upgrade_line(o);
             read_line(r, o, &expected_rows, &planned);
             json_decref(o);
         }
