@@ -4,7 +4,7 @@
     changelog.py PACKAGE VERSION MAINTAINER
 
 Each section "## RELEASE - YYYY-MM-DD" becomes an entry, and each of its paragraphs and list items a change. The first
-entry gets VERSION, which must be its release, or that followed by "+" and a commit.
+entry gets VERSION, which must be its release, or that followed by "+" and a commit. A leading section "## Unreleased" is left out.
 """
 import datetime
 import email.utils
@@ -32,6 +32,8 @@ def main(package, version, maintainer):
     entries = []
     for section in re.split(r'(?m)^## ', SOURCE.read_text(encoding='utf-8'))[1:]:
         heading, _, body = section.partition('\n')
+        if heading == 'Unreleased' and not entries:
+            continue
         if not (match := re.fullmatch(r'(\d+\.\d+\.\d+) - (\d{4}-\d\d-\d\d)', heading)):
             sys.exit('%s: the heading "%s" must have the form "RELEASE - YYYY-MM-DD"' % (SOURCE, heading))
         release, day = match.groups()

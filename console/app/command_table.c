@@ -2,7 +2,6 @@
 
 #include "console/app/change_commands.h"
 #include "console/app/cluster_restart.h"
-#include "console/app/command_aliases.h"
 #include "console/app/health_check.h"
 #include "console/app/help_text.h"
 #include "console/app/migration_check.h"
@@ -390,4 +389,29 @@ static const struct command commands[] = {
     {.name = NULL},
 };
 
-const struct grammar command_table = {commands, nouns, command_aliases, prompt_options_run_action};
+static const struct command_alias aliases[] = {
+    {"overview", "cluster describe"},
+    {"contexts", "cluster list"},
+    {"ctx", "cluster list"},
+    {"events", "cluster list-events"},
+    {"certificates", "cluster list-certificates"},
+    {"configs", "cluster describe-config"},
+    {"brokers", "broker list"},
+    {"log-dirs", "broker list-dirs"},
+    {"topics", "topic list"},
+    {"messages", "topic tail"},
+    {"partitions", "partition list"},
+    {"reassignments", "partition list-reassignments"},
+    {"damage", "partition list-damage"},
+    {"groups", "group list"},
+    {"clients", "client list"},
+    {"transactions", "transaction list"},
+    {"users", "user list"},
+    {"acls", "acl list"},
+    {"quotas", "quota list"},
+    {"tokens", "token list"},
+    {"q", "quit"},
+    {.name = NULL},
+};
+
+const struct grammar command_table = {commands, nouns, aliases, prompt_options_run_action};

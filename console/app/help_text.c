@@ -54,6 +54,7 @@ static const char *help_of_command(const struct command *c, char out[TEXT_MAX])
     out[0] = '\0';
     text_add(out, "%s%s%s", c->help, c->confirm == NULL ? "" : "; requires --confirm ",
              c->confirm == NULL ? "" : c->confirm);
+    command_append_aliases(&command_table, c, out);
     return out;
 }
 
@@ -131,6 +132,7 @@ static void print_noun_help(FILE *to, const struct command_noun *noun)
             size_t size = strcspn(c->help, ";");
             size = stop != NULL && stop < c->help + size ? (size_t)(stop - c->help) : size;
             text_add(help, "%.*s", (int)size, c->help);
+            command_append_aliases(&command_table, c, help);
             print_help_entry(to, command_usage(c, usage) + strlen(noun->name) + 1, help);
         }
     }
@@ -280,7 +282,7 @@ static void man_options(struct bytes *to, bool general)
 {
     char left[80];
     for (const struct option_row *row = options_table(); row->name != NULL; row++) {
-        if (!row->is_alias && row->is_general == general) {
+        if (row->is_general == general) {
             option_text(row, "", left);
             man_term(to, left, help_of(row));
         }

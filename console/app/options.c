@@ -235,10 +235,6 @@ static const struct option_row rows[] = {
      FIELD(records.key_separator)},
     {"tombstone", 0, NULL, "produce a null value, which deletes --key from a compacted topic",
      FIELD(records.tombstone)},
-    {"once", 0, "VIEW", .is_alias = true},
-    {"check", 0, NULL, .is_alias = true},
-    {"wait-healthy", 0, NULL, .is_alias = true},
-    {"group", 0, "GROUP", .is_alias = true},
     {.name = NULL},
 };
 /* getopt_long returns FIRST_LONG_OPTION + i for the long form of rows[i]. */
@@ -299,16 +295,16 @@ static const char *store_option(struct options *o, const struct option_row *row,
 }
 
 struct given_option {
-    const struct option_row *row; /* NULL once the option has become part of an alias. */
-    const char *value;            /* "" for a flag. */
+    const struct option_row *row;
+    const char *value; /* "" for a flag. */
     bool by_letter;
 };
 
 /* The command line, split into options and other words. */
 struct arguments {
-    struct given_option options[MAX_GIVEN_OPTIONS + 1]; /* An alias may add one. */
+    struct given_option options[MAX_GIVEN_OPTIONS];
     int option_count;
-    const char *words[COMMANDS_MAX_WORDS + 3]; /* An alias may add three. */
+    const char *words[COMMANDS_MAX_WORDS];
     int word_count;
 };
 
@@ -318,17 +314,25 @@ static void report_unknown_option(const char *word, struct err_text *text)
     const char *nearest = NULL;
     int fewest = INT_MAX;
     text_add(name, "%.*s", (int)strcspn(word, "="), word);
+    const char *bare = name + strspn(name, "-");
+    char first_word[TEXT_MAX] = "";
+    text_add(first_word, "%.*s", (int)strcspn(bare, "-"), bare);
     for (const struct option_row *row = rows; row->name != NULL; row++) {
-        int count = row->is_alias ? -1 : command_typo_count(name + strspn(name, "-"), row->name);
+        int count = command_typo_count(bare, row->name);
+        /* The first word may be an option, as in --timeout-ms. */
+        count = count < 0 && strcmp(first_word, row->name) == 0 ? 1 : count;
         if (count >= 0 && count < fewest) {
             fewest = count;
             nearest = row->name;
         }
     }
-    if (nearest == NULL) {
-        err_set(text, "unknown option %.80s; see --help", name);
-    } else {
+    const char *command = command_find_by_keywords(&command_table, COMMAND_IN_SHELL, name);
+    if (nearest != NULL) {
         err_set(text, "unknown option %.80s; did you mean --%s?", name, nearest);
+    } else if (command != NULL) {
+        err_set(text, "unknown option %.80s; did you mean the command \"%s\"?", name, command);
+    } else {
+        err_set(text, "unknown option %.80s; see --help", name);
     }
 }
 
@@ -399,53 +403,20 @@ static enum err split_arguments(int argc, char **argv, struct arguments *out, st
     return e;
 }
 
-/* If `word`, such as "--once", was given, moves it and its value in front of the other words. */
-static bool move_to_words(struct arguments *a, const char *word)
-{
-    for (struct given_option *g = a->options; g < a->options + a->option_count; g++) {
-        if (g->row != NULL && strcmp(g->row->name, word + 2) == 0) {
-            int added = g->row->value == NULL ? 1 : 2;
-            memmove(a->words + added, a->words, (size_t)a->word_count * sizeof *a->words);
-            a->words[added - 1] = g->value;
-            a->words[0] = word;
-            a->word_count += added;
-            g->row = NULL;
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool has_option(const struct arguments *a, const char *name)
 {
     for (const struct given_option *g = a->options; g < a->options + a->option_count; g++) {
-        if (g->row != NULL && strcmp(g->row->name, name) == 0) {
+        if (strcmp(g->row->name, name) == 0) {
             return true;
         }
     }
     return false;
 }
 
-/* Finds the command, also if it is spelled with options. Returns false if there is none. */
-static bool resolve_command(struct arguments *a, struct command_call *call)
+/* Finds the command. Returns false if there is none. */
+static bool resolve_command(const struct arguments *a, struct command_call *call)
 {
-    if (a->word_count == 0 && (has_option(a, "check") || has_option(a, "wait-healthy"))) {
-        if (!move_to_words(a, "--broker")) {
-            move_to_words(a, "--group");
-        }
-        if (!move_to_words(a, "--wait-healthy")) {
-            move_to_words(a, "--check");
-        }
-    } else if (move_to_words(a, "--once")) {
-        if (command_resolve(&command_table, a->words, a->word_count, call)) {
-            return true;
-        }
-        memmove(a->words, a->words + 1, (size_t)--a->word_count * sizeof *a->words);
-        /* --once only prints, so it must not start a change. */
-        return command_resolve(&command_table, a->words, a->word_count, call) &&
-               (call->command->view != NULL || call->command->run != NULL) &&
-               call->command->access == COMMAND_READS && call->count == a->word_count - 1;
-    } else if (a->word_count == 0 && !move_to_words(a, "--replay")) {
+    if (a->word_count == 0) {
         *call = (struct command_call){.command = &command_table_default};
         return true;
     }
@@ -474,7 +445,6 @@ static const struct option_row *row_for(const struct given_option *g, const stru
     return g->row;
 }
 
-/* Stores the options that `c` accepts, and reports the first that it would have to ignore. */
 /* Returns true if the option would silently replace the value of an earlier one. A general option
  * may, so that a command line can override a shell alias. */
 static bool replaces_value(const struct arguments *a, const struct given_option *g,
@@ -482,7 +452,7 @@ static bool replaces_value(const struct arguments *a, const struct given_option 
 {
     for (const struct given_option *earlier = a->options;
          !row->is_general && row->parse == NULL && earlier < g; earlier++) {
-        if (earlier->row != NULL && strcmp(earlier->row->name, g->row->name) == 0 &&
+        if (strcmp(earlier->row->name, g->row->name) == 0 &&
             strcmp(earlier->value, g->value) != 0) {
             return true;
         }
@@ -490,12 +460,13 @@ static bool replaces_value(const struct arguments *a, const struct given_option 
     return false;
 }
 
+/* Stores the options that `c` accepts, and reports the first that it would have to ignore. */
 static enum err store_options(struct options *o, const struct arguments *a, const struct command *c,
                               struct err_text *text)
 {
     for (const struct given_option *g = a->options; g < a->options + a->option_count; g++) {
-        const struct option_row *row = g->row == NULL ? NULL : row_for(g, c);
-        if (row != NULL && !option_applies(row, c)) {
+        const struct option_row *row = row_for(g, c);
+        if (!option_applies(row, c)) {
             if (c->name[0] == '\0') {
                 err_set(text, "--%s needs a command; see --help", row->name);
             } else {
@@ -504,12 +475,12 @@ static enum err store_options(struct options *o, const struct arguments *a, cons
             }
             return ERR_INVALID;
         }
-        if (row != NULL && replaces_value(a, g, row)) {
+        if (replaces_value(a, g, row)) {
             err_set(text, "--%s is given twice; use it once, as --%s %s", row->name, row->name,
                     row->value);
             return ERR_INVALID;
         }
-        const char *expected = row == NULL ? NULL : store_option(o, row, g->value);
+        const char *expected = store_option(o, row, g->value);
         if (expected != NULL) {
             err_set(text, "--%s %.80s: expected %s", row->name, g->value, expected);
             return ERR_INVALID;
@@ -592,15 +563,6 @@ static enum err prepare_command(struct options *o, struct err_text *text)
     return e;
 }
 
-static void add_flag(struct arguments *a, const char *name)
-{
-    for (const struct option_row *row = rows; name != NULL && row->name != NULL; row++) {
-        if (strcmp(row->name, name) == 0) {
-            a->options[a->option_count++] = (struct given_option){row, "", false};
-        }
-    }
-}
-
 /* Returns true if the words select a page of help that is not a command's. */
 static bool names_help_page(const struct arguments *a)
 {
@@ -615,7 +577,7 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
     struct arguments a = {0};
     struct command_call call = {0};
     enum err e = split_arguments(argc, argv, &a, text);
-    if (a.word_count > 0 && strcmp(a.words[0], "help") == 0 && !has_option(&a, "once")) {
+    if (a.word_count > 0 && strcmp(a.words[0], "help") == 0) {
         memmove(a.words, a.words + 1, (size_t)--a.word_count * sizeof *a.words);
         out->help = true;
     }
@@ -624,15 +586,13 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
         set_words(out, a.words, 1);
         return ERR_NONE;
     }
-    out->check = has_option(&a, "check") || has_option(&a, "wait-healthy");
     if (!resolve_command(&a, &call)) {
         report_unknown_command(&a, e == ERR_NONE ? text : NULL);
         return ERR_INVALID;
     }
     out->command = call.command;
-    out->check = out->check || call.command->is_check;
+    out->check = call.command->is_check;
     set_words(out, call.words, call.count);
-    add_flag(&a, call.option);
     e = e != ERR_NONE ? e : store_options(out, &a, call.command, text);
     return e != ERR_NONE || out->help || out->version ? e : prepare_command(out, text);
 }

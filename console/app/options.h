@@ -127,7 +127,6 @@ struct option_row {
     size_t field_offset;
     bool is_general; /* Every command accepts it. Any other option is listed in a command's row. */
     bool at_prompt;  /* It also works at the `:` prompt. */
-    bool is_alias;   /* It is part of a spelling in command_aliases.c, and help omits it. */
 };
 
 /* Returns all options. The last row's name is NULL. */

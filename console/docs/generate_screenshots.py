@@ -41,7 +41,7 @@ HEALTHY = [
     ('group', '/' + STALLED_GROUP, 'Enter', 'Enter'), ('reset-prompt', 'o', 'Tab'), ('reset-preview', 'Enter'),
     ('clients', 'Escape', 'W'), ('client', 'Enter'), ('quorum', 'Escape', '6'), ('configs', '9'), ('log-dirs', '0'),
     ('log-dir', 'Enter'), ('help', '?'), ('contexts', ':contexts', 'Enter'), ('command-prompt', '2', ':'),
-    ('drain-preview', 'drain 4', 'Enter'), ('evacuate-preview', 'Escape', 'E'),
+    ('drain-preview', 'broker drain 4', 'Enter'), ('evacuate-preview', 'Escape', 'E'),
     ('delete-preview', 'Escape', ':topic delete ' + TOPICS[-1], 'Enter'),
     ('users', 'Escape', 'u', 'j'), ('acls', 'u'), ('quotas', 'u'), ('acl-explain', ':acl explain analytics read topic:payments', 'Enter'),
     ('acl-preview', '+', 'audit consumer topic:orders group:audit-*', 'Enter'),

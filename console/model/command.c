@@ -21,29 +21,19 @@ static int match_words(const char *name, const char *const words[], int count)
     return matched;
 }
 
-static bool alias_applies(const struct command_alias *a, const char *next)
-{
-    if (a->argument == ALIAS_NUMBER) {
-        return next != NULL && next[0] != '\0' && next[strspn(next, "0123456789")] == '\0';
-    }
-    return a->argument == ALIAS_ANY || next == NULL;
-}
-
 bool command_resolve(const struct grammar *g, const char *const words[], int count,
                      struct command_call *out)
 {
     for (const struct command *c = g->commands; c->name != NULL; c++) {
         int used = match_words(c->name, words, count);
         if (used > 0) {
-            *out = (struct command_call){c, words + used, count - used, NULL, ""};
+            *out = (struct command_call){c, words + used, count - used, ""};
             return true;
         }
     }
-    for (const struct command_alias *a = g->aliases; a->words != NULL; a++) {
-        int used = match_words(a->words, words, count);
-        if (used > 0 && alias_applies(a, used < count ? words[used] : NULL)) {
-            *out = (struct command_call){command_named(g, a->command), words + used, count - used,
-                                         a->option, ""};
+    for (const struct command_alias *a = g->aliases; a->name != NULL; a++) {
+        if (count > 0 && strcmp(a->name, words[0]) == 0) {
+            *out = (struct command_call){command_named(g, a->command), words + 1, count - 1, ""};
             return true;
         }
     }
@@ -111,6 +101,17 @@ char *command_usage(const struct command *c, char out[TEXT_MAX])
     return out;
 }
 
+void command_append_aliases(const struct grammar *g, const struct command *c, char out[TEXT_MAX])
+{
+    const char *separator = "; short form: ";
+    for (const struct command_alias *a = g->aliases; a->name != NULL; a++) {
+        if (strcmp(a->command, c->name) == 0) {
+            text_add(out, "%s%s", separator, a->name);
+            separator = " or ";
+        }
+    }
+}
+
 bool command_check_count(const struct command *c, int count, struct err_text *text)
 {
     char usage[TEXT_MAX];
@@ -173,6 +174,37 @@ static int count_mistakes(const char *const typed[2], const char *name)
     return strcmp(typed[0], second) == 0 ? MISSING_WORD : -1;
 }
 
+static int count_shared_words(const char *name, const char *typed)
+{
+    int count = 0;
+    for (size_t size = 0; *name != '\0'; name += size + (name[size] != '\0')) {
+        size = strcspn(name, " -");
+        for (const char *word = typed; *word != '\0'; word += strspn(word, " -")) {
+            size_t word_size = strcspn(word, " -");
+            count += word_size == size && strncmp(word, name, size) == 0;
+            word += word_size;
+        }
+    }
+    return count;
+}
+
+const char *command_find_by_keywords(const struct grammar *g, enum command_where where,
+                                     const char *typed)
+{
+    const char *best = NULL;
+    int most = 0;
+    for (const struct command *c = g->commands; c->name != NULL; c++) {
+        const char *space = strchr(c->name, ' ');
+        int count = count_shared_words(c->name, typed);
+        if (count > most && space != NULL && count_shared_words(space + 1, typed) > 0 &&
+            command_is_available(c, where)) {
+            best = c->name;
+            most = count;
+        }
+    }
+    return best;
+}
+
 struct suggestion {
     const char *name;
     int mistakes;
@@ -196,15 +228,21 @@ static const char *find_nearest(const struct grammar *g, enum command_where wher
             consider(&best, c->name, count_mistakes(typed, c->name));
         }
     }
-    for (const struct command_alias *a = g->aliases; a->words != NULL; a++) {
+    if (best.name == NULL && noun == NULL) {
+        char keywords[TEXT_MAX] = "";
+        text_add(keywords, "%s %s", typed[0], typed[1]);
+        best.name = command_find_by_keywords(g, where, keywords);
+    }
+    if (best.name != NULL || noun != NULL) {
+        return best.name;
+    }
+    for (const struct command_alias *a = g->aliases; a->name != NULL; a++) {
         const struct command *c = command_named(g, a->command);
-        bool fits = noun == NULL || (command_verb(c, noun) != NULL &&
-                                     strncmp(a->words, c->name, strlen(noun) + 1) == 0);
-        if (fits && command_is_available(c, where)) {
-            consider(&best, c->name, count_mistakes(typed, a->words));
+        if (command_is_available(c, where)) {
+            consider(&best, c->name, count_mistakes(typed, a->name));
         }
     }
-    for (const struct command_noun *n = g->nouns; noun == NULL && n->name != NULL; n++) {
+    for (const struct command_noun *n = g->nouns; n->name != NULL; n++) {
         consider(&best, n->name, best.name == NULL ? command_typo_count(typed[0], n->name) : -1);
     }
     return best.name;

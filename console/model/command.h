@@ -62,22 +62,17 @@ struct command_noun {
     const char *summary;
 };
 
-/* What must follow an alias for it to apply. */
-enum alias_argument { ALIAS_ANY, ALIAS_NO_ARGUMENT, ALIAS_NUMBER };
-
-/* Another spelling of a command. Help and completion never show it. */
+/* A short form of a command, usually the name of its view. */
 struct command_alias {
-    const char *words;
+    const char *name; /* One word, which is not a noun. */
     const char *command;
-    const char *option; /* A flag that the alias implies, such as "wait", or NULL. */
-    enum alias_argument argument;
 };
 
 /* Each array ends with a row whose first member is NULL. */
 struct grammar {
     const struct command *commands;
     const struct command_noun *nouns;
-    const struct command_alias *aliases; /* The first that matches applies. */
+    const struct command_alias *aliases;
     /* Runs an action that was typed at the prompt with options, which the UI cannot parse. */
     void (*run_with_options)(struct ui *ui, const struct command_call *call);
 };
@@ -87,8 +82,7 @@ struct command_call {
     const struct command *command;
     const char *const *words; /* The arguments after the command's name. */
     int count;
-    const char *option; /* As in struct command_alias. */
-    const char *text;   /* At the prompt, the arguments as they were typed. */
+    const char *text; /* At the prompt, the arguments as they were typed. */
 };
 
 /* Finds the command or alias that `words` starts with, wherever it is available. Returns false if
@@ -111,6 +105,8 @@ bool command_word_is_option(const char *word);
 
 /* Formats the name and the synopsis, and returns `out`. */
 char *command_usage(const struct command *c, char out[TEXT_MAX]);
+/* Appends "; short form: A or B" to `out` if the command has aliases. */
+void command_append_aliases(const struct grammar *g, const struct command *c, char out[TEXT_MAX]);
 /* Writes "usage: ..." to `text`. Returns true if the synopsis allows `count` arguments. */
 bool command_check_count(const struct command *c, int count, struct err_text *text);
 /* Parses a BROKER argument. Returns false and sets `text` if it is not a broker id. */
@@ -119,6 +115,10 @@ bool command_parse_broker(const char *word, int32_t *out, struct err_text *text)
  * false if none is near. */
 bool command_explain_unknown(const struct grammar *g, enum command_where where,
                              const char *const words[], int count, struct err_text *text);
+/* Returns the name of the command that shares the most words with `typed`, which spaces or hyphens
+ * separate. Returns NULL if no command's verb has one of the words. */
+const char *command_find_by_keywords(const struct grammar *g, enum command_where where,
+                                     const char *typed);
 /* Returns the number of typing mistakes that turn `name` into `typed`, or -1 if they differ too
  * much. An abbreviation counts as one mistake. */
 int command_typo_count(const char *typed, const char *name);

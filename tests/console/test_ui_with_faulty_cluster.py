@@ -287,10 +287,10 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual((done.returncode, done.stdout), (3, ''), (args, done.stderr))
 
     def test_check_options_reject_commands(self):
-        """Combining these options with a command is an error. Otherwise a user could mistake --check for a dry
+        """Combining these options with a command is an error. Otherwise a user could mistake --replay for a dry
         run, or expect --wait to delay the command.
         """
-        for option in ('--check',), ('--wait',), ('--replay', 'last'):
+        for option in ('--wait',), ('--replay', 'last'):
             with Mock() as mock, tempfile.TemporaryDirectory() as folder:
                 done = command(mock, folder, *option, 'broker', 'evacuate', '1')
                 self.assertIn(done.returncode, (2, 3))
@@ -471,7 +471,7 @@ class ConsoleOnAMock(unittest.TestCase):
             self.assertEqual(command.returncode, 0, message)
 
     def test_election_waits_for_a_controller(self):
-        """`elect` must wait for an active controller, because leader metadata may be stale without one.
+        """`partition elect` must wait for an active controller, because leader metadata may be stale without one.
 
         The console tests for a controller by sending ListPartitionReassignments. If that API is unsupported or
         not authorized, the console does not wait.
@@ -524,13 +524,13 @@ class ConsoleOnAMock(unittest.TestCase):
                 self.assertIn(evil, shlex.split(line))
 
     def test_a_restore_waits_for_a_controller(self):
-        """`restore` retries until its timeout while there is no active controller. A sanitizer build also checks
+        """`broker restore` retries until its timeout while there is no active controller. A sanitizer build also checks
         that the retries leak no memory.
         """
         with tempfile.TemporaryDirectory() as folder:
             with Mock() as mock:
                 self.assertEqual(command(mock, folder, 'broker', 'evacuate', '1').returncode, 0)
-            # Run `restore` against a mock cluster that has no active controller (error 41 is NOT_CONTROLLER).
+            # Run `broker restore` against a mock cluster that has no active controller (error 41 is NOT_CONTROLLER).
             with Mock(faults=[{'api': 'ListPartitionReassignments', 'error': 41}]) as mock:
                 done = command(mock, folder, 'broker', 'restore', '1', '--timeout', '3')
                 self.assertIn('Waiting for an active controller', done.stderr)

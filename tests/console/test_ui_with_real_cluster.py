@@ -276,7 +276,7 @@ class ThreeBrokers(unittest.TestCase):
         self.assertIn(TOPIC, names)
         # The first poll result is on the screen for only a second, so the test copies all output from the start.
         output = self.enterContext(tempfile.NamedTemporaryFile())
-        replay = Terminal("sh -c 'read line; exec %s --replay last'" % cluster_fixture.BARNABAS)
+        replay = Terminal("sh -c 'read line; exec %s cluster replay last'" % cluster_fixture.BARNABAS)
         replay.tmux('pipe-pane', '-t', 'test', 'cat >> ' + output.name)
         replay.keys('Enter')
         replay.expect('PLAYBACK ')
@@ -454,7 +454,7 @@ class ThreeBrokers(unittest.TestCase):
                                     (('partition', 'elect', TOPIC + ':x'), 2, 'expected TOPIC-PARTITION'),
                                     (('group', 'reset', name), 2, 'usage: group reset GROUP TO'),
                                     (('group', 'reset', name, 'soon'), 2, 'expected a reset target: earliest, latest'),
-                                    (('evict', partition), 2, 'unknown command evict; did you mean'),
+                                    (('evacuate', partition), 2, 'unknown command evacuate; did you mean'),
                                     (('127.0.0.1:9092',), 2, 'to connect to a broker, use -b 127.0.0.1:9092'),
                                     (('--dry-run',), 2, '--dry-run needs a command'),
                                     (('partition', 'elect', partition, '-b', '127.0.0.1:1', '--timeout', '0.5'), 3, 'nothing was sent: ')):

@@ -12,7 +12,6 @@ import os
 import re
 import sys
 
-import checks_commands
 import checks_python
 import checks_layering
 import checks_markdown
@@ -62,8 +61,7 @@ class Exceptions:
 def run(root, build=None):
     tree = Tree(root, os.path.join(build, "modules.txt") if build else None)
     checks = (checks_source_style.CHECKS + checks_python.CHECKS + checks_layering.CHECKS
-              + checks_settings.CHECKS + checks_snapshot_fields.CHECKS + checks_markdown.CHECKS
-              + checks_commands.CHECKS)
+              + checks_settings.CHECKS + checks_snapshot_fields.CHECKS + checks_markdown.CHECKS)
     if build:
         checks = checks + checks_layering.MODULE_CHECKS
     exceptions = Exceptions(tree)

@@ -68,12 +68,6 @@ class LintTest(unittest.TestCase):
     def test_clean_tree(self):
         self.expect()
 
-    def test_hidden_command_aliases(self):
-        self.write("console/app/command_aliases.c", '{"drain", .command = "broker drain"},\n{"--check", .command = "cluster check"},\n')
-        self.write("notes.md", "Run `barnabas drain 4`.\nType `:drain 4`.\nRun `barnabas -b host --check`.\n"
-                               "Run `barnabas broker drain 4` or `barnabasd --check-config` to drain it.\n")
-        self.assertEqual([line for rule, _, line in self.found() if rule == "command"], [1, 2, 3])
-
     def test_action_kinds(self):
         text = 'a->spec.ops == &action_elect;\nstrcmp(entry->kind, "elect");\nstrcmp(action_name(a), "elect");\nx = &action_elect;\n'
         for path in ("console/ui/dialog.c", "console/actions/kinds/elect.c"):

@@ -6,7 +6,15 @@
 #include "console/ui/views/view.h"
 
 /* What a line of the help table shows; stored in row_id.number. */
-enum { IS_HEADING, IS_KEY, IS_KEY_OF_THIS_SCREEN, IS_KEY_OF_OTHER_SCREENS, IS_COMMAND, IS_TERM };
+enum {
+    IS_HEADING,
+    IS_KEY,
+    IS_KEY_OF_THIS_SCREEN,
+    IS_KEY_OF_OTHER_SCREENS,
+    IS_COMMAND,
+    IS_ALIAS,
+    IS_TERM
+};
 
 /* The item of an IS_TERM row, whose id names the term. */
 struct term {
@@ -23,7 +31,7 @@ static void keys_value(const struct row *row, struct cell *c)
     } else if (row->id.number == IS_TERM) {
         text_add(c->text, "  %s", row->id.name);
         c->style = ((const struct term *)row->item)->style;
-    } else if (row->id.number == IS_COMMAND) {
+    } else if (row->id.number == IS_COMMAND || row->id.number == IS_ALIAS) {
         text_add(c->text, "  :%s", row->id.name);
         c->style = STYLE_KEY;
     } else {
@@ -41,6 +49,8 @@ static void help_value(const struct row *row, struct cell *c)
         const struct command *command = row->item;
         text_add(c->text, "%s%s%s", command->synopsis, command->synopsis[0] == '\0' ? "" : ": ",
                  command->help);
+    } else if (row->id.number == IS_ALIAS) {
+        cell_text(c, ((const struct command_alias *)row->item)->command);
     } else if (row->id.number == IS_TERM) {
         cell_text(c, ((const struct term *)row->item)->meaning);
     } else if (row->id.number != IS_HEADING) {
@@ -143,6 +153,10 @@ static void load(struct view *v)
     add_terms(&v->table);
     add_commands(v, "Console commands", false);
     add_commands(v, "Cluster commands", true);
+    add_heading(&v->table, "Short forms");
+    for (const struct command_alias *a = v->grammar->aliases; a->name != NULL; a++) {
+        table_add(&v->table, (struct row){{a->name, IS_ALIAS}, a, NULL});
+    }
 }
 
 const struct view_ops view_help = {

@@ -396,11 +396,11 @@ static void test_explicit_and_default_command_targets(void **state)
         {"1:topic create new -p 3 --config retention.ms=1d\n", "Create topic new"},
         {"1:partition elect\n", "Elect the preferred leaders"},
         {"1:partition elect orders\n", "Elect the preferred leaders of topic orders"},
-        {"4g:elect orders:1\n", "Elect the preferred leader of orders-1"},
+        {"4g:partition elect orders:1\n", "Elect the preferred leader of orders-1"},
         {"4Ug  :partition elect\n", "Elect the preferred leaders of the marked rows"},
-        {"U1:lead orders:0 2\n", "Make broker 2 the leader of orders-0"},
-        {"4gj:lead 1\n", "Make broker 1 the leader of orders-1"},
-        {"4g:lead orders:1 1\n", "Make broker 1 the leader of orders-1"},
+        {"U1:partition lead orders:0 2\n", "Make broker 2 the leader of orders-0"},
+        {"4gj:partition lead 1\n", "Make broker 1 the leader of orders-1"},
+        {"4g:partition lead orders:1 1\n", "Make broker 1 the leader of orders-1"},
         {"1:partition reassign orders:1 1,2\n", "Reassign the replicas of orders-1"},
         {"1:partition elect-unclean orders:1\n", "Unclean leader election for orders-1"},
         {"1:group reset audit latest\n", "Reset the offsets of group audit"},
@@ -413,7 +413,7 @@ static void test_explicit_and_default_command_targets(void **state)
         assert_string_equal(ui.action.plan.title, cases[i].title);
         keys("n");
     }
-    keys("2g:evacuate\n");
+    keys("2g:broker evacuate\n");
     assert_string_equal(ui.action.plan.title, "Evacuate the leaders of broker 1");
     keys("n");
     static const char *const invalid[][2] = {

@@ -74,6 +74,10 @@ static void test_errors_name_the_option(void **state)
         {"topc descibe t", "unknown command topc; did you mean \"topic describe\"?"},
         {"list topics", "unknown command list; did you mean \"topic list\"?"},
         {"reset-offset g 0", "unknown command reset-offset; did you mean \"group reset\"?"},
+        {"reassign t-0 1", "unknown command reassign; did you mean \"partition reassign\"?"},
+        {"balance bytes", "unknown command balance; did you mean \"cluster balance-bytes\"?"},
+        {"--check", "unknown option --check; did you mean the command \"cluster check\"?"},
+        {"--timeout-seconds 1", "unknown option --timeout-seconds; did you mean --timeout?"},
         {"partiton", "unknown command partiton; did you mean \"partition list\"?"},
         {"quota", "quota needs a verb; choose list, set, delete"},
         {"quota raise", "unknown command quota raise; choose list, set, delete"},
@@ -99,7 +103,7 @@ static void test_a_mistaken_check_is_still_a_check(void **state)
 {
     (void)state;
     static const char *const lines[] = {"--nonsense cluster check", "broker check",
-                                        "--check --nonsense", "--check topic list",
+
                                         "cluster check-migration --timeout x"};
     for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
         assert_int_equal(parse(lines[i]), ERR_INVALID);
@@ -169,44 +173,34 @@ static void test_every_row_is_well_formed(void **state)
 static void test_every_alias_runs_its_command(void **state)
 {
     (void)state;
-    for (const struct command_alias *a = command_table.aliases; a->words != NULL; a++) {
+    for (const struct command_alias *a = command_table.aliases; a->name != NULL; a++) {
         const struct command *c = command_named(&command_table, a->command);
         char line[200];
         assert_non_null(c);
+        assert_null(command_noun_named(&command_table, a->name));
         if (!command_is_available(c, COMMAND_IN_SHELL)) {
             continue;
         }
-        int count = a->argument == ALIAS_NUMBER;
+        int count = 0;
         while (!command_check_count(c, count, NULL)) {
             count++;
         }
-        const char *argument = a->argument == ALIAS_NUMBER || strncmp(c->synopsis, "BROKER", 6) == 0
-                                   ? " 1 1 1"
-                                   : " a a a";
-        snprintf(line, sizeof line, "%s%.*s", a->words, 2 * count, argument);
+        snprintf(line, sizeof line, "%s%.*s", a->name, 2 * count, " a a a");
         assert_int_equal(parse(line), ERR_NONE);
         assert_ptr_equal(options.command, c);
         assert_int_equal(options.word_count, count);
     }
 }
 
-static void test_aliases_that_are_options(void **state)
+static void test_the_manual_gives_short_forms(void **state)
 {
     (void)state;
-    assert_int_equal(parse("--broker 3 -b h:1 --wait-healthy"), ERR_NONE);
-    assert_string_equal(options.command->name, "broker check");
-    assert_true(options.check_broker == 3 && options.wait_healthy);
-    assert_int_equal(parse("--group list --check"), ERR_NONE);
-    assert_string_equal(options.check_group, "list");
-    assert_false(options.wait_healthy);
-    assert_int_equal(parse("--once group list"), ERR_NONE);
-    assert_string_equal(options.command->name, "group describe");
-    assert_int_equal(parse("--replay last --once configs 2"), ERR_NONE);
-    assert_string_equal(options.command->name, "broker describe-config");
-    assert_string_equal(options.replay, "last");
-    assert_int_equal(parse("--check --broker 1 --group g"), ERR_INVALID);
-    assert_int_equal(parse("--check --once topics"), ERR_INVALID);
-    assert_int_equal(parse("--once drain 1"), ERR_INVALID);
+    struct bytes page = {0};
+    help_append_manual(&page);
+    bytes_append(&page, "", 1);
+    assert_non_null(strstr((const char *)page.data, "health; short form: contexts or ctx"));
+    assert_non_null(strstr((const char *)page.data, "quit the console; short form: q"));
+    bytes_free(&page);
 }
 
 static void test_units(void **state)
@@ -248,7 +242,7 @@ int main(void)
         cmocka_unit_test(test_help_fits_the_screen),
         cmocka_unit_test(test_every_row_is_well_formed),
         cmocka_unit_test(test_every_alias_runs_its_command),
-        cmocka_unit_test(test_aliases_that_are_options),
+        cmocka_unit_test(test_the_manual_gives_short_forms),
         cmocka_unit_test(test_units),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -175,7 +175,7 @@ static void test_advice_is_not_truncated(void **state)
     }
 }
 
-/* After only one poll, as with --once, the events screen has nothing to compare, so it must not
+/* After only one poll, as in a shell, the events screen has nothing to compare, so it must not
  * claim that nothing has changed. */
 static void test_events_need_two_snapshots(void **state)
 {
@@ -427,7 +427,7 @@ static void test_a_read_only_console_changes_nothing(void **state)
     assert_true(shows("read-only"));
     static const char *const tries[] = {"4je",
                                         "2gE",
-                                        "4gj:reassign 1,3\n",
+                                        "4gj:partition reassign 1,3\n",
                                         ":change undo last\n",
                                         ":change resume x\n",
                                         ":broker evacuate 1\n",
