@@ -265,12 +265,14 @@ static enum inspect_status verify_dir(struct env *env, struct env_fs *fs, const 
         read_shutdown_state(&v);
         verify_journal(&v);
         read_checkpoints(&v);
+        commit_points_read(&v.commit_points, fs, path);
         verify_bootstrap_checkpoint(&v);
         verify_partitions(&v);
     }
     env_file_unref(lock);
     checkpoint_free(&v.high_watermarks);
     checkpoint_free(&v.recovery_points);
+    mem_free(v.commit_points.items);
     checkpoint_free(&v.log_starts);
     checkpoint_free(&v.first_dirty_offsets);
     for (size_t i = 0; i < v.manifest_count; i++) {

@@ -4,6 +4,7 @@
 
 #include "broker/inspect/inspect.h"
 #include "broker/log/format/checked_file.h"
+#include "broker/log/format/commit_point.h"
 
 /* A segment that existed at the last clean shutdown. */
 struct listed_segment {
@@ -19,6 +20,7 @@ struct verify {
     bool clean; /* The node was shut down cleanly. */
     struct checkpoint high_watermarks;
     struct checkpoint recovery_points;
+    struct commit_points commit_points;
     struct checkpoint log_starts;
     struct checkpoint first_dirty_offsets;
     struct listed_segment *manifest; /* sorted by partition and base offset */

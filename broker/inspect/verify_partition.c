@@ -324,6 +324,11 @@ void verify_partition(struct verify *v, const char *name)
                           .is_compacted =
                               verify_checkpointed_offset(&v->first_dirty_offsets, name) > 0};
     p.synced_offset = high_watermark > p.recovery_point ? high_watermark : p.recovery_point;
+    struct commit_point commit;
+    if (commit_points_find(&v->commit_points, v->fs, v->path, name, &commit, NULL) == ERR_NONE &&
+        commit.end_offset > p.synced_offset) {
+        p.synced_offset = commit.end_offset;
+    }
     if (verify_list(v, name, &p.files)) {
         struct uuid topic_id;
         (void)verify_text_file(v, file_of(&p, PARTITION_METADATA_FILE),

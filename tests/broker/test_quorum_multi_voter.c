@@ -10,13 +10,15 @@ static void a_new_cluster_elects_and_replicates(void **state)
     for (int voters = 3; voters <= 5; voters += 2) {
         cluster_init(&cluster, 1, voters, 2);
         cluster_start(&cluster);
+        cluster_run(&cluster, NULL, 2000); /* Candidates may compete at the start. */
         cluster_expect_progress(&cluster, 10000);
+        int64_t elections = (int64_t)cluster.elections;
         for (int i = 0; i < 50; i++) {
             member_append(cluster_leader(&cluster), 1);
         }
         cluster_run(&cluster, NULL, 2000); /* The observers register as brokers. */
         cluster_expect_progress(&cluster, 2000);
-        assert_int_equal(cluster.elections, 1);
+        assert_int_equal(cluster.elections, elections);
         /* All nodes, including observers, agree on the leader, epoch and high watermark. */
         struct member *leader = cluster_leader(&cluster);
         for (int i = 0; i < cluster.count; i++) {
@@ -27,7 +29,7 @@ static void a_new_cluster_elects_and_replicates(void **state)
         }
         /* An idle cluster keeps its leader. */
         cluster_run(&cluster, NULL, 15000);
-        assert_int_equal(cluster.elections, 1);
+        assert_int_equal(cluster.elections, elections);
         cluster_destroy(&cluster);
     }
 }

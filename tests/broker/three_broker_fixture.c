@@ -199,7 +199,7 @@ void brokers_set_config(struct three_brokers *t, enum image_resource type,
                         const char *resource_name, const char *name, const char *value)
 {
     struct arena arena = {0};
-    struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
+    struct raw_conn *c = raw_conn_new(any_ready_broker(t));
     struct incremental_alter_configs_request *r =
         request_new(WIRE_INCREMENTAL_ALTER_CONFIGS, &arena);
     r->resources.count = 1;

@@ -42,6 +42,9 @@ static void close_run(struct task *task, struct env_fs *fs)
         task->error = file_remove_in(fs, task->dir->path, DIR_WRITE_FAILED_FILE, &task->text);
     }
     if (task->error == ERR_NONE && t->clean) {
+        task->error = file_remove_in(fs, task->dir->path, COMMIT_POINTS_FILE, &task->text);
+    }
+    if (task->error == ERR_NONE && t->clean) {
         struct bytes marker = {0};
         clean_shutdown_format(t->broker_epoch, &marker);
         task->error = file_replace_in(fs, task->dir->path, DIR_CLEAN_FILE, &marker, &task->text);
@@ -150,6 +153,7 @@ void log_dir_free(struct log_dir *dir)
         ASSERT(entry->log == NULL);
         dir_entry_drop(dir, entry);
     }
+    dir_commits_fini(dir);
     env_queue_close(dir->env, dir->checkpoint_queue);
     env_queue_close(dir->env, dir->bulk_queue);
     if (dir->cleaner.queue != NULL) {

@@ -17,6 +17,7 @@
 struct open_entry {
     char *name;
     bool gone; /* the directory was empty and has been removed */
+    uint32_t commit_slot;
     struct uuid topic_id;
     struct manifest_entry *manifest;
     size_t manifest_count;
@@ -33,6 +34,7 @@ struct open_task {
     struct err_text write_failure; /* the cause that the startup warning names */
     struct rebuilt_files rebuilt;
     struct journal_replay replay;
+    struct dir_commits commits;
     struct bytes content; /* buffer for the file being read */
     struct open_entry *entries;
     size_t entry_count;
@@ -49,6 +51,8 @@ static void open_release(struct task *task)
 {
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
     env_file_unref(t->lock);
+    env_file_unref(t->commits.file);
+    mem_free(t->commits.recovered.items);
     for (int i = 0; i < CHECKPOINTS; i++) {
         checkpoint_free(&t->checkpoints[i]);
     }
@@ -327,6 +331,32 @@ static enum err replay_journal(struct open_task *t, struct env_fs *fs)
     return journal_replay_run(&t->replay, fs, &t->task.text);
 }
 
+/* Rewrites the file with only the commit points that still apply, and opens it. */
+static enum err open_commit_points(struct open_task *t, struct env_fs *fs)
+{
+    struct commit_points all = {0};
+    struct commit_points *kept = &t->commits.recovered;
+    enum err e = ERR_NONE;
+    commit_points_read(&all, fs, t->task.path);
+    for (size_t i = 0; e == ERR_NONE && i < t->entry_count; i++) {
+        struct commit_point point;
+        e = commit_points_find(&all, fs, t->task.path, t->entries[i].name, &point, &t->task.text);
+        if (point.marker != 0) {
+            *MEM_PUSH(kept->items, kept->count, kept->capacity) = point;
+            t->entries[i].commit_slot = ++t->commits.slot_count;
+        }
+    }
+    mem_free(all.items);
+    e = e == ERR_NONE ? commit_points_replace(kept, fs, t->task.path, &t->task.text) : e;
+    char *path = path_join(t->task.path, COMMIT_POINTS_FILE);
+    if (e == ERR_NONE) {
+        e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->commits.file,
+                        &t->task.text);
+    }
+    mem_free(path);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
 static enum err lock_directory(struct open_task *t, struct env_fs *fs)
 {
     char *path = path_join(t->task.path, DIR_LOCK_FILE);
@@ -408,9 +438,9 @@ static void open_run(struct task *task, struct env_fs *fs)
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
     enum err e = create_directories(fs, t->task.path, &task->text);
     static enum err (*const steps[])(struct open_task *, struct env_fs *) = {
-        lock_directory,    read_meta,        read_write_failure_marker, read_durability_marker,
-        read_clean_marker, read_checkpoints, read_partitions,           take_earlier_write_error,
-        replay_journal};
+        lock_directory,    read_meta,         read_write_failure_marker, read_durability_marker,
+        read_clean_marker, read_checkpoints,  read_partitions,           take_earlier_write_error,
+        replay_journal,    open_commit_points};
     for (size_t i = 0; e == ERR_NONE && i < sizeof steps / sizeof *steps; i++) {
         e = steps[i](t, fs);
     }
@@ -461,6 +491,7 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
         }
         struct dir_entry *entry = dir_find_or_add_entry(dir, topic, partition);
         entry->on_disk = true;
+        entry->commit_slot = t->entries[i].commit_slot;
         entry->clean = t->found.clean_shutdown;
         entry->topic_id = t->entries[i].topic_id;
         ASSERT(entry->manifest == NULL);
@@ -504,6 +535,8 @@ static void open_finished(struct task *task)
     if (task->error == ERR_NONE) {
         dir->lock = t->lock;
         t->lock = NULL;
+        dir->commits = t->commits;
+        t->commits = (struct dir_commits){0};
         dir->had_write_failure = t->had_write_failure;
         if (t->had_write_failure) {
             logger_warn(

@@ -6,6 +6,7 @@
 #ifndef BROKER_LOG_DIR_FSYNC_BATCHING_H
 #define BROKER_LOG_DIR_FSYNC_BATCHING_H
 
+#include "broker/log/dir/dir_commits.h"
 #include "broker/log/dir/group_write.h"
 #include "broker/log/files/io_job.h"
 #include "broker/log/journal/journal.h"
@@ -38,6 +39,7 @@ struct sync_item {
     char *path;           /* the file or directory to create or sync; may be NULL */
     struct bytes content; /* the content of the file to create */
     struct segment_write write;
+    struct commit_point point;
     uint32_t journal_marker; /* If this is not 0, the job creates that marker file in `path`. */
     bool has_segments; /* set by the job if the new partition's directory already has segments */
 };

@@ -3,7 +3,8 @@
  *
  * Happy path: each log's end offset is recorded before the job starts. The job syncs the dirty
  * files and any directories with new files, or calls syncfs once if that replaces at least
- * SYNCFS_MIN_FILES syncs. The recorded offsets then become the durable end offsets.
+ * SYNCFS_MIN_FILES syncs. The recorded offsets then become the durable end offsets, and the
+ * commit points (format/commit_point.h).
  *
  * Under light load the same job first writes the queued batches (group_write.c), so an append
  * needs one job and one completion.
@@ -55,7 +56,14 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
             e = journal_create_marker(&round->items[i], fs, text);
         }
     }
-    return e == ERR_NONE ? sync_files(round, fs, text) : e;
+    e = e == ERR_NONE ? sync_files(round, fs, text) : e;
+    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
+        const struct sync_item *item = &round->items[i];
+        if (item->write.segment == NULL || item->write.succeeded) {
+            e = commit_point_write(&item->point, fs, round->task.dir->commits.file, text);
+        }
+    }
+    return e;
 }
 
 static bool all_writes_succeeded(const struct sync_round *round)
@@ -150,6 +158,9 @@ static bool prepare_item(struct log *log, struct sync_item *item)
 {
     add_log(log, item);
     journal_prepare_log(log, item);
+    item->point = dir_commits_prepare(
+        log, CELL_OF_COMMIT, item->journal_marker != 0 ? item->journal_marker : log->journal_marker,
+        item->write.segment != NULL ? item->write.end_offset : item->end_offset);
     return true;
 }
 
@@ -190,6 +201,9 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
     if (item->journal_marker != 0) {
         ASSERT(log->journal_marker == 0);
         log->journal_marker = item->journal_marker;
+    }
+    if (log_is_truncating(log)) {
+        write_queue_schedule(log); /* The truncation may be waiting for the marker. */
     }
     if (item->generation != log->generation) {
         mark_dirty_again(log);
@@ -305,6 +319,14 @@ void group_commit_schedule(struct log *log)
     }
 }
 
+void group_commit_renew_point(struct log *log)
+{
+    if (may_be_synced(log) && log->activity->commit.sync.state == SYNC_IDLE &&
+        log->written > log->local_start) {
+        sync_group_join(&log->dir->committers[log->commit_worker], &log_activate(log)->commit.sync);
+    }
+}
+
 void group_commit_cancel(struct log *log)
 {
     sync_group_leave(&log_activate(log)->commit.sync);
@@ -325,6 +347,12 @@ static void record_duration(struct sync_round *round)
     histogram_record(&dir->sync_durations, dir->env->callback_start_us - round->group->started_us);
 }
 
+static void finish_round(struct sync_round *round)
+{
+    record_duration(round);
+    dir_commits_schedule_sync(round->group->dir);
+}
+
 static void finish_journal_round(struct sync_round *round)
 {
     record_duration(round);
@@ -336,7 +364,7 @@ const struct sync_group_ops group_commit_ops = {.error_prefix = "group commit",
                                                 .is_short = is_short,
                                                 .prepare = prepare_item,
                                                 .run = run_round,
-                                                .on_finish = record_duration,
+                                                .on_finish = finish_round,
                                                 .finish = finish_item};
 
 const struct sync_group_ops journal_commit_ops = {.error_prefix = "journal commit",

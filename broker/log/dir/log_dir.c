@@ -48,6 +48,7 @@ struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, 
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry)
 {
     scrubber_forget_entry(dir, entry);
+    dir_commits_release_slot(dir, entry);
     HASH_DEL(dir->entries, entry);
     intern_release(&dir->shared, entry->topic);
     dir_entry_clear_manifest(entry);

@@ -24,9 +24,10 @@ struct dir_entry {
     int32_t partition;
     struct uuid topic_id; /* from partition.metadata; zero if that is missing */
     bool on_disk;
-    bool renaming;  /* the directory is being renamed and cannot be opened */
-    bool moving_in; /* a move from another log directory has reserved the name */
-    bool clean;     /* closed cleanly since it was last written */
+    bool renaming;        /* the directory is being renamed and cannot be opened */
+    bool moving_in;       /* a move from another log directory has reserved the name */
+    bool clean;           /* closed cleanly since it was last written */
+    uint32_t commit_slot; /* 0 until the log has a commit point (dir_commits.h) */
     /* The next three offsets are the values to checkpoint; -1 if unknown. */
     int64_t recovery_point;
     int64_t high_watermark;
@@ -213,6 +214,7 @@ struct log_dir {
     struct sync_group writers[ENV_WORKERS];
     struct sync_group committers[ENV_WORKERS];
     struct journal journal;
+    struct dir_commits commits;
     struct sync_group partition_creator;
     struct sync_group epoch_writer;
     struct histogram sync_durations; /* of all group commits */
@@ -355,6 +357,8 @@ void disk_space_stop_polling(struct log_dir *dir);
 /* Schedules a sync of the log's unsynced records according to flush.messages and flush.ms. */
 void group_commit_schedule(struct log *log);
 void group_commit_cancel(struct log *log);
+/* Commits the log even if it has no unsynced records, so that it has a current commit point. */
+void group_commit_renew_point(struct log *log);
 /* Queues the log for the round that will write its batches: a group commit or a write round. */
 void group_commit_schedule_write(struct log *log);
 

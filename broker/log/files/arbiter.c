@@ -21,7 +21,8 @@ enum {
     NEEDS_JOURNAL = 2, /* The journal must have released the batches (journal.h, invariant 3). */
     NEEDS_SYNCED = 4,  /* The same, unless the segment is flushed. */
     NEEDS_IDLE = 8,    /* No other task or write of the log may be running. */
-    REPLACES = 16      /* The results of concurrent readers are stale. */
+    NEEDS_MARKER = 16, /* No commit may be creating the marker file (format/journal_file.h). */
+    REPLACES = 32      /* The results of concurrent readers are stale. */
 };
 
 struct access_rule {
@@ -47,7 +48,8 @@ static const struct access_rule rules[ACCESS_KINDS] = {
     [ACCESS_REWRITE]    = {CHANGES | BIT(COMPACT),        BIT(COMPACT), REPLACES | NEEDS_JOURNAL},
     [ACCESS_COMPACT]    = {ON_LOG | BIT(COMPACT) | BIT(COPY), 0,        NEEDS_OPEN},
     [ACCESS_SWAP]       = {CHANGES,                       0,            REPLACES | NEEDS_JOURNAL},
-    [ACCESS_TRUNCATE]   = {ON_SEGMENT | BIT(EPOCHS) | BIT(SWITCH), BIT(COMPACT), NEEDS_JOURNAL},
+    [ACCESS_TRUNCATE]   = {ON_SEGMENT | BIT(EPOCHS) | BIT(SWITCH), BIT(COMPACT),
+                           NEEDS_JOURNAL | NEEDS_MARKER},
     [ACCESS_MOVE]       = {BIT(MOVE),                     0,            0},
     [ACCESS_COPY]       = {BIT(TRUNCATE) | BIT(SWAP),     BIT(COMPACT), 0},
     [ACCESS_SWITCH]     = {BIT(TRUNCATE),                 0,            NEEDS_IDLE | NEEDS_JOURNAL},
@@ -75,6 +77,8 @@ bool arbiter_admits(const struct log *log, enum log_access access, const struct 
     }
     return (held & rule->waits_for) == 0 &&
            (!(rule->flags & NEEDS_OPEN) || (log->state == LOG_OPEN && !log->failed)) &&
+           (!(rule->flags & NEEDS_MARKER) || log->journal_marker != 0 ||
+            log->activity->commit.sync.state != SYNC_RUNNING) &&
            (!(rule->flags & NEEDS_IDLE) || !has_running_job(log->activity));
 }
 

@@ -36,10 +36,13 @@ struct journal_entry {
 };
 
 /* Returns the path of the empty file that ties a partition directory to the entries with this
- * marker. Its name ends in .deleted, so every broker removes it when it loads the log, before it
- * changes a segment (Kafka's LogLoader.removeTempFilesAndCollectSwapFiles). The caller frees the
+ * marker. Its name ends in .deleted, so any other broker removes it when it loads the log, before
+ * it changes a segment (Kafka's LogLoader.removeTempFilesAndCollectSwapFiles). The caller frees the
  * string. */
 char *journal_marker_path(const char *partition_path, uint32_t marker);
+/* Returns ERR_STALE if that file is missing. Worker threads only. */
+enum err journal_check_marker(struct env_fs *fs, const char *partition_path, uint32_t marker,
+                              struct err_text *text);
 
 void journal_header_format(const struct journal_header *header, uint8_t block[ENV_BLOCK_BYTES]);
 /* Appends an entry's header to a commit, which starts out empty. The caller then appends the

@@ -101,8 +101,8 @@ bool journal_round_has_room(const struct sync_round *round, const struct log *lo
                             int64_t queued_bytes);
 /* Adds the log's copy and item->write to the round's commit. */
 void journal_add_item(struct log *log, struct sync_item *item);
-/* Called for a commit that syncs the segments. If it is small, this sets item->journal_marker for a
- * log without a marker, and starts creating the journal, so that later commits can use it. */
+/* Called for a commit that syncs the segments. Sets item->journal_marker for a log without a
+ * marker. A small commit starts creating the journal, so that later ones can use it. */
 void journal_prepare_log(struct log *log, struct sync_item *item);
 /* Creates the marker file of an item, in its job. On a full disk it clears item->journal_marker. */
 enum err journal_create_marker(struct sync_item *item, struct env_fs *fs, struct err_text *text);

@@ -36,6 +36,7 @@ struct checkpoint_task {
     size_t file_capacity;
     struct bytes markers;  /* the paths of the logs' marker files, each ending in NUL */
     struct env_file *lock; /* the descriptor for syncfs; NULL to sync each file */
+    struct commit_points points;
     bool removes_file;
     struct journal_header header;
     int64_t head;
@@ -216,11 +217,24 @@ static enum err update_headers(struct checkpoint_task *t, struct env_fs *fs)
     return e;
 }
 
+/* The commit points replace the released entries as evidence of how far the logs are durable. */
+static enum err write_points(struct checkpoint_task *t, struct env_fs *fs)
+{
+    struct env_file *file = t->task.dir->commits.file;
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < t->points.count; i++) {
+        e = commit_point_write(&t->points.items[i], fs, file, &t->task.text);
+    }
+    e = e == ERR_NONE && file != NULL ? env_fs_sync_data(fs, file, &t->task.text) : e;
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
 static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
     enum err e = restore_markers(t, fs);
     e = e == ERR_NONE ? sync_segments(t, fs) : e;
+    e = e == ERR_NONE ? write_points(t, fs) : e;
     if (e == ERR_NONE && !t->removes_file) {
         e = update_headers(t, fs);
     } else if (e == ERR_NONE) {
@@ -288,6 +302,7 @@ static void checkpoint_release(struct task *task)
         env_file_unref(t->files[i]);
     }
     mem_free(t->files);
+    mem_free(t->points.items);
     bytes_free(&t->markers);
     env_file_unref(t->lock);
 }
@@ -304,6 +319,8 @@ static void start_checkpoint(struct log_dir *dir)
         char *marker = journal_marker_path(log->path, log->journal_marker);
         bytes_append(&t->markers, marker, strlen(marker) + 1);
         mem_free(marker);
+        *MEM_PUSH(t->points.items, t->points.count, t->points.capacity) =
+            dir_commits_prepare(log, CELL_OF_JOURNAL, log->journal_marker, log->durable);
         log_activate(log)->journal.next_first_offset = INT64_MAX;
         for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
             if (log->segments[i]->file != NULL) {

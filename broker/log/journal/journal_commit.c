@@ -1,6 +1,6 @@
 /* Decides which commits go through the journal, and writes them.
  *
- * Happy path: a log's first small commit syncs its segment and creates its marker file. Later ones
+ * Happy path: a log's first commit syncs its segment and creates its marker file. Later small ones
  * join the journal's own sync group, whose rounds end with one write to the journal. They therefore
  * never wait for the syncs of bulk data.
  *
@@ -209,11 +209,10 @@ void journal_prepare_log(struct log *log, struct sync_item *item)
 {
     bool suits = suits_journal(log, item->write.bytes);
     journal_drop_copy(log);
-    if (!suits) {
-        return;
+    if (suits) {
+        journal_create(log->dir);
     }
-    journal_create(log->dir);
-    if (log->journal_marker == 0 && log->dir->journal.state != JOURNAL_ABSENT) {
+    if (log->journal_marker == 0 && !log_is_truncating(log)) {
         item->journal_marker = (uint32_t)env_random(log->env) | 1;
         item->path = item->path != NULL ? item->path : mem_strdup(log->path);
     }

@@ -7,7 +7,8 @@
  * Failure modes: entries are never written over files that something else has changed. The marker
  * file shows whether a broker has loaded the partition since, or its directory was replaced. Files
  * can also be restored one by one, so an entry is skipped as well if it is below the recovery
- * point, would leave a hole, or would overwrite other intact batches. */
+ * point, or would overwrite other intact batches. A damaged commit or a cut segment leaves a hole,
+ * which recovery lists as damage, because the entries after it become commit points. */
 #include "broker/log/journal/journal_replay.h"
 
 #include <inttypes.h>
@@ -16,6 +17,7 @@
 #include <string.h>
 
 #include "broker/log/dir/durability_marker.h"
+#include "broker/log/format/commit_point.h"
 #include "broker/log/format/segment_file.h"
 
 enum { UNREADABLE_MAX_BLOCKS = 64 };
@@ -104,8 +106,8 @@ static enum err compare_extent(const struct extent *extent, struct env_fs *fs,
 {
     int64_t size = 0;
     enum err e = env_fs_size(fs, file, &size, text);
-    if (e != ERR_NONE || size < extent->position) {
-        return e != ERR_NONE ? e : ERR_STALE;
+    if (e != ERR_NONE) {
+        return e;
     }
     size_t got = 0;
     size_t conflicts = 0;
@@ -152,25 +154,13 @@ static enum err write_entries(struct journal_replay *replay, struct segment_entr
     return e;
 }
 
-/* Returns ERR_STALE if the marker file is missing. */
-static enum err check_marker(struct env_fs *fs, const char *partition_path, uint32_t marker,
-                             struct err_text *text)
-{
-    struct env_file *file = NULL;
-    char *path = journal_marker_path(partition_path, marker);
-    enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &file, text);
-    env_file_unref(file);
-    mem_free(path);
-    return e == ERR_NOT_FOUND ? ERR_STALE : e;
-}
-
 static enum err replay_segment(struct journal_replay *replay, struct segment_entries entries,
                                struct env_fs *fs, struct err_text *text)
 {
     const struct journal_entry *first = entries.first;
     struct env_file *file = NULL;
     char *path = path_join(replay->dir_path, first->partition);
-    enum err e = check_marker(fs, path, first->marker, text);
+    enum err e = journal_check_marker(fs, path, first->marker, text);
     if (e == ERR_NONE) {
         e = segment_open_file(fs, path, first->base_offset, ".log", ENV_OPEN_WRITE, &file, text);
     }
@@ -199,13 +189,22 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
     drop_checkpointed(content, replay->recovery_points);
     const struct journal_entry *end = content->entries + content->count;
     struct segment_entries entries = {content->entries, content->entries};
+    struct commit_points points = {0};
     enum err e = ERR_NONE;
     for (; e == ERR_NONE && entries.first < end; entries.first = entries.end) {
         while (entries.end < end && compare_segments(entries.first, entries.end) == 0) {
             entries.end++;
         }
+        size_t skipped = replay->skipped_segments;
         e = replay_segment(replay, entries, fs, text);
+        if (replay->skipped_segments == skipped) {
+            const struct journal_entry *last = entries.end - 1;
+            *MEM_PUSH(points.items, points.count, points.capacity) =
+                commit_point_of(last->partition, last->marker, last->end_offset, NULL);
+        }
     }
+    e = e == ERR_NONE ? commit_points_append(&points, fs, replay->dir_path, text) : e;
+    mem_free(points.items);
     return e == ERR_NONE && replay->lock != NULL ? sync_all(fs, replay->lock, text) : e;
 }
 

@@ -268,6 +268,24 @@ static enum err remove_orphaned_checksums(struct load *load, struct env_fs *fs)
     return e;
 }
 
+/* The marker of a commit point stays, because the broker may crash again before the checkpoints
+ * have passed that point. */
+static void keep_commit_marker(struct load *load)
+{
+    char *path = journal_marker_path(load->task.path, load->commit.marker);
+    size_t i = 0;
+    while (i < load->leftover_count && strcmp(load->leftovers[i], strrchr(path, '/') + 1) != 0) {
+        i++;
+    }
+    if (i < load->leftover_count) {
+        mem_free(load->leftovers[i]);
+        load->leftovers[i] = load->leftovers[--load->leftover_count];
+    } else {
+        load->commit = (struct commit_point){0};
+    }
+    mem_free(path);
+}
+
 static enum err clean_up_directory(struct load *load, struct env_fs *fs)
 {
     enum err e = remove_leftovers(load, fs);
@@ -291,6 +309,7 @@ void load_run(struct task *task, struct env_fs *fs)
         return;
     }
     enum err e = list_names(load, fs);
+    keep_commit_marker(load);
     if (e == ERR_NOT_FOUND) {
         e = env_fs_mkdir(fs, load->task.path, &task->text);
         if (e == ERR_NONE) {

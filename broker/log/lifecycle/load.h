@@ -24,6 +24,7 @@ struct load {
     int32_t index_interval_bytes;
     int64_t recovery_point; /* -1 if unknown */
     int64_t high_watermark;
+    struct commit_point commit; /* zeroed by the job unless its marker file exists */
     int64_t start_offset;
     struct manifest_entry *manifest;
     size_t manifest_count;
@@ -57,6 +58,7 @@ struct load {
     size_t marked_count;
     size_t marked_capacity;
     struct epochs saved_epochs; /* leader-epoch-checkpoint, as it was read */
+    int64_t saved_epochs_end;   /* saved_epochs is right below this offset */
     char **leftovers;           /* names of temporary files to remove */
     size_t leftover_count;
     size_t leftover_capacity;
@@ -81,7 +83,7 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
                              bool keep_txns);
 /* Returns what is known about the segment that is being loaded, the last of load->segments. */
 struct segment_context load_segment_context(const struct load *load, int64_t base_offset);
-/* Returns the higher of the checkpointed recovery point and high watermark. */
+/* Returns the highest of the recovery point, the high watermark and the commit point. */
 int64_t load_checkpointed_end(const struct load *load);
 /* Returns true if an offset gap before segment `i` indicates lost records. A gap below the log
  * start offset is normal. So is a gap that starts below the checkpointed recovery point or high

@@ -43,6 +43,7 @@ static void apply_load(struct log *log, struct load *load)
     log->assigned = load->opened.end_offset;
     log->written = log->assigned;
     log->durable = log->assigned;
+    log->journal_marker = load->commit.marker;
     log->epochs = load->epochs;
     load->epochs = (struct epochs){0};
     log->epoch_file.dirty = true;
@@ -121,6 +122,9 @@ static void load_finished(struct task *task)
     }
     log->entry->clean =
         load->clean && load->opened.truncated_bytes == 0 && load->opened.recovered_bytes == 0;
+    if (log->assigned > load->saved_epochs_end) {
+        group_commit_renew_point(log);
+    }
     log_report_rebuilt_files(log, &load->rebuilt);
     if (load->restored_headers > 0) {
         log_report(log, LOGGER_WARN,
@@ -195,6 +199,9 @@ static void copy_entry(struct load *load, const struct log *log)
     dir_entry_clear_manifest(entry);
     /* A log that was ever compacted may have offset gaps. */
     load->compacted = log->config->compacted || entry->first_dirty_offset >= 0;
+    if (!load->fresh && !load->clean) {
+        load->commit = dir_commits_recovered(log->dir, entry);
+    }
     load->recovery_point = entry->recovery_point;
     load->high_watermark = entry->high_watermark < 0 ? 0 : entry->high_watermark;
     load->start_offset = entry->start < 0 ? 0 : entry->start;

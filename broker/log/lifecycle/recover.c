@@ -7,11 +7,11 @@
  * their indexes rebuilt. They are then synced, as they may exist only in the page cache. After a
  * write failure they are also rewritten.
  *
- * Failure modes: an invalid batch at or above both the recovery point and the checkpointed high
- * watermark is an incomplete write, and the log is truncated there, unless a single bit explains
- * it. Anything else is damage, which stays in the file and is listed for repair (damage.h). Records
- * that are missing altogether get a placeholder, so that they are damage too. The log does not open
- * if it has an intact message in format v0 or v1. */
+ * Failure modes: an invalid batch at or above the recovery point, the checkpointed high
+ * watermark and the commit point is an incomplete write, and the log is truncated there, unless a
+ * single bit explains it. Anything else is damage, which stays in the file and is listed for repair
+ * (damage.h). Records that are missing altogether get a placeholder, so that they are damage too.
+ * The log does not open if it has an intact message in format v0 or v1. */
 #include <string.h>
 
 #include "broker/log/lifecycle/load.h"
@@ -22,8 +22,9 @@ enum { REWRITE_CHUNK_BYTES = 1 << 20 };
 
 int64_t load_checkpointed_end(const struct load *load)
 {
-    return load->recovery_point > load->high_watermark ? load->recovery_point
-                                                       : load->high_watermark;
+    int64_t end =
+        load->recovery_point > load->high_watermark ? load->recovery_point : load->high_watermark;
+    return load->commit.end_offset > end ? load->commit.end_offset : end;
 }
 
 /* Frees the in-memory indexes of a rolled segment whose index files are valid. */
@@ -49,8 +50,7 @@ struct segment_context load_segment_context(const struct load *load, int64_t bas
         .base_offset = base_offset,
         .end_offset = next < load->base_count ? load->bases[next] : INT64_MAX,
         .epochs = &load->saved_epochs,
-        /* Above the recovery point, the file may predate a truncation. */
-        .epochs_end_offset = load->recovery_point,
+        .epochs_end_offset = load->saved_epochs_end,
         .checkpointed_offset = next < load->base_count ? 0 : load_checkpointed_end(load),
         .epoch_limit = load->epoch_limit,
         .is_uncompacted = !load->compacted,
@@ -63,6 +63,7 @@ struct recovery_scan {
     struct load *load;
     bool rebuilds_epochs; /* If false, only the indexes are missing. */
     bool read_failed;
+    bool found_torn_write; /* The last damaged range ends with one. */
 };
 
 static void on_batch(void *ctx, const struct batch *batch)
@@ -106,6 +107,15 @@ static void assign_damaged_epochs(struct load *load, struct segment_checker *che
     checker->scan.at = at;
 }
 
+/* Returns true if the range continues into a torn write, which no replica may be able to repair. */
+static bool spans_commit_point(const struct load *load, const struct damaged_range *damage)
+{
+    int64_t end = load->commit.end_offset;
+    return end == load_checkpointed_end(load) && end > load->start_offset &&
+           !damage->single_batch && !damage->unreadable && damage->first_offset < end &&
+           damage->next_offset > end;
+}
+
 /* Returns false if the damage is an incomplete write, or if the owner cannot repair it. */
 static bool on_damage(void *ctx, struct segment_checker *checker, const struct err_text *cause)
 {
@@ -128,6 +138,10 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
     }
     if (damage->next_offset == INT64_MAX) {
         damage->next_offset = load_checkpointed_end(load);
+    } else if (spans_commit_point(load, damage)) {
+        damage->next_offset = load->commit.end_offset;
+        checker->scan.size = checker->scan.at;
+        scan->found_torn_write = true;
     }
     if (scan->rebuilds_epochs) {
         assign_damaged_epochs(load, checker);
@@ -142,7 +156,7 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
                               bool *intact)
 {
     struct err_text reason = {{0}};
-    struct recovery_scan scan = {load, rebuild_epochs, false};
+    struct recovery_scan scan = {load, rebuild_epochs, false, false};
     struct segment_scan_options options = {.context =
                                                load_segment_context(load, summary->base_offset),
                                            .index_interval_bytes = load->index_interval_bytes,
@@ -153,7 +167,7 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
     e = scan.read_failed ? ERR_IO : e;
     load->opened.recovered_bytes += summary->size;
     load->task.dir->loads.recovered_bytes += load->counted ? summary->size : 0;
-    *intact = e == ERR_NONE;
+    *intact = e == ERR_NONE && !scan.found_torn_write;
     if (e == ERR_UNSUPPORTED) {
         err_set(&load->task.text,
                 "cannot read %s/%020lld.log at offset %lld; nothing was changed: %s",
@@ -471,6 +485,19 @@ static bool lacks_first_epochs(const struct load *load)
            load->epochs.entries[0].start_offset > load->start_offset;
 }
 
+/* Above the recovery point, leader-epoch-checkpoint may lack an epoch or predate a truncation. */
+static void save_epochs(struct load *load)
+{
+    struct epochs *saved = &load->saved_epochs;
+    for (size_t i = 0; i < load->epochs.count; i++) {
+        *MEM_PUSH(saved->entries, saved->count, saved->capacity) = load->epochs.entries[i];
+    }
+    int64_t end = load->commit.epoch_end > load->recovery_point
+                      ? commit_point_confirm_epochs(&load->commit, saved)
+                      : 0;
+    load->saved_epochs_end = end > 0 ? end : load->recovery_point;
+}
+
 enum err load_segments(struct load *load, struct env_fs *fs)
 {
     /* Apache Kafka does not remove the clean shutdown marker from a directory that holds only the
@@ -484,10 +511,7 @@ enum err load_segments(struct load *load, struct env_fs *fs)
     size_t check_from = first_to_check(load);
     struct bytes as_read = {0};
     epochs_format(&load->epochs, &as_read);
-    for (size_t i = 0; i < load->epochs.count; i++) {
-        *MEM_PUSH(load->saved_epochs.entries, load->saved_epochs.count,
-                  load->saved_epochs.capacity) = load->epochs.entries[i];
-    }
+    save_epochs(load);
     if (e == ERR_NONE && check_from < load->base_count) {
         (void)epochs_truncate_end(&load->epochs, load->bases[check_from]);
     }

@@ -229,8 +229,10 @@ static enum err write_initial_state(struct truncate_task *t, struct env_fs *fs)
 static void truncate_run(struct task *task, struct env_fs *fs)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
-    /* A backup of the partition from before the truncation must not match later entries. */
+    /* A backup of the partition from before the truncation must not match later entries, and
+     * the commit point must not outlive its records. */
     enum err e = journal_remove_marker(fs, task->path, t->journal_marker, &task->text);
+    e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
     /* Remove the producer snapshots before the segments. Otherwise a crash could leave a snapshot
      * that lists truncated batches, and a producer that resent them would have them dropped as
      * duplicates. The first segment keeps its snapshot for as long as it exists. */
@@ -371,6 +373,7 @@ static void truncate_finished(struct task *task)
     write_queue_add_deferred(log);
     epoch_checkpoint_schedule(log);
     group_commit_schedule(log);
+    group_commit_renew_point(log);
 }
 
 static void truncate_submit(struct log *log)

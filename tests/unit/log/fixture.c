@@ -401,6 +401,11 @@ static void on_crash(void *ctx, struct sim_node *node)
     note_crash(ctx);
 }
 
+void fixture_forget_commits(struct log_fixture *fx)
+{
+    sim_disk_remove(fx->node, "/data/logs/.barnabas-commits");
+}
+
 void fixture_crash_at(struct log_fixture *fx, uint64_t k, enum sim_crash how)
 {
     sim_node_crash_at_op(fx->node, k, how, on_crash, fx);

@@ -104,6 +104,8 @@ void fixture_truncate(struct log_fixture *fx, int64_t offset);
 void fixture_restart(struct log_fixture *fx);
 /* Crashes the node immediately. */
 void fixture_crash(struct log_fixture *fx, enum sim_crash how);
+/* Makes the last commits of a crashed node look as if their syncs had never finished. */
+void fixture_forget_commits(struct log_fixture *fx);
 /* Schedules a crash at the k-th file operation from now. */
 void fixture_crash_at(struct log_fixture *fx, uint64_t k, enum sim_crash how);
 

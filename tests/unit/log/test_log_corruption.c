@@ -74,6 +74,7 @@ static struct scenario scenario_new(uint64_t seed, bool clean)
                      "{\"version\":0,\"brokerEpoch\":9}", 29);
     }
     fixture_crash(fx, SIM_KILL);
+    fixture_forget_commits(fx);
     dir_image_save(&s.image, fx->node, "/data/logs");
     sim_disk_walk(fx->node, "/data/logs", find_last, &s);
     assert_true(s.last_base > s.checkpointed || clean);

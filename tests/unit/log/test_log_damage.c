@@ -398,6 +398,7 @@ static void test_flip_before_incomplete_write(void **state)
         append(fx, 20, 0);
         assert_true(fixture_wait_durable(fx));
         stop(fx, CRASH);
+        fixture_forget_commits(fx);
         flip(fx, BATCHES, i < 2 ? IN_RECORDS : IN_LENGTH, 3);
         flip(fx, BATCHES + 1, at, 6);
         flip(fx, BATCHES + 1, at, 7);
@@ -427,6 +428,96 @@ static void test_header_flip_in_last_batches(void **state)
         fx->config.epoch_limit = fx->epoch + 1;
         start(fx, CRASH);
         assert_int_equal(log_end(fx->log), (BATCHES + 3) * RECORDS);
+        log_repair_locally(fx->log, (int64_t)batch * RECORDS, on_repaired, fx);
+        assert_int_equal(await_repair(fx), ERR_NONE);
+        check_restored(fx);
+    }
+}
+
+static void zero_records(struct log_fixture *fx, int batch)
+{
+    for (int64_t i = BATCH_CRC_START; i < batch_bytes(fx); i++) {
+        struct path path = segment_of_batch(batch);
+        int64_t at = batch % PER_SEGMENT * batch_bytes(fx) + i;
+        int byte = sim_disk_stored_byte(fx->node, path.text, at);
+        assert_true(sim_disk_flip_bit(fx->node, path.text, at, (uint8_t)byte, true));
+    }
+}
+
+static void commit_batches(struct log_fixture *fx, int count)
+{
+    for (int i = 0; i < count; i++) {
+        append(fx, 20, 0);
+        assert_true(fixture_wait_durable(fx));
+    }
+}
+
+/* Damage in a finished commit is no torn write (Alagappan et al., FAST 2018). That holds after a
+ * truncation, and when the broker crashes again before the repair. */
+static void test_zeroed_batch_above_checkpoints(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 9; i++) {
+        enum { KILL, POWER_LOSS, TRUNCATION } event = (unsigned)i / 3;
+        int batch = BATCHES + i % 3;
+        struct log_fixture *fx = open_filled_log(20);
+        commit_batches(fx, event == TRUNCATION ? 5 : 3);
+        if (event == TRUNCATION) {
+            fixture_truncate(fx, (BATCHES + 3) * RECORDS);
+        }
+        assert_true(event == KILL || fixture_run(fx, 500));
+        zero_records(fx, batch);
+        for (int crashes = 0; crashes < 2; crashes++) {
+            fixture_crash(fx, event == KILL && crashes == 0 ? SIM_KILL : SIM_POWER);
+            start(fx, CRASH);
+            assert_int_equal(log_end(fx->log), (BATCHES + 3) * RECORDS);
+        }
+        assert_int_equal(repair_with(fx, batch, batch + 1), ERR_NONE);
+        check_restored(fx);
+    }
+}
+
+/* The disk has stored the end of an unfinished commit, but not its beginning. No replica need have
+ * those records, so they must not be listed, even directly after damage. */
+static void test_torn_commit_is_not_damage(void **state)
+{
+    (void)state;
+    static const char points_path[] = "/data/logs/.barnabas-commits";
+    for (int damaged = 0; damaged < 2; damaged++) {
+        struct log_fixture *fx = open_filled_log(20);
+        struct bytes points = {0};
+        commit_batches(fx, 2);
+        assert_true(sim_disk_get(fx->node, points_path, &points));
+        commit_batches(fx, 3);
+        stop(fx, CRASH);
+        sim_disk_put(fx->node, points_path, points.data, points.size);
+        bytes_free(&points);
+        zero_records(fx, BATCHES + 2);
+        zero_records(fx, BATCHES + 2 - damaged);
+        start(fx, CRASH);
+        assert_int_equal(log_end(fx->log), (BATCHES + 2) * RECORDS);
+        assert_true(!damaged || repair_with(fx, BATCHES + 1, BATCHES + 2) == ERR_NONE);
+        fixture_trim_model(fx);
+        check_restored(fx);
+    }
+}
+
+/* The flipped epoch is in order with its neighbours: 5, 7 and 9 become 5, 5 or 6, and 9. In the
+ * last batch, 9 becomes 8 or 11. */
+static void test_plausible_epoch_flip_after_crash(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        int batch = BATCHES + i / 2;
+        struct log_fixture *fx = open_filled_log(20);
+        for (int k = 0; k < 2; k++) {
+            assert_true(fixture_run(fx, 500));
+            fx->epoch += 2;
+            commit_batches(fx, 1);
+        }
+        fixture_crash(fx, SIM_KILL);
+        flip(fx, batch, 15, i % 2);
+        start(fx, CRASH);
         log_repair_locally(fx->log, (int64_t)batch * RECORDS, on_repaired, fx);
         assert_int_equal(await_repair(fx), ERR_NONE);
         check_restored(fx);
@@ -652,6 +743,9 @@ int main(void)
         cmocka_unit_test(test_any_flip_hides_one_batch),
         cmocka_unit_test(test_base_offset_flip_after_damage),
         cmocka_unit_test(test_lost_bytes),
+        cmocka_unit_test(test_zeroed_batch_above_checkpoints),
+        cmocka_unit_test(test_torn_commit_is_not_damage),
+        cmocka_unit_test(test_plausible_epoch_flip_after_crash),
         cmocka_unit_test(test_unreadable_sector),
         cmocka_unit_test(test_damage_below_log_start),
         cmocka_unit_test(test_repair_in_pieces),

@@ -35,6 +35,7 @@ static int64_t journal_commits(const struct log_fixture *fx)
 static struct log_fixture *open_log(uint64_t seed)
 {
     struct log_fixture *fx = fixture_new(seed);
+    fx->repairs_damage = true;
     fx->journal_bytes = JOURNAL_BYTES;
     fx->config.segment_bytes = 64 << 20;
     assert_true(fixture_open(fx));
@@ -246,7 +247,29 @@ static void test_no_replay_after_another_broker(void **state)
     expect_unclean_end(fx, 1);
 }
 
-static void test_no_replay_into_older_copy(void **state)
+static void check_damage(const struct log_fixture *fx, int64_t first_offset, int64_t next_offset)
+{
+    assert_int_equal(log_damage_count(fx->log), 1);
+    assert_int_equal(log_damage_at(fx->log, 0)->first_offset, first_offset);
+    assert_int_equal(log_damage_at(fx->log, 0)->next_offset, next_offset);
+}
+
+/* The journal no longer has the records, and no offset checkpoint has passed them yet. */
+static void test_loss_after_release_is_damage(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(19);
+    size_t synced_size = file_size(fx, SEGMENT);
+    commit(fx, 3, 100);
+    assert_true(fixture_run(fx, 6000));
+    fixture_crash(fx, SIM_POWER);
+    cut_file(fx, SEGMENT, synced_size);
+    reopen(fx);
+    check_damage(fx, 1, 4);
+    fixture_free(fx);
+}
+
+static void test_older_copy_has_damage(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_log(7);
@@ -262,7 +285,8 @@ static void test_no_replay_into_older_copy(void **state)
     assert_int_equal(fx->opened.truncated_bytes, 0);
     fixture_crash(fx, SIM_KILL);
     reopen(fx);
-    assert_int_equal(log_end(fx->log), 1);
+    assert_int_equal(log_end(fx->log), 9);
+    check_damage(fx, 1, 4);
     fixture_free(fx);
 }
 
@@ -339,8 +363,8 @@ static void test_damaged_journal(void **state)
         {{0, -1}, 6, BROKER_EPOCH},
         {{1, -1}, 6, BROKER_EPOCH},
         {{0, 1}, 1, -1},
-        {{2, -1}, 1, -1},
-        {{4, -1}, 3, -1},
+        {{2, -1}, 6, -1},
+        {{4, -1}, 6, -1},
         {{6, -1}, 5, BROKER_EPOCH}, /* like a torn write */
         {{20, -1}, 6, BROKER_EPOCH},
     };
@@ -355,6 +379,9 @@ static void test_damaged_journal(void **state)
         reopen(fx);
         assert_int_equal(log_end(fx->log), cases[i].end_offset);
         assert_int_equal(fx->found.intact_broker_epoch, cases[i].intact_broker_epoch);
+        if (cases[i].intact_broker_epoch < 0 && cases[i].end_offset == 6) {
+            check_damage(fx, cases[i].blocks[0] - 1, cases[i].blocks[0]);
+        }
         fixture_free(fx);
     }
 }
@@ -366,7 +393,7 @@ static void test_unreadable_journal(void **state)
         int64_t first_block;
         int64_t blocks;
         int64_t end_offset; /* -1 if the directory does not open */
-    } cases[] = {{0, 1, 6}, {20, 4, 6}, {4, 1, 3}, {0, 2, -1}};
+    } cases[] = {{0, 1, 6}, {20, 4, 6}, {4, 1, 6}, {0, 2, -1}};
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct log_fixture *fx = open_log(17);
         lose_five_records(fx);
@@ -481,7 +508,7 @@ static void test_loss_is_reported_after_second_crash(void **state)
             fixture_crash_at(fx, 0, SIM_POWER);
             fixture_crash(fx, SIM_POWER);
         }
-        expect_unclean_end(fx, 1);
+        expect_unclean_end(fx, 6);
     }
 }
 
@@ -538,7 +565,8 @@ int main(void)
         cmocka_unit_test(test_truncated_records_do_not_return),
         cmocka_unit_test(test_replay_survives_power_loss),
         cmocka_unit_test(test_no_replay_after_another_broker),
-        cmocka_unit_test(test_no_replay_into_older_copy),
+        cmocka_unit_test(test_older_copy_has_damage),
+        cmocka_unit_test(test_loss_after_release_is_damage),
         cmocka_unit_test(test_no_replay_over_other_batches),
         cmocka_unit_test(test_replay_overwrites_garbage),
         cmocka_unit_test(test_old_journal_does_not_undo_compaction),

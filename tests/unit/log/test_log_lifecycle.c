@@ -285,6 +285,7 @@ static void test_torn_tail(void **state)
     assert_int_equal(ends[6], whole.size);
     for (size_t length = ends[3]; length <= whole.size; length++) {
         sim_disk_put(fx->node, SEGMENT_0, whole.data, length);
+        fixture_forget_commits(fx);
         fixture_restart(fx);
         assert_true(fixture_open(fx));
         int full = length == ends[6] ? 6 : length >= ends[5] ? 5 : length >= ends[4] ? 4 : 3;

@@ -519,6 +519,7 @@ static void test_corrupt_offset_is_not_a_gap(void **state)
     assert_int_equal(put(fx, "ef"), 0);
     assert_true(fixture_wait_durable(fx));
     fixture_crash(fx, SIM_KILL);
+    fixture_forget_commits(fx);
     /* Flip a bit so that the second batch's base offset changes from 2 to 18. */
     assert_true(sim_disk_flip(fx->node, path, second + 7, 0x10));
     fixture_restart(fx);

@@ -187,19 +187,19 @@ static void log_set_free(struct log_set *s)
     fixture_free(s->fx);
 }
 
-enum { LOCK_FILES = 1 }; /* The log directory's lock file is always open. */
+enum { DIR_FILES = 2 }; /* The lock file and the commit points are always open. */
 
 static void check_open(const struct log_set *s)
 {
     assert_true(fixture_run(s->fx, 2000)); /* Let background jobs close their files. */
-    assert_in_range(sim_disk_open_files(s->fx->node), 0, FILES_MAX + LOCK_FILES);
+    assert_in_range(sim_disk_open_files(s->fx->node), 0, FILES_MAX + DIR_FILES);
 }
 
 /* Asserts that all segment files are closed after an idle period. */
 static void check_closed(const struct log_set *s)
 {
     assert_true(fixture_run(s->fx, IDLE_MS));
-    assert_int_equal(sim_disk_open_files(s->fx->node), LOCK_FILES);
+    assert_int_equal(sim_disk_open_files(s->fx->node), DIR_FILES);
 }
 
 /* Unsent responses can pin at most half of the open file limit. Further reads return no data until
@@ -408,7 +408,7 @@ static void test_idle_files_are_closed(void **state)
     (void)state;
     struct log_set s;
     log_set_init(&s, 6, false);
-    assert_true(sim_disk_open_files(s.fx->node) > LOCK_FILES);
+    assert_true(sim_disk_open_files(s.fx->node) > DIR_FILES);
     check_closed(&s);
     append_to_all(&s);
     read_from_all(&s, 1, false);

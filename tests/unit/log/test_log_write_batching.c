@@ -122,9 +122,9 @@ static void test_few_partitions(void **state)
     (void)state;
     for (int logs = 1; logs < SYNCFS_MIN_FILES; logs++) {
         struct op_counts c = measure_appends(logs);
-        assert_int_equal(c.of[SIM_WRITE], logs);
+        assert_int_equal(c.of[SIM_WRITE], 2 * logs); /* The batches and the commit point. */
         assert_int_equal(c.of[SIM_SYNC], logs);
-        assert_int_equal(c.all, 2 * logs);
+        assert_int_equal(c.all, 3 * logs);
     }
 }
 
@@ -138,9 +138,9 @@ static void test_many_partitions(void **state)
         struct op_counts c = measure_appends(counts[i]);
         print_message("%d partitions: %d writes, %d fdatasync calls, %d syncfs calls\n", counts[i],
                       (int)c.of[SIM_WRITE], (int)c.of[SIM_SYNC], (int)c.of[SIM_SYNC_ALL]);
-        assert_int_equal(c.of[SIM_WRITE], counts[i]);
+        assert_int_equal(c.of[SIM_WRITE], 2 * counts[i]);
         assert_int_equal(c.of[SIM_SYNC_ALL], 1);
-        assert_int_equal(c.all, counts[i] + 1);
+        assert_int_equal(c.all, 2 * counts[i] + 1);
     }
 }
 

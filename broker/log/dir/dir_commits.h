@@ -1,0 +1,35 @@
+/* The commit points of an open log directory (format/commit_point.h). Private to the log module;
+ * event loop only. */
+#ifndef BROKER_LOG_DIR_DIR_COMMITS_H
+#define BROKER_LOG_DIR_DIR_COMMITS_H
+
+#include "broker/log/format/commit_point.h"
+
+struct dir_entry;
+struct log;
+struct log_dir;
+
+/* A partition's cells form a slot. Slots are numbered from 1 (dir_entry.commit_slot). */
+struct dir_commits {
+    /* Constant once the directory is open, so jobs may use it. NULL if the disk was too full. */
+    struct env_file *file;
+    struct commit_points recovered; /* the content of the first slots at startup */
+    uint32_t slot_count;
+    uint32_t *free_slots;
+    size_t free_count;
+    size_t free_capacity;
+    struct env_timer sync_timer;
+    bool sync_running;
+};
+
+/* Returns the point that a job writes once the log is durable up to `end_offset`. */
+struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t marker,
+                                        int64_t end_offset);
+/* Syncs the file soon, in the background. */
+void dir_commits_schedule_sync(struct log_dir *dir);
+/* Returns the point that the entry's slot held at startup. The caller checks its marker. */
+struct commit_point dir_commits_recovered(const struct log_dir *dir, const struct dir_entry *entry);
+void dir_commits_release_slot(struct log_dir *dir, const struct dir_entry *entry);
+void dir_commits_fini(struct log_dir *dir);
+
+#endif

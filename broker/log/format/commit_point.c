@@ -1,0 +1,175 @@
+/* Encodes, reads and writes the commit points of a log directory. */
+#include "broker/log/format/commit_point.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "broker/log/format/journal_file.h"
+#include "broker/log/format/segment_file.h"
+#include "common/base/crc32c.h"
+
+/* The size divides that of a sector, so a power loss does not tear a cell. */
+enum { CELL_BYTES = 64, CRC_BYTES = 4, FILE_LIMIT_BYTES = 256 << 20 };
+
+struct commit_point commit_point_of(const char *partition, uint32_t marker, int64_t end_offset,
+                                    const struct epochs *epochs)
+{
+    struct commit_point point = {.name_crc = crc32c(partition, strlen(partition)),
+                                 .marker = marker,
+                                 .end_offset = end_offset};
+    size_t count = epochs != NULL ? epochs->count : 0;
+    while (count > 0 && epochs->entries[count - 1].start_offset >= end_offset) {
+        count--;
+    }
+    if (count > 0) {
+        point.epoch = epochs->entries[count - 1].epoch;
+        point.previous_epoch = count > 1 ? epochs->entries[count - 2].epoch : -1;
+        point.epoch_start = epochs->entries[count - 1].start_offset;
+        point.epoch_end = end_offset;
+    }
+    return point;
+}
+
+/* A file that is right about one offset is right about the earlier ones (KIP-101). */
+int64_t commit_point_confirm_epochs(const struct commit_point *point, struct epochs *epochs)
+{
+    if (point->epoch_end == 0 || (epochs_at(epochs, point->epoch_start) == point->epoch &&
+                                  epochs_at(epochs, point->epoch_end - 1) == point->epoch)) {
+        return point->epoch_end;
+    }
+    if (epochs_at(epochs, point->epoch_start - 1) != point->previous_epoch) {
+        return 0;
+    }
+    (void)epochs_assign(epochs, point->epoch, point->epoch_start);
+    return point->epoch_end;
+}
+
+static void encode(const struct commit_point *point, uint8_t cell[CELL_BYTES])
+{
+    memset(cell, 0, CELL_BYTES);
+    wire_store_be(cell + 4, point->name_crc, 4);
+    wire_store_be(cell + 8, point->marker, 4);
+    wire_store_be(cell + 12, (uint64_t)point->end_offset, 8);
+    wire_store_be(cell + 20, (uint32_t)point->epoch, 4);
+    wire_store_be(cell + 24, (uint32_t)point->previous_epoch, 4);
+    wire_store_be(cell + 28, (uint64_t)point->epoch_start, 8);
+    wire_store_be(cell + 36, (uint64_t)point->epoch_end, 8);
+    wire_store_be(cell, crc32c(cell + CRC_BYTES, CELL_BYTES - CRC_BYTES), CRC_BYTES);
+}
+
+static bool decode(const uint8_t cell[CELL_BYTES], struct commit_point *point)
+{
+    struct wire_in in = wire_in_of(cell, CELL_BYTES);
+    uint32_t crc = wire_get_u32(&in);
+    point->name_crc = wire_get_u32(&in);
+    point->marker = wire_get_u32(&in);
+    point->end_offset = wire_get_i64(&in);
+    point->epoch = wire_get_i32(&in);
+    point->previous_epoch = wire_get_i32(&in);
+    point->epoch_start = wire_get_i64(&in);
+    point->epoch_end = wire_get_i64(&in);
+    return crc == crc32c(cell + CRC_BYTES, CELL_BYTES - CRC_BYTES) && point->epoch_start >= 0;
+}
+
+enum err commit_point_write(const struct commit_point *point, struct env_fs *fs,
+                            struct env_file *file, struct err_text *text)
+{
+    uint8_t cell[CELL_BYTES];
+    const struct env_iov iov = {cell, sizeof cell};
+    if (point->marker == 0) {
+        return ERR_NONE;
+    }
+    encode(point, cell);
+    enum err e = env_fs_write(fs, file, &iov, 1, (int64_t)point->cell * CELL_BYTES, text);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
+enum err commit_points_append(const struct commit_points *points, struct env_fs *fs,
+                              const char *dir_path, struct err_text *text)
+{
+    struct env_file *file = NULL;
+    int64_t size = 0;
+    char *path = path_join(dir_path, COMMIT_POINTS_FILE);
+    enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text);
+    e = e == ERR_NONE ? env_fs_size(fs, file, &size, text) : e;
+    for (size_t i = 0; e == ERR_NONE && i < points->count; i++) {
+        struct commit_point point = points->items[i];
+        point.cell = (uint32_t)((size_t)size / CELL_BYTES + i);
+        e = commit_point_write(&point, fs, file, text);
+    }
+    e = e == ERR_NONE ? env_fs_sync_data(fs, file, text) : e;
+    env_file_unref(file);
+    mem_free(path);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
+enum err commit_points_replace(const struct commit_points *points, struct env_fs *fs,
+                               const char *dir_path, struct err_text *text)
+{
+    struct bytes content = {0};
+    for (size_t i = 0; i < points->count * CELLS_PER_LOG; i++) {
+        encode(&points->items[i / CELLS_PER_LOG], bytes_extend(&content, CELL_BYTES));
+    }
+    enum err e = file_replace_in(fs, dir_path, COMMIT_POINTS_FILE, &content, text);
+    bytes_free(&content);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    uint32_t x = ((const struct commit_point *)a)->name_crc;
+    uint32_t y = ((const struct commit_point *)b)->name_crc;
+    return (x > y) - (x < y);
+}
+
+void commit_points_read(struct commit_points *out, struct env_fs *fs, const char *dir_path)
+{
+    struct bytes content = {0};
+    char *path = path_join(dir_path, COMMIT_POINTS_FILE);
+    bool readable = env_fs_read_file(fs, path, FILE_LIMIT_BYTES, &content, NULL) == ERR_NONE;
+    for (size_t at = 0; readable && at + CELL_BYTES <= content.size; at += CELL_BYTES) {
+        struct commit_point point = {0};
+        if (decode(content.data + at, &point)) {
+            *MEM_PUSH(out->items, out->count, out->capacity) = point;
+        }
+    }
+    if (out->count > 1) {
+        qsort(out->items, out->count, sizeof *out->items, by_name);
+    }
+    bytes_free(&content);
+    mem_free(path);
+}
+
+static void merge(struct commit_point *into, const struct commit_point *point)
+{
+    int64_t end_offset =
+        into->end_offset > point->end_offset ? into->end_offset : point->end_offset;
+    *into = point->epoch_end >= into->epoch_end ? *point : *into;
+    into->end_offset = end_offset;
+}
+
+enum err commit_points_find(const struct commit_points *points, struct env_fs *fs,
+                            const char *dir_path, const char *partition, struct commit_point *out,
+                            struct err_text *text)
+{
+    *out = commit_point_of(partition, 0, 0, NULL);
+    const struct commit_point *at =
+        points->count > 0 ? bsearch(out, points->items, points->count, sizeof *out, by_name) : NULL;
+    if (at == NULL) {
+        return ERR_NONE;
+    }
+    while (at > points->items && by_name(at - 1, out) == 0) {
+        at--;
+    }
+    enum err e = ERR_NONE;
+    char *path = path_join(dir_path, partition);
+    for (; e == ERR_NONE && at < points->items + points->count && by_name(at, out) == 0; at++) {
+        e = at->marker == out->marker ? ERR_NONE : journal_check_marker(fs, path, at->marker, text);
+        if (e == ERR_NONE) {
+            merge(out, at);
+        }
+        e = e == ERR_STALE ? ERR_NONE : e;
+    }
+    mem_free(path);
+    return e;
+}
