@@ -265,6 +265,11 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
     if (txns && base_count > 0 && snapshot > start_offset) {
         e = load_aborted(&log, snapshot, p, states);
     }
+    if (e == ERR_NONE && p->damage.found) {
+        /* A .txnindex may now be written from incomplete state, and those below a snapshot are
+         * trusted. Without the snapshots, the replay after the repair corrects them. */
+        e = producers_remove_snapshots_above(fs, path, p->damage.first_offset, text);
+    }
     if (e == ERR_NONE) {
         e = replay_from(&log, p, snapshot >= 0 ? snapshot : start_offset, end_offset);
     }

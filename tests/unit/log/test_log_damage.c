@@ -737,6 +737,40 @@ static void test_repair_from_less_compacted_replica(void **state)
     fixture_free(fx);
 }
 
+/* A roll rewrites the damaged .txnindex without the transaction whose marker is unreadable. */
+static void test_damaged_abort_marker_and_index(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(1);
+    struct bytes content = {0};
+    struct batch first;
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(
+            txn_append(fx->log, 7 + i / 2, i % 2 ? TXN_ABORT : TXN_DATA, env_wall_ms(fx->env)),
+            ERR_NONE);
+    }
+    stop(fx, CLEAN_RESTART);
+    assert_true(sim_disk_get(fx->node, file_of(0, ".log").text, &content));
+    assert_int_equal(batch_parse(content.data, content.size, &first, NULL), ERR_NONE);
+    assert_true(sim_disk_flip(fx->node, file_of(0, ".log").text, first.size + IN_RECORDS, 1));
+    assert_true(sim_disk_flip(fx->node, file_of(0, ".txnindex").text, 9, 1));
+    start(fx, CLEAN_RESTART);
+    log_roll(fx->log);
+    assert_true(fixture_run(fx, 2000));
+    log_repair(fx->log, 1, content.data + first.size, content.size - first.size, on_repaired, fx);
+    assert_int_equal(await_repair(fx), ERR_NONE);
+    for (int restarts = 0; restarts < 2; restarts++) {
+        assert_true(fixture_run(fx, 2000));
+        assert_int_equal(log_each_aborted_txn(fx->log, 0, 4, NULL, NULL), 2);
+        stop(fx, CLEAN_RESTART);
+        start(fx, CLEAN_RESTART);
+    }
+    bytes_free(&content);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -762,6 +796,7 @@ int main(void)
         cmocka_unit_test(test_batch_inside_a_record),
         cmocka_unit_test(test_damaged_abort_marker),
         cmocka_unit_test(test_repair_from_less_compacted_replica),
+        cmocka_unit_test(test_damaged_abort_marker_and_index),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
