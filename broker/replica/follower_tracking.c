@@ -308,6 +308,10 @@ static bool serve_recovering_leader(const struct replica *replica, struct replic
     if (fetch->replica_id != replica->leader_id || fetch->current_leader_epoch < 0) {
         return reject_fetch(fetch, KAFKA_NOT_LEADER_OR_FOLLOWER);
     }
+    if (replica->tiered != NULL && fetch->fetch_offset < log_local_start(replica->log)) {
+        /* Only the leader may have known the log start offset, before it lost its log. */
+        tiered_partition_skip_deleted(replica->tiered);
+    }
     bool valid = validate_fetch(replica, fetch);
     fill_offsets(replica, fetch);
     return valid && fetch->fetch_offset < fetch->limit_offset;

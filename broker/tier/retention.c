@@ -132,6 +132,13 @@ static int64_t excess_bytes(const struct tiered_partition *partition)
     return bytes - config->retention_bytes;
 }
 
+void tiered_partition_skip_deleted(struct tiered_partition *partition)
+{
+    if (partition->is_synced && remote_log_is_loaded(partition->remote)) {
+        partition->ops->advance_start(partition->replica, end_of_deleted_records(partition));
+    }
+}
+
 int64_t retention_start_offset(const struct tiered_partition *partition)
 {
     int64_t start = log_start(partition->log);

@@ -82,7 +82,7 @@ struct tiered_replica_state {
 /* The replica's side of a tiered partition. `replica` is the pointer that was attached. */
 struct tiered_replica_ops {
     struct tiered_replica_state (*state)(void *replica);
-    /* Raises the leader's log start offset to `start_offset`. */
+    /* Raises the replica's log start offset to `start_offset`. */
     void (*advance_start)(void *replica, int64_t start_offset);
     void (*status_changed)(void *replica); /* See tiered_partition_status(). */
 };
@@ -100,6 +100,9 @@ void tiered_partition_detach(struct tiered_partition *partition);
 /* Reports that the replica's role or settings have changed. Other changes are noticed every
  * remote.log.manager.task.interval.ms. */
 void tiered_partition_wake(struct tiered_partition *partition);
+/* Advances a follower's log start offset past the remote segments that a leader has deleted. Does
+ * nothing until the broker has caught up with the remote log metadata. */
+void tiered_partition_skip_deleted(struct tiered_partition *partition);
 
 /* Sizes are those of the .log files, and cover only the segments of this replica's leader epochs.
  */

@@ -2,7 +2,7 @@
  * files from remote storage. Source: KIP-405, KIP-1023, and observations of Kafka 4.4.0. */
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
-#include "broker/replica/replica.h"
+#include "broker/replica/replica_internal.h"
 #include "tests/broker/tiered_fixture.h"
 
 #define TOPIC "tiered"
@@ -265,6 +265,28 @@ static void moved_log_keeps_its_remote_records(void **state)
     three_brokers_free(c.t);
 }
 
+/* A restored leader copies from a follower that missed the last change of the log start offset. */
+static void recovering_leader_is_not_sent_to_deleted_segments(void **state)
+{
+    (void)state;
+    struct cluster c = start(1, false);
+    brokers_produce(c.t, TOPIC, RECORDS);
+    tiered_await_local_start(c.t, c.follower, TOPIC, TIERED);
+    struct replica *follower = brokers_replica(c.t, c.follower, TOPIC);
+    follower_stop(follower);
+    brokers_set_topic_config(c.t, TOPIC, "retention.bytes", "1");
+    tiered_await_objects(c.t, 0);
+    brokers_run(c.t, 2000);
+    assert_int_equal(log_start(replica_log(follower)), 0);
+    struct replica_fetch fetch = {.replica_id = c.leader,
+                                  .current_leader_epoch = replica_leader_epoch(follower),
+                                  .fetch_offset = 1};
+    assert_false(replica_follower_fetch(follower, &fetch));
+    assert_int_equal(fetch.error, KAFKA_OFFSET_OUT_OF_RANGE);
+    assert_int_equal(fetch.leader_log_start_offset, TIERED);
+    three_brokers_free(c.t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +300,7 @@ int main(void)
         cmocka_unit_test(lost_leader_epochs_are_recovered),
         cmocka_unit_test(damaged_batch_is_repaired_from_remote_storage),
         cmocka_unit_test(moved_log_keeps_its_remote_records),
+        cmocka_unit_test(recovering_leader_is_not_sent_to_deleted_segments),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
