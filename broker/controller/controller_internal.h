@@ -74,6 +74,7 @@ struct session {
     int32_t unreachable[CONTROLLER_UNREACHABLE_MAX];
     int32_t unreachable_count;
     int32_t min_isr; /* the broker's default min.insync.replicas, or 0 if it reports none */
+    bool never_confirms_logs; /* Its heartbeats lack the tag; see reassignment_state.c. */
     struct session_ping ping;
     UT_hash_handle hh;
 };
@@ -257,6 +258,7 @@ struct partition_change {
     /* Any change begins a new leader epoch. In the same epoch, a leader keeps waiting for a removed
      * follower that was recently caught up, for up to replica.lag.time.max.ms. */
     bool needs_new_epoch;
+    bool is_from_leader; /* The leader has requested the change with AlterPartition. */
     /* The proposed new ISR. If it is empty and ELR is disabled, the partition keeps its current
      * ISR, but none of those replicas can win a clean election. */
     struct image_ids isr;

@@ -509,6 +509,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     count_heartbeat_for_contender(session, request);
     store_unreachable(session, request);
     store_min_isr(controller, session, request->min_insync_replicas);
+    session->never_confirms_logs = !request->confirms_logs;
     if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {
         enter_state(controller, broker, next, records);
     } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {

@@ -30,6 +30,17 @@ int32_t reassign_target_count(const struct image_partition *partition)
     return count;
 }
 
+/* The only ISR member may have been restored from a copy, or be damaged, and need the replicas that
+ * are to be removed. It sends AlterPartition once its log is complete. Apache Kafka does not. */
+static bool awaits_leader(const struct partition_change *change)
+{
+    if (change->isr.count != 1 || change->removing.count == 0 || change->is_from_leader) {
+        return false;
+    }
+    const struct session *session = session_of(change->controller, change->isr.ids[0]);
+    return session != NULL && !session->never_confirms_logs;
+}
+
 void reassign_complete(struct partition_change *change)
 {
     if (change->adding.count == 0 && change->removing.count == 0) {
@@ -37,7 +48,7 @@ void reassign_complete(struct partition_change *change)
     }
     struct image_ids isr = ids_without(change->arena, change->isr, change->removing);
     struct image_ids replicas = ids_without(change->arena, change->replicas, change->removing);
-    if (replicas.count == 0 || !ids_contain_all(isr, change->adding)) {
+    if (replicas.count == 0 || !ids_contain_all(isr, change->adding) || awaits_leader(change)) {
         return;
     }
     if (change->adding.count < change->removing.count && !ids_contain_all(isr, replicas)) {

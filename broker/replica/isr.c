@@ -15,6 +15,7 @@
  * because the partition epoch prevents a change from being applied twice. */
 #include <string.h>
 
+#include "broker/log/repair/damage.h"
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -63,6 +64,7 @@ void isr_set(struct replica *replica, const int32_t *ids, int32_t count)
                                       (size_t)count * sizeof *ids);
     drop_change(&replica->isr);
     replica->isr.count = count;
+    replica->isr.is_confirmed = false;
     replica_mark_changed(replica);
 }
 
@@ -148,6 +150,21 @@ void isr_propose_leader_move(struct replica *replica)
     int32_t *ids = mem_array((size_t)isr->count, sizeof *ids);
     memcpy(ids, isr->ids, (size_t)isr->count * sizeof *ids);
     propose_change(replica, ISR_MOVING_LEADER, ids, isr->count);
+}
+
+void isr_maybe_confirm(struct replica *replica)
+{
+    struct isr *isr = &replica->isr;
+    if (isr->count != 1 || isr->is_confirmed || isr->change != ISR_STEADY ||
+        replica->manager->image == NULL || log_damage_count(replica->log) > 0) {
+        return;
+    }
+    const struct image_partition *partition = replica_metadata(replica);
+    isr->is_confirmed = true;
+    if (partition != NULL && partition->removing.count == partition->replicas.count - 1 &&
+        partition->removing.count > 0 && !ids_contain(partition->removing, isr->ids[0])) {
+        propose_change(replica, ISR_CONFIRMING, mem_dup(isr->ids, sizeof *isr->ids), 1);
+    }
 }
 
 void isr_propose_removal(struct replica *replica, int32_t id)
@@ -245,8 +262,8 @@ static void requeue_change(struct replica *replica)
 static void handle_success(struct replica *replica,
                            const struct alter_partition_response_partition *part)
 {
-    if (replica->isr.change == ISR_MOVING_LEADER) {
-        drop_change(&replica->isr); /* The controller has left leadership where it is. */
+    if (replica->isr.change == ISR_MOVING_LEADER || replica->isr.change == ISR_CONFIRMING) {
+        drop_change(&replica->isr); /* The leader and the ISR are unchanged. */
         return;
     }
     if (part->leader_epoch != replica->leader_epoch ||

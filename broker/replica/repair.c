@@ -101,6 +101,9 @@ static void end_round(struct repair *repair)
 {
     struct replica *replica = repair->replica;
     leave_round(repair);
+    if (replica->state == REPLICA_ONLINE) {
+        env_post(replica->manager->env, &replica->advance_post);
+    }
     if (replica->state != REPLICA_ONLINE || log_damage_count(replica->log) == 0) {
         repair_free(replica);
         return;

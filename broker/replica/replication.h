@@ -82,7 +82,7 @@ int64_t follower_last_fetch_ms(const struct follower *follower);
  * session counts as being caught up. This ends that rule for the followers that are now behind. */
 void followers_on_log_growth(struct replica *replica);
 
-enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING, ISR_MOVING_LEADER };
+enum isr_change { ISR_STEADY, ISR_EXPANDING, ISR_SHRINKING, ISR_MOVING_LEADER, ISR_CONFIRMING };
 
 struct isr {
     const int32_t *ids; /* The ISR that the controller has committed. */
@@ -94,6 +94,7 @@ struct isr {
     /* True if the leader is waiting for a metadata update to learn the outcome of its
      * AlterPartition request. The ISR change is not resent meanwhile. */
     bool awaits_metadata;
+    bool is_confirmed; /* isr_maybe_confirm has dealt with this partition epoch. */
     /* The sequence number of the in-flight AlterPartition request that carries this change, or
      * 0. */
     uint64_t round;
@@ -134,6 +135,9 @@ void isr_propose_handoff(struct replica *replica, int32_t successor);
 /* Asks the controller for a leader that the followers can reach. The request repeats the ISR, so a
  * controller that does not know its tag changes nothing. No other ISR change may be pending. */
 void isr_propose_leader_move(struct replica *replica);
+/* Lets a reassignment remove the other replicas if this leader is the only ISR member and has no
+ * damage. The request repeats the ISR (broker/controller/reassignment_state.c). */
+void isr_maybe_confirm(struct replica *replica);
 /* Proposes an ISR without the follower `id`. No other ISR change may be pending. */
 void isr_propose_removal(struct replica *replica, int32_t id);
 void isr_sender_init(struct replica_manager *manager);

@@ -124,6 +124,7 @@ void replica_advance(struct replica *replica)
         adjust_epoch_start(replica);
         ASSERT(replica->high_watermark <= log_end(replica->log));
         followers_on_log_growth(replica);
+        isr_maybe_confirm(replica);
         (void)replica_advance_high_watermark(replica);
     } else {
         /* A truncation removes whole batches, so it can end below the high watermark. */

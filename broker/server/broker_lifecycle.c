@@ -492,6 +492,7 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     int32_t min_isr = settings_int(broker->settings->values, "min.insync.replicas");
     request->min_insync_replicas = min_isr > 1 ? min_isr : 0;
     hung_disks_fill_heartbeat(broker, request);
+    request->confirms_logs = true;
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 

@@ -28,20 +28,7 @@ static int16_t alter_log_dir(struct three_brokers *t, const char *path, const ch
 
 static void reassign(struct three_brokers *t, const char *topic, int32_t *ids, int32_t count)
 {
-    struct arena arena = {0};
-    struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
-    struct alter_partition_reassignments_request *r =
-        request_new(WIRE_ALTER_PARTITION_REASSIGNMENTS, &arena);
-    struct alter_partition_reassignments_request_partition partition = {.replicas = {ids, count}};
-    struct alter_partition_reassignments_request_topic entry = {.name = wire_str(topic),
-                                                                .partitions = {&partition, 1}};
-    r->topics.items = &entry;
-    r->topics.count = 1;
-    const struct alter_partition_reassignments_response *out =
-        raw_conn_call(c, WIRE_ALTER_PARTITION_REASSIGNMENTS, 0, r, &arena);
-    assert_int_equal(out->responses.items[0].partitions.items[0].error_code, KAFKA_NONE);
-    raw_conn_free(c);
-    arena_free(&arena);
+    brokers_reassign(t, topic, ids, count);
     brokers_await_isr(t, 1, topic, count);
 }
 

@@ -691,6 +691,41 @@ static void test_topic_deleted_while_down(void **state)
     }
 }
 
+/* The leader restarts without its last records, while the replica that has them is down. */
+static void test_reassignment_waits_for_recovering_leader(void **state)
+{
+    (void)state;
+    for (int returns = 0; returns < 2; returns++) {
+        const char *const settings[] = {"replica.high.watermark.checkpoint.interval.ms=600000",
+                                        "log.journal.bytes=0", NULL};
+        struct three_brokers *t = three_brokers_new_with(2, THREE_BROKERS, settings);
+        int32_t ids[] = {1, 2};
+        char path[128];
+        struct bytes backup = {0};
+        brokers_create_topic(t, "t");
+        brokers_reassign(t, "t", ids, 2);
+        brokers_run(t, 1000);
+        brokers_produce(t, "t", 1);
+        assert_true(brokers_segment(t, 1, "t", path, sizeof path));
+        assert_true(sim_disk_get(brokers_get(t, 1)->node, path, &backup));
+        brokers_produce(t, "t", RECORDS - 1);
+        brokers_stop(t, 2);
+        brokers_kill(t, 1);
+        sim_disk_put(brokers_get(t, 1)->node, path, backup.data, backup.size);
+        bytes_free(&backup);
+        brokers_start(t, 1);
+        brokers_await_isr(t, 1, "t", 1);
+        brokers_reassign(t, "t", ids, 1);
+        if (returns) {
+            brokers_start(t, 2);
+        }
+        brokers_run(t, 12000);
+        assert_int_equal(brokers_partition(t, 1, "t")->replicas.count, 1);
+        assert_int_equal(brokers_read(t, 1, "t", 0), returns ? RECORDS : 1);
+        three_brokers_free(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -713,6 +748,7 @@ int main(void)
         cmocka_unit_test(test_last_isr_member_corrupt),
         cmocka_unit_test(test_topic_deleted_while_down),
         cmocka_unit_test(test_last_isr_member_loses_directory),
+        cmocka_unit_test(test_reassignment_waits_for_recovering_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

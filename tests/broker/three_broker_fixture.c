@@ -511,3 +511,21 @@ const char *brokers_fill_disk(struct three_brokers *t, int32_t id,
     }
     return led;
 }
+
+void brokers_reassign(struct three_brokers *t, const char *topic, int32_t *ids, int32_t count)
+{
+    struct arena arena = {0};
+    struct raw_conn *c = raw_conn_new(brokers_get(t, ids[0]));
+    struct alter_partition_reassignments_request *r =
+        request_new(WIRE_ALTER_PARTITION_REASSIGNMENTS, &arena);
+    struct alter_partition_reassignments_request_partition partition = {.replicas = {ids, count}};
+    struct alter_partition_reassignments_request_topic entry = {.name = wire_str(topic),
+                                                                .partitions = {&partition, 1}};
+    r->topics.items = &entry;
+    r->topics.count = 1;
+    const struct alter_partition_reassignments_response *out =
+        raw_conn_call(c, WIRE_ALTER_PARTITION_REASSIGNMENTS, 0, r, &arena);
+    assert_int_equal(out->responses.items[0].partitions.items[0].error_code, KAFKA_NONE);
+    raw_conn_free(c);
+    arena_free(&arena);
+}

@@ -46,6 +46,8 @@ int16_t brokers_produce_at(struct three_brokers *t, int32_t id, const char *topi
 int16_t brokers_produce_acks(struct three_brokers *t, int32_t id, const char *topic, int16_t acks);
 /* Produces a record of `size` bytes with acks=1 and returns the error code. */
 int16_t brokers_produce_bytes(struct three_brokers *t, int32_t id, const char *topic, size_t size);
+/* Starts a reassignment through broker ids[0]. */
+void brokers_reassign(struct three_brokers *t, const char *topic, int32_t *ids, int32_t count);
 int16_t brokers_elect_unclean(struct three_brokers *t, int32_t via_id, const char *topic);
 /* Consumes from `offset` to the high watermark on broker `id`. Returns the number of records, or a
  * negated Kafka error code. */

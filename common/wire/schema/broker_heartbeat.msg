@@ -10,6 +10,7 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
   hung_log_dirs []uuid 0- tag 10100 0- ignorable  # directories whose disk does not complete writes
   is_metadata_hung bool 0- tag 10101 0- ignorable  # the broker cannot store, and so cannot apply, new metadata
   min_insync_replicas int32 0- tag 10021 0- ignorable  # the broker's default for topics, if that is above 1
+  confirms_logs bool 0- tag 10045 0- ignorable  # as the only ISR member, the broker says when the other replicas may be removed
 response broker_heartbeat_response versions 0-2 flexible 0- key 63
   throttle_time_ms int32 0-
   error_code int16 0-
