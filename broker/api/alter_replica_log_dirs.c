@@ -2,7 +2,9 @@
  *
  * If the broker does not host the replica yet, it remembers the preferred directory and returns
  * REPLICA_NOT_AVAILABLE, as Kafka does; kafka-reassign-partitions sends this request before the
- * reassignment. An existing replica moves in the background (replica/dir_move.c). */
+ * reassignment. An existing replica moves in the background (replica/dir_move.c). The response
+ * waits until a restart would continue the move. After REQUEST_TIMED_OUT, the move still goes on.
+ */
 #include <limits.h>
 
 #include "broker/api/handlers.h"
@@ -66,6 +68,53 @@ static int16_t assign_dir(struct dir_changes *changes, struct log_dir *dir, stru
     return error;
 }
 
+enum { POLL_MS = 5, STALL_MS = 20000 };
+
+struct pending_response {
+    struct request *request;
+    struct alter_replica_log_dirs_response *response;
+    int32_t topic; /* These two index the first result that is not final. */
+    int32_t partition;
+    int64_t deadline_ms;
+    struct env_timer timer;
+};
+
+static void respond_when_durable(struct env_timer *timer)
+{
+    struct pending_response *p = CONTAINER_OF(timer, struct pending_response, timer);
+    struct api_context *api = p->request->api;
+    int64_t now_ms = env_now_ms(api->env);
+    bool has_stalled = now_ms >= p->deadline_ms;
+    for (; p->topic < p->response->results.count; p->topic++, p->partition = 0) {
+        struct alter_replica_log_dirs_response_result *result =
+            &p->response->results.items[p->topic];
+        const struct image_topic *topic = api_topic(api->image, result->topic_name, NULL);
+        for (; topic != NULL && p->partition < result->partitions.count; p->partition++) {
+            struct alter_replica_log_dirs_response_partition *part =
+                &result->partitions.items[p->partition];
+            const struct replica *replica =
+                part->error_code == KAFKA_NONE
+                    ? replicas_find(api->replicas, &topic->id, part->partition_index)
+                    : NULL;
+            if (replica == NULL || replica_move_is_durable(replica)) {
+                p->deadline_ms = now_ms + STALL_MS;
+            } else if (has_stalled) {
+                part->error_code = KAFKA_REQUEST_TIMED_OUT;
+            } else {
+                env_timer_after(api->env, timer, POLL_MS);
+                return;
+            }
+        }
+    }
+    request_respond(p->request, p->response);
+}
+
+static void on_cancel(struct request *request)
+{
+    struct pending_response *pending = request->state;
+    env_timer_cancel(request->api->env, &pending->timer);
+}
+
 void api_alter_replica_log_dirs(struct request *request)
 {
     const struct alter_replica_log_dirs_request *body = request->body;
@@ -96,5 +145,12 @@ void api_alter_replica_log_dirs(struct request *request)
         }
     }
     audit_write(request->api->env, &changes.audit, true);
-    request_respond(request, response);
+    struct pending_response *pending = arena_alloc(&request->arena, sizeof *pending);
+    *pending = (struct pending_response){.request = request,
+                                         .response = response,
+                                         .deadline_ms = env_now_ms(request->api->env) + STALL_MS,
+                                         .timer.fire = respond_when_durable};
+    request->state = pending;
+    request->cancel = on_cancel;
+    respond_when_durable(&pending->timer);
 }

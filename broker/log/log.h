@@ -253,6 +253,8 @@ void log_set_has_followers(struct log *log, bool has_followers);
 const struct log_config *log_configuration(const struct log *log);
 
 int64_t log_start(const struct log *log);
+/* Returns the log start offset that survives a crash. log_events.durable reports its advance. */
+int64_t log_durable_start(const struct log *log);
 /* Returns the first offset that log_read can read. It exceeds log_start only in a tiered log. */
 int64_t log_local_start(const struct log *log);
 int64_t log_assigned_end(const struct log *log);

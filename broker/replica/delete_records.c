@@ -2,7 +2,8 @@
  *
  * The leader advances its log start offset and sends it in its Fetch responses. Followers advance
  * their own and report it in their next fetch. The deletion is complete when all live replicas have
- * done so. An offline replica receives the offset when it fetches again. */
+ * checkpointed it, which Kafka does not wait for. An offline replica receives the offset when it
+ * fetches again. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
@@ -38,7 +39,7 @@ int16_t replica_delete_records(struct replica *replica, int64_t *offset)
 int64_t replica_low_watermark(const struct replica *replica)
 {
     ASSERT(replica->leading && replica->log != NULL);
-    int64_t low = log_start(replica->log);
+    int64_t low = log_durable_start(replica->log);
     for (int32_t i = 0; i < replica->followers.count; i++) {
         const struct follower *follower = &replica->followers.items[i];
         const struct image_broker *broker = replicas_broker(replica->manager, follower->id);

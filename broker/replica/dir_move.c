@@ -198,6 +198,20 @@ int16_t replica_move_to_dir(struct replica *replica, struct log_dir *dir)
     return KAFKA_NONE;
 }
 
+bool replica_move_is_durable(const struct replica *replica)
+{
+    const struct dir_move *move = replica->move;
+    for (int i = 0; i < replica->manager->dir_count; i++) {
+        if (log_dir_is_removing_remnants(replica->manager->dirs[i])) {
+            return false;
+        }
+    }
+    if (move != NULL && move->copy != NULL) {
+        return log_move_is_durable(move->copy);
+    }
+    return move == NULL || move->requested == NULL || move->requested == replica->dir;
+}
+
 void dir_move_abandon(struct replica *replica, const char *cause)
 {
     struct dir_move *move = replica->move;

@@ -179,7 +179,7 @@ static bool is_unchanged_in_session(const struct replica *replica)
 {
     const struct following *following = replica->following;
     return following->in_session && following->last_sent.offset == replica_local_end(replica) &&
-           following->last_sent.log_start == log_start(replica->log) &&
+           following->last_sent.log_start == log_durable_start(replica->log) &&
            following->last_sent.clean_offset == compaction_reported_offset(replica) &&
            following->last_sent.needs_copy == repair_needs_copy(replica) &&
            following->last_sent.leader_epoch == replica->leader_epoch &&
@@ -191,7 +191,7 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
 {
     struct following *following = replica->following;
     following->last_sent.offset = replica_local_end(replica);
-    following->last_sent.log_start = log_start(replica->log);
+    following->last_sent.log_start = log_durable_start(replica->log);
     following->last_sent.clean_offset = compaction_reported_offset(replica);
     following->last_sent.needs_copy = repair_needs_copy(replica);
     following->last_sent.leader_epoch = replica->leader_epoch;

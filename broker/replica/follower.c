@@ -476,6 +476,9 @@ void follower_advance(struct replica *replica)
     if (start > log_start(replica->log)) {
         log_advance_start(replica->log, start);
     }
+    if (following->last_sent.log_start != log_durable_start(replica->log)) {
+        fetcher_mark_changed(replica);
+    }
     update_writing(replica);
     if (!following->in_session && writes_finished(replica)) {
         /* Resume fetching, because a write that a full disk had blocked may have finished. */

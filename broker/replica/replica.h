@@ -159,6 +159,8 @@ void replicas_set_preferred_dir(struct replica_manager *manager, const struct uu
  * Errors: KAFKA_STORAGE_ERROR if the replica or any log directory is offline or `dir` is full,
  * INVALID_TOPIC_EXCEPTION if the topic name is too long, REPLICA_NOT_AVAILABLE during shutdown. */
 int16_t replica_move_to_dir(struct replica *replica, struct log_dir *dir);
+/* Returns true once the last such request survives a crash, or its move has ended. */
+bool replica_move_is_durable(const struct replica *replica);
 
 /* The copy of a replica that is moving to another log directory. */
 struct future_replica {

@@ -137,6 +137,33 @@ static void checkpoint_run(struct task *task, struct env_fs *fs)
     }
 }
 
+int64_t log_durable_start(const struct log *log)
+{
+    return log->durable_start;
+}
+
+void log_checkpoint_start(struct log *log)
+{
+    if (log->durable_start < log->start) {
+        log->dir->checkpoints.urgent = true; /* DeleteRecords is a remedy for a full disk. */
+        dir_request_checkpoint(log->dir, CHECKPOINT_START);
+    }
+}
+
+/* The destination of a move may already have checkpointed an older offset. The checkpoint is
+ * therefore repeated when the move ends. */
+static void advance_durable_start(struct log *log)
+{
+    int64_t start =
+        log->entry->submitted_start < log->start ? log->entry->submitted_start : log->start;
+    if (log->state == LOG_OPEN && start > log->durable_start &&
+        arbiter_admits(log, ACCESS_SMALL_FILE, NULL)) {
+        log->durable_start = start;
+        log_activate(log)->events.durable = true;
+        log_notify_owner(log);
+    }
+}
+
 static void checkpoint_finished(struct task *task)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
@@ -160,6 +187,9 @@ static void checkpoint_finished(struct task *task)
         }
         if (t->mask & CHECKPOINT_HIGH_WATERMARK) {
             entry->checkpointed_high_watermark = entry->submitted_high_watermark;
+        }
+        if ((t->mask & CHECKPOINT_START) && entry->log != NULL) {
+            advance_durable_start(entry->log);
         }
     }
     dir_resume_opening(dir);

@@ -205,6 +205,7 @@ struct log_dir {
     struct dir_entry *entries;  /* hash table of partitions, by name */
     struct list tasks;
     struct list remnants;  /* directories left by moves (move_remnants.c) */
+    int remnant_removals;  /* the jobs that are renaming one */
     struct list deletions; /* files waiting for file.delete.delay.ms */
     struct env_queue *checkpoint_queue;
     struct env_queue *bulk_queue; /* job queue for opening, renaming and deleting directories */
@@ -257,6 +258,8 @@ uint64_t dir_request_checkpoint(struct log_dir *dir, int mask);
 /* Updates the recovery point, high watermark and log start offset that will be checkpointed for a
  * partition from its log. Does nothing if the log is not open. */
 void dir_entry_refresh(struct dir_entry *entry);
+/* Requests a checkpoint of the log start offset, unless that offset is durable. */
+void log_checkpoint_start(struct log *log);
 void dir_init_active_logs(struct log_dir *dir);
 /* Retries opening the logs that waited for a checkpoint write. */
 void dir_resume_opening(struct log_dir *dir);

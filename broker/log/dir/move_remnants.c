@@ -137,6 +137,7 @@ static void removal_run(struct task *task, struct env_fs *fs)
 
 static void removal_finished(struct task *task)
 {
+    task->dir->remnant_removals--;
     struct removal_task *t = CONTAINER_OF(task, struct removal_task, task);
     if (task->error == ERR_NONE && t->keep_data) {
         logger_warn(env_logger(task->dir->env),
@@ -165,7 +166,13 @@ void remnant_remove(struct log_dir *dir, const char *path, bool keep_data)
     snprintf(task->to, sizeof task->to, "%.*s%s", (int)(strrchr(path, '-') - path), path,
              keep_data ? "-stray" : "-delete");
     task->keep_data = keep_data;
+    dir->remnant_removals++;
     task_submit(&task->task, dir->bulk_queue);
+}
+
+bool log_dir_is_removing_remnants(const struct log_dir *dir)
+{
+    return dir->remnant_removals > 0;
 }
 
 static void remove_listed(struct log_dir *dir, struct remnant *remnant, bool keep_data)

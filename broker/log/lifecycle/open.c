@@ -39,6 +39,7 @@ static void apply_load(struct log *log, struct load *load)
         log->bytes += segment->size;
     }
     log->start = load->opened.start_offset;
+    log->durable_start = log->start;
     log->local_start = load->local_start_offset;
     log->assigned = load->opened.end_offset;
     log->written = log->assigned;

@@ -77,6 +77,7 @@ static void resume_syncs(struct log *log)
 {
     group_commit_schedule(log);
     epoch_checkpoint_schedule(log);
+    log_checkpoint_start(log);
 }
 
 static void end_move(struct log_move *move, enum err error, const struct err_text *text)
@@ -524,4 +525,9 @@ int64_t log_move_end_offset(const struct log_move *move)
 {
     const struct move_files *files = &move->files;
     return files->copy_count > 0 ? files->copies[files->copy_count - 1].end_offset : 0;
+}
+
+bool log_move_is_durable(const struct log_move *move)
+{
+    return move->phase != MOVE_CREATING && !move->cancelled;
 }

@@ -36,6 +36,8 @@ bool log_move_continue(struct log_move *move, int64_t max_bytes);
 void log_move_cancel(struct log_move *move);
 /* Frees the move without disk I/O or events, before log_free in a simulated crash. */
 void log_move_free(struct log_move *move);
+/* Returns true if the future directory is durable and the move is not cancelled. */
+bool log_move_is_durable(const struct log_move *move);
 int64_t log_move_copied_bytes(const struct log_move *move);
 /* Returns the offset below which all records have been copied, or 0 before the first batch. */
 int64_t log_move_end_offset(const struct log_move *move);
@@ -53,6 +55,8 @@ int log_dir_remnants(const struct log_dir *dir, const struct uuid *topic_id, int
  * is set. */
 void log_dir_remove_remnants(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
                              bool keep_data);
+/* Returns true while a crash could undo the removal of a remnant or of a cancelled copy. */
+bool log_dir_is_removing_remnants(const struct log_dir *dir);
 /* Deletes the remnants of all partitions for which `is_hosted` returns false. */
 void log_dir_prune_remnants(struct log_dir *dir,
                             bool (*is_hosted)(void *ctx, const struct uuid *topic_id,

@@ -233,6 +233,7 @@ void log_advance_start(struct log *log, int64_t offset)
         return;
     }
     log->start = offset;
+    log_checkpoint_start(log);
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);
     advance_local_start(log, offset);

@@ -355,6 +355,7 @@ static void truncate_finished(struct task *task)
         log_activate(log)->events.durable = true;
         log_notify_owner(log);
     }
+    log_checkpoint_start(log);
     if (t->fully && log->entry->first_dirty_offset == 0) {
         /* The log is now empty, so mark it as never compacted. */
         log->entry->first_dirty_offset = -1;
@@ -604,6 +605,7 @@ void truncation_restart(struct log *log, int64_t start_offset, int64_t offset, s
     ASSERT(log->state == LOG_OPEN || log->state == LOG_CLOSING);
     ASSERT(start_offset >= 0 && start_offset <= offset && !log->failed);
     log->start = start_offset;
+    log->durable_start = min_i64(log->durable_start, start_offset);
     log->local_start = offset;
     log->assigned = offset;
     log->written = offset;
