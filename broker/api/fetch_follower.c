@@ -41,6 +41,7 @@ static void fill_replica_fetch(struct fetch_part *part)
     fetch->log_start_offset = requested->log_start_offset;
     fetch->clean_offset = requested->clean_offset;
     fetch->needs_copy = requested->needs_copy;
+    fetch->is_damaged = requested->is_damaged;
     /* The known high watermark is INT64_MAX if the follower has neither reported one (KIP-1166) nor
      * received one in this fetch session. */
     fetch->known_high_watermark = part->known_high_watermark;

@@ -2,7 +2,8 @@
  * (broker/replica/repair.c). Any replica serves them, up to its log end offset, because the other
  * replica compares the leader epochs. The client needs ClusterAction (fetch.c). */
 #include "broker/api/fetch.h"
-#include "broker/log/cleaner/removal.h"
+#include "broker/log/repair/damage.h"
+#include "broker/replica/compaction.h"
 
 bool fetch_is_repair(const struct request *request)
 {
@@ -18,6 +19,16 @@ bool fetch_check_repair(struct fetch_part *part, struct replica *replica)
         return false;
     }
     const struct log *log = replica_log(replica);
+    const struct log_damage *range = log_damage_from(log, part->requested.fetch_offset);
+    if (compaction_has_set_aside(replica, part->requested.fetch_offset)) {
+        fetch_error(part, KAFKA_REPLICA_NOT_AVAILABLE);
+        return false;
+    }
+    if (range != NULL && range->missing && range->first_offset <= part->requested.fetch_offset) {
+        fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
+        part->out.damage_end_offset = range->next_offset;
+        return false;
+    }
     if (part->requested.fetch_offset < log_local_start(log) ||
         part->requested.fetch_offset >= log_assigned_end(log)) {
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);

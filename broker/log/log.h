@@ -124,6 +124,18 @@ void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partit
 const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
                               void (*done)(void *ctx, enum err error, const struct err_text *text),
                               void *ctx);
+/* A directory that log_dir_set_aside has renamed, and the offsets with which its log was closed. */
+struct set_aside_log {
+    char *path;
+    int64_t start_offset;
+    int64_t high_watermark;
+};
+/* Gives such a directory its name back, and deletes the partition's current one. That log must be
+ * closed, and be the shorter one. `old` is copied. Errors are as for the rename. */
+void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
+                      const struct set_aside_log *old,
+                      void (*done)(void *ctx, enum err error, const struct err_text *text),
+                      void *ctx);
 /* Removes such a directory in the background. A failure is only logged. */
 void log_dir_remove_stray(struct log_dir *dir, const char *path);
 /* Writes a marker stating that, from this broker epoch on, records are synced before they are

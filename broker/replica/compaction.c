@@ -7,7 +7,8 @@
  * Failure modes:
  * - A follower whose log ends below the leader's removed offset may keep records that the leader
  *   can no longer cancel. It renames its directory and copies the partition again. The old
- *   directory is deleted once the follower is in the ISR.
+ *   directory is deleted once the follower is in the ISR. No copy starts from a damaged leader. If
+ *   the leader fails or finds damage during the copy, the follower returns to its old log.
  * - A damaged log that has missed a compaction cannot be repaired, because the other replicas lack
  *   the tombstones of the damaged range. If it leads, it hands leadership over. As a follower it
  *   asks for a new copy. The leader takes it out of the ISR once min.insync.replicas permits that,
@@ -28,7 +29,9 @@ enum { WARN_AFTER_MS = 3600 * 1000, WARN_INTERVAL_MS = 10000 };
 /* A partition directory that is kept until the copy that replaces it is in sync. */
 struct outdated_copy {
     struct log_dir *dir;
-    char *path;               /* NULL if there is none. */
+    struct set_aside_log old; /* The path is NULL if there is none. */
+    int64_t old_end_offset;   /* 0 once the replica must not return to that log. */
+    bool is_abandoned;        /* The old log is being put back. */
     const char *renaming_to;  /* The path that the running rename will give the current log. */
     int64_t committed_offset; /* The new copy is incomplete below this offset. */
     bool is_incomplete;       /* The current log is itself an unfinished copy. */
@@ -110,7 +113,7 @@ int64_t compaction_committed_offset(const struct replica *replica)
 void compaction_forget_copy(struct replica *replica)
 {
     if (replica->outdated_copy != NULL) {
-        mem_free(replica->outdated_copy->path);
+        mem_free(replica->outdated_copy->old.path);
         mem_free(replica->outdated_copy);
         replica->outdated_copy = NULL;
     }
@@ -119,10 +122,10 @@ void compaction_forget_copy(struct replica *replica)
 static void delete_outdated_copy(struct replica *replica)
 {
     const struct outdated_copy *copy = replica->outdated_copy;
-    if (copy->path != NULL) {
+    if (copy->old.path != NULL) {
         replica_log_line(replica, LOGGER_INFO, "%s-%d: the new copy is in sync; deleting %s",
-                         replica->topic, replica->key.partition, copy->path);
-        log_dir_remove_stray(copy->dir, copy->path);
+                         replica->topic, replica->key.partition, copy->old.path);
+        log_dir_remove_stray(copy->dir, copy->old.path);
     }
     compaction_forget_copy(replica);
 }
@@ -139,6 +142,12 @@ void compaction_advance(struct replica *replica)
     if (following != NULL &&
         following->last_sent.clean_offset != compaction_reported_offset(replica)) {
         fetcher_mark_changed(replica);
+    }
+    if (replica->outdated_copy != NULL &&
+        (replica->leading ||
+         (following != NULL && following->leader_high_watermark >= 0 &&
+          log_assigned_end(replica->log) >= following->leader_high_watermark))) {
+        replica->outdated_copy->old_end_offset = 0; /* The ISR may now count on the copy. */
     }
     if (replica->outdated_copy != NULL && replica->isr.count > 1 &&
         isr_has(replica, replica->manager->config.broker_id) &&
@@ -207,6 +216,8 @@ void compaction_describe(const struct log *log, struct fetch_response_partition 
         struct replica_clean_offsets lowest = log_replica_clean_offsets(log);
         part->clean_offset = log_clean_offset(log);
         part->removed_offset = log_removed_offset(log);
+        part->damage_end_offset =
+            log_damage_count(log) > 0 ? log_damage_at(log, 0)->next_offset : -1;
         part->lowest_clean_offset = lowest.all;
         part->lowest_in_sync_clean_offset = lowest.in_sync;
     }
@@ -225,6 +236,11 @@ static bool is_outdated(const struct replica *replica, int64_t removed_offset)
 void compaction_set_aside(struct replica *replica,
                           void (*done)(void *ctx, enum err error, const struct err_text *text))
 {
+    if (replica->outdated_copy->is_abandoned) {
+        log_dir_put_back(replica->dir, replica->topic, replica->key.partition,
+                         &replica->outdated_copy->old, done, replica);
+        return;
+    }
     replica->outdated_copy->renaming_to =
         log_dir_set_aside(replica->dir, replica->topic, replica->key.partition, done, replica);
 }
@@ -233,12 +249,15 @@ void compaction_on_set_aside(struct replica *replica)
 {
     struct outdated_copy *copy = replica->outdated_copy;
     const char *path = copy->renaming_to;
-    /* An interrupted copy is worth less than the directory that it was meant to replace. */
-    if (copy->is_incomplete || copy->path != NULL) {
+    if (copy->is_abandoned) {
+        mem_free(copy->old.path);
+        *copy = (struct outdated_copy){.committed_offset = copy->committed_offset};
+    } else if (copy->is_incomplete || copy->old.path != NULL) {
+        /* An interrupted copy is worth less than the directory that it was meant to replace. */
         log_dir_remove_stray(replica->dir, path);
     } else {
         copy->dir = replica->dir;
-        copy->path = mem_strdup(path);
+        copy->old.path = mem_strdup(path);
     }
 }
 
@@ -259,10 +278,39 @@ static void copy_again(struct replica *replica, int64_t committed_offset)
     if (replica->outdated_copy == NULL) {
         replica->outdated_copy = mem_zalloc(sizeof *replica->outdated_copy);
     }
+    if (replica->outdated_copy->old.path == NULL) {
+        replica->outdated_copy->old.start_offset = log_start(replica->log);
+        replica->outdated_copy->old.high_watermark = replica->high_watermark;
+        replica->outdated_copy->old_end_offset = log_end(replica->log);
+    }
     replica->outdated_copy->committed_offset = committed_offset;
     replica->outdated_copy->is_incomplete =
         log_assigned_end(replica->log) < log_removed_offset(replica->log);
     replica_replace_log(replica);
+}
+
+bool compaction_has_set_aside(const struct replica *replica, int64_t offset)
+{
+    const struct outdated_copy *copy = replica->outdated_copy;
+    return copy != NULL && copy->old.path != NULL && copy->dir == replica->dir &&
+           offset >= log_assigned_end(replica->log) && offset < copy->old_end_offset;
+}
+
+bool compaction_abandon_copy(struct replica *replica, const char *cause)
+{
+    if (replica->state != REPLICA_ONLINE || replica->manager->closed != NULL ||
+        !compaction_has_set_aside(replica, log_assigned_end(replica->log)) ||
+        !prepare_copy(replica)) {
+        return false;
+    }
+    replica_log_line(
+        replica, LOGGER_WARN,
+        "%s-%d: the new copy stops at offset %lld, because %s; returning to the log in %s",
+        replica->topic, replica->key.partition, (long long)log_assigned_end(replica->log), cause,
+        replica->outdated_copy->old.path);
+    replica->outdated_copy->is_abandoned = true;
+    replica_replace_log(replica);
+    return true;
 }
 
 bool compaction_on_copy_allowed(struct replica *replica)
@@ -285,7 +333,7 @@ enum compaction_verdict compaction_check_response(struct replica *replica,
     ASSERT(replica->following != NULL);
     if (is_outdated(replica, part->removed_offset)) {
         /* The leader soon removes this follower from the ISR, because it stops fetching. */
-        if (!prepare_copy(replica)) {
+        if (part->damage_end_offset >= 0 || !prepare_copy(replica)) {
             return COMPACTION_OUTDATED;
         }
         replica_log_line(replica, LOGGER_WARN,

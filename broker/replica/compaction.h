@@ -12,6 +12,9 @@ struct follower;
  * take the removed offset again afterwards if the tags were set: a compaction may run meanwhile. */
 void compaction_describe(const struct log *log, struct fetch_response_partition *part);
 
+/* Returns true if `offset` is only in the old log that an unfinished copy is replacing. */
+bool compaction_has_set_aside(const struct replica *replica, int64_t offset);
+
 /* The rest is private to the replica module. */
 
 /* Returns an offset that is known to be committed. An unfinished copy ends below it. */
@@ -34,6 +37,10 @@ bool compaction_allows_copy(const struct replica *replica, const struct follower
 /* Handles that permission in a follower. Returns true if the replica has stopped following. */
 bool compaction_on_copy_allowed(struct replica *replica);
 
+/* Returns to the old log if a copy that cannot go on has fewer records. Returns true if so; the
+ * replica has then stopped following. `cause` is for the log. */
+bool compaction_abandon_copy(struct replica *replica, const char *cause);
+
 enum compaction_verdict {
     COMPACTION_UP_TO_DATE,
     COMPACTION_OUTDATED,     /* The log must not grow, and cannot be replaced yet. */
@@ -44,8 +51,8 @@ enum compaction_verdict {
 enum compaction_verdict compaction_check_response(struct replica *replica,
                                                   const struct fetch_response_partition *part);
 
-/* Renames the directory of a closed log that has missed a compaction. `done` must call
- * compaction_on_set_aside if the rename has succeeded. */
+/* Renames the directory of a closed log that has missed a compaction, or renames it back. `done`
+ * must call compaction_on_set_aside if the rename has succeeded. */
 void compaction_set_aside(struct replica *replica,
                           void (*done)(void *ctx, enum err error, const struct err_text *text));
 void compaction_on_set_aside(struct replica *replica);

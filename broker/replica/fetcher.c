@@ -182,6 +182,7 @@ static bool is_unchanged_in_session(const struct replica *replica)
            following->last_sent.log_start == log_durable_start(replica->log) &&
            following->last_sent.clean_offset == compaction_reported_offset(replica) &&
            following->last_sent.needs_copy == repair_needs_copy(replica) &&
+           following->last_sent.is_damaged == (replica->repair != NULL) &&
            following->last_sent.leader_epoch == replica->leader_epoch &&
            following->last_sent.last_epoch == log_last_epoch(replica->log);
 }
@@ -194,6 +195,7 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
     following->last_sent.log_start = log_durable_start(replica->log);
     following->last_sent.clean_offset = compaction_reported_offset(replica);
     following->last_sent.needs_copy = repair_needs_copy(replica);
+    following->last_sent.is_damaged = replica->repair != NULL;
     following->last_sent.leader_epoch = replica->leader_epoch;
     following->last_sent.last_epoch = log_last_epoch(replica->log);
     fetcher->session_count += !following->in_session;
@@ -207,6 +209,7 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
     part->log_start_offset = following->last_sent.log_start;
     part->clean_offset = following->last_sent.clean_offset;
     part->needs_copy = following->last_sent.needs_copy;
+    part->is_damaged = following->last_sent.is_damaged;
     part->partition_max_bytes = fetcher->manager->config.replication.fetch_max_bytes;
     part->high_watermark = replica->high_watermark;
 }

@@ -386,6 +386,10 @@ static void handle_error(struct replica *replica, int16_t error)
         follower_probe_list_offset(follower_probe_start(replica), LATEST, on_probe);
         return;
     }
+    if ((error == KAFKA_CORRUPT_MESSAGE || error == KAFKA_KAFKA_STORAGE_ERROR) &&
+        compaction_abandon_copy(replica, "its source cannot read the next records")) {
+        return;
+    }
     if (error != KAFKA_INELIGIBLE_REPLICA || !compaction_on_copy_allowed(replica)) {
         follower_back_off(replica, kafka_error_name(error));
     }
@@ -435,7 +439,8 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
     if (verdict == COMPACTION_OUTDATED) {
         follower_back_off(replica,
                           "the log has missed a compaction, and will be copied again once the "
-                          "replica is out of the ISR and is not moving between log directories");
+                          "leader has no damage, and the replica is out of the ISR and is not "
+                          "moving between log directories");
     }
     if (verdict != COMPACTION_UP_TO_DATE) {
         return false;
@@ -476,7 +481,8 @@ void follower_advance(struct replica *replica)
     if (start > log_start(replica->log)) {
         log_advance_start(replica->log, start);
     }
-    if (following->last_sent.log_start != log_durable_start(replica->log)) {
+    if (following->last_sent.log_start != log_durable_start(replica->log) ||
+        following->last_sent.is_damaged != (replica->repair != NULL)) {
         fetcher_mark_changed(replica);
     }
     update_writing(replica);

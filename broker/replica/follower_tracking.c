@@ -10,6 +10,7 @@
  * Under load a follower never reaches the log end offset. It counts as caught up at the time of its
  * previous fetch once it has all that the leader had then (Kafka's
  * Replica.updateFetchStateOrThrow). */
+#include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -236,6 +237,11 @@ static bool validate_fetch(const struct replica *replica, struct replica_fetch *
     if (fetch->fetch_offset < log_start(log)) {
         return reject_fetch(fetch, KAFKA_OFFSET_OUT_OF_RANGE);
     }
+    if (epoch < fetch->last_fetched_epoch && log_damage_hides_epochs(log, end)) {
+        /* The follower may not have diverged, and would truncate the batches that repair this log.
+         */
+        return reject_fetch(fetch, KAFKA_KAFKA_STORAGE_ERROR);
+    }
     if (fetch->last_fetched_epoch >= 0 &&
         (epoch < fetch->last_fetched_epoch || end < fetch->fetch_offset)) {
         fetch->diverging_epoch = epoch;
@@ -283,6 +289,7 @@ static void record_fetch(struct replica *replica, struct follower *follower,
     follower->last_fetch_ms = now;
     follower->end = fetch->fetch_offset;
     follower->log_start = fetch->log_start_offset;
+    follower->is_damaged = fetch->is_damaged;
     follower->broker_epoch = fetch->broker_epoch;
 }
 

@@ -31,6 +31,8 @@ enum {
     REMOTE_POLL_MS = 50,
     QUICK_RETRY_MS = 200,
     RETRY_MS = 5000,
+    HANDOFF_MS = 3000, /* Most repairs take far less, and are cheaper than a leader change. */
+    HANDOFF_RETRY_MS = 30000,
     /* Readers wait this long for a replica that does not respond, before they get an error. */
     SOURCE_WAIT_MS = 10000
 };
@@ -50,6 +52,9 @@ struct repair {
     int64_t unanswered_since_ms;
     int32_t compacted_source; /* A replica that has the range, but has compacted too far, or -1. */
     bool needs_copy;
+    bool has_outdated_source; /* A replica has the range, but has missed a compaction. */
+    bool is_stored_elsewhere; /* A source has bytes for the range, although they are unusable. */
+    int64_t handoff_due_ms;
     struct err_text reasons; /* Why each replica could not help. */
     bool asked_remote;       /* Remote storage has been asked for `offset`. */
     int64_t remote_until_ms; /* The deadline while that read is polled with `timer`, or else 0. */
@@ -126,6 +131,10 @@ static void log_state(const struct repair *repair, const struct log_damage *rang
         problem = "only a new copy of the partition can replace them";
         remedy = "The copy starts once min.insync.replicas other replicas are in sync; if there "
                  "are not that many, add a replica or lower the setting";
+    } else if (repair->has_outdated_source) {
+        problem = "the replica that has them may also have deleted records";
+        remedy = "That replica keeps its log. Save the records that you need from it, and then run "
+                 "\"barnabas partition skip-damage\"";
     }
     replica_log_line(
         replica, LOGGER_ERROR, "%s-%d: the offsets %lld to %lld are damaged, and %s (%s). %s",
@@ -136,7 +145,8 @@ static void log_state(const struct repair *repair, const struct log_damage *rang
 }
 
 /* If no replica has the first segments any more, retention or an operator has deleted them. The log
- * then starts after them, as Kafka's does. */
+ * then starts after them, as Kafka's does. Followers adopt that offset, so none of them may have
+ * the files. */
 static void start_after_missing_segments(struct replica *replica, const struct log_damage *range)
 {
     replica_log_line(replica, LOGGER_WARN,
@@ -165,8 +175,8 @@ static void give_up(struct repair *repair, int64_t end_offset)
     }
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
     if (range != NULL && range->missing && state == LOG_DAMAGE_NO_COPY &&
-        range->first_offset <= log_local_start(replica->log) && range->next_offset <= end_offset &&
-        range->next_offset < log_end(replica->log)) {
+        !repair->is_stored_elsewhere && range->first_offset <= log_local_start(replica->log) &&
+        range->next_offset <= end_offset && range->next_offset < log_end(replica->log)) {
         start_after_missing_segments(replica, range);
         range = log_damage_from(replica->log, repair->range_start);
     }
@@ -245,6 +255,7 @@ static void on_repaired(void *ctx, enum err error, const struct err_text *text)
         return;
     }
     if (repair->source > 0 || repair->asked_remote) {
+        repair->is_stored_elsewhere = true;
         note_reason(repair, true, text->text);
     }
     ask_next_source(repair);
@@ -275,7 +286,16 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     } else if (part->error_code == KAFKA_NONE &&
                !log_may_mix_batches(repair->replica->log, repair->offset, part->clean_offset,
                                     part->removed_offset)) {
-        if (log_has_missed_removal(repair->replica->log, repair->offset, part->removed_offset) &&
+        bool is_behind =
+            log_has_missed_removal(repair->replica->log, repair->offset, part->removed_offset);
+        if (!is_behind && part->records.size > 0) {
+            repair->unanswered = true; /* Its batches may fit once it has compacted them. */
+            repair->has_outdated_source = true;
+            log_repair_exactly(repair->replica->log, repair->offset, part->records.data,
+                               (size_t)part->records.size, on_repaired, repair);
+            return;
+        }
+        if (is_behind &&
             (repair->compacted_source < 0 || isr_has(repair->replica, call->broker_id))) {
             repair->compacted_source = call->broker_id;
         }
@@ -292,6 +312,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
                     part->error_code == KAFKA_CORRUPT_MESSAGE
                         ? "its copy is damaged too"
                         : "its log does not contain the offset");
+        repair->is_stored_elsewhere |= part->error_code == KAFKA_CORRUPT_MESSAGE;
         if (part->damage_end_offset > repair->offset &&
             part->damage_end_offset < repair->resume_at) {
             repair->resume_at = part->damage_end_offset;
@@ -424,6 +445,29 @@ static void ask_next_source(struct repair *repair)
     send_fetch(repair, broker_id, range);
 }
 
+/* A leader whose repair takes long hands over to an in-sync follower that reports no damage. */
+static void prefer_complete_leader(struct repair *repair)
+{
+    struct replica *replica = repair->replica;
+    int64_t now_ms = env_now_ms(replica->manager->env);
+    if (!replica->leading || replica->isr.change != ISR_STEADY || now_ms < repair->handoff_due_ms) {
+        return;
+    }
+    for (int32_t i = 0; i < replica->followers.count; i++) {
+        const struct follower *follower = &replica->followers.items[i];
+        if (!follower->is_damaged && follower->end >= replica->high_watermark &&
+            isr_has(replica, follower->id) && isr_eligible(replica, follower) &&
+            follower_caught_up(replica, follower)) {
+            replica_log_line(replica, LOGGER_WARN,
+                             "%s-%d: the log is still damaged; handing leadership to broker %d",
+                             replica->topic, replica->key.partition, follower->id);
+            isr_propose_handoff(replica, follower->id);
+            repair->handoff_due_ms = now_ms + HANDOFF_RETRY_MS;
+            return;
+        }
+    }
+}
+
 /* Starts an attempt on the first damage from `offset` on, or ends the round. */
 static void start_range(struct repair *repair, int64_t offset)
 {
@@ -444,6 +488,9 @@ static void start_range(struct repair *repair, int64_t offset)
     repair->resume_at = INT64_MAX;
     repair->unanswered = false;
     repair->compacted_source = -1;
+    repair->has_outdated_source = false;
+    repair->is_stored_elsewhere = false;
+    prefer_complete_leader(repair);
     repair->reasons.text[0] = '\0';
     log_repair_locally(log, repair->offset, on_repaired, repair);
 }
@@ -455,6 +502,7 @@ void repair_start(struct replica *replica)
         replica->repair->replica = replica;
         replica->repair->timer.fire = on_timer;
         list_init(&replica->repair->node);
+        replica->repair->handoff_due_ms = env_now_ms(replica->manager->env) + HANDOFF_MS;
     }
     struct repair *repair = replica->repair;
     repair->repeat = true;

@@ -30,6 +30,9 @@ static void on_advance_post(struct env_post *post)
         replica->announce_leader = false;
     }
     replica_advance(replica);
+    if (replica->leader_id < 0) {
+        (void)compaction_abandon_copy(replica, "the partition has no leader");
+    }
     if (announce && config->became_leader != NULL) {
         config->became_leader(config->ctx, replica);
     }

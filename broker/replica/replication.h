@@ -37,6 +37,7 @@ struct follower {
     int64_t log_start;     /* The follower's log start offset, or -1 if unknown. */
     int64_t clean_offset;  /* As last reported (compaction.c), or 0. */
     bool needs_copy;       /* As last reported (compaction.c). */
+    bool is_damaged;       /* As last reported. */
     bool is_below_removed; /* The last fetch offset was below the leader's removed offset. */
     int64_t served_offset; /* The last fetch offset at which it was sent records, or -1. */
     int64_t last_fetch_ms;
@@ -218,6 +219,7 @@ struct following {
         int64_t log_start;
         int64_t clean_offset;
         bool needs_copy;
+        bool is_damaged;
         int32_t leader_epoch;
         int32_t last_epoch;
     } last_sent;

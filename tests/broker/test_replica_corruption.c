@@ -726,6 +726,92 @@ static void test_reassignment_waits_for_recovering_leader(void **state)
     }
 }
 
+/* Returns a cluster in which broker 1 leads, and has removed tombstones beyond the log end offset
+ * of the stopped broker 2. */
+static struct three_brokers *outdate_follower(void)
+{
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    brokers_run(t, 1000);
+    brokers_produce(t, "t", RECORDS / 4);
+    brokers_stop(t, 2);
+    brokers_run(t, 3000);
+    brokers_produce(t, "t", RECORDS - RECORDS / 4);
+    pretend_compaction(t, 1);
+    brokers_run(t, CHECKPOINT_MS);
+    return t;
+}
+
+static bool has_begun_copy(void *ctx)
+{
+    return brokers_stray_files(ctx, 2, "t") > 0;
+}
+
+/* The leader finds its damage before the follower returns, or only when the follower copies it. */
+static void test_outdated_follower_has_only_intact_copy(void **state)
+{
+    (void)state;
+    for (int run = 0; run < 4; run++) {
+        bool is_known = run % 2;
+        struct three_brokers *t = outdate_follower();
+        struct log *log = replica_log(brokers_replica(t, 1, "t"));
+        brokers_start_async(t, 2);
+        if (!is_known) {
+            assert_true(sim_run_until(t->sim, has_begun_copy, t, 20000, 0));
+        }
+        flip_segment_bit(t, 1, "t", run / 2 * (log_bytes(log) / RECORDS) + IN_BODY);
+        if (is_known) {
+            log_check_segment(log, 0);
+        }
+        brokers_await_isr(t, 1, "t", 2);
+        brokers_run(t, 2000);
+        assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
+        assert_true(same_log(t, 1, 2, "t"));
+        assert_int_equal(replica_recreate_count(brokers_replica(t, 2, "t")), is_known ? 1 : 3);
+        assert_int_equal(brokers_stray_files(t, 2, "t"), 0);
+        three_brokers_free(t);
+    }
+}
+
+static void test_leader_fails_during_copy(void **state)
+{
+    (void)state;
+    struct three_brokers *t = outdate_follower();
+    brokers_start_async(t, 2);
+    assert_true(sim_run_until(t->sim, has_begun_copy, t, 20000, 0));
+    brokers_kill(t, 1);
+    brokers_run(t, 20000);
+    assert_int_equal(log_end(replica_log(brokers_replica(t, 2, "t"))), RECORDS / 4);
+    three_brokers_free(t);
+}
+
+/* The leader has no space for its repair. One follower has the same problem. */
+static void test_complete_replica_takes_over(void **state)
+{
+    (void)state;
+    for (int32_t shift = 0; shift < 2; shift++) {
+        struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+        brokers_create_topic(t, "t");
+        brokers_produce(t, "t", RECORDS);
+        int32_t leader = brokers_leader(t, "t");
+        int32_t complete = (leader + shift) % THREE_BROKERS + 1;
+        int32_t epoch = brokers_partition(t, leader, "t")->leader_epoch;
+        for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+            if (id != complete) {
+                sim_disk_fail(brokers_get(t, id)->node, 1U << SIM_WRITE,
+                              "/t-0/00000000000000000000.log", 1, ERR_NO_SPACE, true);
+                damage_batches(t, id, id, id + 1);
+            }
+        }
+        brokers_run(t, 20000);
+        assert_int_equal(brokers_leader(t, "t"), complete);
+        assert_int_equal(brokers_partition(t, leader, "t")->leader_epoch, epoch + 1);
+        assert_int_equal(brokers_read(t, complete, "t", 0), RECORDS);
+        three_brokers_free(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -749,6 +835,9 @@ int main(void)
         cmocka_unit_test(test_topic_deleted_while_down),
         cmocka_unit_test(test_last_isr_member_loses_directory),
         cmocka_unit_test(test_reassignment_waits_for_recovering_leader),
+        cmocka_unit_test(test_outdated_follower_has_only_intact_copy),
+        cmocka_unit_test(test_leader_fails_during_copy),
+        cmocka_unit_test(test_complete_replica_takes_over),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,24 +27,46 @@ struct rename_task {
     struct dir_entry *entry;
     char *from;
     char *to;
-    char *reason; /* NULL for log_dir_set_aside */
+    char *reason;             /* NULL for log_dir_set_aside */
+    struct set_aside_log old; /* The path is NULL except for log_dir_put_back. */
     void (*done)(void *ctx, enum err error, const struct err_text *text);
     void *ctx;
 };
 
+/* A directory that is already gone counts as renamed. So does one whose fsync runs out of space:
+ * the parent is fsynced again before a new partition can reuse the name. */
+static enum err rename_durably(struct task *task, struct env_fs *fs, const char *from,
+                               const char *to)
+{
+    enum err e = env_fs_rename(fs, from, to, &task->text);
+    if (e != ERR_NONE && e != ERR_NOT_FOUND) {
+        return e;
+    }
+    e = env_fs_sync_dir(fs, task->dir->path, &task->text);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
 static void rename_run(struct task *task, struct env_fs *fs)
 {
     struct rename_task *t = CONTAINER_OF(task, struct rename_task, task);
-    task->error = env_fs_rename(fs, t->from, t->to, &task->text);
-    /* A directory that is already gone counts as renamed. */
-    if (task->error == ERR_NONE || task->error == ERR_NOT_FOUND) {
-        task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
-        if (task->error == ERR_NO_SPACE) {
-            /* The rename succeeded and only the directory fsync ran out of space, so report
-             * success. The directory is fsynced again before a new partition can reuse the name. */
-            task->error = ERR_NONE;
-        }
+    task->error = rename_durably(task, fs, t->from, t->to);
+    if (task->error == ERR_NONE && t->old.path != NULL) {
+        task->error = rename_durably(task, fs, t->old.path, t->from);
     }
+}
+
+/* Without a recovery point, opening checks the whole log. */
+static void restore_entry(struct log_dir *dir, const struct rename_task *t)
+{
+    dir_entry_clear_manifest(t->entry);
+    t->entry->on_disk = true;
+    t->entry->clean = false;
+    t->entry->recovery_point = -1;
+    t->entry->start = t->old.start_offset;
+    t->entry->high_watermark = t->old.high_watermark;
+    t->entry->first_dirty_offset = 0;
+    dir_purge_checkpoints(dir);
+    dir_remove_later(dir, t->to, 0);
 }
 
 /* Discards the renamed partition's offsets, in memory and in the checkpoint files. */
@@ -65,7 +87,9 @@ static void rename_finished(struct task *task)
     struct log *waiting = t->entry->log;
     ASSERT(t->entry->renaming);
     t->entry->renaming = false;
-    if (task->error == ERR_NONE && t->reason == NULL) {
+    if (task->error == ERR_NONE && t->old.path != NULL) {
+        restore_entry(dir, t);
+    } else if (task->error == ERR_NONE && t->reason == NULL) {
         logger_info(env_logger(dir->env),
                     "%s: its directory was renamed to %s. If the broker restarts before it has "
                     "deleted that directory, delete it once the partition is in sync",
@@ -97,21 +121,27 @@ static void rename_release(struct task *task)
     mem_free(t->from);
     mem_free(t->to);
     mem_free(t->reason);
+    mem_free(t->old.path);
 }
 
 static const char *
 start_rename(struct log_dir *dir, const char *topic, int32_t partition, const char *reason,
+             const struct set_aside_log *old,
              void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx)
 {
     static const struct task_ops task_ops = {rename_run, rename_finished, rename_release};
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
     struct dir_entry *entry = dir_find_or_add_entry(dir, topic, partition);
-    ASSERT(entry->on_disk && entry->log == NULL && !entry->renaming);
+    ASSERT((entry->on_disk || old != NULL) && entry->log == NULL && !entry->renaming);
     entry->renaming = true;
     struct rename_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->entry = entry;
     task->from = path_join(dir->path, entry->name);
-    task->to = dir_unique_path(dir, topic, partition, "-stray");
+    task->to = dir_unique_path(dir, topic, partition, old != NULL ? "-delete" : "-stray");
+    if (old != NULL) {
+        task->old = *old;
+        task->old.path = mem_strdup(old->path);
+    }
     task->reason = reason != NULL ? mem_strdup(reason) : NULL;
     task->done = done;
     task->ctx = ctx;
@@ -124,14 +154,22 @@ void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partit
                           void (*done)(void *ctx, enum err error, const struct err_text *text),
                           void *ctx)
 {
-    (void)start_rename(dir, topic, partition, reason, done, ctx);
+    (void)start_rename(dir, topic, partition, reason, NULL, done, ctx);
 }
 
 const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
                               void (*done)(void *ctx, enum err error, const struct err_text *text),
                               void *ctx)
 {
-    return start_rename(dir, topic, partition, NULL, done, ctx);
+    return start_rename(dir, topic, partition, NULL, NULL, done, ctx);
+}
+
+void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
+                      const struct set_aside_log *old,
+                      void (*done)(void *ctx, enum err error, const struct err_text *text),
+                      void *ctx)
+{
+    (void)start_rename(dir, topic, partition, NULL, old, done, ctx);
 }
 
 void log_dir_remove_stray(struct log_dir *dir, const char *path)

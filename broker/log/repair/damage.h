@@ -38,6 +38,9 @@ size_t log_damage_count(const struct log *log);
 const struct log_damage *log_damage_at(const struct log *log, size_t index);
 /* Returns the first range that ends above `offset`, or NULL. */
 const struct log_damage *log_damage_from(const struct log *log, int64_t offset);
+/* Returns true if the leader epoch that seems to end at `end_offset` may end earlier, because the
+ * epochs were rebuilt while the batches before that offset were damaged. */
+bool log_damage_hides_epochs(const struct log *log, int64_t end_offset);
 /* Sets the state of the range that contains `offset`, if there is one. */
 void log_damage_set_state(struct log *log, int64_t offset, enum log_damage_state state);
 
@@ -75,6 +78,10 @@ typedef void log_repair_done(void *ctx, enum err error, const struct err_text *t
  * Further error: ERR_CORRUPT if no batch is usable. */
 void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t size,
                 log_repair_done *done, void *ctx);
+/* Like log_repair, for a replica that has missed a compaction and so may have records that this log
+ * has deleted. Its batches are used only if they fill the range exactly, which rules that out. */
+void log_repair_exactly(struct log *log, int64_t offset, const uint8_t *records, size_t size,
+                        log_repair_done *done, void *ctx);
 /* Repairs the range that contains `offset` from its own bytes. That is possible if they have become
  * readable again, or if only the header fields outside the CRC are wrong.
  * Further error: ERR_CORRUPT if it is not possible. */

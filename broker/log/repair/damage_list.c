@@ -78,6 +78,12 @@ struct damage_entry *damage_list_find(const struct log *log, int64_t offset)
                : NULL;
 }
 
+bool log_damage_hides_epochs(const struct log *log, int64_t end_offset)
+{
+    const struct damage_entry *entry = damage_list_find(log, end_offset - 1);
+    return entry != NULL && entry->unindexed;
+}
+
 struct log_damage_stats log_dir_damage_stats(const struct log_dir *dir)
 {
     return dir->damage_stats;

@@ -365,6 +365,27 @@ void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t 
     }
 }
 
+void log_repair_exactly(struct log *log, int64_t offset, const uint8_t *records, size_t size,
+                        log_repair_done *done, void *ctx)
+{
+    const struct damage_entry *entry = NULL;
+    struct repair_task *t = start(log, SOURCE_REPLICA, offset, done, ctx, &entry);
+    if (t == NULL) {
+        return;
+    }
+    t->task.error =
+        patch_from_records(&t->patch, entry, &log->epochs, offset, records, size, &t->task.text);
+    bool fills_range = t->patch.first_offset == entry->range.first_offset &&
+                       t->patch.next_offset == entry->range.next_offset &&
+                       (int64_t)t->patch.batches.size == entry->range.size &&
+                       !entry->partly_repaired;
+    if (t->task.error == ERR_NONE && !fills_range) {
+        err_set(&t->task.text,
+                "it has missed a compaction, so its batches could restore deleted records");
+        t->task.error = ERR_CORRUPT;
+    }
+}
+
 /* The attempt to read a patch from the range's own bytes. It changes nothing, so it disturbs no
  * other job, although it is repeated for as long as the range stays damaged. */
 struct local_task {

@@ -24,6 +24,7 @@ request fetch_request versions 4-18 flexible 12- key 1
       high_watermark int64 18- tag 1 18- default 9223372036854775807 ignorable
       clean_offset int64 15- tag 10010 15- ignorable
       needs_copy bool 15- tag 10011 15- ignorable  # the follower asks to leave the ISR and copy the log again
+      is_damaged bool 15- tag 10045 15- ignorable  # the follower has damaged ranges
   forgotten_topics_data []forgotten_topic 7-
     topic string 7-12 ignorable
     topic_id uuid 13- ignorable
@@ -58,7 +59,7 @@ response fetch_response versions 4-18 flexible 12- key 1
         first_offset int64 4-
       preferred_read_replica int32 11- default -1
       records records 0- null 0-
-      damage_end_offset int64 12- tag 10000 12- default -1 ignorable  # where a repair can continue after an error
+      damage_end_offset int64 12- tag 10000 12- default -1 ignorable  # where a repair can continue after an error; for a follower, the end of the first damaged range
       clean_offset int64 12- tag 10010 12- ignorable
       removed_offset int64 12- tag 10011 12- ignorable
       lowest_clean_offset int64 12- tag 10012 12- ignorable
