@@ -1,7 +1,7 @@
 /* DeleteRecords (KIP-107).
  *
  * Happy path: the leader advances the log start offset of each partition, waits for the followers
- * to do the same, and responds with the low watermarks.
+ * to do the same and for the checkpoints, and responds with the low watermarks.
  *
  * Failure modes: an error affects only its partition. A timeout returns REQUEST_TIMED_OUT, although
  * the deletion continues. A leader change during the wait returns NOT_LEADER_OR_FOLLOWER. */
@@ -10,6 +10,8 @@
 #include "common/base/assert.h"
 
 enum { NO_LOW_WATERMARK = -1 };
+/* Kafka waits for no checkpoint, so with one replica it succeeds whatever the timeout is. */
+enum { MIN_TIMEOUT_MS = 500 };
 
 struct delete_records;
 
@@ -198,6 +200,6 @@ void api_delete_records(struct request *request)
     request->state = operation;
     request->cancel = on_cancel;
     operation->timeout.fire = on_timeout;
-    int64_t timeout_ms = body->timeout_ms > 0 ? body->timeout_ms : 0;
+    int64_t timeout_ms = body->timeout_ms > MIN_TIMEOUT_MS ? body->timeout_ms : MIN_TIMEOUT_MS;
     env_timer_set(request->api->env, &operation->timeout, request->arrived_ms + timeout_ms);
 }

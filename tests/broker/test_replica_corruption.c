@@ -812,6 +812,66 @@ static void test_complete_replica_takes_over(void **state)
     }
 }
 
+/* The leader has rebuilt its epochs without the damaged last batch, which began an epoch. The
+ * follower has that batch above its checkpointed high watermark. */
+static void test_damaged_leader_causes_no_truncation(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    char path[160];
+    struct bytes content = {0};
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    size_t intact_bytes = (size_t)log_bytes(replica_log(brokers_replica(t, 1, "t")));
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    brokers_run(t, 1000);
+    brokers_produce(t, "t", 1);
+    brokers_kill(t, 2);
+    brokers_run(t, 15000);
+    assert_true(brokers_segment(t, 1, "t", path, sizeof path));
+    brokers_kill(t, 1);
+    struct sim_node *node = brokers_get(t, 1)->node;
+    assert_true(sim_disk_get(node, path, &content));
+    memset(content.data + intact_bytes, 0, content.size - intact_bytes);
+    sim_disk_put(node, path, content.data, content.size);
+    bytes_free(&content);
+    sim_disk_remove(node, "/data/b/t-0/leader-epoch-checkpoint");
+    sim_disk_remove(node, "/data/b/t-0/leader-epoch-checkpoint.tmp");
+    brokers_start(t, 1);
+    brokers_run(t, 15000);
+    brokers_produce(t, "t", 1);
+    brokers_start(t, 2);
+    brokers_await_isr(t, 1, "t", 2);
+    assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS + 2);
+    three_brokers_free(t);
+}
+
+/* The leader's first segment is gone, and the follower's is unreadable for a while. */
+static void test_missing_segment_is_not_deleted_elsewhere(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+    brokers_run(t, 1000);
+    brokers_produce(t, "t", 1);
+    log_roll(replica_log(brokers_replica(t, 1, "t")));
+    brokers_produce(t, "t", RECORDS - 1);
+    brokers_stop(t, 2);
+    brokers_run(t, CHECKPOINT_MS);
+    brokers_stop(t, 1);
+    remove_segment(t, 1);
+    flip_segment_bit(t, 2, "t", IN_BODY);
+    brokers_start(t, 1);
+    brokers_start(t, 2);
+    brokers_run(t, 15000);
+    check_only_damage(t, 1, 0, LOG_DAMAGE_NO_COPY);
+    flip_segment_bit(t, 2, "t", IN_BODY);
+    brokers_run(t, 15000);
+    assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), RECORDS);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -838,6 +898,8 @@ int main(void)
         cmocka_unit_test(test_outdated_follower_has_only_intact_copy),
         cmocka_unit_test(test_leader_fails_during_copy),
         cmocka_unit_test(test_complete_replica_takes_over),
+        cmocka_unit_test(test_damaged_leader_causes_no_truncation),
+        cmocka_unit_test(test_missing_segment_is_not_deleted_elsewhere),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -529,3 +529,17 @@ void brokers_reassign(struct three_brokers *t, const char *topic, int32_t *ids, 
     raw_conn_free(c);
     arena_free(&arena);
 }
+
+void brokers_cycle_power(struct three_brokers *t)
+{
+    for (int i = 0; i < t->count; i++) {
+        sim_node_crash(t->servers[i].node, SIM_POWER);
+        broker_free(t->servers[i].broker);
+        t->servers[i].broker = NULL;
+        brokers_start_async(t, i + 1);
+    }
+    for (int i = 0; i < t->count; i++) {
+        assert_true(sim_run_until(t->sim, is_ready_or_stopped, &t->servers[i], 60000, 0));
+        assert_true(t->servers[i].ready);
+    }
+}

@@ -29,6 +29,8 @@ void brokers_start_async(struct three_brokers *t, int32_t id);
 /* Shuts a broker down cleanly. */
 void brokers_stop(struct three_brokers *t, int32_t id);
 void brokers_kill(struct three_brokers *t, int32_t id);
+/* Cuts the power of all brokers at once, restarts them and waits until they are ready. */
+void brokers_cycle_power(struct three_brokers *t);
 void brokers_run(struct three_brokers *t, int64_t for_ms);
 
 /* Creates a topic with one partition that is replicated on every broker. Returns the topic id. */

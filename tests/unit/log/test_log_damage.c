@@ -728,6 +728,8 @@ static void test_repair_from_less_compacted_replica(void **state)
     assert_int_equal(put(fx, "c"), KAFKA_NONE);
     roll_and_compact(fx);
     assert_int_equal(log_damage_count(fx->log), 1);
+    log_repair_exactly(fx->log, 0, original.data, original.size, on_repaired, fx);
+    assert_int_equal(await_repair(fx), ERR_CORRUPT);
     log_repair(fx->log, 0, original.data, original.size, on_repaired, fx);
     assert_int_equal(await_repair(fx), ERR_NONE);
     assert_string_equal(describe_log(fx), "a0 b1 a2 c3");
