@@ -691,7 +691,12 @@ static void test_topic_deleted_while_down(void **state)
     }
 }
 
-/* The leader restarts without its last records, while the replica that has them is down. */
+static void copy_to_node(void *node, const char *path, const uint8_t *data, size_t size)
+{
+    sim_disk_put(node, path, data, size);
+}
+
+/* The leader is restored without its last records, while the replica that has them is down. */
 static void test_reassignment_waits_for_recovering_leader(void **state)
 {
     (void)state;
@@ -700,19 +705,17 @@ static void test_reassignment_waits_for_recovering_leader(void **state)
                                         "log.journal.bytes=0", NULL};
         struct three_brokers *t = three_brokers_new_with(2, THREE_BROKERS, settings);
         int32_t ids[] = {1, 2};
-        char path[128];
-        struct bytes backup = {0};
         brokers_create_topic(t, "t");
         brokers_reassign(t, "t", ids, 2);
         brokers_run(t, 1000);
         brokers_produce(t, "t", 1);
-        assert_true(brokers_segment(t, 1, "t", path, sizeof path));
-        assert_true(sim_disk_get(brokers_get(t, 1)->node, path, &backup));
+        sim_disk_mkdir(t->client, "/data/b");
+        sim_disk_mkdir(t->client, "/data/b/t-0");
+        sim_disk_walk(brokers_get(t, 1)->node, "/data/b", copy_to_node, t->client);
         brokers_produce(t, "t", RECORDS - 1);
         brokers_stop(t, 2);
         brokers_kill(t, 1);
-        sim_disk_put(brokers_get(t, 1)->node, path, backup.data, backup.size);
-        bytes_free(&backup);
+        sim_disk_walk(t->client, "/data/b", copy_to_node, brokers_get(t, 1)->node);
         brokers_start(t, 1);
         brokers_await_isr(t, 1, "t", 1);
         brokers_reassign(t, "t", ids, 1);
