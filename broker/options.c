@@ -42,8 +42,8 @@ static const struct option_row {
              "controller "
              "the only voter"},
     {"dump-log", "FILE...", STORE(dump_log),
-     .help = "print .log, .index, .timeindex, .txnindex, .snapshot and metadata .checkpoint files, "
-             "as kafka-dump-log does"},
+     .help = "print .log, .index, .timeindex, .txnindex, .snapshot, .discarded and metadata "
+             ".checkpoint files, as kafka-dump-log does"},
     {"verify", "DIR...", STORE(verify),
      .help = "check the files in the log directories of a stopped node, without changing any"},
     {"--files", "FILE,...", OPT_FILES, .for_dump = true,

@@ -15,6 +15,7 @@ static const struct file_kind {
     {".log", false, dump_segment},        {".checkpoint", false, dump_metadata_snapshot},
     {".index", true, dump_offset_index},  {".timeindex", true, dump_time_index},
     {".txnindex", false, dump_txn_index}, {".snapshot", false, dump_producer_snapshot},
+    {".discarded", false, dump_segment},
 };
 
 void dump_report(struct dump *dump, enum inspect_status status, const char *format, ...)
@@ -64,7 +65,7 @@ enum inspect_status inspect_dump_file(struct env_fs *fs, const char *path,
     if (kind == NULL) {
         dump_report(&dump, INSPECT_FAILED,
                     "unknown kind of file; the name must end in .log, .index, .timeindex, "
-                    ".txnindex, .snapshot or .checkpoint");
+                    ".txnindex, .snapshot, .discarded or .checkpoint");
     } else if (kind->needs_base_offset && dump.base_offset < 0) {
         dump_report(&dump, INSPECT_FAILED,
                     "the entries are relative to the base offset in the file's name; restore the "

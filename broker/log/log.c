@@ -23,6 +23,7 @@ struct log_config log_config_default(void)
                                .timestamp_before_max_ms = INT64_MAX,
                                .timestamp_after_max_ms = 3600000,
                                .producer_id_expiration_ms = 86400000,
+                               .set_aside_retention_ms = INT64_C(604800000),
                                .min_cleanable_dirty_ratio = 0.5,
                                .max_compaction_lag_ms = INT64_MAX,
                                .delete_retention_ms = 86400000};

@@ -178,6 +178,7 @@ struct log_config {
     enum batch_codec codec; /* compression.type, if recompress is set */
     int compression_level;  /* the codec's level, or COMPRESSION_DEFAULT_LEVEL */
     int64_t producer_id_expiration_ms;
+    int64_t set_aside_retention_ms;   /* log.set.aside.retention.ms */
     double min_cleanable_dirty_ratio; /* min.cleanable.dirty.ratio */
     int64_t min_compaction_lag_ms;    /* min.compaction.lag.ms */
     int64_t max_compaction_lag_ms;    /* max.compaction.lag.ms */
@@ -436,6 +437,10 @@ void log_end_of_epoch(const struct log *log, int32_t leader_epoch, int32_t *foun
  * The producer state below the local log start offset is not known. A truncation to there empties
  * the log, which restarts at its log start offset, or at `offset` if that is lower. */
 void log_truncate(struct log *log, int64_t offset);
+/* Like log_truncate, for records that may have been acknowledged. Their local bytes are kept in
+ * .discarded files (trim/set_aside.h). Bytes that cannot be read, or have no space, are logged and
+ * lost. */
+void log_discard(struct log *log, int64_t offset);
 /* Removes all records and restarts the log at `offset`. */
 void log_truncate_fully(struct log *log, int64_t offset);
 /* Advances the log start offset to `offset`, which must not exceed the end offset, and deletes the

@@ -13,6 +13,7 @@
 #include "broker/log/cleaner/removal_state.h"
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/trim/segment_roll_retention_policy.h"
+#include "broker/log/trim/set_aside.h"
 
 /* The state of this many producers fits in one disk block, and is too cheap to ration. */
 enum { FEW_PRODUCERS = 16 };
@@ -86,6 +87,7 @@ struct log_truncation {
     enum truncation_state state;
     struct log_claim claim;
     bool running;            /* a job is changing the files */
+    bool sets_aside;         /* the removed records are kept (log_discard) */
     int64_t offset;          /* target of the latest truncation, or -1 */
     int64_t file_end_offset; /* a lower bound on the log end offset after the truncation */
     /* Sequence number of the checkpoint write that must finish before the files are truncated. */
@@ -219,6 +221,7 @@ struct log {
     struct log_opening *opening; /* NULL once the result has been reported */
     struct log_epoch_file epoch_file;
     struct log_removal removal;
+    struct log_set_aside set_aside;
     struct damage_list *damage; /* NULL until the log needs it (repair/damage_list.h) */
 };
 

@@ -88,7 +88,13 @@ static void truncate_log(struct replica *replica, int64_t offset)
             replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
             (long long)replica->high_watermark);
     }
-    log_truncate(replica->log, offset);
+    /* After a crash, the high watermark may be far below the acknowledged records. */
+    if (offset < replica->high_watermark ||
+        log_epoch_at(replica->log, offset) < replica_metadata(replica)->clean_since_epoch) {
+        log_discard(replica->log, offset);
+    } else {
+        log_truncate(replica->log, offset);
+    }
     replica_clamp_high_watermark(replica);
     update_writing(replica);
 }

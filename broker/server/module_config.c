@@ -103,6 +103,8 @@ void module_config_topic(void *ctx, const char *topic, struct replica_settings *
     out->log.min_compaction_lag_ms = topic_settings.min_compaction_lag_ms;
     out->log.max_compaction_lag_ms = topic_settings.max_compaction_lag_ms;
     out->log.delete_retention_ms = topic_settings.delete_retention_ms;
+    out->log.set_aside_retention_ms =
+        settings_long(broker->settings->values, "log.set.aside.retention.ms");
     out->log.producer_id_expiration_ms =
         settings_int(broker->settings->values, "producer.id.expiration.ms");
 }

@@ -114,6 +114,16 @@ static void delete_below(struct three_brokers *t, int64_t offset)
     arena_free(&arena);
 }
 
+static void count_discarded(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    struct batch batch;
+    for (size_t at = 0; strstr(path, ".discarded") != NULL && at < size; at += batch.size) {
+        assert_int_equal(batch_parse(data + at, size - at, &batch, NULL), ERR_NONE);
+        assert_true(batch.base_offset >= COMMON);
+        *(int *)ctx += batch.records_count;
+    }
+}
+
 static void test_last_in_sync_dies(void **state)
 {
     (void)state;
@@ -160,12 +170,15 @@ static void test_last_in_sync_dies(void **state)
     assert_true(now > epoch + 1);
     assert_int_equal(fetch(t, COMMON - 2, now, epoch + 1).error_code, KAFKA_OFFSET_OUT_OF_RANGE);
 
-    /* The old leader truncates the lost records when it rejoins. */
+    /* The old leader sets aside the lost records when it rejoins. */
     brokers_start(t, 1);
     brokers_await_isr(t, 2, "u", 2);
     const struct log *log = replica_log(brokers_replica(t, 1, "u"));
     assert_int_equal(log_end(log), COMMON + LOST + 1);
     assert_int_equal(log_epoch_at(log, COMMON), now);
+    int discarded = 0;
+    sim_disk_walk(brokers_get(t, 1)->node, "/data", count_discarded, &discarded);
+    assert_int_equal(discarded, LOST);
     three_brokers_free(t);
 }
 

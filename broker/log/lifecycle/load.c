@@ -74,6 +74,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
             mem_strdup(name);
     } else if (segment_name_parse(name, ".log.swap", &offset)) {
         *MEM_PUSH(load->swaps, load->swap_count, load->swap_capacity) = mem_strdup(name);
+    } else if (set_aside_parse_name(name, &(struct set_aside_file){0})) {
+        load->found_set_aside = true;
     } else if (strcmp(name, REMOVAL_FILE) == 0) {
         load->found_removal_file = true;
     } else if (ends_with(name, ".deleted") || ends_with(name, ".cleaned") ||

@@ -65,6 +65,7 @@ struct load {
     char **swaps;
     size_t swap_count;
     size_t swap_capacity;
+    bool found_set_aside;
     bool found_removal_file;
     bool txns;             /* the directory contains .txnindex files */
     bool no_producers;     /* the log had no producer state at its last clean shutdown */

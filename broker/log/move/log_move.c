@@ -36,8 +36,10 @@ struct log_move {
     enum move_phase phase;
     bool busy; /* a disk job is running */
     bool cancelled;
-    bool caught_up;    /* the last job copied up to what was then the end of the log */
-    size_t copy_index; /* the element of files.copies that the running job works on */
+    bool caught_up;               /* the last job copied up to what was then the end of the log */
+    size_t copy_index;            /* the element of files.copies that the running job works on */
+    uint32_t set_aside_additions; /* that of the log, when those files were last copied */
+    bool lacks_set_aside;
     struct move_files files;
     struct dir_entry *entry; /* the partition's reserved entry in the destination, or NULL */
     uint64_t checkpoint;     /* the destination's checkpoint write that includes `entry` */
@@ -236,6 +238,12 @@ static void on_segment_copied(struct log_move *move)
     move->events->copied(move->ctx, bytes);
 }
 
+static void on_set_aside_copied(struct log_move *move)
+{
+    move->lacks_set_aside = move->files.max_bytes > 0;
+    move->events->copied(move->ctx, move->files.max_bytes);
+}
+
 /* Returns the index of a copied segment that truncation or retention has invalidated, or
  * copy_count if there is none. Only the first or last one is returned, to avoid holes. */
 static size_t find_stale_copy(struct log_move *move)
@@ -255,6 +263,12 @@ static bool submit_copy(struct log_move *move, int64_t max_bytes)
 {
     const struct log *log = move->log;
     struct move_files *files = &move->files;
+    if (move->lacks_set_aside || move->set_aside_additions != log->set_aside.additions) {
+        move->set_aside_additions = log->set_aside.additions;
+        files->max_bytes = max_bytes > 0 ? max_bytes : 1;
+        submit(move, move_copy_set_aside, on_set_aside_copied);
+        return true;
+    }
     move->copy_index = find_stale_copy(move);
     if (move->copy_index < files->copy_count) {
         files->segment = files->copies[move->copy_index];
@@ -322,6 +336,7 @@ static void switch_directory(struct log_move *move)
         log_activate(log)->retention.checkpoint =
             dir_request_checkpoint(log->dir, CHECKPOINT_START);
     }
+    log->set_aside.may_exist = log->set_aside.additions > 0; /* The copies have not expired yet. */
     log->journal_marker = 0;
     log->epoch_file.dirty = true;
     log->epoch_file.end_offset = 0;

@@ -10,6 +10,7 @@
 #include "broker/log/cleaner/removal_state.h"
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/format/checked_file.h"
+#include "broker/log/trim/set_aside.h"
 #include "common/base/mem.h"
 
 enum { COMPANION_LIMIT_BYTES = 1 << 30, ZEROS_MAX_BYTES = 16 << 20 };
@@ -176,6 +177,18 @@ enum err move_copy_segment(struct move_files *files, struct env_fs *fs, struct e
         e = e == ERR_NONE ? write_epochs(files, fs, text) : e;
     }
     return e;
+}
+
+enum err move_copy_set_aside(struct move_files *files, struct env_fs *fs, struct err_text *text)
+{
+    enum err e = check_free_space(files, fs, 0, text);
+    e = e == ERR_NONE ? set_aside_copy(fs, files->source, files->future, &files->max_bytes, text)
+                      : e;
+    if (e == ERR_CORRUPT) {
+        err_wrap(text, "cannot copy the discarded or skipped records; remove the unreadable file");
+        return from_source(files, ERR_IO);
+    }
+    return e == ERR_NONE ? env_fs_sync_dir(fs, files->future, text) : e;
 }
 
 enum err move_remove_segment(struct move_files *files, struct env_fs *fs, struct err_text *text)

@@ -50,6 +50,8 @@ move_job move_create_future;
 /* Copies the next batches of `segment` and updates it. Returns ERR_CORRUPT for an invalid batch,
  * and ERR_NO_SPACE before the destination is full enough to reject producers. */
 move_job move_copy_segment;
+/* Copies up to `max_bytes` of the files that are set aside, and sets it to the number copied. */
+move_job move_copy_set_aside;
 /* Removes the copy of `segment`. */
 move_job move_remove_segment;
 /* Copies the indexes and snapshots that belong to no complete segment, and the leader epochs. */

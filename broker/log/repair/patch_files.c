@@ -87,7 +87,7 @@ enum err patch_save_damaged_bytes(const struct damage_entry *entry,
     struct env_file *to = NULL;
     enum err e = open_source(&from, log_path, text);
     if (e == ERR_NONE) {
-        e = segment_open_file(fs, log_path, range->first_offset, ".skipped",
+        e = segment_open_file(fs, log_path, range->first_offset, SKIPPED_SUFFIX,
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &to, text);
     }
     e = e == ERR_NONE ? copy_bytes(&from, range->position, to, 0, range->size, text) : e;

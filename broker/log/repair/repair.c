@@ -139,7 +139,7 @@ static void report_result(struct log *log, const struct repair_task *t)
         stats->skipped++;
         log_report(log, LOGGER_WARN,
                    "skipped the damaged offsets %" PRId64 " to %" PRId64
-                   " of %s; their bytes are in %s/%020" PRId64 ".skipped",
+                   " of %s; their bytes are in %s/%020" PRId64 SKIPPED_SUFFIX,
                    range->first_offset, range->next_offset - 1, log->name, log->path,
                    range->first_offset);
         return;
@@ -177,6 +177,9 @@ static void repair_finished(struct task *task)
 {
     struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
     struct log *log = task->log;
+    if (t->source == SOURCE_SKIP) {
+        set_aside_on_added(log);
+    }
     if (t->written) {
         apply_patch(log, t, segment_of(log, &t->entry.range));
     }

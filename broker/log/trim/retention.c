@@ -234,6 +234,8 @@ void log_advance_start(struct log *log, int64_t offset)
     }
     log->start = offset;
     log_checkpoint_start(log);
+    log->set_aside.start_advanced = true;
+    set_aside_expire(log);
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);
     advance_local_start(log, offset);
@@ -360,6 +362,7 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
         return;
     }
     log_expire_producers(log);
+    set_aside_expire(log);
     position_cache_expire(&log->positions, env_now_ms(log->env), log->written);
     roll_by_age(log);
     if (log->activity->retention.checkpoint == 0) {

@@ -32,6 +32,9 @@ struct truncate_task {
     /* Describes the last remaining segment, and collects its damage. A partial write may follow its
      * valid bytes. */
     struct segment_reader reader;
+    /* If the removed records are kept, an entry for each segment of the log, and otherwise NULL. */
+    struct set_aside_file *set_aside;
+    struct err_text set_aside_failure; /* empty unless some of them could not be kept */
     bool keeps_damage;
     bool rebuild_producers;
     bool saves_txns;
@@ -64,6 +67,7 @@ static void truncate_release(struct task *task)
     bytes_free(&t->epochs);
     buf_unref(t->snapshot);
     mem_free(t->bases);
+    mem_free(t->set_aside);
     mem_free(t->kept_bases);
     mem_free(t->snapshots);
     index_free(&t->summary.index);
@@ -71,14 +75,35 @@ static void truncate_release(struct task *task)
     producers_free(&t->producers);
 }
 
-static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, int64_t base_offset)
+/* A replica must be able to follow its leader even if the old records cannot be kept. */
+static enum err keep_records(struct truncate_task *t, struct env_fs *fs, size_t index,
+                             int64_t base_offset, int64_t position, bool renames)
 {
+    if (t->set_aside == NULL || t->set_aside[index].first_offset < 0) {
+        return ERR_NONE;
+    }
+    enum err e = set_aside_segment(fs, t->task.path, base_offset, position, renames,
+                                   &t->set_aside[index], &t->task.text);
+    if (e == ERR_NO_SPACE || e == ERR_CORRUPT) {
+        t->set_aside_failure = t->task.text;
+        return ERR_NONE;
+    }
+    return e;
+}
+
+static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, size_t index)
+{
+    int64_t base_offset = t->bases[index];
     /* The name of the future active segment records the log end offset, so its file is emptied
      * instead. remove_snapshots() handles the producer snapshots. */
     bool stays_active = base_offset == t->summary.base_offset && t->snapshot == NULL;
     enum err e = segment_remove_files(fs, t->task.path, base_offset,
-                                      SEGMENT_SNAPSHOT | (stays_active ? SEGMENT_RECORDS : 0),
-                                      &t->task.text);
+                                      SEGMENT_SNAPSHOT | SEGMENT_RECORDS, &t->task.text);
+    e = e == ERR_NONE ? keep_records(t, fs, t->kept_count + index, base_offset, 0, !stays_active)
+                      : e;
+    if (e == ERR_NONE && !stays_active) {
+        e = segment_remove_file(fs, t->task.path, base_offset, ".log", &t->task.text);
+    }
     return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
 }
 
@@ -116,6 +141,10 @@ static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
                                                .ctx = t};
         options.context.base_offset = t->summary.base_offset;
         e = segment_scan(fs, t->file, t->reader.size, &options, &t->summary, &t->task.text);
+    }
+    if (e == ERR_NONE && t->keep && t->set_aside != NULL && t->summary.size < t->reader.size) {
+        t->set_aside[t->kept_count - 1].first_offset = t->summary.end_offset;
+        e = keep_records(t, fs, t->kept_count - 1, t->summary.base_offset, t->summary.size, false);
     }
     if (e == ERR_NONE && t->summary.size < size) {
         e = env_fs_truncate(fs, t->file, t->summary.size, &t->task.text);
@@ -239,7 +268,7 @@ static void truncate_run(struct task *task, struct env_fs *fs)
     int64_t first_base = t->base_count > 0 ? t->bases[0] : -1;
     e = e == ERR_NONE ? remove_snapshots(t, fs, t->fully ? first_base : t->offset) : e;
     for (size_t i = t->base_count; e == ERR_NONE && i > 0; i--) {
-        e = remove_segment(t, fs, t->bases[i - 1]);
+        e = remove_segment(t, fs, i - 1);
     }
     e = e == ERR_NONE && t->fully ? write_initial_state(t, fs) : e;
     if (e == ERR_NONE && t->keep) {
@@ -309,12 +338,32 @@ static void set_snapshot(struct log *log, struct buf *snapshot)
     log_edit_truncation(log)->snapshot = snapshot;
 }
 
+static void report_set_aside(struct log *log, const struct truncate_task *t)
+{
+    set_aside_on_added(log);
+    if (t->set_aside_failure.text[0] != '\0') {
+        log_report(log, LOGGER_ERROR,
+                   "some discarded records of %s from offset %lld on could not be kept; look "
+                   "for " DISCARDED_SUFFIX " files on the other replicas: %s",
+                   log->name, (long long)t->offset, t->set_aside_failure.text);
+    } else if (t->task.error == ERR_NONE) {
+        log_report(
+            log, LOGGER_WARN,
+            "the discarded records of %s from offset %lld on are kept in %s/*" DISCARDED_SUFFIX
+            " for up to log.set.aside.retention.ms; read them with barnabasd dump-log",
+            log->name, (long long)t->offset, log->path);
+    }
+}
+
 static void truncate_finished(struct task *task)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     struct log *log = task->log;
     log_activate(log)->writer.busy = false;
     log_edit_truncation(log)->running = false;
+    if (t->set_aside != NULL) {
+        report_set_aside(log, t);
+    }
     if (task->error != ERR_NONE) {
         err_wrap(&task->text, "cannot truncate %s to offset %lld", log->name, (long long)t->offset);
         if (task->error == ERR_NO_SPACE && log->state == LOG_CLOSING) {
@@ -349,6 +398,7 @@ static void truncate_finished(struct task *task)
         return;
     }
     log_edit_truncation(log)->state = TRUNCATION_NONE;
+    log_edit_truncation(log)->sets_aside = false;
     arbiter_release(log, &log_edit_truncation(log)->claim);
     if (t->snapshot != NULL) {
         set_snapshot(log, NULL);
@@ -375,6 +425,20 @@ static void truncate_finished(struct task *task)
     epoch_checkpoint_schedule(log);
     group_commit_schedule(log);
     group_commit_renew_point(log);
+}
+
+static struct set_aside_file *describe_discarded(const struct log *log)
+{
+    struct set_aside_file *files = mem_array(log->segment_count + 1, sizeof *files);
+    for (size_t i = 0; i < log->segment_count; i++) {
+        const struct segment *segment = log->segments[i];
+        files[i] = (struct set_aside_file){
+            .first_offset = segment->written > 0 ? segment->base_offset : -1,
+            .removed_from = log->truncation->offset,
+            .created_ms = env_wall_ms(log->env),
+            .largest_timestamp_ms = segment_largest_timestamp(segment)};
+    }
+    return files;
 }
 
 static void truncate_submit(struct log *log)
@@ -408,6 +472,7 @@ static void truncate_submit(struct log *log)
         }
     }
     task->keep = keep >= 0;
+    task->set_aside = log->truncation->sets_aside ? describe_discarded(log) : NULL;
     task->keeps_damage = log->owner.events->damaged != NULL;
     if (task->keep) {
         segment_reader_prepare(&task->reader, log, log->segments[task->kept_count - 1]);
@@ -598,6 +663,15 @@ void log_truncate(struct log *log, int64_t offset)
     }
     producer_memory_recount(log);
     request_truncation(log, offset, false);
+}
+
+void log_discard(struct log *log, int64_t offset)
+{
+    if (offset < log->written && log->written > log->local_start &&
+        log->config->set_aside_retention_ms > 0) {
+        log_edit_truncation(log)->sets_aside = true;
+    }
+    log_truncate(log, offset);
 }
 
 void truncation_restart(struct log *log, int64_t start_offset, int64_t offset, struct buf *snapshot)

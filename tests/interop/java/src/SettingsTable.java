@@ -57,6 +57,7 @@ public class SettingsTable {
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");
+        intend("extra", "log.set.aside.retention.ms");
         // Kafka leaves the caching of remote records to its plug-in.
         intend("extra", "remote.log.reader.cache.bytes");
         // Kafka has no write-ahead journal.

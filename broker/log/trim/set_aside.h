@@ -1,0 +1,52 @@
+/* Record bytes that are no longer a part of the log, and are kept for an operator: those that an
+ * unclean election has discarded, and damaged ranges that were skipped. Private to the log module.
+ *
+ * A file is removed after log.set.aside.retention.ms. It goes sooner if retention.ms expires its
+ * records, if the log start offset advances to it, or with its replica. FORMAT.md has the names. */
+#ifndef BROKER_LOG_TRIM_SET_ASIDE_H
+#define BROKER_LOG_TRIM_SET_ASIDE_H
+
+#include "broker/env/env.h"
+
+#define SKIPPED_SUFFIX   ".skipped"
+#define DISCARDED_SUFFIX ".discarded"
+
+struct log;
+
+struct log_set_aside {
+    uint32_t additions; /* incremented whenever the log has gained files */
+    bool may_exist;
+    bool start_advanced; /* The log start offset has advanced since the last addition. */
+    bool running;        /* A job is removing the expired files. */
+};
+
+/* What a file's name tells. Times are Unix times, or -1 if only the file's modification time is
+ * known. */
+struct set_aside_file {
+    int64_t first_offset;
+    int64_t removed_from; /* the first offset that the truncation or skip removed from the log */
+    int64_t created_ms;
+    int64_t largest_timestamp_ms;
+};
+
+/* Returns false if `name` is not that of a file that was set aside. */
+bool set_aside_parse_name(const char *name, struct set_aside_file *file);
+/* Records that the log has gained files. Event-loop thread only. */
+void set_aside_on_added(struct log *log);
+/* Starts a job that removes the expired files, if the log has any files. Event-loop thread only. */
+void set_aside_expire(struct log *log);
+
+/* The remaining functions block, and are for worker threads. */
+
+/* Durably sets aside the bytes of a segment from `position` on. With `renames`, which needs
+ * position 0, the segment's file itself is taken. A missing segment is not an error. */
+enum err set_aside_segment(struct env_fs *fs, const char *log_path, int64_t base_offset,
+                           int64_t position, bool renames, const struct set_aside_file *file,
+                           struct err_text *text);
+/* Copies and syncs up to *bytes of the files that `to_dir` lacks, and sets *bytes to the number
+ * copied, so 0 means that nothing was left. The caller syncs `to_dir`. Returns ERR_CORRUPT if
+ * `from_dir` cannot be read. */
+enum err set_aside_copy(struct env_fs *fs, const char *from_dir, const char *to_dir, int64_t *bytes,
+                        struct err_text *text);
+
+#endif
