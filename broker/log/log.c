@@ -29,8 +29,9 @@ struct log_config log_config_default(void)
                                .delete_retention_ms = 86400000};
 }
 
-void log_notify_owner(struct log *log)
+void log_notify_owner(struct log *log, int event)
 {
+    log_activate(log)->events.mask |= event;
     env_post(log->env, &log_activate(log)->events.post);
 }
 
@@ -104,6 +105,15 @@ size_t log_segment_by_base(const struct log *log, int64_t base_offset)
     return i < log->segment_count && log->segments[i]->base_offset == base_offset
                ? i
                : log->segment_count;
+}
+
+int64_t *log_base_offsets(const struct log *log, size_t count)
+{
+    int64_t *bases = mem_array(count + 1, sizeof *bases);
+    for (size_t i = 0; i < count; i++) {
+        bases[i] = log->segments[i]->base_offset;
+    }
+    return bases;
 }
 
 void log_add_segment(struct log *log, struct segment *segment)

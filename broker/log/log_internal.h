@@ -36,15 +36,19 @@ struct log_owner {
     void *ctx;
 };
 
+enum {
+    LOG_EVENT_WRITTEN = 1,
+    LOG_EVENT_DURABLE = 2,
+    LOG_EVENT_FAILED = 4,
+    LOG_EVENT_FULL = 8,
+    LOG_EVENT_COMPACTED = 16,
+    LOG_EVENT_DAMAGED = 32
+};
+
 /* The events that have not been delivered to the owner yet. */
 struct log_pending_events {
     struct env_post post;
-    bool written;
-    bool durable;
-    bool failed;
-    bool full;
-    bool compacted;
-    bool damaged;
+    int mask;
 };
 
 /* A call of log_open() that has not finished. */
@@ -275,8 +279,8 @@ void log_close_step(struct log *log);
 void log_schedule_close_step(struct log *log);
 /* Lets a deletion that ran out of disk space be retried. */
 void log_unblock_delete(struct log *log);
-/* Schedules delivery of the events that are pending in log->activity. */
-void log_notify_owner(struct log *log);
+/* Schedules the delivery of a LOG_EVENT_* value. */
+void log_notify_owner(struct log *log, int event);
 void log_report_change(const struct log *log); /* Calls log_events.changed. */
 /* Changes the log's size for a reason other than an append, and reports that. */
 void log_resize(struct log *log, int64_t added_bytes);
@@ -294,6 +298,8 @@ size_t log_segment_index(const struct log *log, int64_t offset);
 size_t log_segment_by_base(const struct log *log, int64_t base_offset);
 /* Returns the index of the first segment that is not flushed. Segments are flushed in order. */
 size_t log_first_unflushed(const struct log *log);
+/* Returns the base offsets of the first `count` segments. The caller frees them. */
+int64_t *log_base_offsets(const struct log *log, size_t count);
 void log_add_segment(struct log *log, struct segment *segment);
 void log_destroy(struct log *log);
 /* Returns one of the log's serial queues, for submitting a task of the log at once. */
@@ -385,7 +391,7 @@ void producer_memory_append(struct log *log, const struct producer_append *appen
 /* Updates the charges after any other change of the producer state, and frees it if it is empty. */
 void producer_memory_recount(struct log *log);
 
-/* Starts removing the producers that have been idle for producer.id.expiration.ms. */
+/* Stops a pass that removes the idle producers. */
 void producer_expiry_cancel(struct log *log);
 
 /* Starts deleting the segments below the local log start offset, once the log start offset has been

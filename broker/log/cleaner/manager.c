@@ -296,8 +296,7 @@ static void finish_compaction(struct log *log)
                    "must copy the partition again",
                    log->name, (long long)c->rule.removed_offset);
     }
-    log_activate(log)->events.compacted = true;
-    log_notify_owner(log);
+    log_notify_owner(log, LOG_EVENT_COMPACTED);
     log->entry->first_dirty_offset = c->map_end;
     dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);
     /* Look for the next log to compact without waiting for log.cleaner.backoff.ms, unless this

@@ -129,15 +129,8 @@ static void save_finished(struct task *task)
     struct log *log = task->log;
     ASSERT(state_of(log)->running_saves > 0);
     edit_state(log)->running_saves--;
-    if (task->error == ERR_NONE) {
-        return;
-    }
-    edit_state(log)->changed = true;
-    err_wrap(&task->text, "cannot save the compaction state of %s", log->name);
-    if (task->error == ERR_NO_SPACE) {
-        disk_space_mark_full(log->dir, &task->text);
-    } else {
-        log_fail(log, task->error, &task->text);
+    if (task_handle_write_error(task, "save the compaction state of")) {
+        edit_state(log)->changed = true;
     }
 }
 

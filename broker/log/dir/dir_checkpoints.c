@@ -159,8 +159,7 @@ static void advance_durable_start(struct log *log)
     if (log->state == LOG_OPEN && start > log->durable_start &&
         arbiter_admits(log, ACCESS_SMALL_FILE, NULL)) {
         log->durable_start = start;
-        log_activate(log)->events.durable = true;
-        log_notify_owner(log);
+        log_notify_owner(log, LOG_EVENT_DURABLE);
     }
 }
 

@@ -200,8 +200,7 @@ void disk_space_notify_blocked(struct log *log)
 {
     if (log->state == LOG_OPEN && !log->failed && !log->activity->writer.busy &&
         log->written < log->assigned) {
-        log_activate(log)->events.full = true;
-        log_notify_owner(log);
+        log_notify_owner(log, LOG_EVENT_FULL);
     }
 }
 

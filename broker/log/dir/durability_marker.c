@@ -51,11 +51,7 @@ static void synced_run(struct task *task, struct env_fs *fs)
 static void synced_finished(struct task *task)
 {
     struct synced_task *t = CONTAINER_OF(task, struct synced_task, task);
-    if (task->error == ERR_NO_SPACE) {
-        disk_space_mark_full(task->dir, &task->text);
-    } else if (task->error != ERR_NONE) {
-        dir_fail(task->dir, task->error, &task->text);
-    }
+    (void)task_handle_write_error(task, "update the durability marker of");
     if (t->done != NULL) {
         t->done(t->ctx, task->error);
     }

@@ -211,8 +211,7 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
         ASSERT(item->end_offset <= log->written);
         log->durable = item->end_offset;
         file_cache_on_sync(log);
-        log_activate(log)->events.durable = true;
-        log_notify_owner(log);
+        log_notify_owner(log, LOG_EVENT_DURABLE);
     }
     group_commit_schedule(log);
 }

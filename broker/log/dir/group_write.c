@@ -147,8 +147,7 @@ static void advance_log_end(struct log *log, const struct segment_write *write)
     }
     if (end > log->written) {
         log->written = end;
-        log_activate(log)->events.written = true;
-        log_notify_owner(log);
+        log_notify_owner(log, LOG_EVENT_WRITTEN);
         epoch_checkpoint_schedule(log);
     }
 }

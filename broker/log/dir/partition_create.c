@@ -12,13 +12,6 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
-static void on_name(void *ctx, const char *name, bool is_dir)
-{
-    bool *segments = ctx;
-    int64_t offset = 0;
-    *segments = *segments || (!is_dir && segment_name_parse(name, ".log", &offset));
-}
-
 /* Creates a partition directory and its partition.metadata. An existing directory without segments
  * is reused, because an interrupted attempt may have left it. */
 static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool sync,
@@ -26,7 +19,10 @@ static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool
 {
     enum err e = env_fs_mkdir(fs, item->path, text);
     if (e == ERR_EXISTS) {
-        e = env_fs_list(fs, item->path, on_name, &item->has_segments, text);
+        struct offset_list bases = {0};
+        e = segment_list_offsets(fs, item->path, SEGMENT_RECORDS, &bases, text);
+        item->has_segments = bases.count > 0;
+        mem_free(bases.items);
     }
     if (e != ERR_NONE || item->has_segments) {
         return e;

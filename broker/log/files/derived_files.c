@@ -245,10 +245,8 @@ void log_rebuild_derived_files(struct log *log, int64_t base_offset)
     }
     segment->rebuild_after_ms = INT64_MAX;
     struct scan_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
-    t->bases = mem_array(log->segment_count, sizeof *t->bases);
-    do {
-        t->bases[t->base_count] = log->segments[t->base_count]->base_offset;
-    } while (t->bases[t->base_count++] < base_offset);
+    t->base_count = log_segment_by_base(log, base_offset) + 1;
+    t->bases = log_base_offsets(log, t->base_count);
     t->start_offset = log->local_start;
     t->end_offset = segment->end_offset;
     t->size = segment->written;

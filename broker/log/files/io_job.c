@@ -70,6 +70,22 @@ void task_submit(struct task *task, struct env_queue *queue)
     env_job_submit(task->dir->env, queue, &task->base.job);
 }
 
+bool task_handle_write_error(struct task *task, const char *action)
+{
+    if (task->error == ERR_NONE) {
+        return false;
+    }
+    err_wrap(&task->text, "cannot %s %s", action, task->log != NULL ? task->log->name : task->path);
+    if (task->error == ERR_NO_SPACE) {
+        disk_space_mark_full(task->dir, &task->text);
+    } else if (task->log != NULL) {
+        log_fail(task->log, task->error, &task->text);
+    } else {
+        dir_fail(task->dir, task->error, &task->text);
+    }
+    return true;
+}
+
 void task_cancel(struct task *task)
 {
     task->error = ERR_CANCELLED;

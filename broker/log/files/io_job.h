@@ -34,6 +34,9 @@ void task_submit(struct task *task, struct env_queue *queue);
 /* Returns true if a log's task, which read files and ended with `error`, did not run or may have
  * seen them change. */
 bool task_is_stale(const struct task *task, enum err error);
+/* Returns false if the task succeeded. Otherwise puts "cannot ACTION NAME" before its text, and
+ * marks the disk as full or takes the task's log or directory offline. */
+bool task_handle_write_error(struct task *task, const char *action);
 /* Completes a task that was never submitted, with ERR_CANCELLED. */
 void task_cancel(struct task *task);
 

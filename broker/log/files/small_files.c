@@ -12,10 +12,6 @@ struct log_check_task {
     struct uuid topic_id;
     int64_t *bases; /* the base offsets of the log's segments */
     size_t base_count;
-    size_t next_base;
-    int64_t *snapshots; /* the offsets of the snapshots that are not among `bases` */
-    size_t snapshot_count;
-    size_t snapshot_capacity;
     uint32_t epoch_writes;
     bool expects_epochs;
     /* The results, filled in by the worker thread. */
@@ -64,37 +60,28 @@ static enum err restore_if_damaged(struct task *task, struct env_fs *fs, const c
     return e;
 }
 
-/* Names arrive in ascending order. */
-static void on_name(void *ctx, const char *name, bool is_dir)
-{
-    struct log_check_task *t = ctx;
-    int64_t offset = 0;
-    if (is_dir || !segment_name_parse(name, ".snapshot", &offset)) {
-        return;
-    }
-    while (t->next_base < t->base_count && t->bases[t->next_base] < offset) {
-        t->next_base++;
-    }
-    if (t->next_base == t->base_count || t->bases[t->next_base] != offset) {
-        *MEM_PUSH(t->snapshots, t->snapshot_count, t->snapshot_capacity) = offset;
-    }
-}
-
-/* Such a snapshot dates from the last shutdown. It only shortens the next recovery, so a damaged
- * one is removed, and closing the log writes another. */
+/* A snapshot that is not named after a segment dates from the last shutdown. It only shortens the
+ * next recovery, so a damaged one is removed, and closing the log writes another. */
 static enum err check_snapshots(struct log_check_task *t, struct env_fs *fs)
 {
-    enum err e = env_fs_list(fs, t->task.path, on_name, t, &t->task.text);
-    for (size_t i = 0; e == ERR_NONE && i < t->snapshot_count; i++) {
+    struct offset_list snapshots = {0};
+    enum err e =
+        segment_list_offsets(fs, t->task.path, SEGMENT_SNAPSHOT, &snapshots, &t->task.text);
+    for (size_t i = 0, at = 0; e == ERR_NONE && i < snapshots.count; i++) {
         struct producers producers = {0};
-        int64_t offset = t->snapshots[i];
-        if (producers_read_snapshot(&producers, fs, t->task.path, offset, NULL) == ERR_CORRUPT) {
+        int64_t offset = snapshots.items[i];
+        while (at < t->base_count && t->bases[at] < offset) {
+            at++;
+        }
+        if ((at == t->base_count || t->bases[at] != offset) &&
+            producers_read_snapshot(&producers, fs, t->task.path, offset, NULL) == ERR_CORRUPT) {
             e = segment_remove_file(fs, t->task.path, offset, ".snapshot", &t->task.text);
             t->removed_snapshot = true;
             rebuilt_files_add_segment(&t->rebuilt, offset, ".snapshot", SNAPSHOT_DAMAGED);
         }
         producers_free(&producers);
     }
+    mem_free(snapshots.items);
     return e;
 }
 
@@ -138,7 +125,6 @@ static void log_check_release(struct task *task)
 {
     struct log_check_task *t = CONTAINER_OF(task, struct log_check_task, task);
     mem_free(t->bases);
-    mem_free(t->snapshots);
 }
 
 void log_check_small_files(struct log *log)
@@ -150,10 +136,8 @@ void log_check_small_files(struct log *log)
     }
     struct log_check_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     t->topic_id = log->topic_id;
-    t->bases = mem_array(log->segment_count + 1, sizeof *t->bases);
-    for (; t->base_count < log->segment_count; t->base_count++) {
-        t->bases[t->base_count] = log->segments[t->base_count]->base_offset;
-    }
+    t->base_count = log->segment_count;
+    t->bases = log_base_offsets(log, t->base_count);
     t->epoch_writes = log->epoch_file.writes;
     t->expects_epochs =
         log->epochs.count > 0 && log->epochs.entries[0].start_offset < log->epoch_file.end_offset;

@@ -86,32 +86,43 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
-struct later_snapshots {
-    int64_t above;
-    int64_t *offsets;
-    size_t count;
-    size_t capacity;
+struct listing {
+    int contents;
+    struct offset_list *out;
 };
 
-static void add_later_snapshot(void *ctx, const char *name, bool is_dir)
+/* Names arrive in ascending order. */
+static void add_offset(void *ctx, const char *name, bool is_dir)
 {
-    struct later_snapshots *later = ctx;
+    const struct listing *listing = ctx;
+    struct offset_list *out = listing->out;
     int64_t offset = 0;
-    if (!is_dir && segment_name_parse(name, ".snapshot", &offset) && offset > later->above) {
-        *MEM_PUSH(later->offsets, later->count, later->capacity) = offset;
+    for (size_t i = 0; !is_dir && i < segment_file_kind_count; i++) {
+        if (((int)segment_file_kinds[i].content & listing->contents) != 0 &&
+            segment_name_parse(name, segment_file_kinds[i].suffix, &offset) &&
+            (out->count == 0 || out->items[out->count - 1] != offset)) {
+            *MEM_PUSH(out->items, out->count, out->capacity) = offset;
+        }
     }
+}
+
+enum err segment_list_offsets(struct env_fs *fs, const char *dir_path, int contents,
+                              struct offset_list *out, struct err_text *text)
+{
+    return env_fs_list(fs, dir_path, add_offset, &(struct listing){contents, out}, text);
 }
 
 enum err producers_remove_snapshots_above(struct env_fs *fs, const char *path, int64_t offset,
                                           struct err_text *text)
 {
-    struct later_snapshots later = {.above = offset};
-    enum err e = env_fs_list(fs, path, add_later_snapshot, &later, text);
-    for (size_t i = 0; e == ERR_NONE && i < later.count; i++) {
-        e = segment_remove_file(fs, path, later.offsets[i], ".snapshot", text);
+    struct offset_list snapshots = {0};
+    enum err e = segment_list_offsets(fs, path, SEGMENT_SNAPSHOT, &snapshots, text);
+    size_t kept = snapshots.count;
+    while (e == ERR_NONE && kept > 0 && snapshots.items[kept - 1] > offset) {
+        e = segment_remove_file(fs, path, snapshots.items[--kept], ".snapshot", text);
     }
-    mem_free(later.offsets);
-    return e == ERR_NONE && later.count > 0 ? env_fs_sync_dir(fs, path, text) : e;
+    mem_free(snapshots.items);
+    return e == ERR_NONE && kept < snapshots.count ? env_fs_sync_dir(fs, path, text) : e;
 }
 
 enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t size, bool sync,

@@ -56,6 +56,17 @@ enum err segment_open_file(struct env_fs *fs, const char *dir_path, int64_t base
                            const char *suffix, int flags, struct env_file **file,
                            struct err_text *text);
 
+struct offset_list {
+    int64_t *items; /* ascending and distinct */
+    size_t count;
+    size_t capacity;
+};
+
+/* Fills an empty list with the offsets in the names of the files whose enum segment_content is in
+ * the mask. The caller frees the items. */
+enum err segment_list_offsets(struct env_fs *fs, const char *dir_path, int contents,
+                              struct offset_list *out, struct err_text *text);
+
 /* Creates or overwrites a file, and syncs its content if `sync` is set. The caller syncs the
  * directory. */
 enum err file_put(struct env_fs *fs, const char *path, const void *data, size_t size, bool sync,

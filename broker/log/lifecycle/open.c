@@ -149,41 +149,33 @@ static void load_finished(struct task *task)
 void log_deliver_events(struct env_post *post)
 {
     struct log *log = CONTAINER_OF(post, struct log_activity, events.post)->log;
-    bool written = log->activity->events.written;
-    bool durable = log->activity->events.durable;
-    bool failed = log->activity->events.failed;
-    bool full = log->activity->events.full;
-    bool compacted = log->activity->events.compacted;
-    bool damaged = log->activity->events.damaged;
-    log_activate(log)->events.damaged = false;
-    log_activate(log)->events.written = false;
-    log_activate(log)->events.durable = false;
-    log_activate(log)->events.failed = false;
-    log_activate(log)->events.full = false;
-    log_activate(log)->events.compacted = false;
+    int events = log->activity->events.mask;
+    log_activate(log)->events.mask = 0;
     if (log->state != LOG_OPEN) {
         return;
     }
-    if (failed) {
+    if (events & LOG_EVENT_FAILED) {
         if (log->owner.events->failed != NULL) {
             log->owner.events->failed(log->owner.ctx, log, log->error, log_error_text(log));
         }
         return;
     }
-    if (written && log->owner.events->written != NULL) {
+    if ((events & LOG_EVENT_WRITTEN) && log->owner.events->written != NULL) {
         log->owner.events->written(log->owner.ctx, log);
     }
     /* A callback may close or delete the log, but the log is not freed until later. */
-    if (durable && log->state == LOG_OPEN && log->owner.events->durable != NULL) {
+    if ((events & LOG_EVENT_DURABLE) && log->state == LOG_OPEN &&
+        log->owner.events->durable != NULL) {
         log->owner.events->durable(log->owner.ctx, log);
     }
-    if (full && log->state == LOG_OPEN && log->owner.events->full != NULL) {
+    if ((events & LOG_EVENT_FULL) && log->state == LOG_OPEN && log->owner.events->full != NULL) {
         log->owner.events->full(log->owner.ctx, log);
     }
-    if (compacted && log->state == LOG_OPEN && log->owner.events->compacted != NULL) {
+    if ((events & LOG_EVENT_COMPACTED) && log->state == LOG_OPEN &&
+        log->owner.events->compacted != NULL) {
         log->owner.events->compacted(log->owner.ctx, log);
     }
-    if (damaged && log->state == LOG_OPEN) {
+    if ((events & LOG_EVENT_DAMAGED) && log->state == LOG_OPEN) {
         log->owner.events->damaged(log->owner.ctx, log);
     }
 }

@@ -25,8 +25,7 @@ void log_fail_alone(struct log *log, enum err error, const struct err_text *text
     }
     producer_memory_recount(log);
     group_commit_cancel(log);
-    log_activate(log)->events.failed = true;
-    log_notify_owner(log);
+    log_notify_owner(log, LOG_EVENT_FAILED);
 }
 
 void log_fail(struct log *log, enum err error, const struct err_text *text)

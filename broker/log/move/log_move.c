@@ -341,8 +341,7 @@ static void switch_directory(struct log_move *move)
     log->epoch_file.dirty = true;
     log->epoch_file.end_offset = 0;
     log->durable = log->written;
-    log_activate(log)->events.durable = true;
-    log_notify_owner(log);
+    log_notify_owner(log, LOG_EVENT_DURABLE);
 }
 
 static void on_renamed(struct log_move *move)

@@ -197,31 +197,12 @@ enum err move_remove_segment(struct move_files *files, struct env_fs *fs, struct
     return e == ERR_NONE ? env_fs_sync_dir(fs, files->future, text) : e;
 }
 
-struct offsets {
-    int64_t *items;
-    size_t count;
-    size_t capacity;
-};
-
-/* Collects the distinct offsets in the names of segments' files, which are listed in order. */
-static void add_companion_offset(void *ctx, const char *name, bool is_dir)
-{
-    struct offsets *offsets = ctx;
-    int64_t offset = 0;
-    for (size_t i = 0; !is_dir && i < segment_file_kind_count; i++) {
-        if (segment_name_parse(name, segment_file_kinds[i].suffix, &offset) &&
-            (offsets->count == 0 || offsets->items[offsets->count - 1] != offset)) {
-            *MEM_PUSH(offsets->items, offsets->count, offsets->capacity) = offset;
-        }
-    }
-}
-
 enum err move_copy_remaining_files(struct move_files *files, struct env_fs *fs,
                                    struct err_text *text)
 {
-    struct offsets offsets = {0};
-    enum err e =
-        from_source(files, env_fs_list(fs, files->source, add_companion_offset, &offsets, text));
+    struct offset_list offsets = {0};
+    enum err e = from_source(
+        files, segment_list_offsets(fs, files->source, ~SEGMENT_RECORDS, &offsets, text));
     size_t at = 0;
     for (size_t i = 0; e == ERR_NONE && i < offsets.count; i++) {
         int64_t offset = offsets.items[i];

@@ -137,16 +137,8 @@ static void snapshot_run(struct task *task, struct env_fs *fs)
 static void snapshot_finished(struct task *task)
 {
     struct snapshot_task *t = CONTAINER_OF(task, struct snapshot_task, task);
-    struct log *log = task->log;
-    snapshot_end(t->segment, task->error == ERR_NONE ? SNAPSHOT_SETTLED : SNAPSHOT_SKIPPED);
-    if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "cannot write the producer snapshot of %s", log->name);
-    }
-    if (task->error == ERR_NO_SPACE) {
-        disk_space_mark_full(log->dir, &task->text);
-    } else if (task->error != ERR_NONE) {
-        log_fail(log, task->error, &task->text);
-    }
+    bool failed = task_handle_write_error(task, "write the producer snapshot of");
+    snapshot_end(t->segment, failed ? SNAPSHOT_SKIPPED : SNAPSHOT_SETTLED);
 }
 
 /* Writes the snapshot of a segment that was flushed without one. */

@@ -26,43 +26,21 @@ enum err log_inspect_file(struct env_fs *fs, const char *path, int64_t from_offs
     return error;
 }
 
-struct segment_paths {
-    const char *dir;
-    int64_t from_offset;
-    char **paths;
-    size_t count;
-    size_t capacity;
-    size_t first; /* the segment that contains from_offset */
-};
-
-static void add_segment(void *ctx, const char *name, bool is_dir)
-{
-    struct segment_paths *segments = ctx;
-    int64_t base_offset = 0;
-    if (is_dir || !segment_name_parse(name, ".log", &base_offset)) {
-        return;
-    }
-    if (base_offset <= segments->from_offset) {
-        segments->first = segments->count;
-    }
-    char *path = path_join(segments->dir, name);
-    *MEM_PUSH(segments->paths, segments->count, segments->capacity) = path;
-}
-
 enum err log_inspect_segments(struct env_fs *fs, const char *dir, int64_t from_offset,
                               log_inspect_fn *visit, void *ctx, struct err_text *text)
 {
-    struct segment_paths segments = {.dir = dir, .from_offset = from_offset};
-    enum err error = env_fs_list(fs, dir, add_segment, &segments, text);
-    for (size_t i = 0; i < segments.count; i++) {
-        if (error == ERR_NONE && i >= segments.first) {
-            error = log_inspect_file(fs, segments.paths[i], from_offset, visit, ctx, text);
+    struct offset_list bases = {0};
+    enum err error = segment_list_offsets(fs, dir, SEGMENT_RECORDS, &bases, text);
+    for (size_t i = 0; error == ERR_NONE && i < bases.count; i++) {
+        if (i + 1 == bases.count || bases.items[i + 1] > from_offset) {
+            char *path = segment_path(dir, bases.items[i], ".log");
+            error = log_inspect_file(fs, path, from_offset, visit, ctx, text);
             if (error == ERR_CORRUPT) {
-                err_wrap(text, "%s", segments.paths[i]);
+                err_wrap(text, "%s", path);
             }
+            mem_free(path);
         }
-        mem_free(segments.paths[i]);
     }
-    mem_free(segments.paths);
+    mem_free(bases.items);
     return error == ERR_CORRUPT ? ERR_TRUNCATED : error;
 }

@@ -197,7 +197,7 @@ void damage_list_free(struct log *log)
 {
     if (log->damage != NULL) {
         env_timer_cancel(log->env, &log->damage->timer);
-        segment_check_free(log->damage->check);
+        mem_free(log->damage->check);
         mem_free(log->damage->entries);
         mem_free(log->damage->check_offsets);
         mem_free(log->damage);
@@ -271,8 +271,7 @@ static void add_entry(struct log *log, const struct damage_entry *found)
     ASSERT(at < log->segment_count);
     position_cache_drop_before(&log->positions, log->segments[at]->end_offset);
     cleaner_cancel(log);
-    log_activate(log)->events.damaged = true;
-    log_notify_owner(log);
+    log_notify_owner(log, LOG_EVENT_DAMAGED);
 }
 
 enum err damage_list_report(struct log *log, const struct damage_findings *findings,

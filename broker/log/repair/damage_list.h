@@ -91,6 +91,5 @@ void damage_schedule(struct log *log);
 /* Each starts its job if it can run now, and returns true if it has to be called again later. */
 bool repair_step(struct log *log);
 bool segment_check_step(struct log *log);
-void segment_check_free(struct segment_check *check);
 
 #endif

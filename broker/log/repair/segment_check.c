@@ -28,11 +28,6 @@ struct check_task {
     int64_t next_offset;
 };
 
-void segment_check_free(struct segment_check *check)
-{
-    mem_free(check);
-}
-
 static void check_release(struct task *task)
 {
     struct check_task *t = CONTAINER_OF(task, struct check_task, task);
@@ -64,7 +59,7 @@ static void check_run(struct task *task, struct env_fs *fs)
 
 static void end_check(struct damage_list *list)
 {
-    segment_check_free(list->check);
+    mem_free(list->check);
     list->check = NULL;
 }
 

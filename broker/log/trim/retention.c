@@ -17,7 +17,6 @@ struct drop_task {
     struct task task;
     int64_t *bases;
     size_t base_count;
-    size_t base_capacity;
     int64_t next_base; /* the base offset of the first segment that remains */
     bool creates_next; /* That segment has no file yet. */
     bool tiered;
@@ -112,12 +111,8 @@ static void drop_finished(struct task *task)
     if (task->error == ERR_NO_SPACE) {
         log_activate(log)->retention.checkpoint =
             dir_request_checkpoint(log->dir, CHECKPOINT_START);
-        disk_space_mark_full(log->dir, &task->text);
-        return;
     }
-    if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "cannot delete segments of %s", log->name);
-        log_fail(log, task->error, &task->text);
+    if (task_handle_write_error(task, "delete segments of")) {
         return;
     }
     for (size_t i = 0; i < t->base_count; i++) {
@@ -190,10 +185,8 @@ void retention_step(struct log *log)
     task->creates_next = !log->segments[count]->exists;
     task->tiered = log->config->tiered;
     task->checkpointed = checkpointed && !task->tiered;
-    for (size_t i = 0; i < count; i++) {
-        *MEM_PUSH(task->bases, task->base_count, task->base_capacity) =
-            log->segments[i]->base_offset;
-    }
+    task->bases = log_base_offsets(log, count);
+    task->base_count = count;
     log_activate(log)->retention.checkpoint = more ? log->activity->retention.checkpoint : 0;
     task->task.claim.segment_count = count;
     arbiter_submit(&task->task, ACCESS_REMOVE, log->segments[0], log_queue(log, LOG_QUEUE_BULK));

@@ -265,10 +265,8 @@ void log_export_segment(struct log *log, struct log_export *segment)
     t->caller = segment;
     t->log_start_offset = log->start;
     t->index_interval_bytes = log->config->index_interval_bytes;
-    t->bases = mem_array(i + 1, sizeof *t->bases);
-    for (; t->base_count <= i; t->base_count++) {
-        t->bases[t->base_count] = log->segments[t->base_count]->base_offset;
-    }
+    t->base_count = i + 1;
+    t->bases = log_base_offsets(log, t->base_count);
     segment_reader_prepare(&t->reader, log, log->segments[i]);
     describe_export(log, i, &t->result);
     /* Deletions use this queue too, so none is half done while the producer state is replayed. */

@@ -47,12 +47,8 @@ struct truncate_task {
     bool exists;
     struct env_file *file;
     struct producers producers;
-    int64_t best_snapshot;  /* offset of the newest usable producer snapshot, or -1 */
-    bool txns;              /* the directory contains .txnindex files */
-    int64_t snapshot_limit; /* The producer snapshots above this offset are being removed. */
-    int64_t *snapshots;     /* offsets of the producer snapshots to remove */
-    size_t snapshot_count;
-    size_t snapshot_capacity;
+    int64_t best_snapshot; /* offset of the newest usable producer snapshot, or -1 */
+    bool txns;             /* the directory contains .txnindex files */
 };
 
 static int64_t min_i64(int64_t a, int64_t b)
@@ -69,7 +65,6 @@ static void truncate_release(struct task *task)
     mem_free(t->bases);
     mem_free(t->set_aside);
     mem_free(t->kept_bases);
-    mem_free(t->snapshots);
     index_free(&t->summary.index);
     env_file_unref(t->file);
     producers_free(&t->producers);
@@ -161,27 +156,16 @@ static void on_snapshot(void *ctx, const char *name, bool is_dir)
     int64_t offset = 0;
     t->txns = t->txns || segment_name_parse(name, ".txnindex", &offset) ||
               segment_name_parse(name, ".txnsum", &offset);
-    if (is_dir || !segment_name_parse(name, ".snapshot", &offset)) {
-        return;
-    }
-    if (offset > t->snapshot_limit) {
-        *MEM_PUSH(t->snapshots, t->snapshot_count, t->snapshot_capacity) = offset;
-    } else if (offset > t->best_snapshot) {
+    if (!is_dir && segment_name_parse(name, ".snapshot", &offset) && offset > t->best_snapshot) {
         t->best_snapshot = offset;
     }
 }
 
 static enum err remove_snapshots(struct truncate_task *t, struct env_fs *fs, int64_t above)
 {
-    t->snapshot_limit = above;
-    t->snapshot_count = 0;
+    enum err e = producers_remove_snapshots_above(fs, t->task.path, above, &t->task.text);
     t->best_snapshot = -1;
-    enum err e = env_fs_list(fs, t->task.path, on_snapshot, t, &t->task.text);
-    for (size_t i = 0; e == ERR_NONE && i < t->snapshot_count; i++) {
-        e = segment_remove_file(fs, t->task.path, t->snapshots[i], ".snapshot", &t->task.text);
-    }
-    return e == ERR_NONE && t->snapshot_count > 0 ? env_fs_sync_dir(fs, t->task.path, &t->task.text)
-                                                  : e;
+    return e == ERR_NONE ? env_fs_list(fs, t->task.path, on_snapshot, t, &t->task.text) : e;
 }
 
 /* Truncates the transaction index. An index that its checksum does not confirm is left as it is,
@@ -327,8 +311,7 @@ static void adopt_file_end(struct log *log, const struct segment *segment)
         log->written = min_i64(log->written, end);
         log->durable = min_i64(log->durable, end);
         epoch_checkpoint_truncate(log, end);
-        log_activate(log)->events.written = true;
-        log_notify_owner(log);
+        log_notify_owner(log, LOG_EVENT_WRITTEN);
     }
 }
 
@@ -365,18 +348,12 @@ static void truncate_finished(struct task *task)
         report_set_aside(log, t);
     }
     if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "cannot truncate %s to offset %lld", log->name, (long long)t->offset);
         if (task->error == ERR_NO_SPACE && log->state == LOG_CLOSING) {
+            err_wrap(&task->text, "cannot truncate %s", log->name);
             log_fail_alone(log, task->error, &task->text);
-            return;
+        } else if (task_handle_write_error(task, "truncate")) {
+            disk_space_notify_blocked(log); /* The truncation stays pending and is retried. */
         }
-        if (task->error == ERR_NO_SPACE) {
-            disk_space_mark_full(log->dir,
-                                 &task->text); /* The truncation stays pending and is retried. */
-            disk_space_notify_blocked(log);
-            return;
-        }
-        log_fail(log, task->error, &task->text);
         return;
     }
     if (t->journal_marker != 0) {
@@ -402,8 +379,7 @@ static void truncate_finished(struct task *task)
     arbiter_release(log, &log_edit_truncation(log)->claim);
     if (t->snapshot != NULL) {
         set_snapshot(log, NULL);
-        log_activate(log)->events.durable = true;
-        log_notify_owner(log);
+        log_notify_owner(log, LOG_EVENT_DURABLE);
     }
     log_checkpoint_start(log);
     if (t->fully && log->entry->first_dirty_offset == 0) {

@@ -60,14 +60,7 @@ static void roll_finished(struct task *task)
     if (segment->file == NULL) {
         sendfile_tracker_sweep(log->dir); /* Close the file if it was evicted during this job. */
     }
-    if (task->error != ERR_NONE) {
-        err_wrap(&task->text, "cannot flush rolled segment %lld of %s", (long long)t->base_offset,
-                 log->name);
-        if (task->error == ERR_NO_SPACE) {
-            disk_space_mark_full(log->dir, &task->text);
-            return;
-        }
-        log_fail(log, task->error, &task->text);
+    if (task_handle_write_error(task, "flush a rolled segment of")) {
         return;
     }
     if (t->producers != NULL) {
@@ -90,8 +83,7 @@ static void roll_finished(struct task *task)
     if (!log->failed && at < log_first_unflushed(log) && segment->end_offset > log->durable &&
         segment->end_offset <= log->written) {
         log->durable = segment->end_offset;
-        log_activate(log)->events.durable = true;
-        log_notify_owner(log);
+        log_notify_owner(log, LOG_EVENT_DURABLE);
         group_commit_schedule(log);
     }
 }
