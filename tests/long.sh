@@ -205,6 +205,8 @@ run_upgrade() {
     build release
     python3 -B tests/integration/rolling_upgrade.py "${UPGRADE_FROM:-62735d98}"
     record_result $? "rolling upgrade"
+    python3 -B tests/integration/previous_release.py "${UPGRADE_FROM:-62735d98}"
+    record_result $? "alternating with the previous release"
 }
 
 run_interop() {
