@@ -104,9 +104,12 @@ static void add_damaged_ranges(struct request *request, const struct replica *re
     static const int8_t wire_states[] = {
         [LOG_DAMAGE_REPAIRING] = 0, [LOG_DAMAGE_SOURCE_UNAVAILABLE] = 1, [LOG_DAMAGE_NO_COPY] = 2};
     const struct log *log = replica_log(replica);
-    out->unlisted_count += (int64_t)log_damage_count(log);
-    for (size_t i = 0; i < log_damage_count(log); i++) {
-        const struct log_damage *damage = log_damage_at(log, i);
+    const struct log_damage *remote = NULL;
+    size_t remote_count = tiered_partition_damage(replica_tiered(replica), &remote);
+    out->unlisted_count += (int64_t)(remote_count + log_damage_count(log));
+    for (size_t i = 0; i < remote_count + log_damage_count(log); i++) {
+        const struct log_damage *damage =
+            i < remote_count ? &remote[i] : log_damage_at(log, i - remote_count);
         struct describe_log_dirs_response_integrity *to =
             damage->state == LOG_DAMAGE_REPAIRING ? repairs : out;
         if (to->damaged_ranges.count == MAX_LISTED_RANGES) {

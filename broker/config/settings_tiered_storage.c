@@ -105,6 +105,16 @@ const struct setting_def table_remote[] = {
     NUMBER("remote.log.reader.threads", INT, "10", 1, INT32_MAX, "", IMPLEMENTED, CLUSTER,
            "The number of threads that read log segments from remote storage. At most 128 are "
            "started."),
+    NUMBER("remote.log.scrubber.interval.ms", LONG, "1000", 0, INT64_MAX, "ms", IMPLEMENTED,
+           CLUSTER | OURS | UNLISTED,
+           "The time between the background checks of two remote segments, each of which takes up "
+           "to six small requests. Passes are log.scrubber.backoff.ms apart. A value of 0 disables "
+           "these checks."),
+    NUMBER("remote.log.scrubber.read.max.bytes.per.day", LONG, "0", 0, INT64_MAX, "bytes",
+           IMPLEMENTED, CLUSTER | OURS | UNLISTED,
+           "The average number of bytes per day that each broker may read back from remote storage "
+           "to find damage, above all before it deletes a local segment. A value of 0 disables "
+           "reading back."),
     TEXT("remote.log.storage.manager.class.name", STRING, NULL, IMPLEMENTED, 0,
          "The Java class that copies log segments to and from remote storage. The class of "
          "Aiven's plug-in selects the built-in code, which is also used if this is not set."),

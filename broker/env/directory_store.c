@@ -224,14 +224,15 @@ static enum err get_range(const struct object_call *call, const char *key, int64
     return explain_error(call, e, text);
 }
 
-static enum err get_size(const struct object_call *call, const char *key, int64_t *size,
-                         struct err_text *text)
+static enum err stat_object(const struct object_call *call, const char *key,
+                            struct object_stat *stat, struct err_text *text)
 {
     if (object_key_has_long_part(key)) {
         return ERR_TOO_LARGE; /* The caller then shortens the key. */
     }
     struct env_file *file = NULL;
-    enum err e = open_object(call, key, &file, size, text);
+    *stat = (struct object_stat){0};
+    enum err e = open_object(call, key, &file, &stat->size, text);
     env_file_unref(file);
     return explain_error(call, e, text);
 }
@@ -260,7 +261,7 @@ struct object_store *directory_store_open(const char *root)
 {
     static const struct object_store_ops ops = {.put = put_object,
                                                 .get = get_range,
-                                                .size = get_size,
+                                                .stat = stat_object,
                                                 .remove = delete_object,
                                                 .abort_uploads = abort_uploads,
                                                 .close = close_store};

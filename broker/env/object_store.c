@@ -82,9 +82,9 @@ static void shorten_key(const char *key, struct short_key *out)
 static enum err choose_key(const struct object_call *call, const char **key,
                            struct short_key *short_key, struct err_text *text)
 {
-    int64_t size = 0;
+    struct object_stat stat;
     enum err e =
-        object_key_has_long_part(*key) ? call->store->ops->size(call, *key, &size, text) : ERR_NONE;
+        object_key_has_long_part(*key) ? call->store->ops->stat(call, *key, &stat, text) : ERR_NONE;
     if (e == ERR_TOO_LARGE) {
         shorten_key(*key, short_key);
         *key = short_key->text;
@@ -178,13 +178,13 @@ enum err object_store_get(const struct object_call *call, const char *key, int64
     return end_call(call, e, "read", key, text);
 }
 
-enum err object_store_size(const struct object_call *call, const char *key, int64_t *size,
-                           struct err_text *text)
+enum err object_store_stat(const struct object_call *call, const char *key,
+                           struct object_stat *stat, struct err_text *text)
 {
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
     if (e == ERR_NONE) {
-        e = call->store->ops->size(call, key, size, text);
+        e = call->store->ops->stat(call, key, stat, text);
     }
     return end_call(call, e, "get the size of", key, text);
 }

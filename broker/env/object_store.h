@@ -120,8 +120,17 @@ enum err object_store_put_bytes(const struct object_call *call, const char *key,
  * and is not reallocated if it has the capacity. After an error its size is unchanged. */
 enum err object_store_get(const struct object_call *call, const char *key, int64_t at, size_t size,
                           struct bytes *out, struct err_text *text);
-enum err object_store_size(const struct object_call *call, const char *key, int64_t *size,
-                           struct err_text *text);
+
+struct object_stat {
+    int64_t size;
+    /* The CRC-32C of the store's checksum (S3's ETag), or 0 if it has none. It changes with the
+     * content, but may also change when the object is copied to another bucket. */
+    uint32_t checksum;
+};
+
+/* Describes an object, with one request. */
+enum err object_store_stat(const struct object_call *call, const char *key,
+                           struct object_stat *stat, struct err_text *text);
 /* Deletes an object durably. Succeeds if the object does not exist. */
 enum err object_store_delete(const struct object_call *call, const char *key,
                              struct err_text *text);
@@ -143,7 +152,7 @@ struct object_store_ops {
                     const struct object_source *source, struct err_text *text);
     enum err (*get)(const struct object_call *call, const char *key, int64_t at, size_t size,
                     struct bytes *out, struct err_text *text);
-    enum err (*size)(const struct object_call *call, const char *key, int64_t *size,
+    enum err (*stat)(const struct object_call *call, const char *key, struct object_stat *stat,
                      struct err_text *text);
     enum err (*remove)(const struct object_call *call, const char *key, struct err_text *text);
     enum err (*abort_uploads)(const struct object_call *call, const char *key,

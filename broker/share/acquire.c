@@ -174,6 +174,7 @@ static void end_read(struct share_partition *p)
     const struct log_read *read = &result->log;
     struct replica *replica = share_partition_replica(p);
     ahead->read = NULL;
+    ahead->ended_ms = env_now_ms(shares->env);
     ahead->error = replica != NULL ? read->error : ERR_CANCELLED;
     if (ahead->error == ERR_NONE) {
         ASSERT(read->file == NULL);
@@ -346,6 +347,18 @@ static void note_change(struct share_partition *p, int64_t old_start_offset)
     share_partition_schedule(p);
 }
 
+/* The fetch that started a read may have ended before it. A later fetch must read for itself. */
+static void forget_stale_error(struct share_partition *p, int64_t offset)
+{
+    enum { ERROR_EXPIRY_MS = 1000 };
+    struct read_ahead *ahead = &p->ahead;
+    if (ahead->error != ERR_NONE &&
+        (offset != ahead->first_offset ||
+         env_now_ms(p->group->shares->env) - ahead->ended_ms > ERROR_EXPIRY_MS)) {
+        ahead->error = ERR_NONE;
+    }
+}
+
 /* Returns false if the fetch should try again. */
 static bool report_read_error(struct share_session_part *part, struct share_fetch *fetch)
 {
@@ -417,6 +430,7 @@ bool share_acquire(struct share_session_part *part, struct replica *replica,
         return true;
     }
     struct read_ahead *ahead = &p->ahead;
+    forget_stale_error(p, offset);
     if (ahead->read == NULL && ahead->error == ERR_NONE &&
         !suffices(p, replica, offset, &fetch->limits)) {
         start_read(p, replica, offset);

@@ -82,6 +82,7 @@ struct read_ahead {
     uint32_t read_bytes;       /* The size of the next read. */
     struct replica_read *read; /* NULL unless a read is in progress. */
     enum err error;            /* The failure of the last read, until a fetch has seen it. */
+    int64_t ended_ms;          /* When the last read ended. */
 };
 
 enum share_partition_phase {

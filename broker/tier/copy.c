@@ -1,4 +1,5 @@
-/* Copies a leader's closed segments to the object store.
+/* Copies a leader's closed segments to the object store. A follower copies only to replace a
+ * damaged remote segment.
  *
  * Happy path: partitions take turns, one segment each. A copy exports the segment from the log,
  * writes COPY_SEGMENT_STARTED, uploads the objects and writes COPY_SEGMENT_FINISHED. The first
@@ -273,17 +274,49 @@ static bool has_reached_lag(const struct tiered_settings *settings,
            (settings->copy_lag_bytes >= 0 && segment->later_bytes >= settings->copy_lag_bytes);
 }
 
-/* Describes the leader's next segment to copy, and returns true if it is due. */
+static bool find_segment_to_replace(const struct tiered_partition *partition, int64_t stable_offset,
+                                    struct log_segment_info *segment)
+{
+    const struct remote_damage *damage = &partition->damage;
+    int64_t now_ms = env_now_ms(partition->tier->env);
+    if (damage->repair_offset < 0 ||
+        (now_ms < damage->repair_after_ms && now_ms >= partition->discard_until_ms) ||
+        !log_describe_segment(partition->log, damage->repair_offset, segment)) {
+        return false;
+    }
+    if (segment->later_segments == 0) {
+        log_roll(partition->log);
+    }
+    /* Records that a leader has copied are stable, even if this follower has not learnt that. */
+    return segment->is_closed && (segment->end_offset <= stable_offset ||
+                                  segment->end_offset <= partition->summary.end_offset);
+}
+
+/* Describes the replica's next segment to copy, and returns true if it is due. */
 static bool find_due_segment(const struct tiered_partition *partition,
                              struct log_segment_info *segment)
 {
     struct tiered_replica_state state = partition->ops->state(partition->replica);
+    int64_t stable_offset = log_last_stable_offset(partition->log, state.high_watermark);
+    if (log_configuration(partition->log)->remote_copy_disabled) {
+        return false;
+    }
+    if (!state.is_leader) {
+        return find_segment_to_replace(partition, stable_offset, segment);
+    }
     int64_t from_offset = remote_log_covered_end(partition->remote, tier_lineage(partition),
                                                  log_local_start(partition->log));
-    return !log_configuration(partition->log)->remote_copy_disabled &&
-           log_describe_segment(partition->log, from_offset, segment) && segment->is_closed &&
-           segment->end_offset <= log_last_stable_offset(partition->log, state.high_watermark) &&
-           has_reached_lag(state.settings, segment, env_wall_ms(partition->tier->env));
+    if (!tiered_partition_leads(partition) ||
+        !log_describe_segment(partition->log, from_offset, segment)) {
+        return false;
+    }
+    bool replaces = from_offset == partition->damage.repair_offset;
+    if (replaces && segment->later_segments == 0) {
+        log_roll(partition->log);
+    }
+    return segment->is_closed && segment->end_offset <= stable_offset &&
+           (replaces ||
+            has_reached_lag(state.settings, segment, env_wall_ms(partition->tier->env)));
 }
 
 /* Every broker keeps every remote segment in memory. Once that takes half of the room for state,
@@ -352,7 +385,7 @@ static void start_copy(struct segment_copy *copy)
     struct tiered_partition *partition = copy->partition;
     struct copier *copier = &partition->tier->copier;
     struct log_segment_info segment;
-    if (!tiered_partition_leads(partition) || !find_due_segment(partition, &segment)) {
+    if (!find_due_segment(partition, &segment)) {
         copy_free(partition);
         return;
     }

@@ -18,6 +18,13 @@ static int32_t epoch_at(const struct remote_segment *segment, int64_t offset)
     return segment->epochs[i].epoch;
 }
 
+static bool is_better(const struct remote_segment *segment, const struct remote_segment *best)
+{
+    return remote_segment_is_damaged(segment) == remote_segment_is_damaged(best)
+               ? segment->end_offset < best->end_offset
+               : remote_segment_is_damaged(best);
+}
+
 const struct remote_segment *tier_guess_segment(const struct remote_log *remote, int64_t offset,
                                                 int32_t max_epoch)
 {
@@ -30,9 +37,8 @@ const struct remote_segment *tier_guess_segment(const struct remote_log *remote,
             continue;
         }
         int32_t epoch = epoch_at(segment, offset);
-        if (epoch <= max_epoch &&
-            (best == NULL || epoch > best_epoch ||
-             (epoch == best_epoch && segment->end_offset < best->end_offset))) {
+        if (epoch <= max_epoch && (best == NULL || epoch > best_epoch ||
+                                   (epoch == best_epoch && is_better(segment, best)))) {
             best = segment;
             best_epoch = epoch;
         }

@@ -1,5 +1,6 @@
-/* Happy path: the broker already knows a suitable segment. A job downloads its manifest, leader
- * epoch checkpoint and producer snapshot, and checks them.
+/* Happy path: the broker verifies the remote copies of the local records that the follower is about
+ * to discard. It already knows a suitable segment. A job downloads its manifest, leader epoch
+ * checkpoint and producer snapshot, and checks them.
  *
  * Failure modes: if no segment is known, the broker catches up with the remote log metadata and
  * looks once more. Any other failure ends the load, and the follower tries again. */
@@ -14,6 +15,7 @@ struct follower_state_load {
     int32_t max_leader_epoch;
     follower_state_done *done;
     void *ctx;
+    struct env_timer timer;
     struct remote_request sync;
     struct state_download *download; /* NULL unless the job is pending. */
 };
@@ -40,6 +42,7 @@ void follower_state_cancel(struct follower_state_load *load)
         load->download->load = NULL;
         load->download->cancelled = true;
     }
+    env_timer_cancel(load->tier->env, &load->timer);
     remote_request_cancel(&load->sync);
     remote_log_close(load->remote);
     mem_free(load);
@@ -91,7 +94,9 @@ static void download_finished(void *task)
     if (d->load == NULL) {
         return;
     }
-    if (d->error != ERR_NONE) {
+    if (d->error == ERR_NOT_FOUND || d->error == ERR_CORRUPT) {
+        remote_damage_record(d->tier, &d->location, REMOTE_MISSING, d->text.text);
+    } else if (d->error != ERR_NONE) {
         tier_note_store_error(d->tier);
     }
     finish(d->load, d->error == ERR_NONE ? &d->state : NULL, d->text.text);
@@ -143,6 +148,22 @@ static void on_synced(struct remote_request *request, enum err error, const char
     }
 }
 
+static void start_when_verified(struct env_timer *timer)
+{
+    enum { POLL_MS = 50 };
+    struct follower_state_load *load = CONTAINER_OF(timer, struct follower_state_load, timer);
+    struct tiered_partition *partition =
+        tier_find_partition(load->tier, &load->remote->topic_id, load->remote->partition);
+    if (load->tier->is_stopping) {
+        return;
+    }
+    if (partition != NULL && !verification_may_discard(partition)) {
+        env_timer_after(load->tier->env, timer, POLL_MS);
+    } else if (!remote_log_is_loaded(load->remote) || !start_download(load)) {
+        remote_log_sync(load->remote, &load->sync);
+    }
+}
+
 struct follower_state_load *follower_state_load(const struct tiered_partition *partition,
                                                 int64_t offset, int32_t max_leader_epoch,
                                                 follower_state_done *done, void *ctx)
@@ -158,12 +179,11 @@ struct follower_state_load *follower_state_load(const struct tiered_partition *p
         .max_leader_epoch = max_leader_epoch,
         .done = done,
         .ctx = ctx,
+        .timer.fire = start_when_verified,
         .sync.done = on_synced};
     counters_add_topic(tier->env->counters, &remote->topic_id, COUNTER_REMOTE_BUILD_STATE_REQUESTS,
                        1);
-    if (!remote_log_is_loaded(remote) || !start_download(load)) {
-        remote_log_sync(load->remote, &load->sync);
-    }
+    start_when_verified(&load->timer);
     return load;
 }
 

@@ -12,7 +12,7 @@
 #include "broker/tier/tier_internal.h"
 #include "common/base/assert.h"
 
-enum { WARNING_INTERVAL_MS = 30000, BACKLOG_WARNING_MS = 600000 };
+enum { BACKLOG_WARNING_MS = 600000 };
 
 _Static_assert(sizeof(struct tiered_key) == sizeof(struct uuid) + sizeof(int32_t),
                "a hash key must have no padding");
@@ -77,6 +77,8 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     tiered->replica = replica;
     tiered->is_synced = false;
     tiered->synced_epoch = -1;
+    tiered->verified_end = -1;
+    tiered->damage.repair_offset = -1;
     tiered->backlog_since_ms = -1;
     /* Tiering may just have been enabled again. The replica must not rely on segments whose
      * deletion another broker has already sent. */
@@ -96,6 +98,7 @@ void tiered_partition_detach(struct tiered_partition *partition)
     tier_reset_backoff(&partition->copy_backoff);
     partition->log = NULL;
     partition->replica = NULL;
+    remote_damage_review(partition);
     partition->saw_removal = !partition->tier->was_image_replaced &&
                              retention_is_orphan(partition->tier, partition->remote);
     tiered_partition_wake(partition);
@@ -125,8 +128,8 @@ void tiered_partition_fail(struct tiered_partition *partition, struct backoff *b
     if (tier->is_stopping) {
         return;
     }
-    bool is_first =
-        logger_limit_is_first(&tier->failure_warning, env_now_ms(tier->env), WARNING_INTERVAL_MS);
+    bool is_first = logger_limit_is_first(&tier->failure_warning, env_now_ms(tier->env),
+                                          TIER_WARNING_INTERVAL_MS);
     tier_log_line(partition, is_first ? LOGGER_WARN : LOGGER_DEBUG, "%s; retrying", text->text);
     tier_back_off(tier, backoff, text->text);
     if (partition->log != NULL) {
@@ -207,9 +210,8 @@ static void review_leader(struct tiered_partition *partition)
 /* Forgets the work of a leader. The leader that continues it reports its own failures. */
 static void review_follower(struct tiered_partition *partition)
 {
-    copy_cancel(partition);
-    if (partition->is_synced) {
-        tier_reset_backoff(&partition->copy_backoff);
+    if (partition->was_leader) {
+        copy_cancel(partition);
     }
     tier_reset_backoff(&partition->delete_backoff);
     partition->backlog_since_ms = -1;
@@ -220,10 +222,10 @@ static void review_follower(struct tiered_partition *partition)
 static void review_replica(struct tiered_partition *partition)
 {
     struct tiered_replica_state state = partition->ops->state(partition->replica);
-    partition->was_leader = state.is_leader;
     if (!state.is_leader) {
         review_follower(partition);
     }
+    partition->was_leader = state.is_leader;
     if (!partition->is_synced ||
         (state.is_leader && state.leader_epoch != partition->synced_epoch)) {
         start_sync(partition, state.leader_epoch);
@@ -234,6 +236,10 @@ static void review_replica(struct tiered_partition *partition)
     retention_summarize(partition);
     if (tiered_partition_leads(partition)) {
         review_leader(partition);
+    }
+    remote_damage_review(partition);
+    if (!state.is_leader && partition->is_synced) {
+        copy_review(partition);
     }
     /* The log also rolls its expired active segment, for which no metadata is needed. */
     int64_t expired_end = log_apply_local_retention(partition->log, verification_end(partition));

@@ -29,12 +29,20 @@ static void on_download_failed(void *ctx)
     tier_note_store_error(ctx);
 }
 
+static void on_damage(void *ctx, const struct remote_location *location, enum err error,
+                      const char *message)
+{
+    remote_damage_record(ctx, location, error == ERR_CORRUPT ? REMOTE_CORRUPT : REMOTE_MISSING,
+                         message);
+}
+
 void tier_reads_start(struct tier *tier)
 {
     struct remote_reader_config config = {.store = tier->store,
                                           .storage = &tier->storage,
                                           .ready = on_ready,
                                           .download_failed = on_download_failed,
+                                          .found_damage = on_damage,
                                           .ctx = tier};
     tier->reads.reader = remote_reader_new(tier->env, &config, get_limits(tier));
 }

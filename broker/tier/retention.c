@@ -239,6 +239,22 @@ static bool may_be_paused(const struct tier *tier, const struct remote_segment *
            segment->event_timestamp_ms < wall_ms + PAUSE_MAX_MS;
 }
 
+/* Another broker may be copying records again because it has found their segments damaged. Its copy
+ * is not redundant until this broker has read those. */
+static void suspect_other_copies(const struct tiered_partition *partition,
+                                 const struct remote_segment *copy)
+{
+    const struct remote_log *remote = partition->remote;
+    for (size_t i = 0;
+         i < remote->segment_count && remote->segments[i]->start_offset <= copy->end_offset; i++) {
+        const struct remote_segment *segment = remote->segments[i];
+        if (segment->state == REMOTE_COPY_FINISHED && segment->presence == REMOTE_PRESENT &&
+            segment->end_offset >= copy->start_offset) {
+            remote_log_set_presence(remote, &segment->id, REMOTE_SUSPECT);
+        }
+    }
+}
+
 void retention_track_unfinished(struct tiered_partition *partition)
 {
     const struct remote_log *remote = partition->remote;
@@ -250,6 +266,9 @@ void retention_track_unfinished(struct tiered_partition *partition)
         if (segment->state == REMOTE_COPY_STARTED && !copy_is_running(partition, &segment->id) &&
             !may_be_paused(partition->tier, segment)) {
             const struct unfinished_copy *known = find_unfinished(partition, &segment->id);
+            if (known == NULL && segment->broker_id != partition->tier->config.settings->node_id) {
+                suspect_other_copies(partition, segment);
+            }
             found[count++] = known != NULL ? *known : (struct unfinished_copy){segment->id, now_ms};
         }
     }

@@ -271,6 +271,7 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     apply_dynamic_settings(tier);
     logger_info(env_logger(env), "tiered storage: using %s", tier->store->location);
     start_check(&tier->check.timer);
+    remote_scrubber_start(tier);
     return tier;
 }
 
@@ -334,6 +335,9 @@ bool tier_stop(struct tier *tier, void (*done)(void *ctx), void *ctx)
         env_timer_cancel(tier->env, &tier->sweep_timer);
         env_timer_cancel(tier->env, &tier->check.timer);
         env_timer_cancel(tier->env, &tier->copier.timer);
+        for (int i = 0; i < TIER_SCRUBBERS; i++) {
+            env_timer_cancel(tier->env, &tier->scrubbers[i].timer);
+        }
     }
     if (is_idle(tier)) {
         return true;
@@ -360,6 +364,9 @@ void tier_free(struct tier *tier)
         tiered_partition_free(tier->by_key);
     }
     remote_log_close(tier->sweep_next);
+    for (int i = 0; i < TIER_SCRUBBERS; i++) {
+        remote_log_close(tier->scrubbers[i].log);
+    }
     remote_metadata_free(tier->metadata);
     remote_reader_free(tier->reads.reader);
     object_store_close(tier->store);
@@ -370,7 +377,8 @@ void tier_free(struct tier *tier)
 
 struct tier_status tier_status(const struct tier *tier)
 {
-    struct tier_status status = {tier_failure_of(&tier->check.backoff), {.since_ms = -1}};
+    struct tier_status status = {
+        tier_failure_of(&tier->check.backoff), {.since_ms = -1}, tier->damage_events};
     if (status.store.message == NULL) {
         status.store = verification_failure(tier);
     }

@@ -12,6 +12,7 @@
 
 struct broker_settings;
 struct log;
+struct log_damage;
 struct rpc;
 struct rpc_batcher;
 struct topic_creator;
@@ -58,6 +59,7 @@ struct tier_failure {
 struct tier_status {
     struct tier_failure store;    /* The object store. */
     struct tier_failure metadata; /* The topic __remote_log_metadata. */
+    int64_t damage_events;        /* Grows whenever a partition's damaged ranges change. */
 };
 
 struct tier_status tier_status(const struct tier *tier);
@@ -121,5 +123,12 @@ struct tiered_partition_status {
 
 /* Takes time linear in the number of local segments that have not been copied. */
 struct tiered_partition_status tiered_partition_status(const struct tiered_partition *partition);
+
+/* Sets *ranges to the offsets that lack an intact remote copy, in order, and returns the number of
+ * ranges. They are valid until control returns to the event loop, and have a segment_base_offset of
+ * -1. The state is LOG_DAMAGE_REPAIRING if this replica has the records, and otherwise
+ * LOG_DAMAGE_NO_COPY, which only the leader reports. `partition` may be NULL. */
+size_t tiered_partition_damage(const struct tiered_partition *partition,
+                               const struct log_damage **ranges);
 
 #endif

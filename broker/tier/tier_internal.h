@@ -20,7 +20,9 @@ enum {
      * tracks. */
     TIER_BATCH_SEGMENTS = 100,
     /* Per pool. Clients decide how many of the threads start, and each keeps descriptors open. */
-    TIER_THREADS_MAX = 128
+    TIER_THREADS_MAX = 128,
+    TIER_SCRUBBERS = 2,
+    TIER_WARNING_INTERVAL_MS = 30000
 };
 
 /* The retry state of one kind of work. A zeroed struct has no failure. */
@@ -60,6 +62,14 @@ struct unfinished_copy {
     int64_t since_ms; /* The last time at which its uploader may have been at work. */
 };
 
+/* The offsets that lack an intact remote copy, as of the partition's last review. */
+struct remote_damage {
+    struct log_damage *ranges;
+    size_t count;
+    int64_t repair_offset;   /* The first one that the replica has locally, or -1. */
+    int64_t repair_after_ms; /* When a follower stops waiting for the leader to copy it. */
+};
+
 struct tiered_partition {
     struct tiered_key key;
     struct tier *tier;
@@ -81,6 +91,12 @@ struct tiered_partition {
     struct segment_copy *copy; /* NULL unless a copy is running or waiting for a slot. */
     struct segment_deletion *deletion;
     struct verification *verification;
+    /* An unbroken series of checks has passed the local records below verified_end, at verified_ms.
+     */
+    int64_t verified_end;
+    int64_t verified_ms;
+    int64_t discard_until_ms; /* Until this time, the follower waits to discard its whole log. */
+    struct remote_damage damage;
     struct backoff copy_backoff;
     struct backoff delete_backoff;
     /* Since backlog_since_ms (or -1), segments below backlog_end have been due for copying. */
@@ -124,6 +140,18 @@ struct store_check {
     struct env_timer timer;
 };
 
+/* A repeated pass over the remote segments of this broker's replicas. */
+struct remote_scrubber {
+    struct tier *tier;
+    bool reads_back;
+    struct remote_log *log; /* NULL between two passes. */
+    int64_t offset;
+    int64_t skipped_segments; /* How many the pass has yet to skip. */
+    int64_t passes;
+    int64_t checked_ms; /* When the last segment was checked. */
+    struct env_timer timer;
+};
+
 struct tier {
     struct env *env;
     struct tier_config config;
@@ -141,6 +169,12 @@ struct tier {
     struct job_slots deletions;
     struct job_slots verifications;
     struct list failed_verifications;
+    struct remote_scrubber scrubbers[TIER_SCRUBBERS];
+    double read_back_debt_bytes; /* What the daily budget has not paid for, as of read_back_ms. */
+    int64_t read_back_ms;
+    int64_t reread_after_ms; /* When the next suspect or corrupt segment may be read. */
+    int64_t damage_events;
+    struct logger_limit damage_warning;
     struct image_sync image_sync;
     struct store_check check;
     int64_t image_offset;
@@ -199,7 +233,8 @@ void tiered_partition_free(struct tiered_partition *partition);
 struct remote_lineage tier_lineage(const struct tiered_partition *partition);
 
 /* copy.c */
-/* Queues a copy of the leader's next segment, if that is due. */
+/* Queues a copy of the leader's next segment, or of one that a follower must replace, if that is
+ * due. */
 void copy_review(struct tiered_partition *partition);
 /* Stops the partition's copy, if any. One that is uploading ends later. */
 void copy_cancel(struct tiered_partition *partition);
@@ -237,12 +272,64 @@ void deletion_dispatch(struct tier *tier);
 /* Frees the partition's deletion, if any, which no job may be using. */
 void deletion_free(struct tiered_partition *partition);
 
+/* object_check.c */
+enum check_depth {
+    CHECK_OBJECTS,   /* Sizes, the store's checksums, and the indexes that reads depend on. */
+    CHECK_REWRITTEN, /* Also every byte, if one of the store's checksums has changed. */
+    CHECK_CONTENT    /* Also every byte. */
+};
+
+/* `text` explains an error. `is_damage` is false if the store has failed instead. */
+typedef void object_check_done(void *ctx, enum err error, bool is_damage, struct err_text *text);
+/* Checks a segment in a job, records the result with remote_damage_record(), and calls `done`.
+ * Requires a replica. Its remote log must stay open until then. */
+void object_check_start(const struct tiered_partition *partition,
+                        const struct remote_segment *segment, enum check_depth depth,
+                        object_check_done *done, void *ctx);
+
+struct batch_visitor {
+    int32_t max_message_bytes;                     /* The topic's max.message.bytes. */
+    void (*each)(void *ctx, struct slice batches); /* Receives whole batches. May be NULL. */
+    void *ctx;
+};
+
+/* Downloads and checks all batches of a segment. Jobs only. Returns the errors of
+ * remote_objects_read_log(). */
+enum err object_check_batches(const struct remote_call *call,
+                              const struct remote_location *location,
+                              const struct remote_segment *segment,
+                              const struct remote_manifest *manifest, struct batch_visitor visitor,
+                              struct err_text *text);
+
+/* remote_damage.c */
+/* Sets the presence of a finished segment of a replica, and logs a change. `cause` explains damage.
+ */
+void remote_damage_record(struct tier *tier, const struct remote_location *location,
+                          enum remote_presence presence, const char *cause);
+/* Updates partition->damage, which is empty without a replica. */
+void remote_damage_review(struct tiered_partition *partition);
+bool remote_damage_overlaps(const struct tiered_partition *partition,
+                            const struct remote_segment *segment);
+/* Returns the first segment from *offset on that a read would use, or NULL, and advances *offset
+ * past it. A follower skips the records that it does not have locally. Requires a replica. */
+const struct remote_segment *tier_next_segment(const struct tiered_partition *partition,
+                                               int64_t *offset);
+
+/* scrubber.c */
+void remote_scrubber_start(struct tier *tier);
+/* Charges a read to remote.log.scrubber.read.max.bytes.per.day and returns true, unless the earlier
+ * reads are more than `advance_ms` ahead of that budget. */
+bool remote_scrubber_charge(struct tier *tier, int64_t bytes, int64_t advance_ms);
+
 /* verification.c */
 /* Returns the offset below which the replica's local records are in remote segments that this
- * broker has found in its object store. */
+ * broker has just checked. */
 int64_t verification_end(const struct tiered_partition *partition);
-/* Queues the check of the next remote segment, if local retention needs it to reach `expired_end`.
- */
+/* Returns true if the follower can discard its log without losing the last intact copy of a tiered
+ * record. Otherwise checks and copies run, for as long as the call is repeated every second. */
+bool verification_may_discard(struct tiered_partition *partition);
+/* Queues the check of the next remote segment that local retention needs to reach `expired_end`, or
+ * else of a damaged or suspect one. */
 void verification_review(struct tiered_partition *partition, int64_t expired_end);
 void verification_dispatch(struct tier *tier);
 /* Returns the longest-lasting failure of any partition. */
@@ -254,7 +341,8 @@ void verification_free(struct tiered_partition *partition);
 
 /* epoch_recovery.c */
 /* Of the finished segments that contain `offset`, returns the one with the highest leader epoch
- * there, up to `max_epoch`, and then the one that ends first. Returns NULL if there is none. */
+ * there, up to `max_epoch`, then an intact one, and then the one that ends first. Returns NULL if
+ * there is none. */
 const struct remote_segment *tier_guess_segment(const struct remote_log *remote, int64_t offset,
                                                 int32_t max_epoch);
 /* Gives the replica's log the leader epochs of its remote records, if it lacks them. */

@@ -3,31 +3,34 @@
  * The metadata only says that some broker has copied the segment to the store in its own settings.
  * That broker may have another bucket or key prefix, or a directory that is not shared.
  *
- * Happy path: when local retention asks for a deletion, the replica downloads the manifest of each
- * remote segment that covers it. The manifest is written last and deleted first.
+ * Happy path: when local retention asks for a deletion, the replica checks each remote segment that
+ * covers it (object_check.c). The result is used at once, and then forgotten.
  *
- * Failure modes: after any error the local segment stays, and the check is repeated. A segment
- * whose manifest is missing or damaged no longer counts as a copy on this broker, so a leader
- * copies it again. It is not deleted early, because the other brokers may be able to read it. */
+ * Failure modes: after any error the local segment stays. Damaged segments are checked again until
+ * they are replaced, because an operator may restore their objects. */
+#include <sys/param.h>
+
+#include "broker/log/repair/damage.h"
 #include "broker/tier/tier_internal.h"
+
+enum {
+    RESULT_EXPIRY_MS = 1000,
+    /* A read before a deletion can still save the records, so it takes precedence over the
+       scrubber. */
+    BUDGET_ADVANCE_MS = 3600000,
+    REREAD_BYTES_PER_MS = 100 /* For suspect and corrupt segments: 8.6 GB per day. */
+};
 
 struct verification {
     struct list node;         /* In tier->verifications, while it waits or runs. */
     struct list failure_node; /* In tier->failed_verifications, while it has a failure. */
     struct tiered_partition *partition;
     struct remote_segment *segment;
+    bool permits_deletion;          /* The check extends partition->verified_end. */
+    size_t recheck_index;           /* Damaged segments take turns, from this one on. */
+    struct backoff recheck_backoff; /* A lost segment must not delay local retention. */
     bool is_running;
     struct backoff backoff;
-};
-
-struct verify_task {
-    struct env_task task;
-    struct verification *verification;
-    struct remote_call call;
-    struct remote_location location;
-    int32_t size_bytes;
-    enum err error;
-    struct err_text text;
 };
 
 void verification_free(struct tiered_partition *partition)
@@ -38,6 +41,7 @@ void verification_free(struct tiered_partition *partition)
         list_remove(&verification->node);
         list_remove(&verification->failure_node);
         tier_reset_backoff(&verification->backoff);
+        tier_reset_backoff(&verification->recheck_backoff);
         mem_free(verification->segment);
         mem_free(verification);
     }
@@ -59,20 +63,28 @@ struct tier_failure verification_failure(const struct tier *tier)
                      &CONTAINER_OF(failed->next, struct verification, failure_node)->backoff);
 }
 
-static void verify_run(void *ctx, struct env_fs *fs)
+static bool is_discarding(const struct tiered_partition *partition)
 {
-    struct verify_task *task = ctx;
-    struct remote_manifest *manifest = NULL;
-    task->call.objects.fs = fs;
-    task->error = remote_objects_read_manifest(&task->call, &task->location, task->size_bytes,
-                                               &manifest, &task->text);
-    remote_manifest_free(manifest);
+    return env_now_ms(partition->tier->env) < partition->discard_until_ms;
 }
 
-static void verify_finished(void *ctx)
+static int64_t checked_end(const struct tiered_partition *partition)
 {
-    struct verify_task *task = ctx;
-    struct verification *verification = task->verification;
+    const struct verification *pending = partition->verification;
+    bool continues = pending != NULL && pending->permits_deletion && !list_empty(&pending->node);
+    bool is_recent = env_now_ms(partition->tier->env) - partition->verified_ms < RESULT_EXPIRY_MS;
+    return MAX(is_recent || continues ? partition->verified_end : 0,
+               log_local_start(partition->log));
+}
+
+int64_t verification_end(const struct tiered_partition *partition)
+{
+    return MIN(checked_end(partition), partition->summary.covered_end);
+}
+
+static void on_checked(void *ctx, enum err error, bool is_damage, struct err_text *text)
+{
+    struct verification *verification = ctx;
     struct tiered_partition *partition = verification->partition;
     const struct remote_segment *segment = verification->segment;
     struct tier *tier = partition->tier;
@@ -80,104 +92,167 @@ static void verify_finished(void *ctx)
     list_remove(&verification->node);
     tier->verifications.running_count--;
     tiered_partition_wake(partition);
-    if (task->error == ERR_NONE) {
-        remote_log_set_presence(partition->remote, &segment->id, REMOTE_PRESENT);
+    if (partition->log == NULL) {
         verification_free(partition);
-        return;
-    }
-    /* Retention may have deleted the segment meanwhile. */
-    if (partition->log == NULL || segment->end_offset < log_local_start(partition->log)) {
-        verification_free(partition);
-        return;
-    }
-    bool is_missing = task->error == ERR_NOT_FOUND || task->error == ERR_CORRUPT;
-    if (is_missing) {
-        remote_log_set_presence(partition->remote, &segment->id, REMOTE_MISSING);
-    } else {
-        tier_note_store_error(tier);
-    }
-    err_wrap(&task->text, "local segments are kept, because a remote copy is unreadable%s",
-             is_missing ? " (all brokers need the same store and rsm.config.key.prefix)" : "");
-    tiered_partition_fail(partition, &verification->backoff, &task->text);
-    if (list_empty(&verification->failure_node)) {
-        list_push(&tier->failed_verifications, &verification->failure_node);
+    } else if (!verification->permits_deletion) {
+        if (error != ERR_NONE) {
+            tier_back_off(tier, &verification->recheck_backoff, text->text);
+        }
+    } else if (error == ERR_NONE) {
+        if (partition->verified_end >= segment->start_offset) {
+            partition->verified_end = remote_segment_valid_end(segment, tier_lineage(partition));
+            partition->verified_ms = env_now_ms(tier->env);
+        }
+        list_remove(&verification->failure_node);
+        tier_reset_backoff(&verification->backoff);
+    } else if (segment->end_offset >= log_local_start(partition->log)) {
+        err_wrap(text, "local segments are kept, because a remote copy is unreadable%s",
+                 is_damage ? " (all brokers need the same store and rsm.config.key.prefix)" : "");
+        tiered_partition_fail(partition, &verification->backoff, text);
+        if (list_empty(&verification->failure_node)) {
+            list_push(&tier->failed_verifications, &verification->failure_node);
+        }
     }
 }
 
-static void verify_release(void *ctx)
+static bool needs_reading(const struct remote_segment *segment)
 {
-    (void)ctx;
+    return segment->presence == REMOTE_SUSPECT || segment->presence == REMOTE_CORRUPT;
 }
 
 void verification_dispatch(struct tier *tier)
 {
-    static const struct env_task_ops ops = {verify_run, verify_finished, verify_release};
     struct job_slots *slots = &tier->verifications;
     while (slots->running_count < slots->limit && !list_empty(&slots->waiting)) {
         struct verification *verification =
             CONTAINER_OF(list_pop(&slots->waiting), struct verification, node);
+        const struct remote_segment *segment = verification->segment;
         list_push(&slots->running, &verification->node);
         slots->running_count++;
         verification->is_running = true;
-        struct verify_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
-        task->verification = verification;
-        task->call = (struct remote_call){{.store = tier->store}, &tier->storage};
-        task->location = tier_locate(verification->partition->remote, verification->segment);
-        task->size_bytes = verification->segment->size_bytes;
-        tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
+        bool reads = needs_reading(segment) ||
+                     (segment->presence == REMOTE_PRESENT &&
+                      remote_scrubber_charge(tier, segment->size_bytes, BUDGET_ADVANCE_MS));
+        object_check_start(verification->partition, segment,
+                           reads ? CHECK_CONTENT : CHECK_REWRITTEN, on_checked, verification);
     }
 }
 
-int64_t verification_end(const struct tiered_partition *partition)
+bool verification_may_discard(struct tiered_partition *partition)
 {
-    int64_t offset = log_local_start(partition->log);
-    while (partition->is_synced) {
-        const struct remote_segment *segment =
-            remote_log_find_safe_copy(partition->remote, tier_lineage(partition), offset);
-        if (segment == NULL || segment->presence != REMOTE_PRESENT) {
-            break;
-        }
-        offset = segment->end_offset + 1;
+    const struct log *log = partition->log;
+    if (log == NULL || log_local_start(log) >= log_end(log) || log_damage_count(log) > 0 ||
+        log_configuration(log)->remote_copy_disabled) {
+        return true; /* The follower could not make a copy. */
     }
-    return offset;
+    if (!is_discarding(partition)) {
+        tiered_partition_wake(partition);
+    }
+    partition->discard_until_ms = env_now_ms(partition->tier->env) + RESULT_EXPIRY_MS;
+    int64_t offset = checked_end(partition);
+    return partition->is_synced && partition->damage.repair_offset < 0 &&
+           tier_next_segment(partition, &offset) == NULL;
 }
 
-/* Returns the segment on which the deletion of the local records at `offset` depends, or NULL. */
+/* Returns the next segment on which a deletion of local records depends, or NULL. */
 static const struct remote_segment *segment_to_verify(const struct tiered_partition *partition,
-                                                      int64_t offset)
+                                                      int64_t expired_end)
 {
-    struct remote_lineage lineage = tier_lineage(partition);
-    const struct remote_segment *segment =
-        remote_log_find_safe_copy(partition->remote, lineage, offset);
-    if (segment != NULL) {
-        return segment;
+    int64_t offset = checked_end(partition);
+    if (is_discarding(partition)) {
+        return tier_next_segment(partition, &offset);
     }
-    int64_t valid_end = 0;
-    segment = remote_log_find(partition->remote, lineage, offset, &valid_end);
+    struct log_segment_info local;
+    if (offset >= expired_end || !log_describe_segment(partition->log, offset, &local)) {
+        return NULL;
+    }
+    struct remote_lineage lineage = tier_lineage(partition);
+    int64_t covered_end = partition->summary.covered_end;
+    if (local.end_offset <= covered_end) {
+        return remote_log_find_safe_copy(partition->remote, lineage, offset);
+    }
+    const struct remote_segment *segment =
+        remote_log_find(partition->remote, lineage, covered_end, &offset);
     return segment != NULL && segment->presence == REMOTE_MISSING ? segment : NULL;
 }
 
-void verification_review(struct tiered_partition *partition, int64_t expired_end)
+/* Returns the next damaged or suspect segment from index *next on that may be checked now, or NULL.
+ */
+static const struct remote_segment *segment_to_recheck(const struct tiered_partition *partition,
+                                                       size_t *next)
 {
-    int64_t offset = verification_end(partition);
-    const struct remote_segment *segment =
-        partition->is_synced && offset < expired_end ? segment_to_verify(partition, offset) : NULL;
-    if (segment == NULL) {
-        verification_cancel(partition);
-        return;
+    const struct remote_log *remote = partition->remote;
+    bool may_read = env_now_ms(partition->tier->env) >= partition->tier->reread_after_ms;
+    for (size_t i = 0; i < remote->segment_count; i++) {
+        size_t index = (*next + i) % remote->segment_count;
+        const struct remote_segment *segment = remote->segments[index];
+        if (segment->state == REMOTE_COPY_FINISHED && (may_read || !needs_reading(segment)) &&
+            (segment->presence == REMOTE_SUSPECT ||
+             (remote_segment_is_damaged(segment) && remote_damage_overlaps(partition, segment)))) {
+            *next = index + 1;
+            return segment;
+        }
     }
+    return NULL;
+}
+
+static struct verification *verification_of(struct tiered_partition *partition)
+{
     if (partition->verification == NULL) {
         partition->verification = mem_zalloc(sizeof *partition->verification);
         partition->verification->partition = partition;
         list_init(&partition->verification->node);
         list_init(&partition->verification->failure_node);
     }
+    return partition->verification;
+}
+
+/* Returns false if the check has to wait for a backoff. */
+static bool queue_check(struct tiered_partition *partition, const struct remote_segment *segment,
+                        bool permits_deletion)
+{
+    struct verification *verification = verification_of(partition);
+    int64_t due_ms =
+        permits_deletion ? verification->backoff.due_ms : verification->recheck_backoff.due_ms;
+    if (due_ms > env_now_ms(partition->tier->env)) {
+        tiered_partition_wake_at(partition, due_ms);
+        return false;
+    }
+    partition->verified_end = checked_end(partition);
+    if (permits_deletion && is_discarding(partition)) { /* The segments before it have expired. */
+        partition->verified_end = MAX(partition->verified_end, segment->start_offset);
+    }
+    mem_free(verification->segment);
+    verification->segment = remote_segment_clone(segment);
+    verification->permits_deletion = permits_deletion;
+    list_push(&partition->tier->verifications.waiting, &verification->node);
+    return true;
+}
+
+void verification_review(struct tiered_partition *partition, int64_t expired_end)
+{
+    struct tier *tier = partition->tier;
     struct verification *verification = partition->verification;
-    if (verification->backoff.due_ms > env_now_ms(partition->tier->env)) {
-        tiered_partition_wake_at(partition, verification->backoff.due_ms);
-    } else if (list_empty(&verification->node)) {
-        mem_free(verification->segment);
-        verification->segment = remote_segment_clone(segment);
-        list_push(&partition->tier->verifications.waiting, &verification->node);
+    if (!partition->is_synced || (verification != NULL && !list_empty(&verification->node))) {
+        return;
+    }
+    const struct remote_segment *needed = segment_to_verify(partition, expired_end);
+    if (needed != NULL && needed->presence != REMOTE_CORRUPT &&
+        queue_check(partition, needed, true)) {
+        return;
+    }
+    if (needed == NULL && verification != NULL) {
+        list_remove(&verification->failure_node);
+    }
+    size_t next = verification != NULL ? verification->recheck_index : 0;
+    const struct remote_segment *segment = segment_to_recheck(partition, &next);
+    if (segment != NULL && queue_check(partition, segment, false)) {
+        partition->verification->recheck_index = next;
+        if (needs_reading(segment)) {
+            tier->reread_after_ms =
+                env_now_ms(tier->env) + segment->size_bytes / REREAD_BYTES_PER_MS;
+        }
+    } else if (segment == NULL && needed == NULL && partition->damage.count == 0) {
+        verification_free(partition);
     }
 }

@@ -110,7 +110,27 @@ char *damage_offsets_text(const struct damaged_range *r, char out[TEXT_MAX])
 static bool is_same_damage(const struct damaged_range *a, const struct damaged_range *b)
 {
     return a->first_offset == b->first_offset && a->next_offset == b->next_offset &&
-           a->state == b->state && is_same_partition(a, b);
+           a->state == b->state && (a->segment_offset < 0) == (b->segment_offset < 0) &&
+           is_same_partition(a, b);
+}
+
+static void describe_remote_range(const struct damaged_range *range, struct model_cause *c)
+{
+    char text[TEXT_MAX];
+    text_add(c->what, "%s-%d is damaged at %s in remote storage", range->topic,
+             (int)range->partition, damage_offsets_text(range, text));
+    if (range->state == DAMAGE_REPAIRING) {
+        text_add(c->symptoms, "broker %d keeps these records until they are copied again",
+                 (int)range->broker);
+        text_add(c->remedy,
+                 "check what deletes or changes objects, and that all brokers use the same store");
+    } else {
+        text_add(c->symptoms, "the leader has no local copy");
+        text_add(c->remedy,
+                 "restore the objects that the log of broker %d names, or bring a replica that has "
+                 "the records online",
+                 (int)range->broker);
+    }
 }
 
 /* Returns the number of replicas that the cause names. */
@@ -125,6 +145,10 @@ static int describe_range(const struct model *m, const struct damaged_range *ran
         if (is_same_damage(r, range)) {
             text_add(brokers, "%s%d", count++ == 0 ? "" : ", ", (int)r->broker);
         }
+    }
+    if (range->segment_offset < 0) {
+        describe_remote_range(range, c);
+        return count;
     }
     text_add(c->what, "%s-%d is damaged at %s on broker%s %s", range->topic, (int)range->partition,
              damage_offsets_text(range, text), count == 1 ? "" : "s", brokers);

@@ -21,7 +21,7 @@ struct damaged_range {
     enum damage_state state;
     int64_t first_offset;
     int64_t next_offset;
-    int64_t segment_offset; /* The base offset of the segment, which is also its file's name. */
+    int64_t segment_offset; /* The base offset of the segment file, or -1 in remote storage. */
     int64_t size_bytes;
     int64_t found_ms;
 };

@@ -487,27 +487,6 @@ static void a_replica_keeps_segments_that_it_cannot_read_remotely(void **state)
     three_brokers_free(t);
 }
 
-static void remove_manifest(struct three_brokers *t, const char *key_part)
-{
-    char *key = mem_strdup(tiered_find_object(t, key_part, ".rsm-manifest"));
-    sim_store_remove(t->sim, key);
-    mem_free(key);
-}
-
-static void a_lost_copy_of_a_local_segment_is_made_again(void **state)
-{
-    (void)state;
-    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
-    brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
-    produce_segments(t, "t", 2);
-    tiered_await_objects(t, 2 * OBJECTS);
-    remove_manifest(t, "/00000000000000000000-");
-    brokers_set_topic_config(t, "t", "local.retention.bytes", "1");
-    tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
-    assert_int_equal(brokers_read(t, 1, "t", 0), 2 * SEGMENT + 1);
-    three_brokers_free(t);
-}
-
 static void a_read_uses_another_copy_if_one_is_missing(void **state)
 {
     (void)state;
@@ -711,7 +690,6 @@ int main(void)
         cmocka_unit_test(a_recreated_metadata_topic_does_not_advance_the_log_start),
         cmocka_unit_test(a_deletion_is_remembered_after_the_topic_has_lost_it),
         cmocka_unit_test(a_replica_keeps_segments_that_it_cannot_read_remotely),
-        cmocka_unit_test(a_lost_copy_of_a_local_segment_is_made_again),
         cmocka_unit_test(a_read_uses_another_copy_if_one_is_missing),
         cmocka_unit_test(a_default_cleanup_policy_does_not_end_tiering),
         cmocka_unit_test(forged_records_take_bounded_memory),

@@ -91,7 +91,9 @@ static void fill_log(struct statistics_call *call, const struct replica *replica
         return; /* The rest is what DescribeLogDirs reveals. */
     }
     out->size_bytes = log_bytes(log);
-    out->has_damage = log_damage_count(log) > 0 || statistics.conflict_offset >= 0;
+    const struct log_damage *remote = NULL;
+    out->has_damage = tiered_partition_damage(replica_tiered(replica), &remote) > 0 ||
+                      log_damage_count(log) > 0 || statistics.conflict_offset >= 0;
     for (int i = 0; i < api->dir_count; i++) {
         if (api->dirs[i] == replica_dir(replica)) {
             out->log_dir = (int16_t)i;

@@ -15,6 +15,7 @@
 
 #include "broker/os/s3/request.h"
 #include "broker/os/s3/signature.h"
+#include "common/base/crc32c.h"
 #include "common/base/mem.h"
 
 enum { PARTS_MAX = 10000, UPLOAD_ID_MAX_BYTES = 2048, LISTINGS_MAX = 100 };
@@ -48,9 +49,9 @@ static bool parse_content_range(const char *text, struct content_range *out)
     return *text == '\0' && out->first <= out->last && out->last < out->total;
 }
 
-/* Also sets *total to the object's size, or to 0 if the object ends at or before `at`. */
+/* Also describes the object in *stat, which is zeroed if the object ends at or before `at`. */
 static enum err read_range(const struct object_call *call, const char *key, int64_t at, size_t size,
-                           struct bytes *out, int64_t *total, struct err_text *text)
+                           struct bytes *out, struct object_stat *stat, struct err_text *text)
 {
     struct arena arena = {0};
     struct s3_response response;
@@ -65,7 +66,7 @@ static enum err read_range(const struct object_call *call, const char *key, int6
         .max_bytes = size};
     enum err e = s3_request_send(call, &request, &response, &arena, text);
     arena_free(&arena);
-    *total = 0;
+    *stat = (struct object_stat){0};
     if (e != ERR_NONE) {
         return response.http.status == 416 ? ERR_NONE : e;
     }
@@ -83,24 +84,25 @@ static enum err read_range(const struct object_call *call, const char *key, int6
                 (long long)at, (long long)end - 1, (long long)received, header);
         return ERR_CORRUPT;
     }
-    *total = range.total;
+    *stat =
+        (struct object_stat){range.total, crc32c(response.http.etag, strlen(response.http.etag))};
     return ERR_NONE;
 }
 
 static enum err get_range(const struct object_call *call, const char *key, int64_t at, size_t size,
                           struct bytes *out, struct err_text *text)
 {
-    int64_t total = 0;
-    return read_range(call, key, at, size, out, &total, text);
+    struct object_stat stat;
+    return read_range(call, key, at, size, out, &stat, text);
 }
 
 /* The response to HEAD has no error code, so it cannot tell a missing object from a wrong bucket.
  * Reading a byte also proves that the broker may decrypt the object. */
-static enum err get_size(const struct object_call *call, const char *key, int64_t *size,
-                         struct err_text *text)
+static enum err stat_object(const struct object_call *call, const char *key,
+                            struct object_stat *stat, struct err_text *text)
 {
     struct bytes first_byte = {0};
-    enum err e = read_range(call, key, 0, 1, &first_byte, size, text);
+    enum err e = read_range(call, key, 0, 1, &first_byte, stat, text);
     bytes_free(&first_byte);
     return e;
 }
@@ -305,16 +307,16 @@ static enum err upload_in_parts(struct upload *upload, struct err_text *text)
 
 static enum err verify_size(const struct upload *upload, struct err_text *text)
 {
-    int64_t size = 0;
-    enum err e = get_size(upload->call, upload->key, &size, text);
+    struct object_stat stat;
+    enum err e = stat_object(upload->call, upload->key, &stat, text);
     if (e == ERR_NOT_FOUND) {
         err_set(text, "the object is missing after its upload; a new leader of the partition may "
                       "have deleted it");
         return ERR_IO;
     }
-    if (e == ERR_NONE && size != upload->source->size) {
+    if (e == ERR_NONE && stat.size != upload->source->size) {
         err_set(text, "the object has %lld bytes after %lld were uploaded; check the store",
-                (long long)size, (long long)upload->source->size);
+                (long long)stat.size, (long long)upload->source->size);
         return ERR_CORRUPT;
     }
     return e;
@@ -395,7 +397,7 @@ struct object_store *s3_store_open(const struct s3_config *config)
 {
     static const struct object_store_ops ops = {.put = put_object,
                                                 .get = get_range,
-                                                .size = get_size,
+                                                .stat = stat_object,
                                                 .remove = delete_object,
                                                 .abort_uploads = abort_uploads,
                                                 .close = close_store};

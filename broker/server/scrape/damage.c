@@ -19,11 +19,15 @@ static const struct labels *label_offset(struct samples *out, const struct label
     return samples_label(out, parent, name, arena_printf(&out->arena, "%lld", (long long)offset));
 }
 
-void scrape_add_damaged_ranges(struct scrape *scrape, const struct log *log)
+void scrape_add_damaged_ranges(struct scrape *scrape, const struct replica *replica)
 {
     struct samples *out = scrape->samples;
-    for (size_t i = 0; i < log_damage_count(log); i++) {
-        const struct log_damage *damage = log_damage_at(log, i);
+    const struct log *log = replica_log(replica);
+    const struct log_damage *remote = NULL;
+    size_t remote_count = tiered_partition_damage(replica_tiered(replica), &remote);
+    for (size_t i = 0; i < remote_count + log_damage_count(log); i++) {
+        const struct log_damage *damage =
+            i < remote_count ? &remote[i] : log_damage_at(log, i - remote_count);
         out->work++;
         if (++scrape->damaged_ranges[damage->state] > MAX_NAMED_RANGES) {
             continue;

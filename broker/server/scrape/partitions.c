@@ -95,7 +95,7 @@ static void add_partition(struct scrape *scrape, const struct image_partition *p
     add_sample(scrape, METRIC_LOG_SIZE, log_bytes(log));
     add_sample(scrape, METRIC_LOG_START, log_start(log));
     add_sample(scrape, METRIC_LOG_END, log_end(log));
-    scrape_add_damaged_ranges(scrape, log);
+    scrape_add_damaged_ranges(scrape, replica);
     if (statistics.is_leader) {
         add_leader(scrape, partition, replica, &statistics);
     } else if (partition->leader >= 0) {

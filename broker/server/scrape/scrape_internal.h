@@ -96,7 +96,7 @@ void scrape_end_tiered_topic(struct scrape *scrape);
 void scrape_add_tiering_totals(struct scrape *scrape);
 
 /* Counts the damaged ranges of the current partition, and names them up to a limit. */
-void scrape_add_damaged_ranges(struct scrape *scrape, const struct log *log);
+void scrape_add_damaged_ranges(struct scrape *scrape, const struct replica *replica);
 void scrape_add_damage_totals(struct scrape *scrape);
 /* Adds the damage counters and the scrubber's progress. */
 void scrape_add_dir_integrity(struct samples *out, const struct log_dir *dir);

@@ -209,3 +209,36 @@ enum err remote_objects_read_index(const struct remote_call *call,
     }
     return name_object(e, key, text);
 }
+
+enum err remote_objects_check(const struct remote_call *call,
+                              const struct remote_location *location,
+                              const struct remote_manifest *manifest, bool *was_rewritten,
+                              struct err_text *text)
+{
+    int64_t sizes[REMOTE_OBJECT_MANIFEST] = {
+        [REMOTE_OBJECT_LOG] = manifest_chunk_position(manifest, manifest_chunk_count(manifest))};
+    for (enum remote_index i = 0; i < REMOTE_INDEXES; i++) {
+        sizes[REMOTE_OBJECT_INDEXES] += manifest->indexes[i].size;
+    }
+    *was_rewritten = false;
+    for (enum remote_object i = 0; i < REMOTE_OBJECT_MANIFEST; i++) {
+        if (sizes[i] == 0) {
+            continue; /* Reads never ask for an empty object. */
+        }
+        char key[OBJECT_KEY_MAX_BYTES + 1];
+        struct object_stat stat;
+        enum err e = remote_objects_key(call->config, location, i, key, text);
+        e = e == ERR_NONE ? object_store_stat(&call->objects, key, &stat, text) : e;
+        if (e != ERR_NONE) {
+            return e;
+        }
+        if (stat.size != sizes[i]) {
+            err_set(text, "it has %" PRId64 " bytes, but its manifest requires %" PRId64, stat.size,
+                    sizes[i]);
+            return name_object(ERR_CORRUPT, key, text);
+        }
+        uint32_t expected = manifest->store_checksums[i];
+        *was_rewritten |= expected != 0 && stat.checksum != 0 && stat.checksum != expected;
+    }
+    return ERR_NONE;
+}

@@ -18,6 +18,7 @@
  * writes but never reads. The checksums are therefore stored there. */
 #define METADATA_FIELD  "remoteLogSegmentMetadata"
 #define CHECKSUMS_FIELD "barnabasIndexCrc32c"
+#define ETAGS_FIELD     "barnabasETagCrc32c"
 
 const char *manifest_index_name(enum remote_index index)
 {
@@ -144,6 +145,10 @@ static enum err parse_indexes(const json_t *root, struct remote_manifest *manife
     const json_t *checksums =
         json_object_get(json_object_get(root, METADATA_FIELD), CHECKSUMS_FIELD);
     manifest->has_checksums = checksums != NULL;
+    const json_t *etags = json_object_get(json_object_get(root, METADATA_FIELD), ETAGS_FIELD);
+    for (size_t i = 0; i < REMOTE_OBJECT_MANIFEST; i++) {
+        manifest->store_checksums[i] = (uint32_t)json_integer_value(json_array_get(etags, i));
+    }
     for (enum remote_index i = 0; i < REMOTE_INDEXES; i++) {
         const char *name = manifest_index_name(i);
         const json_t *index = json_object_get(indexes, name);
@@ -376,6 +381,10 @@ enum err remote_manifest_format(const struct remote_manifest *manifest,
     }
     json_t *metadata = format_metadata(upload, epochs);
     status |= json_object_set_new(metadata, CHECKSUMS_FIELD, checksums);
+    status |= json_object_set_new(
+        metadata, ETAGS_FIELD,
+        json_pack("[I, I]", (json_int_t)manifest->store_checksums[REMOTE_OBJECT_LOG],
+                  (json_int_t)manifest->store_checksums[REMOTE_OBJECT_INDEXES]));
     status |= json_object_set_new(root, METADATA_FIELD, metadata);
     status |= json_dump_callback(root, append_json, out, JSON_COMPACT);
     json_decref(root);

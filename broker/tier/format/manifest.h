@@ -21,6 +21,8 @@ struct remote_manifest {
     bool compressed;
     bool encrypted;
     bool has_checksums;
+    /* object_stat.checksum of the other two objects after their upload, or 0. */
+    uint32_t store_checksums[REMOTE_OBJECT_MANIFEST];
     struct data_key key; /* Valid if `encrypted` is set. */
     struct manifest_index indexes[REMOTE_INDEXES];
     uint32_t chunk_ends[]; /* Only if `compressed` is set: where each stored chunk ends. */

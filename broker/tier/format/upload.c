@@ -3,8 +3,8 @@
  * Happy path: the store pulls the segment batch by batch through the segment checker, so the file
  * is read once, and what is checked is what is sent. The indexes and the manifest follow.
  *
- * Failure modes: a damaged batch ends the put before the object exists. The indexes and the
- * manifest are prepared first, so a problem with them costs no upload. */
+ * Failure modes: a damaged batch ends the put before the object exists. The indexes
+ * are prepared first, so a problem with them costs no upload. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -160,8 +160,6 @@ enum err remote_objects_copy(const struct remote_call *call, const struct remote
                                     text);
     }
     e = e == ERR_NONE ? encode_indexes(upload, &manifest, &indexes, text) : e;
-    e = e == ERR_NONE ? remote_manifest_format(&manifest, &wrapped, upload, &epochs, &json, text)
-                      : e;
     if (e == ERR_NONE) {
         e = put_log(call, keys[REMOTE_OBJECT_LOG], upload, &manifest, &epochs, file_failed, text);
     }
@@ -169,6 +167,13 @@ enum err remote_objects_copy(const struct remote_call *call, const struct remote
         e = object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_INDEXES], indexes.data,
                                    indexes.size, text);
     }
+    for (enum remote_object i = 0; e == ERR_NONE && i < REMOTE_OBJECT_MANIFEST; i++) {
+        struct object_stat stat = {0};
+        e = object_store_stat(&call->objects, keys[i], &stat, text);
+        manifest.store_checksums[i] = stat.checksum;
+    }
+    e = e == ERR_NONE ? remote_manifest_format(&manifest, &wrapped, upload, &epochs, &json, text)
+                      : e;
     if (e == ERR_NONE) {
         e = object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_MANIFEST], json.data,
                                    json.size, text);

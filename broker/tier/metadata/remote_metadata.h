@@ -39,7 +39,13 @@ enum remote_segment_state {
 };
 
 /* What this broker has found in its own object store since it started. */
-enum remote_presence { REMOTE_UNCHECKED, REMOTE_PRESENT, REMOTE_MISSING };
+enum remote_presence {
+    REMOTE_PRESENT, /* Nothing is known to be wrong. */
+    REMOTE_SUSPECT, /* The segment is to be read back. */
+    REMOTE_CORRUPT, /* Reading it has revealed damage. */
+    REMOTE_MISSING  /* An object is missing, or damaged in a way that shows without reading it all.
+                     */
+};
 
 struct remote_segment {
     struct uuid id;
@@ -59,6 +65,11 @@ struct remote_segment {
     bool is_recorded;
     uint8_t presence; /* enum remote_presence */
 };
+
+static inline bool remote_segment_is_damaged(const struct remote_segment *segment)
+{
+    return segment->presence >= REMOTE_CORRUPT;
+}
 
 /* Returns a deep copy in one allocation, for a job or a later callback. Free it with mem_free(). */
 struct remote_segment *remote_segment_clone(const struct remote_segment *segment);
@@ -108,14 +119,14 @@ struct remote_lineage {
 int64_t remote_segment_valid_end(const struct remote_segment *segment,
                                  struct remote_lineage lineage);
 /* Returns a COPY_FINISHED segment from which `offset` can be read, or NULL. Of several, it returns
- * one that is not REMOTE_MISSING, then a recorded one, then the one that reaches furthest.
+ * one that is not damaged, then a recorded one, then the one that reaches furthest.
  * *valid_end receives remote_segment_valid_end(): records and aborted transactions from there on
  * must not be used, and the next segment is the one for that offset. Takes logarithmic time. */
 const struct remote_segment *remote_log_find(const struct remote_log *log,
                                              struct remote_lineage lineage, int64_t offset,
                                              int64_t *valid_end);
 /* Like remote_log_find(), for a safe copy: a segment of a loaded log that is recorded, belongs to
- * the lineage entirely, and is not REMOTE_MISSING. */
+ * the lineage entirely, and is not damaged. */
 const struct remote_segment *remote_log_find_safe_copy(const struct remote_log *log,
                                                        struct remote_lineage lineage,
                                                        int64_t offset);
@@ -125,13 +136,19 @@ int64_t remote_log_covered_end(const struct remote_log *log, struct remote_linea
                                int64_t from_offset);
 /* Returns the offset below which records without a segment are known to have been deleted. */
 int64_t remote_log_deleted_end(const struct remote_log *log, struct remote_lineage lineage);
+/* Returns the segment with this id, or NULL. Takes linear time. */
+const struct remote_segment *remote_log_segment(const struct remote_log *log,
+                                                const struct uuid *id);
+/* Returns the lowest start offset above `offset` of any segment, or INT64_MAX. */
+int64_t remote_log_next_start(const struct remote_log *log, int64_t offset);
 /* Notes what this broker has found in the object store. Does nothing if the segment is unknown. */
 void remote_log_set_presence(const struct remote_log *log, const struct uuid *segment_id,
                              enum remote_presence presence);
 /* Returns the highest offset that remote_log_find() finds, or -1. */
 int64_t remote_log_highest_offset(const struct remote_log *log, struct remote_lineage lineage);
 /* Returns true if the replica loses no record without `segment`: each of its offsets is below
- * `log_start_offset`, outside the lineage, in the local log, or covered by other segments. */
+ * `log_start_offset`, outside the lineage, in the local log, or covered by other safe copies that
+ * are not suspect. */
 bool remote_segment_is_redundant(const struct remote_log *log, const struct remote_segment *segment,
                                  struct remote_lineage lineage, int64_t log_start_offset,
                                  int64_t local_log_start_offset);

@@ -210,6 +210,18 @@ struct stored_segment *remote_segments_find(const struct stored_log *log, const 
     return index < log->log.segment_count ? segment_at(log, index) : NULL;
 }
 
+const struct remote_segment *remote_log_segment(const struct remote_log *log, const struct uuid *id)
+{
+    size_t index = index_of(stored(log), id);
+    return index < log->segment_count ? log->segments[index] : NULL;
+}
+
+int64_t remote_log_next_start(const struct remote_log *log, int64_t offset)
+{
+    size_t index = count_up_to(log, offset);
+    return index < log->segment_count ? log->segments[index]->start_offset : INT64_MAX;
+}
+
 void remote_log_set_presence(const struct remote_log *log, const struct uuid *segment_id,
                              enum remote_presence presence)
 {
@@ -467,7 +479,8 @@ struct search {
 /* The objects of a segment that is not recorded may have been deleted unnoticed. */
 static int trust_of(const struct remote_segment *segment)
 {
-    return 2 * (segment->presence != REMOTE_MISSING) + segment->is_recorded;
+    return 4 * !remote_segment_is_damaged(segment) + 2 * (segment->presence != REMOTE_MISSING) +
+           segment->is_recorded;
 }
 
 /* Returns the finished segment that contains `offset` and reaches furthest. *end receives its valid
@@ -487,7 +500,8 @@ static const struct remote_segment *find_furthest(const struct remote_log *log,
         }
         int64_t valid_end = remote_segment_valid_end(segment, search->lineage);
         bool is_safe = segment->is_recorded && valid_end > segment->end_offset;
-        is_safe &= segment->presence != REMOTE_MISSING;
+        is_safe &= search->excluded != NULL ? segment->presence == REMOTE_PRESENT
+                                            : !remote_segment_is_damaged(segment);
         bool is_better = best == NULL || trust_of(best) == trust_of(segment)
                              ? valid_end > *end
                              : trust_of(segment) > trust_of(best) && valid_end > offset;

@@ -8,6 +8,9 @@
 
 #include "broker/tier/metadata/remote_metadata.h"
 
+/* A damaged length must not cause a huge download. No Produce request is this large by default. */
+enum { SCAN_BATCH_MAX_BYTES = 128 << 20 };
+
 /* A position between two batches of a segment. */
 struct scan_cursor {
     int64_t offset;              /* Batches that end at or below this offset are skipped. */

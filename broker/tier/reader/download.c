@@ -31,6 +31,17 @@ void reader_count_error(struct cached_segment *segment, const char *message)
     }
 }
 
+void reader_report_damage(const struct cached_segment *segment,
+                          const struct remote_segment *metadata, enum err error,
+                          const char *message)
+{
+    const struct remote_reader_config *config = &segment->reader->config;
+    if (error == ERR_NOT_FOUND || error == ERR_CORRUPT) {
+        struct remote_location location = segment_cache_location(segment, metadata);
+        config->found_damage(config->ctx, &location, error, message);
+    }
+}
+
 void *download_new(size_t size, const struct stream *stream, const struct env_task_ops *ops)
 {
     struct download *download = env_task_new(size, &stream->segment->reader->tasks, ops);

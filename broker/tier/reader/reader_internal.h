@@ -80,8 +80,7 @@ struct cached_segment {
     char *topic;
     struct remote_segment *metadata;
     struct remote_manifest *manifest;
-    bool is_loading;     /* A job loads the manifest, an index or aborted transactions. */
-    bool lacks_manifest; /* The last load did not find it in the store. */
+    bool is_loading; /* A job loads the manifest, an index or aborted transactions. */
     bool has_offset_index;
     bool has_time_index;
     struct segment_index index; /* Only some of the entries. */
@@ -153,7 +152,7 @@ struct stream {
     bool has_missed;
     bool awaits_aborted;
     enum err error;
-    char *error_text; /* NULL once a call has reported the error. */
+    char *error_text; /* NULL unless a waiting client has yet to receive the error. */
     int64_t retry_ms;
 };
 
@@ -211,6 +210,10 @@ void reader_notify(const struct cached_segment *segment);
 bool reader_may_warn(struct remote_reader *reader);
 /* Counts a problem with the segment, and logs it at a limited rate. */
 void reader_count_error(struct cached_segment *segment, const char *message);
+/* Calls `found_damage` if `error` shows damage of `metadata`, a segment of the same partition. */
+void reader_report_damage(const struct cached_segment *segment,
+                          const struct remote_segment *metadata, enum err error,
+                          const char *message);
 /* Allocates a struct of `size` bytes that begins with a struct download. The caller fills in the
  * rest and submits it. Its `finished` callback must end with download_end(). */
 void *download_new(size_t size, const struct stream *stream, const struct env_task_ops *ops);

@@ -6,6 +6,7 @@ enum {
     SWEEP_INTERVAL_MS = 500,
     IDLE_MS = 10000,    /* An idle stream has no share of the cache, and downloads nothing. */
     EXPIRY_MS = 300000, /* The default of max.poll.interval.ms. */
+    ERROR_EXPIRY_MS = 2000,
     CACHE_BYTES_PER_IDLE_STREAM = 4096,
     SEGMENTS_AHEAD = 4,
     SEGMENTS_AHEAD_SHARE_BYTES = 4 << 20,
@@ -165,23 +166,26 @@ static struct stream *find_stream(const struct cached_segment *segment,
     return NULL;
 }
 
-/* Returns the stream's error once, and otherwise ERR_BUSY. */
+static void forget_error(struct stream *stream)
+{
+    mem_free(stream->error_text);
+    stream->error_text = NULL;
+    stream->error = ERR_NONE;
+}
+
+/* Returns the stream's error once, unless the client has stopped waiting meanwhile, and otherwise
+ * ERR_BUSY. */
 static enum err wait_for(struct stream *stream, struct err_text *text)
 {
-    if (stream->error_text != NULL) {
+    int64_t now_ms = env_now_ms(stream->segment->reader->env);
+    if (stream->error_text != NULL && now_ms < stream->retry_ms + ERROR_EXPIRY_MS) {
         err_set(text, "%s", stream->error_text);
         mem_free(stream->error_text);
         stream->error_text = NULL;
         return stream->error;
     }
-    if (stream->error != ERR_NONE && env_now_ms(stream->segment->reader->env) >= stream->retry_ms) {
-        stream->error = ERR_NONE;
-        if (stream->awaits_aborted && !stream->segment->is_loading) {
-            /* The source may have been replaced by a segment of another leader. */
-            mem_free(stream->segment->aborted_source);
-            stream->segment->aborted_source = NULL;
-            schedule_sweep(stream->segment->reader, 0);
-        }
+    if (stream->error != ERR_NONE && now_ms >= stream->retry_ms) {
+        forget_error(stream);
     }
     stream->has_missed = true;
     fairness_set_active(stream, true);
@@ -204,9 +208,6 @@ static enum err find_aborted(struct stream *stream, const struct remote_range *r
             schedule_sweep(segment->reader, 0);
             return ERR_BUSY;
         }
-        if (segment->aborted_source != NULL) {
-            return wait_for(stream, text);
-        }
         const struct remote_segment *source =
             segment->aborted_end_offset < 0
                 ? segment->metadata
@@ -214,6 +215,14 @@ static enum err find_aborted(struct stream *stream, const struct remote_range *r
                                   &valid_end);
         if (source == NULL) {
             return report_gap(segment->reader, range->log, segment->aborted_end_offset, text);
+        }
+        if (segment->aborted_source != NULL) {
+            if (segment->is_loading || uuid_equal(&source->id, &segment->aborted_source->id)) {
+                return wait_for(stream, text);
+            }
+            mem_free(segment->aborted_source); /* Another copy has replaced it. */
+            segment->aborted_source = NULL;
+            forget_error(stream);
         }
         if (source->txn_index_is_empty) {
             segment->aborted_end_offset = valid_end;
@@ -391,18 +400,6 @@ static enum err read_segment(struct cached_segment *segment,
     return ERR_NONE;
 }
 
-/* Returns true if the segment has just been marked as missing. The caller then chooses again, since
- * another leader may have copied the same records. */
-static bool mark_if_missing(const struct cached_segment *segment, const struct remote_range *range,
-                            const struct remote_segment *metadata)
-{
-    bool is_new = segment->lacks_manifest && metadata->presence != REMOTE_MISSING;
-    if (is_new) {
-        remote_log_set_presence(range->log, &metadata->id, REMOTE_MISSING);
-    }
-    return is_new;
-}
-
 enum err remote_read(struct remote_reader *reader, const struct remote_requester *requester,
                      const struct remote_range *range, struct remote_read *read,
                      struct err_text *text)
@@ -421,9 +418,6 @@ enum err remote_read(struct remote_reader *reader, const struct remote_requester
             break;
         }
         struct cached_segment *segment = segment_cache_get(reader, range, metadata);
-        if (mark_if_missing(segment, range, metadata)) {
-            continue;
-        }
         error = read_segment(segment, requester, range, valid_end, read, text);
         if (error != ERR_NOT_FOUND) {
             break;
@@ -456,7 +450,7 @@ static const struct remote_segment *find_by_time(const struct remote_range *rang
         }
         *valid_end = remote_segment_valid_end(segment, range->lineage);
         if (*valid_end > search->from_offset && segment->max_timestamp_ms >= search->timestamp_ms) {
-            return segment->presence != REMOTE_MISSING
+            return !remote_segment_is_damaged(segment)
                        ? segment
                        : remote_log_find(log, range->lineage, search->from_offset, valid_end);
         }
@@ -513,9 +507,7 @@ enum err remote_find(struct remote_reader *reader, const struct remote_requester
         const struct remote_segment *metadata = find_by_time(range, search, &valid_end);
         if (metadata != NULL) {
             struct cached_segment *segment = segment_cache_get(reader, range, metadata);
-            if (!mark_if_missing(segment, range, metadata)) {
-                error = search_segment(segment, requester, range, valid_end, search, text);
-            }
+            error = search_segment(segment, requester, range, valid_end, search, text);
         } else if (search->from_offset < range->end_offset) {
             error = report_gap(reader, range->log, search->from_offset, text);
         }

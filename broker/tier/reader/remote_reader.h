@@ -5,9 +5,9 @@
  * A download belongs to the reader and not to a request, so it continues after a Fetch has timed
  * out. The reader downloads ahead of a client that reads in order, and checks every batch.
  *
- * Failure modes: a failed download is reported by one call, and is repeated after a delay. When
- * memory, threads or the quota are short, principals take turns, then their clients, then each
- * client's partitions.
+ * Failure modes: a failed download is reported to the client that waited for it, and is repeated
+ * after a delay. When memory, threads or the quota are short, principals take turns, then their
+ * clients, then each client's partitions.
  *
  * Source: KIP-405, KIP-956; Kafka's RemoteLogManager.read and findOffsetByTimestamp. */
 #ifndef BROKER_TIER_READER_REMOTE_READER_H
@@ -18,6 +18,7 @@
 #include "broker/tier/metadata/remote_metadata.h"
 
 struct object_store;
+struct remote_location;
 struct remote_reader;
 struct remote_storage_config;
 
@@ -29,6 +30,10 @@ struct remote_reader_config {
      * remote_read() or remote_find(), and must not call them. */
     void (*ready)(void *ctx, const struct uuid *topic_id, int32_t partition);
     void (*download_failed)(void *ctx); /* The object store may be unavailable. */
+    /* A download has found an object of the segment missing (ERR_NOT_FOUND) or damaged
+     * (ERR_CORRUPT). Once its presence says so, reads use another copy if there is one. */
+    void (*found_damage)(void *ctx, const struct remote_location *location, enum err error,
+                         const char *message);
     void *ctx;
 };
 

@@ -283,7 +283,7 @@ static void on_indexes(void *task)
         segment->manifest = job->manifest;
         job->manifest = NULL;
     }
-    segment->lacks_manifest = job->download.error == ERR_NOT_FOUND;
+    reader_report_damage(segment, segment->metadata, job->download.error, job->download.text.text);
     if (job->download.error == ERR_NONE && job->needs_offsets) {
         if (job->index_error != ERR_NONE) {
             err_wrap(&job->index_text, "the segment is read from its start");
@@ -376,6 +376,7 @@ static void on_aborted(void *task)
 {
     struct aborted_download *job = task;
     struct cached_segment *segment = job->download.segment;
+    reader_report_damage(segment, job->source, job->download.error, job->download.text.text);
     if (job->download.error == ERR_NONE) {
         segment->reader->aborted_bytes += (int64_t)(job->aborted.count * sizeof(struct txn));
         if (segment->aborted.count == 0) {

@@ -17,9 +17,6 @@ enum {
     BLOCK_PREFERRED_BYTES = 1 << 20,
     READ_AHEAD_BLOCKS = 3,
     BLOCKS_PER_SHARE = 4,
-    /* A damaged length must not cause a huge download. No Produce request is this large by default.
-     */
-    BATCH_MAX_BYTES = 128 << 20,
     SEGMENT_OVERHEAD_BYTES = 1024, /* An estimate for the cached segment and its manifest. */
     LOOKUP_EXEMPT_BYTES = 2 << 20,
     FREE_STREAMS = 4,
@@ -185,8 +182,10 @@ void stream_fail(struct stream *stream, enum err error, const char *message)
 {
     stream->error = error == ERR_CORRUPT ? ERR_CORRUPT : ERR_IO;
     mem_free(stream->error_text);
-    stream->error_text = mem_strdup(message);
-    stream->retry_ms = env_now_ms(stream->segment->reader->env) + RETRY_MS;
+    /* A failed read-ahead is repeated as soon as the client asks for its records. */
+    stream->error_text = stream->has_missed ? mem_strdup(message) : NULL;
+    stream->retry_ms =
+        env_now_ms(stream->segment->reader->env) + (stream->has_missed ? RETRY_MS : 0);
     fairness_update(stream);
 }
 
@@ -235,6 +234,7 @@ static void handle_damage(struct stream *stream, struct check_job *job)
     } else if (stream->user.held_blocks == 0) {
         segment_cache_name_object(segment, segment->metadata, REMOTE_OBJECT_LOG, &job->text);
         reader_count_error(segment, job->text.text);
+        reader_report_damage(segment, segment->metadata, ERR_CORRUPT, job->text.text);
         stream_fail(stream, ERR_CORRUPT, job->text.text);
     }
     stream->passed_bytes = 0;
@@ -334,6 +334,8 @@ static void on_downloaded(void *task)
             block->bytes = slice_of(job->bytes, job->headroom_bytes, (size_t)job->size);
             check_next_block(stream);
         } else {
+            reader_report_damage(stream->segment, stream->segment->metadata, job->download.error,
+                                 job->download.text.text);
             stream->passed_bytes = 0; /* No read-ahead until the client needs this block. */
             stream_drop_from(block);
             if (stream->user.held_blocks == 0) {
@@ -496,14 +498,14 @@ struct stream *stream_new(struct cached_segment *segment, const struct remote_re
         return NULL;
     }
     struct stream *stream = mem_alloc(sizeof *stream);
-    *stream =
-        (struct stream){.segment = segment,
-                        .scheduler_client = scheduler_client_ref(requester->client),
-                        .max_batch_bytes = larger_of(BATCH_MAX_BYTES, range->max_message_bytes),
-                        .timestamp_ms = timestamp_ms,
-                        .match.offset = -1,
-                        .offset = offset,
-                        .cursor = scan_cursor_at_start(segment->metadata, offset)};
+    *stream = (struct stream){.segment = segment,
+                              .scheduler_client = scheduler_client_ref(requester->client),
+                              .max_batch_bytes =
+                                  larger_of(SCAN_BATCH_MAX_BYTES, range->max_message_bytes),
+                              .timestamp_ms = timestamp_ms,
+                              .match.offset = -1,
+                              .offset = offset,
+                              .cursor = scan_cursor_at_start(segment->metadata, offset)};
     list_init(&stream->blocks);
     list_init(&stream->node);
     list_push(&segment->streams, &stream->segment_node);

@@ -69,9 +69,14 @@ static const struct damaged_range *choose_range(struct action_plan *plan,
     char first[TEXT_MAX];
     char second[TEXT_MAX];
     const struct damaged_range *best = NULL;
+    bool is_remote = false;
     struct damage_cursor at = {0};
     for (const struct damaged_range *r; (r = damage_next(m, &at)) != NULL;) {
         if (!is_requested(spec, r)) {
+            continue;
+        }
+        if (r->segment_offset < 0) {
+            is_remote = true;
             continue;
         }
         if (best != NULL && !damage_overlaps(r, best)) {
@@ -83,7 +88,10 @@ static const struct damaged_range *choose_range(struct action_plan *plan,
         }
         best = best == NULL || is_better_target(r, best, leader) ? r : best;
     }
-    if (best == NULL) {
+    if (best == NULL && is_remote) {
+        text_add(plan->notice, "Cannot skip: the range is in remote storage. Restore its objects, "
+                               "move the consumers past it, or delete all records up to its end.");
+    } else if (best == NULL) {
         text_add(plan->notice, "Cannot skip: no running replica reports damage %s.%s",
                  *(const int64_t *)spec->data == MODEL_NONE ? "in this partition"
                                                             : "at this offset",
@@ -100,7 +108,7 @@ static const struct damaged_range *find_overlap(const struct model *m, int32_t b
 {
     struct damage_cursor at = {0};
     for (const struct damaged_range *r; (r = damage_next(m, &at)) != NULL;) {
-        if (r->broker == broker && damage_overlaps(r, range)) {
+        if (r->broker == broker && r->segment_offset >= 0 && damage_overlaps(r, range)) {
             return r;
         }
     }

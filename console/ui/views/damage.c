@@ -54,7 +54,7 @@ static void file_value(const struct row *row, struct cell *c)
     const struct model_dir *d = row->owner;
     text_add(path, "%s/%s-%d/%020lld.log", d->path, r->topic, (int)r->partition,
              (long long)r->segment_offset);
-    cell_text(c, path);
+    cell_text(c, r->segment_offset < 0 ? "remote storage" : path);
 }
 
 static const struct column columns[] = {

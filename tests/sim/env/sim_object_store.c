@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/env/object_store.h"
+#include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "tests/sim/env/sim_internal.h"
 
@@ -14,6 +15,7 @@ static const char *const op_names[SIM_STORE_OPS] = {"store-put", "store-get", "s
 struct sim_object {
     char *key;
     struct bytes content;
+    uint32_t checksum; /* As in S3, it is computed when the object is written. */
 };
 
 struct sim_upload {
@@ -76,6 +78,7 @@ void sim_store_put(struct sim *sim, const char *key, const void *data, size_t si
     struct sim_object object = {.key = mem_strdup(key)};
     if (size > 0) {
         bytes_append(&object.content, data, size);
+        object.checksum = crc32c(data, size);
     }
     sim_store_remove(sim, object.key);
     size_t i = lower_bound(bucket, object.key);
@@ -291,12 +294,17 @@ static enum err get(const struct object_call *call, const char *key, int64_t at,
     return error;
 }
 
-static enum err get_size(const struct object_call *call, const char *key, int64_t *size,
-                         struct err_text *text)
+static enum err stat_object(const struct object_call *call, const char *key,
+                            struct object_stat *stat, struct err_text *text)
 {
     const struct bytes *content = NULL;
     enum err error = find(call, SIM_STORE_SIZE, key, &content, text);
-    *size = error == ERR_NONE ? (int64_t)content->size : 0;
+    *stat = (struct object_stat){0};
+    if (error == ERR_NONE) {
+        const struct sim_object *object =
+            &sim_of(call)->bucket->objects[lower_bound(sim_of(call)->bucket, key)];
+        *stat = (struct object_stat){(int64_t)content->size, object->checksum};
+    }
     return error;
 }
 
@@ -331,7 +339,7 @@ struct object_store *sim_store_open(struct env *env, const struct object_store_c
 {
     static const struct object_store_ops ops = {.put = put,
                                                 .get = get,
-                                                .size = get_size,
+                                                .stat = stat_object,
                                                 .remove = remove_object,
                                                 .abort_uploads = abort_uploads,
                                                 .close = close_store};

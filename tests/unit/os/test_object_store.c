@@ -76,9 +76,9 @@ static void expect_range(int64_t at, size_t size, size_t expected_size)
 
 static void expect_missing(void)
 {
-    int64_t size = 0;
+    struct object_stat stat;
     struct bytes out = {0};
-    assert_int_equal(object_store_size(&call, object_key, &size, &text), ERR_NOT_FOUND);
+    assert_int_equal(object_store_stat(&call, object_key, &stat, &text), ERR_NOT_FOUND);
     assert_int_equal(object_store_get(&call, object_key, 5, 5, &out, &text), ERR_NOT_FOUND);
     assert_non_null(strstr(text.text, object_key));
     assert_non_null(strstr(text.text, call.store->location));
@@ -91,10 +91,10 @@ static void objects_of_every_size_are_stored(void **state)
     (void)state;
     const int64_t sizes[] = {100, 0, 1, (int64_t)5 * MIB, LARGE_BYTES};
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
-        int64_t size = -1;
+        struct object_stat stat;
         expect_success(put(sizes[i], (struct generator){0}));
-        expect_success(object_store_size(&call, object_key, &size, &text));
-        assert_int_equal(size, sizes[i]);
+        expect_success(object_store_stat(&call, object_key, &stat, &text));
+        assert_int_equal(stat.size, sizes[i]);
         expect_range(0, (size_t)size + 1, (size_t)size);
         expect_range(size, 10, 0);
         expect_range(size + 1, 10, 0);
@@ -167,9 +167,9 @@ static void a_long_key_keeps_its_end_and_the_remedy(void **state)
 {
     (void)state;
     char key[OBJECT_KEY_MAX_BYTES];
-    int64_t size = 0;
+    struct object_stat stat;
     snprintf(key, sizeof key, "%0200d/%0200d/%0200d/7/end.log", 1, 2, 3);
-    assert_int_equal(object_store_size(&call, key, &size, &text), ERR_NOT_FOUND);
+    assert_int_equal(object_store_stat(&call, key, &stat, &text), ERR_NOT_FOUND);
     assert_non_null(strstr(text.text, "/7/end.log in "));
     assert_non_null(strstr(text.text, "deletes "));
 }
@@ -185,13 +185,13 @@ static void a_part_of_a_key_may_be_longer_than_a_file_name(void **state)
     }
     for (size_t i = 0; i < 2; i++) {
         struct bytes out = {0};
-        int64_t size = 0;
+        struct object_stat stat;
         expect_success(object_store_get(&call, keys[i], 0, 9, &out, &text));
         assert_int_equal(out.size, i + 1);
         bytes_free(&out);
         expect_success(object_store_abort_uploads(&call, keys[i], &text));
         expect_success(object_store_delete(&call, keys[i], &text));
-        assert_int_equal(object_store_size(&call, keys[i], &size, &text), ERR_NOT_FOUND);
+        assert_int_equal(object_store_stat(&call, keys[i], &stat, &text), ERR_NOT_FOUND);
     }
 }
 
@@ -213,8 +213,8 @@ static void a_missing_directory_is_not_a_missing_object(void **state)
 {
     (void)state;
     struct object_call unmounted = {directory_store_open("/nonexistent/nfs"), call.fs, NULL};
-    int64_t size = 0;
-    assert_int_equal(object_store_size(&unmounted, object_key, &size, &text), ERR_INVALID);
+    struct object_stat stat;
+    assert_int_equal(object_store_stat(&unmounted, object_key, &stat, &text), ERR_INVALID);
     assert_int_equal(object_store_delete(&unmounted, object_key, &text), ERR_INVALID);
     assert_int_equal(object_store_put_bytes(&unmounted, object_key, "x", 1, &text), ERR_INVALID);
     assert_int_equal(object_store_check(&unmounted, object_key, &text), ERR_INVALID);

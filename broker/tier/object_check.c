@@ -1,0 +1,142 @@
+/* Checks the objects of one remote segment.
+ *
+ * Happy path: the manifest gives the sizes of the other objects and their checksums in the store.
+ * The small indexes are read too, because nothing else confirms the manifest's entries for them.
+ *
+ * Failure modes: a store that fails proves nothing about the segment. */
+#include <sys/param.h>
+
+#include "broker/tier/reader/batch_scan.h"
+#include "broker/tier/tier_internal.h"
+
+enum { BLOCK_BYTES = 4 << 20 };
+
+struct object_check {
+    struct env_task task;
+    struct tier *tier;
+    struct remote_segment *segment;
+    struct remote_location location;
+    enum check_depth depth;
+    struct batch_visitor visitor;
+    object_check_done *done;
+    void *ctx;
+    bool was_rewritten;
+    bool was_read;
+    enum err error;
+    struct err_text text;
+};
+
+enum err object_check_batches(const struct remote_call *call,
+                              const struct remote_location *location,
+                              const struct remote_segment *segment,
+                              const struct remote_manifest *manifest, struct batch_visitor visitor,
+                              struct err_text *text)
+{
+    int32_t unit = remote_manifest_alignment(manifest);
+    int32_t block_bytes = MAX(BLOCK_BYTES / unit, 1) * unit;
+    struct scan_cursor cursor = scan_cursor_at_start(segment, segment->start_offset);
+    struct bytes data = {0};
+    enum err e = ERR_NONE;
+    for (int32_t at = 0; e == ERR_NONE && at < segment->size_bytes;) {
+        int32_t size = MIN(block_bytes, segment->size_bytes - at);
+        e = remote_objects_read_log(call, location, manifest, at, size, &data, text);
+        if (e != ERR_NONE) {
+            break;
+        }
+        at += size;
+        struct batch_scan scan = {.segment = segment,
+                                  .max_batch_bytes =
+                                      MAX(SCAN_BATCH_MAX_BYTES, visitor.max_message_bytes),
+                                  .timestamp_ms = -1,
+                                  .cursor = cursor};
+        e = batch_scan_run(&scan, data.data, data.size, text);
+        if (visitor.each != NULL) {
+            visitor.each(visitor.ctx,
+                         (struct slice){NULL, data.data + scan.batches_at, scan.batches_bytes});
+        }
+        size_t passed = (size_t)(scan.cursor.position - cursor.position);
+        data.size -= passed;
+        memmove(data.data, data.data + passed, data.size);
+        cursor = scan.cursor;
+    }
+    bytes_free(&data);
+    return e;
+}
+
+static enum err read_indexes(struct object_check *check, const struct remote_call *call,
+                             const struct remote_manifest *manifest, enum remote_index first,
+                             enum remote_index last)
+{
+    enum err e = ERR_NONE;
+    for (enum remote_index i = first; e == ERR_NONE && i <= last; i++) {
+        struct bytes index = {0};
+        e = remote_objects_read_index(call, &check->location, manifest, i, &index, &check->text);
+        bytes_free(&index);
+    }
+    return e;
+}
+
+static void check_run(void *ctx, struct env_fs *fs)
+{
+    struct object_check *check = ctx;
+    struct remote_call call = {{.store = check->tier->store, .fs = fs}, &check->tier->storage};
+    const struct remote_location *at = &check->location;
+    struct err_text *text = &check->text;
+    struct remote_manifest *manifest = NULL;
+    enum err e =
+        remote_objects_read_manifest(&call, at, check->segment->size_bytes, &manifest, text);
+    e = e == ERR_NONE ? remote_objects_check(&call, at, manifest, &check->was_rewritten, text) : e;
+    if (e == ERR_NONE) {
+        e = read_indexes(check, &call, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
+                         REMOTE_INDEX_TRANSACTION);
+    }
+    if (e == ERR_NONE && check->depth >= (check->was_rewritten ? CHECK_REWRITTEN : CHECK_CONTENT)) {
+        check->was_read = true;
+        e = read_indexes(check, &call, manifest, REMOTE_INDEX_OFFSET, REMOTE_INDEX_TIME);
+    }
+    if (e == ERR_NONE && check->was_read) {
+        e = object_check_batches(&call, at, check->segment, manifest, check->visitor, text);
+    }
+    remote_manifest_free(manifest);
+    check->error = e;
+}
+
+static void check_finished(void *ctx)
+{
+    struct object_check *check = ctx;
+    enum err e = check->error;
+    bool is_damage = e == ERR_NOT_FOUND || e == ERR_CORRUPT || e == ERR_UNSUPPORTED;
+    if (is_damage) {
+        remote_damage_record(check->tier, &check->location,
+                             check->was_read ? REMOTE_CORRUPT : REMOTE_MISSING, check->text.text);
+    } else if (e != ERR_NONE) {
+        tier_note_store_error(check->tier);
+    } else if (check->was_rewritten && !check->was_read) {
+        remote_damage_record(check->tier, &check->location, REMOTE_SUSPECT, NULL);
+    } else if (check->was_read || check->segment->presence == REMOTE_MISSING) {
+        remote_damage_record(check->tier, &check->location, REMOTE_PRESENT, NULL);
+    }
+    check->done(check->ctx, e, is_damage, &check->text);
+}
+
+static void check_release(void *ctx)
+{
+    mem_free(((struct object_check *)ctx)->segment);
+}
+
+void object_check_start(const struct tiered_partition *partition,
+                        const struct remote_segment *segment, enum check_depth depth,
+                        object_check_done *done, void *ctx)
+{
+    static const struct env_task_ops ops = {check_run, check_finished, check_release};
+    struct tier *tier = partition->tier;
+    struct object_check *check = env_task_new(sizeof *check, &tier->tasks, &ops);
+    check->tier = tier;
+    check->segment = remote_segment_clone(segment);
+    check->location = tier_locate(partition->remote, check->segment);
+    check->visitor.max_message_bytes = log_configuration(partition->log)->max_message_bytes;
+    check->depth = depth;
+    check->done = done;
+    check->ctx = ctx;
+    tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &check->task);
+}

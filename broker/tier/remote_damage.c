@@ -1,0 +1,169 @@
+/* Lists the offsets of a replica that should be in remote storage, but have no intact copy there.
+ *
+ * Happy path: a damaged segment no longer counts as a copy, so the leader copies its records again,
+ * under a new segment id. If the leader does not, a follower that has the records does.
+ *
+ * Failure modes: what a broker finds is neither shared nor saved, because it may have another store
+ * than the other brokers. For the same reason, a damaged segment stays until retention passes it.
+ */
+#include <sys/param.h>
+
+#include "broker/log/repair/damage.h"
+#include "broker/tier/tier_internal.h"
+
+enum {
+    RANGES_MAX = 100,
+    WARNINGS_PER_INTERVAL = 10,
+    /* In task intervals. A follower with a wrong store must be reported for long enough to be
+       noticed. */
+    FOLLOWER_WAIT_INTERVALS = 10
+};
+
+void remote_damage_record(struct tier *tier, const struct remote_location *location,
+                          enum remote_presence presence, const char *cause)
+{
+    struct tiered_partition *partition =
+        tier_find_partition(tier, &location->topic_id, location->partition);
+    const struct remote_segment *segment =
+        partition != NULL ? remote_log_segment(partition->remote, &location->segment_id) : NULL;
+    if (segment == NULL || segment->state != REMOTE_COPY_FINISHED ||
+        segment->presence == presence ||
+        (presence == REMOTE_SUSPECT && remote_segment_is_damaged(segment))) {
+        return;
+    }
+    bool was_damaged = remote_segment_is_damaged(segment);
+    remote_log_set_presence(partition->remote, &segment->id, presence);
+    tiered_partition_wake(partition);
+    if (was_damaged != remote_segment_is_damaged(segment)) {
+        char id[UUID_TEXT_BYTES];
+        (void)logger_limit_is_first(&tier->damage_warning, env_now_ms(tier->env),
+                                    TIER_WARNING_INTERVAL_MS);
+        enum logger_level level = was_damaged ? LOGGER_INFO : LOGGER_WARN;
+        tier_log_line(
+            partition, tier->damage_warning.count <= WARNINGS_PER_INTERVAL ? level : LOGGER_DEBUG,
+            "remote segment %s with offsets %lld to %lld is %s%s", uuid_format(&segment->id, id),
+            (long long)segment->start_offset, (long long)segment->end_offset,
+            was_damaged ? "intact again" : "damaged, and is copied again if a replica has it: ",
+            was_damaged ? "" : cause);
+    }
+}
+
+static int64_t first_watched_offset(const struct tiered_partition *partition)
+{
+    return partition->was_leader ? log_start(partition->log) : log_local_start(partition->log);
+}
+
+const struct remote_segment *tier_next_segment(const struct tiered_partition *partition,
+                                               int64_t *offset)
+{
+    struct remote_lineage lineage = tier_lineage(partition);
+    for (*offset = MAX(*offset, first_watched_offset(partition)); *offset < lineage.end_offset;
+         *offset = remote_log_next_start(partition->remote, *offset)) {
+        const struct remote_segment *segment =
+            remote_log_find(partition->remote, lineage, *offset, offset);
+        if (segment != NULL) {
+            return segment;
+        }
+    }
+    return NULL;
+}
+
+/* Adds the ranges within [offset, end_offset), and returns the new count. */
+static size_t find_ranges(const struct tiered_partition *partition, int64_t offset,
+                          int64_t end_offset, enum log_damage_state state,
+                          struct log_damage *ranges, size_t count)
+{
+    const struct remote_log *remote = partition->remote;
+    struct remote_lineage lineage = tier_lineage(partition);
+    int64_t deleted_end = remote_log_deleted_end(remote, lineage);
+    size_t first = count;
+    for (int64_t next = 0; offset < end_offset && count - first < RANGES_MAX; offset = next) {
+        const struct remote_segment *segment = remote_log_find(remote, lineage, offset, &next);
+        if (segment != NULL && !remote_segment_is_damaged(segment)) {
+            continue;
+        }
+        next = MIN(segment != NULL ? next : INT64_MAX, remote_log_next_start(remote, offset));
+        next = MIN(next, end_offset);
+        if (segment == NULL && offset < deleted_end) {
+            next = MIN(next, deleted_end);
+            continue;
+        }
+        if (count == first || ranges[count - 1].next_offset < offset) {
+            ranges[count++] = (struct log_damage){
+                .first_offset = offset, .segment_base_offset = -1, .state = state};
+        }
+        ranges[count - 1].next_offset = next;
+        ranges[count - 1].size += segment != NULL ? segment->size_bytes : 0;
+    }
+    return count;
+}
+
+static void set_ranges(struct tiered_partition *partition, struct log_damage *ranges, size_t count)
+{
+    struct remote_damage *damage = &partition->damage;
+    bool has_changed = count != damage->count;
+    for (size_t i = 0, k = 0; i < count; i++) {
+        while (k < damage->count && damage->ranges[k].first_offset < ranges[i].first_offset) {
+            k++;
+        }
+        const struct log_damage *old = k < damage->count ? &damage->ranges[k] : NULL;
+        bool is_known = old != NULL && old->first_offset == ranges[i].first_offset &&
+                        old->next_offset == ranges[i].next_offset && old->state == ranges[i].state;
+        ranges[i].found_ms = is_known ? old->found_ms : env_wall_ms(partition->tier->env);
+        has_changed |= !is_known;
+    }
+    if (has_changed) {
+        mem_free(damage->ranges);
+        damage->ranges = count > 0 ? mem_dup(ranges, count * sizeof *ranges) : NULL;
+        damage->count = count;
+        partition->tier->damage_events++;
+        if (partition->log != NULL) {
+            partition->ops->status_changed(partition->replica);
+        }
+    }
+}
+
+void remote_damage_review(struct tiered_partition *partition)
+{
+    struct tier *tier = partition->tier;
+    struct log_damage ranges[2 * RANGES_MAX];
+    size_t lost = 0;
+    size_t count = 0;
+    if (partition->log != NULL && partition->is_synced && remote_log_is_loaded(partition->remote)) {
+        int64_t local_start = log_local_start(partition->log);
+        lost = find_ranges(partition, first_watched_offset(partition), local_start,
+                           LOG_DAMAGE_NO_COPY, ranges, 0);
+        count = find_ranges(partition, local_start, partition->summary.end_offset,
+                            LOG_DAMAGE_REPAIRING, ranges, lost);
+    }
+    if (count > lost && partition->damage.repair_offset < 0) {
+        /* The random part keeps the followers from all making a copy. */
+        int64_t interval_ms = MIN(INT32_MAX, settings_long(tier->config.settings->values,
+                                                           "remote.log.manager.task.interval.ms"));
+        int64_t intervals =
+            FOLLOWER_WAIT_INTERVALS + (int64_t)(env_random(tier->env) % FOLLOWER_WAIT_INTERVALS);
+        partition->damage.repair_after_ms = env_now_ms(tier->env) + intervals * interval_ms;
+    }
+    partition->damage.repair_offset = count > lost ? ranges[lost].first_offset : -1;
+    set_ranges(partition, ranges, count);
+}
+
+bool remote_damage_overlaps(const struct tiered_partition *partition,
+                            const struct remote_segment *segment)
+{
+    for (size_t i = 0; i < partition->damage.count; i++) {
+        const struct log_damage *range = &partition->damage.ranges[i];
+        if (range->first_offset <= segment->end_offset &&
+            range->next_offset > segment->start_offset) {
+            return true;
+        }
+    }
+    return false;
+}
+
+size_t tiered_partition_damage(const struct tiered_partition *partition,
+                               const struct log_damage **ranges)
+{
+    *ranges = partition != NULL ? partition->damage.ranges : NULL;
+    return partition != NULL ? partition->damage.count : 0;
+}

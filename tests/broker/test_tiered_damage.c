@@ -1,0 +1,318 @@
+/* Damage to the objects and the local files of a tiered log. The expected results are the promises
+ * of broker/docs/tiered-storage.md; Kafka neither checks nor repairs remote segments. */
+#include "broker/log/repair/damage.h"
+#include "broker/server/server_internal.h"
+#include "broker/tier/tier_internal.h"
+#include "tests/broker/tiered_fixture.h"
+#include "tests/broker/transaction_fixture.h"
+
+enum { SEGMENT = TIERED_SEGMENT_RECORDS, OBJECTS = OBJECTS_PER_SEGMENT, RECORDS = 3 * SEGMENT + 1 };
+/* The store's checksum changes with OVERWRITE, but not with FLIP. */
+enum object_fault { REMOVE, CUT, OVERWRITE, FLIP };
+
+#define SCRUBBING "log.scrubber.backoff.ms=500"
+#define SECOND_SEGMENT "/00000000000000000005-"
+
+static struct log *log_of(struct three_brokers *t, int32_t id)
+{
+    return replica_log(brokers_replica(t, id, "t"));
+}
+
+/* Three segments have been copied, and every replica still has them. */
+static struct three_brokers *cluster_with_copies(int count, const char *setting, const char *other_setting)
+{
+    struct three_brokers *t = tiered_brokers_new(1, count, (const char *[]){setting, other_setting, NULL});
+    tiered_create_topic(t, "t");
+    brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
+    brokers_produce(t, "t", RECORDS);
+    tiered_await_objects(t, 3 * OBJECTS);
+    brokers_run(t, 500);
+    return t;
+}
+
+static void delete_local_segments(struct three_brokers *t, int32_t id)
+{
+    brokers_set_topic_config(t, "t", "local.retention.bytes", "1");
+    tiered_await_local_start(t, id, "t", 3 * SEGMENT);
+}
+
+static void damage_object(struct three_brokers *t, const char *suffix, enum object_fault fault)
+{
+    char *key = mem_strdup(tiered_find_object(t, SECOND_SEGMENT, suffix));
+    struct bytes *content = sim_store_peek(t->sim, key);
+    content->data[content->size - 1] ^= 1;
+    content->size -= fault == CUT;
+    if (fault == REMOVE) {
+        sim_store_remove(t->sim, key);
+    } else if (fault == OVERWRITE) {
+        sim_store_put(t->sim, key, content->data, content->size);
+    }
+    mem_free(key);
+}
+
+/* Returns the ranges in the broker's DescribeLogDirs response, as "FIRST-NEXT:STATE ". */
+static const char *reported(struct three_brokers *t, int32_t id)
+{
+    static char text[256];
+    struct arena arena = {0};
+    struct raw_conn *conn = raw_conn_new(brokers_get(t, id));
+    struct describe_log_dirs_request request = {.topics.count = -1, .include_integrity = true};
+    const struct describe_log_dirs_response *out = raw_conn_call(conn, WIRE_DESCRIBE_LOG_DIRS, 4, &request, &arena);
+    text[0] = '\0';
+    for (int32_t i = 0; i < out->results.count; i++) {
+        const struct describe_log_dirs_response_integrity *dir = out->results.items[i].integrity;
+        for (int32_t k = 0; k < dir->damaged_ranges.count; k++) {
+            const struct describe_log_dirs_response_damaged_range *r = &dir->damaged_ranges.items[k];
+            snprintf(text + strlen(text), sizeof text - strlen(text), "%d-%d:%d ", (int)r->first_offset, (int)r->next_offset, r->state);
+        }
+    }
+    raw_conn_free(conn);
+    arena_free(&arena);
+    return text;
+}
+
+static void a_damaged_object_is_replaced_before_the_local_copy_goes(void **state)
+{
+    (void)state;
+    static const char *const suffixes[] = {".log", ".indexes", ".rsm-manifest"};
+    for (int i = 0; i < OBJECTS * (FLIP + 1); i++) {
+        enum object_fault fault = (enum object_fault)(i / OBJECTS);
+        struct three_brokers *t = cluster_with_copies(ONE_BROKER, fault == FLIP ? "remote.log.scrubber.read.max.bytes.per.day=1000000" : NULL, NULL);
+        damage_object(t, suffixes[i % OBJECTS], fault);
+        delete_local_segments(t, 1);
+        assert_int_equal(sim_store_totals(t->sim).objects, 4 * OBJECTS - (fault == REMOVE));
+        brokers_kill(t, 1);
+        brokers_start(t, 1);
+        brokers_run(t, 2000);
+        assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
+        assert_string_equal(reported(t, 1), "");
+        three_brokers_free(t);
+    }
+}
+
+static void a_changed_checksum_alone_is_no_damage(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_copies(ONE_BROKER, SCRUBBING, NULL);
+    damage_object(t, ".log", OVERWRITE);
+    damage_object(t, ".log", FLIP);
+    brokers_run(t, 10000);
+    delete_local_segments(t, 1);
+    assert_int_equal(sim_store_totals(t->sim).objects, 3 * OBJECTS);
+    three_brokers_free(t);
+}
+
+static void the_scrubber_reports_lost_offsets_until_they_are_restored(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_copies(ONE_BROKER, SCRUBBING, NULL);
+    delete_local_segments(t, 1);
+    uint64_t calls = sim_store_totals(t->sim).calls[SIM_STORE_SIZE];
+    brokers_run(t, 10000);
+    assert_in_range(sim_store_totals(t->sim).calls[SIM_STORE_SIZE] - calls, 2 * 3, 2 * 10);
+    static const char *const expected[] = {"5-10:2 ", "", "5-10:2 "};
+    for (int i = 0; i < 3; i++) {
+        damage_object(t, ".log", i < 2 ? OVERWRITE : REMOVE);
+        brokers_run(t, 10000);
+        assert_string_equal(reported(t, 1), expected[i]);
+    }
+    three_brokers_free(t);
+}
+
+static void reading_back_keeps_to_its_budget(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_copies(ONE_BROKER, SCRUBBING, NULL);
+    delete_local_segments(t, 1);
+    static const char *const parts[] = {"00-", "05-", "10-"};
+    for (int i = 0; i < 3; i++) {
+        sim_store_peek(t->sim, tiered_find_object(t, parts[i], ".log"))->data[100] ^= 1;
+    }
+    brokers_run(t, 10000);
+    assert_string_equal(reported(t, 1), "");
+    /* This pays for a segment about every 20 seconds. */
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.log.scrubber.read.max.bytes.per.day", "4000000");
+    brokers_run(t, 30000);
+    assert_string_not_equal(reported(t, 1), "");
+    assert_string_not_equal(reported(t, 1), "0-15:2 ");
+    brokers_run(t, 20000);
+    assert_string_equal(reported(t, 1), "0-15:2 ");
+    three_brokers_free(t);
+}
+
+/* Returns a follower that is down and has the only intact copy of the second segment. */
+static int32_t leave_last_copy_on_follower(struct three_brokers *t)
+{
+    int32_t leader = brokers_leader(t, "t");
+    int32_t follower = leader == 3 ? 2 : 3;
+    brokers_stop(t, follower);
+    brokers_run(t, 3000);
+    delete_local_segments(t, leader);
+    brokers_run(t, 1000);
+    damage_object(t, ".log", OVERWRITE);
+    return follower;
+}
+
+static void a_follower_replaces_a_segment_however_long_that_takes(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_copies(THREE_BROKERS, NULL, NULL);
+    int32_t follower = leave_last_copy_on_follower(t);
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT, .key_part = ".rsm-manifest", .hangs = true});
+    brokers_start(t, follower);
+    brokers_run(t, 3 * TIER_TRANSIT_MS);
+    assert_string_equal(reported(t, follower), "5-10:0 ");
+    assert_int_equal(sim_store_totals(t->sim).objects, 4 * OBJECTS - 1);
+    tiered_set_outage(t, false);
+    tiered_await_local_start(t, follower, "t", 3 * SEGMENT);
+    assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), RECORDS);
+    assert_string_equal(reported(t, brokers_leader(t, "t")), "");
+    three_brokers_free(t);
+}
+
+static void a_lagging_follower_replaces_a_segment_before_it_discards_its_log(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_copies(THREE_BROKERS, NULL, NULL);
+    int32_t follower = leave_last_copy_on_follower(t);
+    int32_t leader = brokers_leader(t, "t");
+    brokers_produce(t, "t", 2 * SEGMENT);
+    tiered_await_local_start(t, leader, "t", 5 * SEGMENT);
+    brokers_start(t, follower);
+    tiered_await_local_start(t, follower, "t", 5 * SEGMENT);
+    assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS + 2 * SEGMENT);
+    three_brokers_free(t);
+}
+
+/* Flips a bit in a file of the segment at `offset`, or removes the file. */
+static void damage_file(struct three_brokers *t, int32_t id, int64_t offset, const char *suffix, bool removes)
+{
+    struct sim_node *node = brokers_get(t, id)->node;
+    char path[128];
+    snprintf(path, sizeof path, "/data/%c/t-0/%020lld%s", sim_disk_exists(node, "/data/a/t-0") ? 'a' : 'b', (long long)offset, suffix);
+    assert_true(sim_disk_flip(node, path, 4, 1));
+    if (removes) {
+        sim_disk_remove(node, path);
+    }
+}
+
+/* The transaction begins at offset 0. */
+static struct txn_fixture *open_transaction(int brokers)
+{
+    struct txn_fixture *f = mem_zalloc(sizeof *f);
+    *f = (struct txn_fixture){.cluster = tiered_brokers_new(1, brokers, NULL), .timeout_ms = 60000};
+    tiered_create_topic(f->cluster, "t");
+    brokers_create_topic(f->cluster, "__transaction_state");
+    assert_int_equal(init_producer(f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(f, 0), KAFKA_NONE);
+    assert_int_equal(produce(f, 9, 0, 0), KAFKA_NONE);
+    return f;
+}
+
+static void expect_aborted(struct txn_fixture *f, int32_t id)
+{
+    const struct log *log = log_of(f->cluster, id);
+    assert_int_equal(log_last_stable_offset(log, log_end(log)), log_end(log));
+    assert_int_equal(brokers_leader(f->cluster, "t"), id);
+    const struct fetch_response_partition *part = fetch_committed(f, 0);
+    assert_int_equal(part->aborted_transactions.count, 1);
+    assert_int_equal(part->aborted_transactions.items->first_offset, 0);
+}
+
+/* Source: KIP-98. The transaction's record is only remote, and its abort marker is only local. */
+static void a_lost_first_snapshot_exposes_no_aborted_record(void **state)
+{
+    (void)state;
+    enum { DAMAGED, MISSING, WITH_TXN_INDEX, WITH_REMOTE_INDEXES, VARIANTS };
+    for (int variant = DAMAGED; variant < VARIANTS; variant++) {
+        struct txn_fixture *f = open_transaction(ONE_BROKER);
+        struct three_brokers *t = f->cluster;
+        brokers_produce(t, "t", 2 * SEGMENT + 1);
+        assert_int_equal(end_txn(f, 3, 0, ABORT), KAFKA_NONE);
+        tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+        brokers_run(t, 2000);
+        int64_t first = log_local_start(log_of(t, 1));
+        if (variant == WITH_TXN_INDEX) {
+            brokers_stop(t, 1);
+            damage_file(t, 1, first, ".txnindex", false);
+        } else {
+            brokers_kill(t, 1);
+        }
+        if (variant == WITH_REMOTE_INDEXES) {
+            char part[32];
+            snprintf(part, sizeof part, "/%020lld-", (long long)first - SEGMENT);
+            sim_store_peek(t->sim, tiered_find_object(t, part, ".indexes"))->size = 1;
+        }
+        damage_file(t, 1, first, ".snapshot", variant == MISSING);
+        tiered_set_outage(t, true);
+        brokers_start(t, 1);
+        brokers_run(t, 3000);
+        assert_int_equal(log_last_stable_offset(log_of(t, 1), first), 0);
+        brokers_stop(t, 1); /* A clean shutdown must not save the incomplete state. */
+        tiered_set_outage(t, false);
+        brokers_start(t, 1);
+        brokers_run(t, 5000);
+        expect_aborted(f, 1);
+        txn_fixture_free(f);
+    }
+}
+
+static void a_lost_first_segment_that_is_not_remote_is_repaired(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = open_transaction(THREE_BROKERS);
+    struct three_brokers *t = f->cluster;
+    int32_t id = brokers_leader(t, "t");
+    tiered_set_outage(t, true);
+    assert_int_equal(end_txn(f, 3, 0, ABORT), KAFKA_NONE);
+    brokers_run(t, 500);
+    brokers_produce(t, "t", 2 * SEGMENT);
+    for (int restarts = 0; restarts < 2; restarts++) {
+        brokers_kill(t, id);
+        if (restarts == 0) {
+            damage_file(t, id, 0, ".log", true);
+        }
+        brokers_start(t, id);
+        brokers_run(t, 10000);
+        struct elect_leaders_request request = {.topic_partitions.count = -1, .timeout_ms = 5000};
+        (void)call_leader(f, "t", WIRE_ELECT_LEADERS, 2, &request);
+        brokers_run(t, 2000);
+        assert_int_equal(brokers_read(t, id, "t", 0), 2 * SEGMENT + 2);
+        expect_aborted(f, id);
+    }
+    txn_fixture_free(f);
+}
+
+static void a_lost_first_segment_without_any_copy_is_reported(void **state)
+{
+    (void)state;
+    struct three_brokers *t = tiered_brokers_new(1, ONE_BROKER, NULL);
+    tiered_create_topic(t, "t");
+    tiered_set_outage(t, true);
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, 6000);
+    brokers_kill(t, 1);
+    damage_file(t, 1, 0, ".log", true);
+    tiered_set_outage(t, false);
+    brokers_start(t, 1);
+    tiered_await_local_start(t, 1, "t", 3 * SEGMENT);
+    assert_string_equal(reported(t, 1), "0-5:2 ");
+    assert_int_equal(brokers_read(t, 1, "t", SEGMENT), RECORDS - SEGMENT);
+    three_brokers_free(t);
+}
+
+int main(void)
+{
+const struct CMUnitTest tests[] = {
+cmocka_unit_test(a_damaged_object_is_replaced_before_the_local_copy_goes),
+cmocka_unit_test(a_changed_checksum_alone_is_no_damage),
+cmocka_unit_test(the_scrubber_reports_lost_offsets_until_they_are_restored),
+cmocka_unit_test(reading_back_keeps_to_its_budget),
+cmocka_unit_test(a_follower_replaces_a_segment_however_long_that_takes),
+cmocka_unit_test(a_lagging_follower_replaces_a_segment_before_it_discards_its_log),
+cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
+cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),
+cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
+};
+return cmocka_run_group_tests(tests, NULL, NULL);
+}
