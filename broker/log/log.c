@@ -282,7 +282,7 @@ int64_t log_last_stable_offset(const struct log *log, int64_t high_watermark)
 
 bool log_last_stable_known(const struct log *log)
 {
-    return log->producers_loaded;
+    return log->producers_loaded && !log->producers->damage.lacks_snapshot;
 }
 
 size_t log_each_aborted_txn(const struct log *log, int64_t from, int64_t to,

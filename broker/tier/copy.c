@@ -240,6 +240,7 @@ static void on_exported(struct log_export *files)
 {
     struct segment_copy *copy = CONTAINER_OF(files, struct segment_copy, files);
     struct tiered_partition *partition = copy->partition;
+    partition->start.copy_needs_snapshot = files->error == ERR_STALE;
     if (files->error != ERR_NONE) {
         fail_copy(copy, files->text.text);
         return;

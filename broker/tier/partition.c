@@ -59,6 +59,7 @@ void tiered_partition_free(struct tiered_partition *partition)
     env_timer_cancel(tier->env, &partition->timer);
     tier_reset_backoff(&partition->copy_backoff);
     tier_reset_backoff(&partition->delete_backoff);
+    tier_reset_backoff(&partition->start.backoff);
     remote_log_close(partition->remote);
     mem_free(partition->unfinished);
     mem_free(partition);
@@ -76,6 +77,7 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     tiered->ops = ops;
     tiered->replica = replica;
     tiered->is_synced = false;
+    tiered->start.has_checked_segments = false;
     tiered->synced_epoch = -1;
     tiered->verified_end = -1;
     tiered->damage.repair_offset = -1;
@@ -232,6 +234,7 @@ static void review_replica(struct tiered_partition *partition)
     }
     if (partition->is_synced) {
         tier_recover_epochs(partition);
+        start_recovery_review(partition);
     }
     retention_summarize(partition);
     if (tiered_partition_leads(partition)) {
@@ -262,13 +265,16 @@ void tiered_partition_review(struct tiered_partition *partition)
     } else if (retention_owns_orphan(partition)) {
         deletion_review(partition);
     } else if (partition->copy == NULL && partition->deletion == NULL &&
-               partition->verification == NULL) {
+               partition->verification == NULL && !partition->start.is_running) {
         tiered_partition_free(partition);
     }
 }
 
 static struct tier_failure failure_of(const struct tiered_partition *partition)
 {
+    if (partition->start.backoff.message != NULL) {
+        return tier_failure_of(&partition->start.backoff);
+    }
     if (partition->copy_backoff.message != NULL) {
         return tier_failure_of(&partition->copy_backoff);
     }

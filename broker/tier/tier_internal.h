@@ -70,6 +70,13 @@ struct remote_damage {
     int64_t repair_after_ms; /* When a follower stops waiting for the leader to copy it. */
 };
 
+struct start_recovery {
+    bool has_checked_segments;
+    bool copy_needs_snapshot; /* An export could not replay the producer state. */
+    bool is_running;
+    struct backoff backoff;
+};
+
 struct tiered_partition {
     struct tiered_key key;
     struct tier *tier;
@@ -97,6 +104,7 @@ struct tiered_partition {
     int64_t verified_ms;
     int64_t discard_until_ms; /* Until this time, the follower waits to discard its whole log. */
     struct remote_damage damage;
+    struct start_recovery start;
     struct backoff copy_backoff;
     struct backoff delete_backoff;
     /* Since backlog_since_ms (or -1), segments below backlog_end have been due for copying. */
@@ -347,6 +355,11 @@ const struct remote_segment *tier_guess_segment(const struct remote_log *remote,
                                                 int32_t max_epoch);
 /* Gives the replica's log the leader epochs of its remote records, if it lacks them. */
 void tier_recover_epochs(struct tiered_partition *partition);
+
+/* start_recovery.c */
+/* Starts restoring the first segments or the first producer snapshot of a synced replica, if they
+ * are lost. */
+void start_recovery_review(struct tiered_partition *partition);
 
 /* image_sync.c */
 void image_sync_wait(struct tier *tier, struct image_wait *wait);

@@ -688,7 +688,10 @@ static void a_failed_read_ahead_is_not_reported_after_the_store_has_recovered(vo
 {
     (void)state;
     struct fixture *f = fixture_with_small_segments();
-    sim_store_set_fault(f->cluster->sim, (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP, .key_part = "/00000000000000000004-", .error = ERR_IO});
+    sim_store_set_fault(f->cluster->sim,
+                        (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP,
+                                                 .key_part = "/00000000000000000004-",
+                                                 .error = ERR_IO});
     assert_int_equal(fetch_at(f, 0), 4);
     brokers_run(f->cluster, 200);
     assert_true(sim_store_totals(f->cluster->sim).injected_errors > 0);
@@ -700,7 +703,7 @@ static void a_failed_read_ahead_is_not_reported_after_the_store_has_recovered(vo
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-cmocka_unit_test(a_failed_read_ahead_is_not_reported_after_the_store_has_recovered),
+        cmocka_unit_test(a_failed_read_ahead_is_not_reported_after_the_store_has_recovered),
         cmocka_unit_test(test_responses_match_kafka),
         cmocka_unit_test(test_hung_store_delays_nothing_local),
         cmocka_unit_test(test_download_outlasts_its_request),

@@ -579,9 +579,33 @@ static void test_leader_change(void **state)
     share_fixture_free(f);
 }
 
+/* Kafka has no read that outlasts its request. */
+static void test_error_of_an_abandoned_read_expires(void **state)
+{
+    (void)state;
+    struct share_fixture *f = share_fixture_new(ONE_BROKER);
+    struct sim_node *node = brokers_get(f->cluster, 1)->node;
+    struct share_consumer *a = consumer_new(f, "a");
+    struct share_consumer *b = consumer_new(f, "b");
+    EXPECT(fetch(a), "");
+    EXPECT(fetch(b), "");
+    produce_batch(f, "t", 10, 10);
+    brokers_run(f->cluster, 10000);
+    sim_disk_hang(node, 1U << SIM_READ, "/t-0/", 500000);
+    sim_disk_fail(node, 1U << SIM_READ, "/t-0/", 1, ERR_ACCESS, false);
+    send_fetch(a, "");
+    brokers_run(f->cluster, 100);
+    disconnect(a);
+    brokers_run(f->cluster, 5000);
+    assert_int_equal(sim_disk_failed(node), 1);
+    EXPECT(fetch(b), "0-9x1");
+    share_fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_error_of_an_abandoned_read_expires),
         cmocka_unit_test(test_start_offset_trails_by_one_write),
         cmocka_unit_test(test_invalid_acknowledgements_change_nothing),
         cmocka_unit_test(test_delivery_limit),

@@ -10,7 +10,7 @@ enum { SEGMENT = TIERED_SEGMENT_RECORDS, OBJECTS = OBJECTS_PER_SEGMENT, RECORDS 
 /* The store's checksum changes with OVERWRITE, but not with FLIP. */
 enum object_fault { REMOVE, CUT, OVERWRITE, FLIP };
 
-#define SCRUBBING "log.scrubber.backoff.ms=500"
+#define SCRUBBING      "log.scrubber.backoff.ms=500"
 #define SECOND_SEGMENT "/00000000000000000005-"
 
 static struct log *log_of(struct three_brokers *t, int32_t id)
@@ -19,9 +19,11 @@ static struct log *log_of(struct three_brokers *t, int32_t id)
 }
 
 /* Three segments have been copied, and every replica still has them. */
-static struct three_brokers *cluster_with_copies(int count, const char *setting, const char *other_setting)
+static struct three_brokers *cluster_with_copies(int count, const char *setting,
+                                                 const char *other_setting)
 {
-    struct three_brokers *t = tiered_brokers_new(1, count, (const char *[]){setting, other_setting, NULL});
+    struct three_brokers *t =
+        tiered_brokers_new(1, count, (const char *[]){setting, other_setting, NULL});
     tiered_create_topic(t, "t");
     brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
     brokers_produce(t, "t", RECORDS);
@@ -57,13 +59,16 @@ static const char *reported(struct three_brokers *t, int32_t id)
     struct arena arena = {0};
     struct raw_conn *conn = raw_conn_new(brokers_get(t, id));
     struct describe_log_dirs_request request = {.topics.count = -1, .include_integrity = true};
-    const struct describe_log_dirs_response *out = raw_conn_call(conn, WIRE_DESCRIBE_LOG_DIRS, 4, &request, &arena);
+    const struct describe_log_dirs_response *out =
+        raw_conn_call(conn, WIRE_DESCRIBE_LOG_DIRS, 4, &request, &arena);
     text[0] = '\0';
     for (int32_t i = 0; i < out->results.count; i++) {
         const struct describe_log_dirs_response_integrity *dir = out->results.items[i].integrity;
         for (int32_t k = 0; k < dir->damaged_ranges.count; k++) {
-            const struct describe_log_dirs_response_damaged_range *r = &dir->damaged_ranges.items[k];
-            snprintf(text + strlen(text), sizeof text - strlen(text), "%d-%d:%d ", (int)r->first_offset, (int)r->next_offset, r->state);
+            const struct describe_log_dirs_response_damaged_range *r =
+                &dir->damaged_ranges.items[k];
+            snprintf(text + strlen(text), sizeof text - strlen(text), "%d-%d:%d ",
+                     (int)r->first_offset, (int)r->next_offset, r->state);
         }
     }
     raw_conn_free(conn);
@@ -77,7 +82,9 @@ static void a_damaged_object_is_replaced_before_the_local_copy_goes(void **state
     static const char *const suffixes[] = {".log", ".indexes", ".rsm-manifest"};
     for (int i = 0; i < OBJECTS * (FLIP + 1); i++) {
         enum object_fault fault = (enum object_fault)(i / OBJECTS);
-        struct three_brokers *t = cluster_with_copies(ONE_BROKER, fault == FLIP ? "remote.log.scrubber.read.max.bytes.per.day=1000000" : NULL, NULL);
+        struct three_brokers *t = cluster_with_copies(
+            ONE_BROKER, fault == FLIP ? "remote.log.scrubber.read.max.bytes.per.day=1000000" : NULL,
+            NULL);
         damage_object(t, suffixes[i % OBJECTS], fault);
         delete_local_segments(t, 1);
         assert_int_equal(sim_store_totals(t->sim).objects, 4 * OBJECTS - (fault == REMOVE));
@@ -131,7 +138,8 @@ static void reading_back_keeps_to_its_budget(void **state)
     brokers_run(t, 10000);
     assert_string_equal(reported(t, 1), "");
     /* This pays for a segment about every 20 seconds. */
-    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.log.scrubber.read.max.bytes.per.day", "4000000");
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.log.scrubber.read.max.bytes.per.day",
+                       "4000000");
     brokers_run(t, 30000);
     assert_string_not_equal(reported(t, 1), "");
     assert_string_not_equal(reported(t, 1), "0-15:2 ");
@@ -158,13 +166,16 @@ static void a_follower_replaces_a_segment_however_long_that_takes(void **state)
     (void)state;
     struct three_brokers *t = cluster_with_copies(THREE_BROKERS, NULL, NULL);
     int32_t follower = leave_last_copy_on_follower(t);
-    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT, .key_part = ".rsm-manifest", .hangs = true});
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                                         .key_part = ".rsm-manifest",
+                                                         .hangs = true});
     brokers_start(t, follower);
     brokers_run(t, 3 * TIER_TRANSIT_MS);
     assert_string_equal(reported(t, follower), "5-10:0 ");
     assert_int_equal(sim_store_totals(t->sim).objects, 4 * OBJECTS - 1);
     tiered_set_outage(t, false);
     tiered_await_local_start(t, follower, "t", 3 * SEGMENT);
+    brokers_run(t, 1000);
     assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), RECORDS);
     assert_string_equal(reported(t, brokers_leader(t, "t")), "");
     three_brokers_free(t);
@@ -180,16 +191,19 @@ static void a_lagging_follower_replaces_a_segment_before_it_discards_its_log(voi
     tiered_await_local_start(t, leader, "t", 5 * SEGMENT);
     brokers_start(t, follower);
     tiered_await_local_start(t, follower, "t", 5 * SEGMENT);
+    brokers_run(t, 1000);
     assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS + 2 * SEGMENT);
     three_brokers_free(t);
 }
 
 /* Flips a bit in a file of the segment at `offset`, or removes the file. */
-static void damage_file(struct three_brokers *t, int32_t id, int64_t offset, const char *suffix, bool removes)
+static void damage_file(struct three_brokers *t, int32_t id, int64_t offset, const char *suffix,
+                        bool removes)
 {
     struct sim_node *node = brokers_get(t, id)->node;
     char path[128];
-    snprintf(path, sizeof path, "/data/%c/t-0/%020lld%s", sim_disk_exists(node, "/data/a/t-0") ? 'a' : 'b', (long long)offset, suffix);
+    snprintf(path, sizeof path, "/data/%c/t-0/%020lld%s",
+             sim_disk_exists(node, "/data/a/t-0") ? 'a' : 'b', (long long)offset, suffix);
     assert_true(sim_disk_flip(node, path, 4, 1));
     if (removes) {
         sim_disk_remove(node, path);
@@ -215,8 +229,17 @@ static void expect_aborted(struct txn_fixture *f, int32_t id)
     assert_int_equal(log_last_stable_offset(log, log_end(log)), log_end(log));
     assert_int_equal(brokers_leader(f->cluster, "t"), id);
     const struct fetch_response_partition *part = fetch_committed(f, 0);
+    assert_int_equal(part->error_code, KAFKA_NONE);
     assert_int_equal(part->aborted_transactions.count, 1);
     assert_int_equal(part->aborted_transactions.items->first_offset, 0);
+}
+
+static void cut_indexes(void *ctx, const char *key, struct bytes *content)
+{
+    (void)ctx;
+    if (strstr(key, ".indexes") != NULL) {
+        content->size = 1;
+    }
 }
 
 /* Source: KIP-98. The transaction's record is only remote, and its abort marker is only local. */
@@ -239,9 +262,7 @@ static void a_lost_first_snapshot_exposes_no_aborted_record(void **state)
             brokers_kill(t, 1);
         }
         if (variant == WITH_REMOTE_INDEXES) {
-            char part[32];
-            snprintf(part, sizeof part, "/%020lld-", (long long)first - SEGMENT);
-            sim_store_peek(t->sim, tiered_find_object(t, part, ".indexes"))->size = 1;
+            sim_store_walk(t->sim, cut_indexes, NULL);
         }
         damage_file(t, 1, first, ".snapshot", variant == MISSING);
         tiered_set_outage(t, true);
@@ -303,16 +324,16 @@ static void a_lost_first_segment_without_any_copy_is_reported(void **state)
 
 int main(void)
 {
-const struct CMUnitTest tests[] = {
-cmocka_unit_test(a_damaged_object_is_replaced_before_the_local_copy_goes),
-cmocka_unit_test(a_changed_checksum_alone_is_no_damage),
-cmocka_unit_test(the_scrubber_reports_lost_offsets_until_they_are_restored),
-cmocka_unit_test(reading_back_keeps_to_its_budget),
-cmocka_unit_test(a_follower_replaces_a_segment_however_long_that_takes),
-cmocka_unit_test(a_lagging_follower_replaces_a_segment_before_it_discards_its_log),
-cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
-cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),
-cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
-};
-return cmocka_run_group_tests(tests, NULL, NULL);
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_damaged_object_is_replaced_before_the_local_copy_goes),
+        cmocka_unit_test(a_changed_checksum_alone_is_no_damage),
+        cmocka_unit_test(the_scrubber_reports_lost_offsets_until_they_are_restored),
+        cmocka_unit_test(reading_back_keeps_to_its_budget),
+        cmocka_unit_test(a_follower_replaces_a_segment_however_long_that_takes),
+        cmocka_unit_test(a_lagging_follower_replaces_a_segment_before_it_discards_its_log),
+        cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
+        cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),
+        cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -118,9 +118,9 @@ static void fill_log_dir(struct request *request, const struct log_dir *dir,
     out->sync_latency = copy_histogram(request, log_dir_sync_durations(dir));
     out->pending_io_ms = log_dir_pending_io_ms(dir);
     out->damage_events = damage.found + damage.repaired + damage.skipped;
-if (request->api->tier != NULL) {
-out->damage_events += tier_status(request->api->tier).damage_events;
-}
+    if (request->api->tier != NULL) {
+        out->damage_events += tier_status(request->api->tier).damage_events;
+    }
 }
 
 int64_t statistics_failing_since_ms(const struct api_context *api, struct tier_failure failure)

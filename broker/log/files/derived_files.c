@@ -11,7 +11,7 @@
 
 #include "broker/log/format/derived_check.h"
 #include "broker/log/format/segment_checker.h"
-#include "broker/log/log_internal.h"
+#include "broker/log/repair/damage_list.h"
 #include "common/base/assert.h"
 
 /* Every read near a damaged batch suspects the index, and must not cause another scan. */
@@ -22,6 +22,7 @@ struct scan_task {
     int64_t *bases; /* the base offsets of the log's segments, up to the one to scan */
     size_t base_count;
     int64_t start_offset;
+    int64_t replay_start;
     int64_t end_offset;
     int64_t size;
     int32_t index_interval_bytes;
@@ -170,13 +171,13 @@ static void replay_producers(struct scan_task *t, struct env_fs *fs)
     struct producers producers = {0};
     int64_t base_offset = t->summary.base_offset;
     if (t->check.damage[DERIVED_SNAPSHOT] != NULL && t->base_count > 1 &&
-        producers_replay(&producers, fs, t->task.path, t->bases, t->base_count - 1, t->bases[0],
+        producers_replay(&producers, fs, t->task.path, t->bases, t->base_count - 1, t->replay_start,
                          base_offset, NULL) == ERR_NONE) {
         producers_snapshot(&producers, &t->snapshot);
     }
     producers_free(&producers);
     if (t->check.damage[DERIVED_TXN_INDEX] != NULL && t->flushed &&
-        producers_replay(&producers, fs, t->task.path, t->bases, t->base_count, t->bases[0],
+        producers_replay(&producers, fs, t->task.path, t->bases, t->base_count, t->replay_start,
                          t->end_offset, NULL) == ERR_NONE) {
         txns_keep(&producers.aborted, base_offset, t->end_offset);
         t->aborted = producers.aborted;
@@ -247,6 +248,7 @@ void log_rebuild_derived_files(struct log *log, int64_t base_offset)
     struct scan_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     t->base_count = log_segment_by_base(log, base_offset) + 1;
     t->bases = log_base_offsets(log, t->base_count);
+    t->replay_start = log_replay_start(log);
     t->start_offset = log->local_start;
     t->end_offset = segment->end_offset;
     t->size = segment->written;

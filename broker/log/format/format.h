@@ -206,6 +206,7 @@ enum err txns_write_or_remove(struct env_fs *fs, const char *log_path, int64_t b
 /* Describes producer state that was replayed across damaged batches. Such state is never saved. */
 struct producers_damage {
     bool found;
+    bool lacks_snapshot;  /* The state of the remote records before first_offset is missing. */
     int64_t first_offset; /* where the first damaged range begins */
     int64_t stable_limit; /* The outcome of transactions is certain only below this offset. */
 };
@@ -307,16 +308,18 @@ enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const c
 /* Rebuilds the producer state `p` by replaying the log up to `end_offset`. On entry, `p` holds the
  * producer snapshot taken at the offset `snapshot`, or is empty if `snapshot` is -1. `bases` lists
  * the segments' base offsets, and `txns` is true if any segment may have a .txnindex or .txnsum.
+ * The records from `log_start_offset` to `start_offset` are only remote.
  *
  * A .txnindex that its checksum does not confirm is replaced by a scan of its segment. Unless
  * `rebuilt` is NULL, the file is also rewritten; the log must then be synced up to `end_offset`. */
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
                            int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
-                           int64_t start_offset, int64_t end_offset, struct rebuilt_files *rebuilt,
-                           struct err_text *text);
+                           int64_t log_start_offset, int64_t start_offset, int64_t end_offset,
+                           struct rebuilt_files *rebuilt, struct err_text *text);
 /* Computes the producer state below `end_offset` into the empty `p`, from the newest valid snapshot
  * at one of `bases` and the batches after it. p->aborted lists at least the transactions that end
- * in the last of these segments. No .txnindex is read. Damage below `start_offset` is ignored. */
+ * in the last of these segments. No .txnindex is read. Damage below `start_offset` is ignored.
+ * Returns ERR_STALE if that offset is below the first segment, and no snapshot is valid. */
 enum err producers_replay(struct producers *p, struct env_fs *fs, const char *path,
                           const int64_t *bases, size_t base_count, int64_t start_offset,
                           int64_t end_offset, struct err_text *text);

@@ -113,7 +113,16 @@ struct replay_log {
     int64_t start_offset;
     int64_t end_offset;
     struct err_text *text;
+    bool needs_snapshot; /* The log has remote records before its first segment. */
 };
+
+/* Any remote record may belong to a transaction whose marker is local. */
+static void mark_missing_snapshot(const struct replay_log *log, struct producers *p)
+{
+    producers_mark_damage(p, log->bases[0], false);
+    producers_limit_stable_offset(p, 0);
+    p->damage.lacks_snapshot = true;
+}
 
 /* Returns the offset at which segment `i` ends, but at most `limit`. */
 static int64_t segment_end(const struct replay_log *log, size_t i, int64_t limit)
@@ -169,6 +178,9 @@ static enum err advance_to_segment(const struct replay_log *log, struct producer
         }
         producers_free(&snapshot);
     }
+    if (e != ERR_NONE && *at == log->bases[0] && log->needs_snapshot) {
+        mark_missing_snapshot(log, p);
+    }
     if (e == ERR_NONE || e == ERR_NOT_FOUND || e == ERR_CORRUPT) {
         e = replay_from(log, p, *at, end);
     }
@@ -181,9 +193,14 @@ enum err producers_replay(struct producers *p, struct env_fs *fs, const char *pa
                           int64_t end_offset, struct err_text *text)
 {
     ASSERT(base_count > 0 && p->table.count == 0);
-    struct replay_log log = {fs, path, bases, base_count, start_offset, end_offset, text};
+    struct replay_log log = {fs,           path,       bases, base_count,
+                             start_offset, end_offset, text,  start_offset < bases[0]};
     int64_t at = bases[0];
     enum err e = advance_to_segment(&log, p, &at, base_count - 1, end_offset);
+    if (e == ERR_NONE && p->damage.lacks_snapshot) {
+        err_set(text, "the first producer snapshot of %s is missing or damaged", path);
+        return ERR_STALE;
+    }
     if (e == ERR_NONE && p->damage.found) {
         err_set(text, "offset %lld of %s is damaged", (long long)p->damage.first_offset, path);
         return ERR_CORRUPT;
@@ -217,9 +234,11 @@ static enum err load_aborted(const struct replay_log *log, int64_t snapshot, str
         }
         if (scanned.damage.found && states[i] == TXN_INDEX_UNVERIFIED) {
             found = &listed; /* An unverified index is better than an incomplete scan. */
-        } else if (scanned.damage.found && states[i] == TXN_INDEX_INVALID) {
+        } else if (scanned.damage.found && states[i] == TXN_INDEX_INVALID &&
+                   below > log->start_offset) {
             producers_mark_damage(p, scanned.damage.first_offset, false);
             producers_limit_stable_offset(p, scanned.damage.stable_limit);
+            p->damage.lacks_snapshot |= scanned.damage.lacks_snapshot;
         }
         states[i] = scanned.damage.found ? TXN_INDEX_VALID : states[i];
         for (size_t k = 0; k < found->count; k++) {
@@ -255,11 +274,14 @@ static enum err rewrite_txn_indexes(const struct replay_log *log, const struct t
 
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
                            int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
-                           int64_t start_offset, int64_t end_offset, struct rebuilt_files *rebuilt,
-                           struct err_text *text)
+                           int64_t log_start_offset, int64_t start_offset, int64_t end_offset,
+                           struct rebuilt_files *rebuilt, struct err_text *text)
 {
     ASSERT((snapshot >= 0 || p->table.count == 0) && start_offset <= end_offset);
-    struct replay_log log = {fs, path, bases, base_count, start_offset, end_offset, text};
+    bool has_remote = base_count > 0 && log_start_offset < start_offset;
+    struct replay_log log = {
+        fs,           path,       bases, base_count,
+        start_offset, end_offset, text,  has_remote && log_start_offset < bases[0]};
     enum txn_index_state *states = mem_zalloc((base_count + 1) * sizeof *states);
     enum err e = ERR_NONE;
     if (txns && base_count > 0 && snapshot > start_offset) {
@@ -270,7 +292,9 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
          * trusted. Without the snapshots, the replay after the repair corrects them. */
         e = producers_remove_snapshots_above(fs, path, p->damage.first_offset, text);
     }
-    if (e == ERR_NONE) {
+    if (e == ERR_NONE && snapshot < 0 && has_remote) {
+        e = advance_to_segment(&log, p, &(int64_t){bases[0]}, 0, end_offset);
+    } else if (e == ERR_NONE) {
         e = replay_from(&log, p, snapshot >= 0 ? snapshot : start_offset, end_offset);
     }
     if (e == ERR_NONE && rebuilt != NULL) {

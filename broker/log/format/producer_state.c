@@ -171,7 +171,8 @@ void producers_limit_stable_offset(struct producers *p, int64_t offset)
 void producers_mark_damage(struct producers *p, int64_t offset, bool may_hold_marker)
 {
     if (!p->damage.found) {
-        p->damage = (struct producers_damage){true, offset, INT64_MAX};
+        p->damage = (struct producers_damage){
+            .found = true, .first_offset = offset, .stable_limit = INT64_MAX};
     }
     p->damage.first_offset = offset < p->damage.first_offset ? offset : p->damage.first_offset;
     if (may_hold_marker) {

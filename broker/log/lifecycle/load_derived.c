@@ -301,8 +301,8 @@ enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset
             bases[i] = load->segments[i].base_offset;
         }
         e = producers_rebuild(&load->producers, fs, load->task.path, best, bases, count, load->txns,
-                              load->local_start_offset, end_offset, &load->rebuilt,
-                              &load->task.text);
+                              load->opened.start_offset, load->local_start_offset, end_offset,
+                              &load->rebuilt, &load->task.text);
         mem_free(bases);
     }
     return e;

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "broker/log/trim/tiering.h"
 #include "common/base/assert.h"
 
 enum { POLL_MS = 20, REBUILD_INTERVAL_MS = 1000, LOGGED_RANGES_MAX = 3 };
@@ -116,8 +117,9 @@ bool damage_hides_timestamps(const struct log *log, const struct segment *segmen
 bool damage_blocks_producers(const struct log *log)
 {
     const struct producers_damage *damage = &log->producers->damage;
-    return damage->found && (log_damage_from(log, damage->first_offset) == NULL ||
-                             is_being_repaired_above(log, damage->first_offset));
+    return damage->found &&
+           (damage->lacks_snapshot || log_damage_from(log, damage->first_offset) == NULL ||
+            is_being_repaired_above(log, damage->first_offset));
 }
 
 /* Returns true until the producer state includes the batches that have been repaired. */
@@ -148,7 +150,9 @@ static bool rebuild_producers_step(struct log *log)
     struct damage_list *list = log->damage;
     int64_t offset = log->producers->damage.first_offset;
     bool due = log->producers->damage.found && !is_being_repaired_above(log, offset) &&
-               (list->producers_outdated || log_damage_from(log, offset) == NULL);
+               (list->producers_outdated ||
+                (log->producers->damage.lacks_snapshot ? !log_lacks_first_snapshot(log)
+                                                       : log_damage_from(log, offset) == NULL));
     if (!due) {
         return false;
     }

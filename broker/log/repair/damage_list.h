@@ -85,6 +85,9 @@ void damage_list_delay(struct log *log, struct task *task);
 bool damage_hides_timestamps(const struct log *log, const struct segment *segment);
 /* Returns true while the producer state lacks batches that are about to be repaired. */
 bool damage_blocks_producers(const struct log *log);
+/* Returns the `start_offset` for a producers_replay() that must include all of the log's segments.
+ */
+int64_t log_replay_start(const struct log *log);
 /* Starts whatever is due: a repair, a check, or rebuilding the producer state. */
 void damage_schedule(struct log *log);
 

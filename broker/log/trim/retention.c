@@ -20,6 +20,7 @@ struct drop_task {
     int64_t next_base; /* the base offset of the first segment that remains */
     bool creates_next; /* That segment has no file yet. */
     bool tiered;
+    int64_t replay_start;
     bool checkpointed; /* A checkpointed log start offset has passed all the segments. */
 };
 
@@ -71,7 +72,7 @@ static enum err save_first_snapshot(struct drop_task *t, struct env_fs *fs)
     struct bytes content = {0};
     bool replayed = false;
     enum err e = ERR_NONE;
-    if (snapshot_read_or_replay(fs, t->task.path, t->bases, t->base_count, t->bases[0],
+    if (snapshot_read_or_replay(fs, t->task.path, t->bases, t->base_count, t->replay_start,
                                 t->next_base, &content, &replayed, NULL) == ERR_NONE &&
         replayed) {
         char *path = segment_path(t->task.path, t->next_base, ".snapshot");
@@ -183,6 +184,7 @@ void retention_step(struct log *log)
     struct drop_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->next_base = log->segments[count]->base_offset;
     task->creates_next = !log->segments[count]->exists;
+    task->replay_start = log_replay_start(log);
     task->tiered = log->config->tiered;
     task->checkpointed = checkpointed && !task->tiered;
     task->bases = log_base_offsets(log, count);
@@ -232,6 +234,9 @@ void log_advance_start(struct log *log, int64_t offset)
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);
     advance_local_start(log, offset);
+    if (log->producers->damage.lacks_snapshot) {
+        damage_schedule(log); /* The snapshot may no longer be needed. */
+    }
     log_report_change(log);
 }
 

@@ -41,7 +41,8 @@ struct log_export {
     void (*done)(struct log_export *segment);
     /* Results. Errors: ERR_BUSY if the segment is being changed, or its transactions are unknown
      * until an earlier range is repaired; ERR_CORRUPT if it is damaged, which the log then lists;
-     * ERR_CANCELLED if the log was truncated or closed, or the segment deleted; an I/O error. */
+     * ERR_CANCELLED if the log was truncated or closed, or the segment deleted; ERR_STALE if it
+     * needs log_restore_first_snapshot(); an I/O error. */
     enum err error;
     struct err_text text;
     struct env_file *file; /* the .log file, open for reading */
@@ -86,6 +87,20 @@ int64_t log_apply_local_retention(struct log *log, int64_t remote_end);
 /* Deletes the local segments below `offset`, which must be at a segment boundary, whether or not
  * they are remote. In a log that is not tiered, this equals log_advance_start. */
 void log_advance_local_start(struct log *log, int64_t offset);
+
+/* Returns true if the producer state lacks the remote records, because no snapshot was usable.
+ * Until one is restored, the last stable offset stays at the log start offset, and idempotent
+ * appends get a retriable error. */
+bool log_lacks_first_snapshot(const struct log *log);
+/* Returns the base offset of the first segment, which may be about to be deleted. */
+int64_t log_first_base_offset(const struct log *log);
+/* The next two functions start a job, or return false if the log is busy or has changed. */
+/* Saves a copy of `snapshot` as the producer state at `offset`, the first base offset, and rebuilds
+ * the state that lacked it. */
+bool log_restore_first_snapshot(struct log *log, int64_t offset, const struct bytes *snapshot);
+/* Lowers the local log start offset to `offset`, because the segments from there on were lost and
+ * are not remote. Their offsets are listed as damage. */
+bool log_restore_first_segments(struct log *log, int64_t offset);
 
 /* What a log needs in order to continue after a remote segment. */
 struct log_remote_state {

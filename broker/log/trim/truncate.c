@@ -38,6 +38,7 @@ struct truncate_task {
     bool keeps_damage;
     bool rebuild_producers;
     bool saves_txns;
+    int64_t log_start_offset;
     int64_t start_offset;
     int64_t *kept_bases; /* base offsets of the remaining segments */
     size_t kept_count;
@@ -217,8 +218,10 @@ static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
         e = ERR_NONE;
     }
     if (e == ERR_NONE) {
-        e = producers_rebuild(&t->producers, fs, t->task.path, best, t->kept_bases, t->kept_count,
-                              t->txns, t->start_offset, t->offset, NULL, &t->task.text);
+        e = producers_rebuild(&t->producers, fs, t->task.path, best,
+                              t->kept_count > 0 ? t->kept_bases : &first,
+                              t->kept_count > 0 ? t->kept_count : 1, t->txns, t->log_start_offset,
+                              t->start_offset, t->offset, NULL, &t->task.text);
     }
     return e == ERR_NONE && t->saves_txns ? save_replayed_txns(t, fs, best) : e;
 }
@@ -426,6 +429,7 @@ static void truncate_submit(struct log *log)
     task->generation = log->generation;
     task->journal_marker = log->journal_marker;
     task->index_interval_bytes = log->config->index_interval_bytes;
+    task->log_start_offset = log->start;
     task->start_offset = log->local_start;
     task->rebuild_producers = !log->producers_loaded;
     task->saves_txns = log->producers->damage.found;

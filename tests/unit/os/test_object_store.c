@@ -95,9 +95,9 @@ static void objects_of_every_size_are_stored(void **state)
         expect_success(put(sizes[i], (struct generator){0}));
         expect_success(object_store_stat(&call, object_key, &stat, &text));
         assert_int_equal(stat.size, sizes[i]);
-        expect_range(0, (size_t)size + 1, (size_t)size);
-        expect_range(size, 10, 0);
-        expect_range(size + 1, 10, 0);
+        expect_range(0, (size_t)stat.size + 1, (size_t)stat.size);
+        expect_range(stat.size, 10, 0);
+        expect_range(stat.size + 1, 10, 0);
     }
     expect_range(5 * MIB - 3, 7, 7);
     expect_range(LARGE_BYTES - 3, 7, 3);
