@@ -26,6 +26,7 @@ struct cluster {
     int32_t down;
     int64_t unlisted;
     int32_t conflicts; /* On each broker that does not lead. */
+    bool is_remote;
     bool is_apache_kafka;
     bool has_transactions;
     int64_t elapsed_ms;
@@ -46,11 +47,12 @@ static void report_dirs(struct model *m, const struct cluster *c, int32_t broker
     for (const struct report *r = c->reports; r->broker != 0; r++) {
         if (r->broker == broker) {
             ranges[integrity.damaged_ranges.count++] =
-                (struct describe_log_dirs_response_damaged_range){.topic =
-                                                                      wire_str(m->topics[0].name),
-                                                                  .state = (int8_t)r->state,
-                                                                  .first_offset = r->first_offset,
-                                                                  .next_offset = r->next_offset};
+                (struct describe_log_dirs_response_damaged_range){
+                    .topic = wire_str(m->topics[0].name),
+                    .state = (int8_t)r->state,
+                    .first_offset = r->first_offset,
+                    .next_offset = r->next_offset,
+                    .segment_offset = c->is_remote ? -1 : 0};
         }
     }
     struct describe_log_dirs_response_result dir = {.log_dir = wire_str("/data"),
@@ -116,6 +118,10 @@ static void test_health(void **state)
          MODEL_HEALTH_CRITICAL,
          "orders-0 is damaged at offsets 10-19 on brokers 1, 3: no replica has an intact copy",
          "barnabas partition skip-damage orders 0 10"},
+        {{.reports = {{2, DAMAGE_NO_COPY, 10, 20}}, .is_remote = true},
+         MODEL_HEALTH_CRITICAL,
+         "orders-0 is damaged at offsets 10-19 in remote storage",
+         "restore the objects"},
         {{.conflicts = 2},
          MODEL_HEALTH_CRITICAL,
          "orders-0 lacks committed records: broker 1 keeps offsets 100-199 and does not replicate; "

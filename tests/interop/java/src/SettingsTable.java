@@ -60,6 +60,9 @@ public class SettingsTable {
         intend("extra", "log.set.aside.retention.ms");
         // Kafka leaves the caching of remote records to its plug-in.
         intend("extra", "remote.log.reader.cache.bytes");
+        // Kafka does not check remote segments.
+        intend("extra", "remote.log.scrubber.interval.ms");
+        intend("extra", "remote.log.scrubber.read.max.bytes.per.day");
         // Kafka has no write-ahead journal.
         intend("extra", "log.journal.bytes");
         // Kafka does not detect hung disks.
