@@ -3,6 +3,8 @@
 
 #include "broker/controller/controller_internal.h"
 
+enum { ELECTION_RETRY_MS = 500, ELECTION_BUSY_RETRY_MS = 10 };
+
 struct failover {
     struct controller *controller;
     int32_t leaving;
@@ -146,7 +148,7 @@ size_t failover_restore_broker(struct controller *controller, int32_t broker_id,
             controller_logger(controller),
             "controller: %zu partition(s) remain offline because their last in-sync replica "
             "lost its log directory; restore the directory, or run an unclean leader "
-            "election and accept data loss",
+            "election, which takes the most complete remaining log",
             failover.blocked);
     }
     return failover.changed;
@@ -167,4 +169,30 @@ bool failover_elect_leaderless(struct controller *controller)
     }
     record_list_free(&records);
     return ok;
+}
+
+static void retry_elections(struct env_timer *timer)
+{
+    struct controller *controller = CONTAINER_OF(timer, struct controller, election_timer);
+    if (controller_is_busy(controller)) {
+        env_timer_after(controller->env, timer, ELECTION_BUSY_RETRY_MS);
+    } else if (!controller->resigned) {
+        (void)failover_elect_leaderless(controller); /* A failed append is logged. */
+        tasks_resume_deferred(controller);
+    }
+}
+
+void failover_retry_later(struct controller *controller)
+{
+    if (!env_timer_armed(&controller->election_timer)) {
+        controller->election_timer.fire = retry_elections;
+        env_timer_after(controller->env, &controller->election_timer, ELECTION_RETRY_MS);
+    }
+}
+
+void failover_retry_now(struct controller *controller)
+{
+    if (env_timer_armed(&controller->election_timer)) {
+        env_timer_after(controller->env, &controller->election_timer, 0);
+    }
 }

@@ -126,6 +126,7 @@ static void drop_uncommitted(struct controller *controller)
 static void drop_active_state(struct controller *controller)
 {
     sessions_end(controller);
+    env_timer_cancel(controller->env, &controller->election_timer);
     placement_reset(controller);
     leader_rebalance_stop(controller);
     delegation_tokens_stop(controller);

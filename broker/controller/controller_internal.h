@@ -76,6 +76,12 @@ struct session {
     int32_t min_isr; /* the broker's default min.insync.replicas, or 0 if it reports none */
     bool never_confirms_logs; /* Its heartbeats lack the tag; see reassignment_state.c. */
     struct session_ping ping;
+    bool is_heard;       /* this controller has received a heartbeat in this broker epoch */
+    int64_t returned_ms; /* when it received the first one, or last unfenced the broker */
+    /* The log positions of the broker's leaderless replicas. See unclean_recovery.c. */
+    bool reports_positions;
+    struct replica_position *positions;
+    int64_t positions_offset; /* a metadata offset at which none was missing, or -1 */
     UT_hash_handle hh;
 };
 
@@ -119,6 +125,7 @@ struct controller {
     /* The tasks that wait for it: those of nodes, which go first, and those of clients. */
     struct list node_tasks;
     struct list client_tasks;
+    struct list deferred_tasks; /* see task_defer() */
     struct env_post resume;
     /* Images that are being freed in slices. */
     struct image **discarded;
@@ -133,11 +140,14 @@ struct controller {
     struct audit_batch audit; /* the lines of the request that is being handled */
     struct session *sessions;
     int64_t isolated_ms; /* when most voters or most brokers were last found silent */
+    /* A broker restarted while no controller was active, so others may have failed with it. */
+    bool follows_outage;
     int64_t longest_ping_gap_ms;
     int32_t brokers_min_isr; /* the highest min_isr in the session of a registered broker */
     struct broker_load *loads;
     struct env_timer session_timer;
     struct env_timer balance_timer;
+    struct env_timer election_timer; /* armed while an election waits for a broker */
     struct token_index *token_index; /* NULL until a request needs it */
     struct env_timer token_timer;
     char *token_sweep_after; /* the id at which the removal of expired tokens continues, or NULL */
@@ -170,6 +180,10 @@ bool task_may_continue(struct controller *controller, size_t bytes);
 /* Counts further work, such as the partitions of a topic. */
 void task_count_items(struct controller *controller, int64_t count);
 bool task_is_paused(const struct controller *controller);
+/* Lets other requests run, and calls the handler again after tasks_resume_deferred(). The handler
+ * must have added no records, must keep no pointer into the image, and must then return. */
+void task_defer(struct controller *controller);
+void tasks_resume_deferred(struct controller *controller);
 /* Returns the controller's image with the request's records so far, which must then not be
  * truncated. Returns NULL if the slice is full first, or if a record is invalid. */
 const struct image *task_apply_records(struct controller *controller);
@@ -225,6 +239,10 @@ bool session_is_valid(struct controller *controller, const struct image_broker *
 /* Returns true if broker `reporter` has a session, and says that it cannot reach broker `id`. */
 bool session_reports_unreachable(struct controller *controller, int32_t reporter, int32_t id);
 bool session_is_connected(struct controller *controller, const struct image_broker *broker);
+/* Returns the session if this controller has had a heartbeat in the broker's epoch, or NULL. */
+struct session *session_if_heard(struct controller *controller, int32_t broker_id);
+/* Returns true if the broker seems to have failed, although it may not be fenced yet. */
+bool session_is_silent(struct controller *controller, int32_t broker_id);
 /* Notes that the process `incarnation_id` tried to register as `broker`, whose session must be
  * valid. Returns true if the broker has kept sending heartbeats since that process first tried,
  * which proves that the process is a duplicate and not the broker's restart or replacement. */
@@ -235,9 +253,10 @@ void sessions_begin(struct controller *controller);
 void sessions_end(struct controller *controller);
 
 enum election {
-    ELECT_ONLINE,    /* Keep the leader if possible; otherwise elect from the ISR or ELR. */
-    ELECT_PREFERRED, /* Elect the preferred replica if possible; otherwise as ELECT_ONLINE. */
-    ELECT_UNCLEAN    /* As ELECT_ONLINE, but fall back to any live replica. */
+    ELECT_ONLINE,     /* Keep the leader if possible; otherwise elect from the ISR or ELR. */
+    ELECT_PREFERRED,  /* Elect the preferred replica if possible; otherwise as ELECT_ONLINE. */
+    ELECT_UNCLEAN,    /* As ELECT_ONLINE, but fall back to the most complete live replica. */
+    ELECT_UNCLEAN_NOW /* As ELECT_UNCLEAN, without waiting for fenced replicas to return. */
 };
 
 /* A proposed change to one partition, like Kafka's PartitionChangeBuilder. Broker id fields are
@@ -286,6 +305,10 @@ bool partition_change_is_healthy(const struct partition_change *change, int32_t 
 /* Removes all members that are not healthy from the target ISR, in a new leader epoch. Returns
  * false, and leaves `change` as it is, if fewer than min.insync.replicas would remain. */
 bool partition_change_drop_unhealthy(struct partition_change *change);
+/* Returns true if broker `id` will be active after the change. */
+bool partition_change_may_lead(const struct partition_change *change, int32_t id);
+/* Returns true if the replica's log directory is online or has not been assigned yet. */
+bool partition_change_has_directory(const struct partition_change *change, int32_t id);
 /* Returns true if broker `id` is a healthy member of the current ISR, and has its log directory. */
 bool partition_change_may_elect(const struct partition_change *change, int32_t id);
 /* Runs the leader election for `change` and adds a PartitionChangeRecord to `records`. Returns
@@ -339,6 +362,24 @@ void elr_add_required_configs(struct controller *controller, struct record_list 
 int16_t elr_check_config(const struct image *image, enum image_resource type, const char *name,
                          const char *key, const char *value, struct err_text *text);
 
+/* unclean_recovery.c */
+
+enum { UNCLEAN_RETURN_WAIT_MS = 5000 /* as in KIP-966's aggressive strategy */ };
+enum unclean_wait {
+    UNCLEAN_WAIT_NONE,
+    UNCLEAN_WAIT_RETURN, /* A replica has just returned, and the fenced ones may follow. */
+    UNCLEAN_WAIT_REPORT  /* An unfenced replica has yet to send a heartbeat or its log position. */
+};
+/* Returns what an unclean election of the partition has to wait for. */
+enum unclean_wait unclean_recovery_wait(const struct partition_change *change);
+/* Returns the live replica with the most complete log, or NO_BROKER. */
+int32_t unclean_recovery_choose(const struct partition_change *change);
+/* Stores the heartbeat's log positions, and asks for the missing ones in its response. */
+void unclean_recovery_on_heartbeat(struct controller *controller, struct session *session,
+                                   struct api_call *call);
+/* Frees the session's positions that are outdated in `image`, or all of them if it is NULL. */
+void unclean_recovery_drop_positions(struct session *session, const struct image *image);
+
 bool is_reassigning(const struct image_partition *partition);
 /* Completes the partition's reassignment as part of `change`, if the required replicas are in the
  * new ISR. */
@@ -346,8 +387,8 @@ void reassign_complete(struct partition_change *change);
 /* Updates `change` to start a reassignment to `target`, or to redirect the one in progress. */
 void reassign_to(struct partition_change *change, struct image_ids target);
 /* Updates `change` to restore the replicas from before the reassignment. Returns false if none of
- * them is in the ISR or ELR. The revert is then unclean: the first replica becomes the ISR and data
- * may be lost. */
+ * them is in the ISR or ELR. The revert is then unclean and may lose data. Without ELR, the ISR
+ * cannot stay empty until the logs are compared, so the first replica becomes the ISR. */
 bool reassign_revert(struct partition_change *change);
 /* Returns the replication factor that the partition will have after its reassignment. */
 int32_t reassign_target_count(const struct image_partition *partition);
@@ -401,6 +442,10 @@ size_t failover_restore_broker(struct controller *controller, int32_t broker_id,
 /* Elects a leader for every leaderless partition that has a candidate, and appends the records.
  * Returns false if the append failed. */
 bool failover_elect_leaderless(struct controller *controller);
+/* Schedules another attempt at the elections that wait for a broker, including requested ones. */
+void failover_retry_later(struct controller *controller);
+/* Brings that attempt forward, if one is scheduled. */
+void failover_retry_now(struct controller *controller);
 
 struct placement {
     int32_t *replicas; /* replication_factor broker ids per partition, allocated in the arena */

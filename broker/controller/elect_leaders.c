@@ -1,6 +1,6 @@
 /* ElectLeaders (KIP-183, KIP-460). A preferred election moves leadership to the first replica. An
- * unclean election gives a leaderless partition any live replica as its leader, and may lose
- * data. */
+ * unclean election gives a leaderless partition its most complete live replica as the leader, and
+ * may lose data. It first waits a few seconds for missing log positions (unclean_recovery.c). */
 #include <inttypes.h>
 #include <string.h>
 
@@ -70,6 +70,8 @@ struct election_request {
     struct api_call *call;
     struct record_list *records;
     bool unclean;
+    bool has_waited;
+    int64_t wait_until_ms;
     struct name_set moved; /* partitions for which this request has already elected a leader */
     const char *reason;    /* the error message of the latest failed election */
     /* The position in the request, or in `candidates`. */
@@ -91,6 +93,16 @@ static void release_election(void *state)
     struct election_request *election = state;
     name_set_free(&election->moved);
     mem_free(election->candidates);
+}
+
+static const char *failure_reason(const struct partition_change *change)
+{
+    if (change->election == ELECT_PREFERRED) {
+        return "the preferred replica is offline, is not in the ISR, or has lost its log directory";
+    }
+    return unclean_recovery_wait(change) == UNCLEAN_WAIT_REPORT
+               ? "a replica has not reported the end of its log yet; try again, or stop its broker"
+               : "no replica is online";
 }
 
 static int16_t elect(struct election_request *election, const struct image_topic *topic, int32_t id)
@@ -116,14 +128,11 @@ static int16_t elect(struct election_request *election, const struct image_topic
     struct partition_change change =
         partition_change_of(election->controller, topic, partition, election->call->arena,
                             "an administrator requested a leader election");
-    change.election = election->unclean ? ELECT_UNCLEAN : ELECT_PREFERRED;
+    change.election = election->unclean ? ELECT_UNCLEAN_NOW : ELECT_PREFERRED;
     struct image_partition after;
     bool changed = partition_change_add(&change, election->records, &after);
     if (!changed || after.leader == partition->leader) {
-        election->reason = election->unclean
-                               ? "no replica is online"
-                               : "the preferred replica is offline, is not in the ISR, or "
-                                 "has lost its log directory";
+        election->reason = failure_reason(&change);
         return election->unclean ? KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE
                                  : KAFKA_PREFERRED_LEADER_NOT_AVAILABLE;
     }
@@ -195,6 +204,42 @@ static void elect_all(struct election_request *election)
     }
 }
 
+struct wait_search {
+    struct controller *controller;
+    struct arena *arena;
+    bool is_found;
+};
+
+static bool find_waiting(void *ctx, const struct image_topic *topic,
+                         const struct image_partition *partition)
+{
+    struct wait_search *search = ctx;
+    struct partition_change change =
+        partition_change_of(search->controller, topic, partition, search->arena, NULL);
+    search->is_found |= unclean_recovery_wait(&change) != UNCLEAN_WAIT_NONE;
+    return !search->is_found;
+}
+
+/* Returns true if an unclean election would be better informed later. The request may be too large
+ * for one turn, so this checks the leaderless partitions instead of the requested ones. */
+static bool should_wait(struct controller *controller, struct api_call *call,
+                        struct election_request *election)
+{
+    const struct elect_leaders_request *request = call->request;
+    int64_t now_ms = env_now_ms(controller->env);
+    if (!election->has_waited) {
+        int32_t wait_ms = request->timeout_ms / 2;
+        election->has_waited = true;
+        election->wait_until_ms =
+            now_ms + (wait_ms < UNCLEAN_RETURN_WAIT_MS ? wait_ms : UNCLEAN_RETURN_WAIT_MS);
+    }
+    struct wait_search search = {.controller = controller, .arena = call->arena};
+    if (request->election_type == TYPE_UNCLEAN && now_ms < election->wait_until_ms) {
+        image_each_leaderless(controller->image, find_waiting, &search);
+    }
+    return search.is_found;
+}
+
 void elect_leaders_handle(struct controller *controller, struct api_call *call,
                           struct record_list *records)
 {
@@ -208,6 +253,11 @@ void elect_leaders_handle(struct controller *controller, struct api_call *call,
     }
     struct election_request *election = task_state(controller, sizeof *election, release_election);
     bool all = request->topic_partitions.count < 0;
+    if (election->call == NULL && should_wait(controller, call, election)) {
+        failover_retry_later(controller);
+        task_defer(controller);
+        return;
+    }
     if (election->call == NULL) {
         *election = (struct election_request){.controller = controller,
                                               .call = call,

@@ -17,6 +17,21 @@
  * - A replica may be removed and added back empty. Leaving the assignment also removes it from the
  *   ELR.
  *
+ * Simultaneous failures. The controller notices the brokers of a power cut one by one. If the ISR
+ * shrank in that order, only the last min.insync.replicas of them would stay eligible, and their
+ * disks may be the lost ones. So if a member leaves and all others are silent, one record moves the
+ * whole ISR to the ELR. Each member then provably has every committed record:
+ * 1. A leader commits a record only when all members of the controller's ISR have it, because the
+ *    leader counts a follower before proposing it and until its removal is committed.
+ * 2. No smaller ISR is ever written, so 1 also holds for a leader that was silent but running. A
+ *    wrong suspicion costs only a new election.
+ * 3. A member stays in the ELR across a restart only if it has all its log directories, and either
+ *    stopped cleanly or synced every write. A crash with flush.messages above 1 removes it.
+ * Damage and restored copies are the elected leader's concern (replica/leader_recovery.c). The
+ * result is an ordinary ELR, which any later controller can use, including Apache Kafka's. If the
+ * ISR had already shrunk to the lost replica, that replica may have committed records alone, and
+ * the partition needs an unclean election.
+ *
  * If the ISR and ELR are both empty, the last leader is elected when it returns, since it probably
  * has the most data. As in Kafka, LastKnownElr holds that one broker.
  *

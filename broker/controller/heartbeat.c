@@ -39,6 +39,42 @@ bool session_is_connected(struct controller *controller, const struct image_brok
     return session != NULL && session->broker_epoch == broker->epoch && session->connected;
 }
 
+struct session *session_if_heard(struct controller *controller, int32_t broker_id)
+{
+    struct session *session = session_of(controller, broker_id);
+    const struct image_broker *broker = image_broker(controller->image, broker_id);
+    bool is_current = session != NULL && broker != NULL && session->broker_epoch == broker->epoch;
+    return is_current && session->is_heard ? session : NULL;
+}
+
+static bool is_own_broker(const struct controller *controller, int32_t broker_id)
+{
+    const struct image_broker *broker = image_broker(controller->image, broker_id);
+    return broker != NULL &&
+           uuid_equal(&broker->incarnation_id, &controller->config.incarnation_id);
+}
+
+/* Brokers that fail together time out within one interval of each other. When the first does, the
+ * others have therefore used more than half of their timeout. */
+bool session_is_silent(struct controller *controller, int32_t broker_id)
+{
+    const struct session *session = session_of(controller, broker_id);
+    int64_t now_ms = env_now_ms(controller->env);
+    if (is_own_broker(controller, broker_id)) {
+        return false;
+    }
+    if (session == NULL || (session->is_heard ? !session->connected : controller->follows_outage)) {
+        return true;
+    }
+    if (session->ping.timeout_ms > 0 &&
+        session->last_heartbeat_ms < now_ms - CONTROLLER_PING_INTERVAL_MS &&
+        now_ms - session->ping.last_ms > controller->config.unresponsive_timeout_ms / 2) {
+        return true;
+    }
+    return session_end_ms(controller, session) - now_ms <=
+           controller->config.session_timeout_ms / 2;
+}
+
 bool session_reports_unreachable(struct controller *controller, int32_t reporter, int32_t id)
 {
     const struct session *session = session_of(controller, reporter);
@@ -181,10 +217,22 @@ static bool must_be_fenced(const struct controller *controller, const struct ses
            env_now_ms(controller->env) >= session_end_ms(controller, session);
 }
 
+/* A single node does not measure its own stalls (server/failure_detector.c). Its broker runs
+ * whenever its controller does, and no other broker could take over. */
+static void extend_sole_session(struct controller *controller)
+{
+    struct session *session = session_of(controller, controller->config.node_id);
+    if (session != NULL && image_broker_count(controller->image) == 1 &&
+        is_own_broker(controller, session->broker_id)) {
+        session->stalled_ms = env_now_ms(controller->env) - session->last_heartbeat_ms;
+    }
+}
+
 static void expire_sessions(struct env_timer *timer)
 {
     struct controller *controller = CONTAINER_OF(timer, struct controller, session_timer);
     ASSERT(controller->epoch != -1);
+    extend_sole_session(controller);
     struct session *session = controller->sessions;
     while (session != NULL && !must_be_fenced(controller, session)) {
         session = session->hh.next;
@@ -256,6 +304,8 @@ static struct session *session_start(struct controller *controller, int32_t brok
     session->controlled_shutdown_offset = -1;
     session->connected = true;
     session->contender.incarnation_id = (struct uuid){0};
+    session->is_heard = false;
+    unclean_recovery_drop_positions(session, NULL);
     session->hang.dir_count = 0;
     session->hang.is_metadata_hung = false;
     ensure_expiry_scheduled(controller);
@@ -277,6 +327,7 @@ void sessions_begin(struct controller *controller)
 {
     ASSERT(controller->sessions == NULL);
     controller->session_timer.fire = expire_sessions;
+    controller->follows_outage = false;
     image_each_broker(controller->image, begin_session, controller);
 }
 
@@ -288,6 +339,7 @@ void sessions_end(struct controller *controller)
     HASH_ITER(hh, controller->sessions, session, next)
     {
         HASH_DEL(controller->sessions, session);
+        unclean_recovery_drop_positions(session, NULL);
         mem_free(session->hang.dirs);
         mem_free(session);
     }
@@ -464,6 +516,21 @@ bool broker_heartbeat_is_committed(const struct controller *controller, const st
            committed->epoch == request->broker_epoch;
 }
 
+static void renew_session(struct controller *controller, struct session *session,
+                          const struct image_broker *broker)
+{
+    if (!session->is_heard || session_is_silent(controller, broker->id)) {
+        failover_retry_now(controller);
+    }
+    session->last_heartbeat_ms = env_now_ms(controller->env);
+    if (!session->is_heard || broker->fenced) {
+        session->returned_ms = session->last_heartbeat_ms;
+    }
+    session->stalled_ms = 0;
+    session->connected = true;
+    session->is_heard = true;
+}
+
 void broker_heartbeat_handle(struct controller *controller, struct api_call *call,
                              struct record_list *records)
 {
@@ -502,9 +569,8 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
          * leader. */
         next = FENCED;
     }
-    session->last_heartbeat_ms = env_now_ms(controller->env);
-    session->stalled_ms = 0;
-    session->connected = true;
+    renew_session(controller, session, broker);
+    unclean_recovery_on_heartbeat(controller, session, call);
     session->metadata_offset = request->current_metadata_offset;
     count_heartbeat_for_contender(session, request);
     store_unreachable(session, request);

@@ -10,11 +10,9 @@
  * 2. The current leader.
  * 3. An ISR member or, if the ISR is empty, an ELR member (see eligible_leaders.c).
  * 4. The last known leader, if the ELR is empty too.
- * 5. In an unclean election, any live replica.
+ * 5. In an unclean election, the most complete live replica (see unclean_recovery.c).
  *
- * In cases 4 and 5 the leader is the only ISR member and is marked as recovering. Case 5 prefers
- * replicas that still have their log directory and, unlike Kafka, avoids replicas that a
- * reassignment is still adding, since they may have little data.
+ * In cases 4 and 5 the leader is the only ISR member and is marked as recovering.
  *
  * Without ELR, the last ISR member stays in the ISR. Removing a replica from the assignment always
  * increments the leader epoch, which fences that replica's remaining requests.
@@ -105,10 +103,24 @@ struct partition_change partition_change_of(struct controller *controller,
     };
 }
 
+static bool are_all_silent(const struct partition_change *change, struct image_ids ids)
+{
+    for (int32_t i = 0; i < ids.count; i++) {
+        if (!session_is_silent(change->controller, ids.ids[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
 void partition_change_exclude(struct partition_change *change, int32_t broker_id)
 {
     change->leaving = broker_id;
     change->isr = ids_without(change->arena, change->isr, (struct image_ids){&broker_id, 1});
+    if (ids_contain(change->partition->isr, broker_id) && are_all_silent(change, change->isr) &&
+        elr_enabled(change->controller->image)) {
+        change->isr.count = 0; /* See "Simultaneous failures" in eligible_leaders.c. */
+    }
     if (unclean_allowed(change->controller, change->topic)) {
         change->election = ELECT_UNCLEAN;
     }
@@ -142,8 +154,7 @@ int32_t ids_index_of(struct image_ids ids, int32_t id)
     return -1;
 }
 
-/* Returns true if the replica's log directory is online or has not been assigned yet. */
-static bool has_directory(const struct partition_change *change, int32_t id)
+bool partition_change_has_directory(const struct partition_change *change, int32_t id)
 {
     int32_t index = ids_index_of(change->partition->replicas, id);
     const struct image_broker *broker = image_broker(change->controller->image, id);
@@ -151,7 +162,7 @@ static bool has_directory(const struct partition_change *change, int32_t id)
            image_has_directory(broker, &change->partition->directories[index]);
 }
 
-static bool may_lead(const struct partition_change *change, int32_t id)
+bool partition_change_may_lead(const struct partition_change *change, int32_t id)
 {
     return id != NO_BROKER && id != change->leaving &&
            (id == change->returning || broker_active(change->controller->image, id));
@@ -159,7 +170,7 @@ static bool may_lead(const struct partition_change *change, int32_t id)
 
 static bool may_lead_with_directory(const struct partition_change *change, int32_t id)
 {
-    return may_lead(change, id) && has_directory(change, id);
+    return partition_change_may_lead(change, id) && partition_change_has_directory(change, id);
 }
 
 bool partition_change_is_healthy(const struct partition_change *change, int32_t id)
@@ -179,7 +190,7 @@ bool partition_change_drop_unhealthy(struct partition_change *change)
             healthy[count++] = change->isr.ids[i];
         }
     }
-    if (count == 0 || count < change->min_isr) {
+    if (count < change->min_isr || are_all_silent(change, (struct image_ids){healthy, count})) {
         return false;
     }
     change->isr = (struct image_ids){healthy, count};
@@ -200,15 +211,17 @@ static bool may_lead_clean(const struct partition_change *change, int32_t id)
 {
     bool eligible = change->isr.count == 0 &&
                     (change->partition->isr.count == 0 || elr_enabled(change->controller->image));
-    return ids_contain(eligible ? change->elr : change->isr, id) &&
-           may_lead_with_directory(change, id);
-}
-
-/* Returns true if broker `id` can lead and is not an adding replica of a reassignment. An adding
- * replica may have little or no data yet. */
-static bool may_lead_unless_adding(const struct partition_change *change, int32_t id)
-{
-    return may_lead_with_directory(change, id) && !ids_contain(change->adding, id);
+    if (!ids_contain(eligible ? change->elr : change->isr, id) ||
+        !may_lead_with_directory(change, id)) {
+        return false;
+    }
+    /* The election makes an ELR member the whole ISR, so it must be known to be running. */
+    if (eligible && (session_if_heard(change->controller, id) == NULL ||
+                     session_is_silent(change->controller, id))) {
+        failover_retry_later(change->controller);
+        return false;
+    }
+    return true;
 }
 
 static bool may_lead_as_last_known(const struct partition_change *change, int32_t id)
@@ -233,7 +246,7 @@ static int32_t find_replica(const struct partition_change *change,
 bool partition_change_leader_is_empty(const struct partition_change *change,
                                       const struct image_partition *after)
 {
-    return after->leader != NO_BROKER && !has_directory(change, after->leader);
+    return after->leader != NO_BROKER && !partition_change_has_directory(change, after->leader);
 }
 
 bool partition_change_blocked_by_directory(const struct partition_change *change,
@@ -244,7 +257,8 @@ bool partition_change_blocked_by_directory(const struct partition_change *change
         int32_t id = after->replicas.ids[i];
         bool is_candidate = ids_contain(after->isr, id) || ids_contain(after->elr, id) ||
                             ids_contain(after->last_known_elr, id);
-        blocked = blocked || (is_candidate && may_lead(change, id) && !has_directory(change, id));
+        blocked = blocked || (is_candidate && partition_change_may_lead(change, id) &&
+                              !partition_change_has_directory(change, id));
     }
     return blocked;
 }
@@ -254,6 +268,20 @@ static void reset_isr_to_leader(struct partition_change *change, struct image_pa
     ASSERT(after->leader != NO_BROKER);
     after->isr.ids = arena_dup(change->arena, &after->leader, sizeof after->leader);
     after->isr.count = 1;
+}
+
+static int32_t elect_unclean(const struct partition_change *change)
+{
+    if (change->election != ELECT_UNCLEAN && change->election != ELECT_UNCLEAN_NOW) {
+        return NO_BROKER;
+    }
+    enum unclean_wait wait = unclean_recovery_wait(change);
+    if (wait == UNCLEAN_WAIT_REPORT ||
+        (wait == UNCLEAN_WAIT_RETURN && change->election == ELECT_UNCLEAN)) {
+        failover_retry_later(change->controller);
+        return NO_BROKER;
+    }
+    return unclean_recovery_choose(change);
 }
 
 /* Elects the partition's leader, and stores the resulting leader, ISR, ELR and leader recovery
@@ -274,14 +302,8 @@ static void elect(struct partition_change *change, struct image_partition *after
     }
     if (after->leader == NO_BROKER) {
         after->leader = find_replica(change, may_lead_as_last_known);
-        if (after->leader == NO_BROKER && change->election == ELECT_UNCLEAN) {
-            after->leader = find_replica(change, may_lead_unless_adding);
-        }
-        if (after->leader == NO_BROKER && change->election == ELECT_UNCLEAN) {
-            after->leader = find_replica(change, may_lead_with_directory);
-        }
-        if (after->leader == NO_BROKER && change->election == ELECT_UNCLEAN) {
-            after->leader = find_replica(change, may_lead);
+        if (after->leader == NO_BROKER) {
+            after->leader = elect_unclean(change);
         }
         if (after->leader != NO_BROKER) {
             reset_isr_to_leader(change, after);
@@ -289,7 +311,7 @@ static void elect(struct partition_change *change, struct image_partition *after
             after->recovery = IMAGE_RECOVERING;
         }
     }
-    ASSERT(after->leader == NO_BROKER || may_lead(change, after->leader));
+    ASSERT(after->leader == NO_BROKER || partition_change_may_lead(change, after->leader));
     ASSERT(after->leader == NO_BROKER || ids_contain(after->isr, after->leader));
 }
 
@@ -326,7 +348,7 @@ static bool directories_differ(const struct partition_change *change,
         int32_t id = after->replicas.ids[i];
         int32_t index = ids_index_of(before->replicas, id);
         bool newly_elected = id == after->leader && id != before->leader;
-        if (index < 0 || (newly_elected && !has_directory(change, id))) {
+        if (index < 0 || (newly_elected && !partition_change_has_directory(change, id))) {
             to[i] = default_directory(change->controller->image, id);
             differ = true;
         } else {
@@ -410,7 +432,8 @@ static void log_change(const struct partition_change *change, const struct image
         err_set(&failures->first_offline, "%s-%" PRId32, change->topic->name, before->partition);
     }
     if (elected && after->recovery == IMAGE_RECOVERING &&
-        (!in_sync || !has_directory(change, after->leader)) && failures->unclean_count++ == 0) {
+        (!in_sync || !partition_change_has_directory(change, after->leader)) &&
+        failures->unclean_count++ == 0) {
         err_set(&failures->first_unclean, "%s-%" PRId32, change->topic->name, before->partition);
     }
     if (is_reassigning(before) && !is_reassigning(after)) {

@@ -112,9 +112,9 @@ bool reassign_revert(struct partition_change *change)
     if (change->isr.count > 0 || change->replicas.count == 0) {
         return change->isr.count > 0;
     }
-    if (elr_enabled(change->controller->image) &&
-        ids_without(change->arena, current->elr, current->adding).count > 0) {
-        return true; /* An original replica is in the ELR, so it has all acknowledged records. */
+    if (elr_enabled(change->controller->image)) {
+        /* An original replica in the ELR has all acknowledged records. */
+        return ids_without(change->arena, current->elr, current->adding).count > 0;
     }
     change->isr = (struct image_ids){change->replicas.ids, 1};
     change->recovery = IMAGE_RECOVERING;

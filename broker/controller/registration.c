@@ -261,6 +261,8 @@ void broker_registration_handle(struct controller *controller, struct api_call *
         record.fenced = existing->fenced;
         record.in_controlled_shutdown = existing->in_controlled_shutdown;
     } else {
+        controller->follows_outage |= existing != NULL && !existing->fenced &&
+                                      session_if_heard(controller, existing->id) == NULL;
         unclean = elr_enabled(controller->image) && !restarted_cleanly(call, existing);
         changed =
             unclean ? failover_remove_unclean_broker(controller, request->broker_id, records,

@@ -27,6 +27,7 @@ struct controller_task {
     int64_t items_left; /* What remains of the current slice. */
     int64_t since_us;   /* When the task was submitted, and later when it started. */
     bool is_paused;
+    bool is_deferred;
     bool is_handled;
     void *state;
     void (*release)(void *state);
@@ -221,6 +222,19 @@ static void release_controller(struct controller *controller)
     }
 }
 
+void task_defer(struct controller *controller)
+{
+    ASSERT(controller->task->records.count == 0 && !controller->task->api->may_span_batches);
+    controller->task->is_paused = true;
+    controller->task->is_deferred = true;
+}
+
+void tasks_resume_deferred(struct controller *controller)
+{
+    list_splice(&controller->client_tasks, &controller->deferred_tasks);
+    env_post(controller->env, &controller->resume);
+}
+
 static void task_free(struct controller_task *task)
 {
     if (task->controller->task == task) {
@@ -312,7 +326,11 @@ static void run_slice(struct controller_task *task)
         task->records.count <= ATOMIC_RECORDS_MAX) {
         (void)task_apply_records(controller);
     }
-    if (task->is_paused) {
+    if (task->is_deferred) {
+        task->is_deferred = false;
+        list_push(&controller->deferred_tasks, &task->node);
+        release_controller(controller);
+    } else if (task->is_paused) {
         scheduler_request_turn(controller->env, task->call->scheduler_client, &task->turn);
     } else {
         finish_task(task);
@@ -382,6 +400,7 @@ void tasks_init(struct controller *controller)
 {
     list_init(&controller->node_tasks);
     list_init(&controller->client_tasks);
+    list_init(&controller->deferred_tasks);
     env_post_init(&controller->resume, on_resume);
 }
 
@@ -391,6 +410,7 @@ static void end_all_tasks(struct controller *controller, void (*end)(struct cont
         end(controller->task);
     }
     list_splice(&controller->client_tasks, &controller->node_tasks);
+    list_splice(&controller->client_tasks, &controller->deferred_tasks);
     LIST_FOREACH(node, &controller->client_tasks) {
         end(CONTAINER_OF(node, struct controller_task, node));
     }

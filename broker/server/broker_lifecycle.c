@@ -370,6 +370,7 @@ static void on_heartbeat(void *ctx, const void *body)
         arm_timer(broker, REGISTER_RETRY_MS);
         return;
     }
+    int64_t delay_ms = log_position_report_prepare(broker, response);
     if (fenced && self->metadata_stalled) {
         replicas_resign_all(broker->replicas);
     } else if (!fenced) {
@@ -384,7 +385,7 @@ static void on_heartbeat(void *ctx, const void *body)
     } else if (self->heartbeat_outdated) {
         broker_lifecycle_send_heartbeat(broker);
     } else {
-        arm_timer(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
+        arm_timer(broker, delay_ms);
     }
 }
 
@@ -493,6 +494,7 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     request->min_insync_replicas = min_isr > 1 ? min_isr : 0;
     hung_disks_fill_heartbeat(broker, request);
     request->confirms_logs = true;
+    log_position_report_fill(broker, request);
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 
@@ -603,4 +605,5 @@ void broker_lifecycle_stop(struct broker *broker)
     env_timer_cancel(broker->env, &self->initial_timer);
     env_timer_cancel(broker->env, &self->shutdown_timer);
     controller_request_cancel(&self->request, broker->env);
+    log_position_report_clear(broker);
 }

@@ -24,6 +24,9 @@ enum {
     PROBE_ALIVE_MS = 2000,
     /* The retry delay after a connection reset, which a dying broker can cause. */
     PROBE_RETRY_MS = 20,
+    /* Brokers that are killed together close their connections some time apart. After the first is
+     * fenced, the others wait this long, so that no ISR shrinks to a broker that is exiting. */
+    PROBE_HOLD_MS = 250,
     PROBE_ATTEMPTS_MAX = 3
 };
 
@@ -38,6 +41,7 @@ struct liveness_probe {
     int attempts;
     bool conn_open; /* `conn` is open or connecting. */
     bool connected;
+    bool was_held;
     struct env_timer timer;
     char host[NODE_HOST_MAX];
     uint16_t port;
@@ -98,11 +102,21 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
         env_timer_after(broker->env, &probe->timer, PROBE_RETRY_MS);
         return;
     }
+    int64_t now_ms = env_now_ms(broker->env);
+    if (reason == ERR_REFUSED && !probe->was_held && now_ms < broker->probes_held_until_ms) {
+        probe->was_held = true;
+        probe->conn_open = false;
+        probe->attempts = 0;
+        env_timer_set(broker->env, &probe->timer, broker->probes_held_until_ms);
+        return;
+    }
     if (reason == ERR_REFUSED) {
         struct err_text text;
         err_set(&text, "the broker process has exited (connection refused at %s)", probe->address);
-        controller_broker_died(broker->controller, probe->broker_id, probe->broker_epoch,
-                               probe->since_ms, text.text);
+        if (controller_broker_died(broker->controller, probe->broker_id, probe->broker_epoch,
+                                   probe->since_ms, text.text)) {
+            broker->probes_held_until_ms = now_ms + PROBE_HOLD_MS;
+        }
     } else {
         logger_info(env_logger(broker->env),
                     "broker %" PRId32 " could not be probed for liveness (%s); waiting for a "

@@ -210,6 +210,7 @@ static void update_registration(struct broker *broker, const struct image_delta 
     if (broker->phase < BROKER_STOPPING) {
         endpoint_reachability_update(broker, delta);
         failure_detector_update(broker);
+        log_position_report_on_metadata(broker, delta);
         broker_lifecycle_image_changed(broker);
         controller_registration_update(broker);
     }

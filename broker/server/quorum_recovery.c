@@ -395,10 +395,9 @@ static void execute(struct recovery *r, const struct endpoint_list *listeners, i
         r->error = quorum_create_snapshot(r->fs, r->dir, end, &voters, &source, r->text);
     }
     if (r->error == ERR_NONE) {
-        bytes_printf(r->report, "The quorum is recovered. Start this node, and then the others.\n"
-                                "Use barnabas partition elect-unclean on offline partitions before "
-                                "you replace the lost\n"
-                                "nodes, because a later election could choose an empty replica.\n");
+        bytes_printf(r->report,
+                     "The quorum is recovered. Start this node, and then the others.\n"
+                     "Use barnabas partition elect-unclean on partitions that stay offline.\n");
     }
 }
 

@@ -57,6 +57,8 @@ struct registration {
     struct env_timer initial_timer;    /* Expires after initial.broker.registration.timeout.ms. */
     int64_t heartbeat_ms;              /* When the last heartbeat was sent. */
     bool heartbeat_outdated; /* Send another heartbeat as soon as the one in flight completes. */
+    struct broker_heartbeat_request_log_position *positions; /* For the next heartbeat. */
+    int32_t position_count;
     bool replicas_opened;
     int64_t opening_since_ms; /* When the broker began to open its replicas. */
     /* When the broker stopped applying metadata because its disk was full. stalled_offset is the
@@ -150,7 +152,8 @@ struct broker {
     struct quorum_client *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
     struct failure_detector failure_detector;
-    struct list probes; /* Liveness probes in progress. */
+    struct list probes;           /* Liveness probes in progress. */
+    int64_t probes_held_until_ms; /* No probe fences a broker before this time. */
     /* The state of verifying each broker's advertised endpoints, in a hash table keyed by broker
      * id. */
     struct endpoint_check *endpoint_checks;
@@ -284,6 +287,15 @@ bool broker_lifecycle_begin_controlled_shutdown(struct broker *broker);
 /* Sends a heartbeat now, because the list of brokers that this one cannot reach has changed. */
 void broker_lifecycle_report_unreachable_brokers(void *broker);
 void broker_lifecycle_stop(struct broker *broker);
+
+/* Sends a heartbeat at once if a local replica has lost its leader. */
+void log_position_report_on_metadata(struct broker *broker, const struct image_delta *delta);
+/* Collects the log positions that a response asks for. Returns the delay of the next heartbeat, in
+ * milliseconds. */
+int64_t log_position_report_prepare(struct broker *broker,
+                                    const struct broker_heartbeat_response *response);
+void log_position_report_fill(struct broker *broker, struct broker_heartbeat_request *request);
+void log_position_report_clear(struct broker *broker);
 
 /* Reports replica directory assignments to the controller, if any differ from the metadata. */
 void dir_assignments_report(struct broker *broker);

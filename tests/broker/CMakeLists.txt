@@ -56,6 +56,7 @@ unit_test(test_clock_jumps SOURCES test_clock_jumps.c three_broker_fixture.c sin
 unit_test(test_leader_network_partition SOURCES test_leader_network_partition.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_broken_links SOURCES test_broken_links.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_unclean_election SOURCES test_unclean_election.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_outages SOURCES test_outages.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_transactions SOURCES test_transactions.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_transaction_recovery SOURCES test_transaction_recovery.c transaction_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_share_coordinator SOURCES test_share_coordinator.c three_broker_fixture.c single_broker_fixture.c USES server simenv)

@@ -11,6 +11,15 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
   is_metadata_hung bool 0- tag 10101 0- ignorable  # the broker cannot store, and so cannot apply, new metadata
   min_insync_replicas int32 0- tag 10021 0- ignorable  # the broker's default for topics, if that is above 1
   confirms_logs bool 0- tag 10045 0- ignorable  # as the only ISR member, the broker says when the other replicas may be removed
+  reports_log_positions bool 0- tag 10110 0- ignorable  # the broker answers wanted_positions
+  log_positions []log_position 0- tag 10111 0- ignorable
+    topic_id uuid 0-
+    partition int32 0-
+    leader_epoch int32 0-
+    last_epoch int32 0-  # of the last record, or -1
+    end_offset int64 0-  # -1 if the log is offline
+    high_watermark int64 0-
+    readable_offsets int64 0-  # the length of the log without its damaged ranges
 response broker_heartbeat_response versions 0-2 flexible 0- key 63
   throttle_time_ms int32 0-
   error_code int16 0-
@@ -21,3 +30,7 @@ response broker_heartbeat_response versions 0-2 flexible 0- key 63
   led_partitions []led_partition 0- tag 10101 0- ignorable  # if is_metadata_hung: the partitions that the broker still leads
     topic_id uuid 0-
     partition int32 0-
+  wanted_positions []wanted_position 0- tag 10110 0- ignorable  # leaderless partitions whose log position is unknown
+    topic_id uuid 0-
+    partition int32 0-
+    leader_epoch int32 0-

@@ -52,8 +52,8 @@ static bool plan_unclean(struct action_plan *plan, const struct action_spec *spe
         plan->possible = true;
         if (up > 1) {
             text_add(action_add_detail(plan, "leader"),
-                     "The controller does not compare the logs, and may choose an empty one. First "
-                     "stop any broker that must not lead.");
+                     "Barnabas after 0.9.0 elects the most complete log. Apache Kafka may choose "
+                     "an empty one, so first stop any broker that must not lead.");
         }
         text_add(plan->notice, "Records that the new leader lacks will be lost permanently. If "
                                "possible, restart an in-sync replica instead.");

@@ -10,6 +10,7 @@ unit_test(test_controller_reassign SOURCES test_controller_reassign.c ${fixture}
 unit_test(test_controller_leader_rebalance SOURCES test_controller_leader_rebalance.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_features SOURCES test_controller_features.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_elr SOURCES test_controller_elr.c elr_fixture.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
+unit_test(test_controller_unclean_recovery SOURCES test_controller_unclean_recovery.c elr_fixture.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_elr_feature SOURCES test_controller_elr_feature.c elr_fixture.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_malformed_requests SOURCES test_controller_malformed_requests.c elr_fixture.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_chaos SOURCES test_controller_chaos.c durability_checker.c ${fixture} USES controller metadata_inspect metadata simenv wire base)

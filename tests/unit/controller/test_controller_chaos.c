@@ -335,6 +335,7 @@ static void send_reassignment(struct chaos *c)
 static void send_elect_leaders(struct chaos *c)
 {
     NEW_REQUEST(elect_leaders);
+    r->timeout_ms = 0; /* An unclean election would otherwise wait for heartbeats. */
     r->election_type = (int8_t)random_below(c, 3);
     ALLOC_ITEMS(r->topic_partitions, 1 + random_below(c, 2));
     for (int32_t i = 0; i < r->topic_partitions.count; i++) {

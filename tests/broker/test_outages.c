@@ -1,0 +1,101 @@
+/* Tests outages of a whole cluster, with min.insync.replicas=1 and lost disks. Source: KIP-966. */
+#include "broker/server/server_internal.h"
+#include "tests/broker/three_broker_fixture.h"
+
+enum { RECORDS = 5 };
+
+static struct three_brokers *start_cluster(int count)
+{
+    struct three_brokers *t = three_brokers_new(1, count);
+    brokers_create_topic(t, "t");
+    brokers_set_min_isr(t, "t", "1");
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, 1000);
+    return t;
+}
+
+static void crash_all_and_lose_disk(struct three_brokers *t, int32_t lost)
+{
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        if (brokers_get(t, id)->broker != NULL) {
+            brokers_kill(t, id);
+        }
+    }
+    sim_disk_remove(brokers_get(t, lost)->node, "/data/a");
+    sim_disk_remove(brokers_get(t, lost)->node, "/data/b");
+}
+
+static void start_all_but(struct three_brokers *t, int32_t absent)
+{
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        if (id != absent) {
+            brokers_start_async(t, id);
+        }
+    }
+    brokers_run(t, 25000);
+}
+
+static void test_power_cut_and_lost_disk_need_no_operator(void **state)
+{
+    (void)state;
+    for (int32_t i = 0; i < 2 * THREE_BROKERS; i++) {
+        struct three_brokers *t = start_cluster(THREE_BROKERS);
+        int32_t lost = 1 + i / 2;
+        crash_all_and_lose_disk(t, lost);
+        start_all_but(t, i % 2 == 0 ? lost : 0);
+        int32_t leader = brokers_leader(t, "t");
+        assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS);
+        assert_int_equal(brokers_partition(t, leader, "t")->clean_since_epoch, 0);
+        three_brokers_free(t);
+    }
+}
+
+/* No replica is provably complete, because none has synced its writes. */
+static void test_unclean_election_takes_longest_log(void **state)
+{
+    (void)state;
+    for (int32_t i = 0; i < 4; i++) {
+        struct three_brokers *t = start_cluster(THREE_BROKERS);
+        struct image_ids replicas = brokers_partition(t, 1, "t")->replicas;
+        int32_t lost = replicas.ids[0];
+        int32_t behind = replicas.ids[1 + i % 2];
+        int32_t longest = replicas.ids[2 - i % 2];
+        bool is_automatic = i >= 2;
+        brokers_set_topic_config(t, "t", "flush.messages", "1000");
+        brokers_set_topic_config(t, "t", "unclean.leader.election.enable",
+                                 is_automatic ? "true" : "false");
+        brokers_stop(t, behind);
+        brokers_await_isr(t, lost, "t", 2);
+        brokers_produce(t, "t", RECORDS);
+        crash_all_and_lose_disk(t, lost);
+        start_all_but(t, 0);
+        if (!is_automatic) {
+            assert_int_equal(brokers_leader(t, "t"), -1);
+            assert_int_equal(brokers_elect_unclean(t, behind, "t"), KAFKA_NONE);
+        }
+        brokers_await_isr(t, longest, "t", THREE_BROKERS);
+        assert_int_equal(brokers_read(t, longest, "t", 0), 2 * RECORDS);
+        three_brokers_free(t);
+    }
+}
+
+static void test_paused_single_node_keeps_leading(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start_cluster(ONE_BROKER);
+    for (int64_t pause_ms = 9500; pause_ms < 100000; pause_ms *= 2) {
+        sim_node_stall(brokers_get(t, 1)->node, 1000 * pause_ms);
+        brokers_run(t, pause_ms + 3300);
+        assert_int_equal(brokers_partition(t, 1, "t")->leader_epoch, 0);
+    }
+    three_brokers_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_power_cut_and_lost_disk_need_no_operator),
+        cmocka_unit_test(test_unclean_election_takes_longest_log),
+        cmocka_unit_test(test_paused_single_node_keeps_leading)};
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
