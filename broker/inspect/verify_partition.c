@@ -172,7 +172,8 @@ static void verify_segment(struct partition *p, struct segment_file *segment, in
                       "cannot read the segment's indexes: %s", text.text);
         was_flushed = false;
     }
-    struct segment_context context = {.base_offset = segment->base_offset,
+    struct segment_context context = {.log_path = p->is_being_compacted ? NULL : p->path,
+                                      .base_offset = segment->base_offset,
                                       .end_offset = next_base,
                                       .epochs = &p->epochs,
                                       .epochs_end_offset = p->recovery_point,
@@ -271,6 +272,8 @@ static void find_gaps(struct partition *p)
         if (segment->size < 0) {
             continue;
         }
+        int64_t expected = gap_index_skip(p->v->fs, p->is_being_compacted ? NULL : p->path,
+                                          segment->base_offset, segment->end_offset);
         if (i + 1 == p->segment_count) {
             report_missing(p, segment->name, segment->end_offset, p->synced_offset,
                            "the log ends below its checkpointed offsets");
@@ -282,6 +285,10 @@ static void find_gaps(struct partition *p)
                           "the log ends at offset %" PRId64 ", before the next segment",
                           segment->end_offset);
             return;
+        } else if (expected >= 0 &&
+                   p->segments[i + 1].base_offset - segment->base_offset <= INT32_MAX) {
+            report_missing(p, segment->name, expected, p->segments[i + 1].base_offset,
+                           "compaction has not removed them");
         } else if (!p->is_compacted) {
             report_missing(p, segment->name, segment->end_offset, p->segments[i + 1].base_offset,
                            "no segment has them, which is normal only in a compacted topic");

@@ -28,6 +28,7 @@ struct pending_batch {
     struct batch batch;
     struct segment *segment; /* NULL until the batch has a file position */
     int64_t position;
+    int64_t previous_end; /* the segment's end offset before this batch */
 };
 
 /* The callbacks of the module that opened the log. */

@@ -41,6 +41,7 @@ void compaction_free(struct compaction *c)
     env_file_unref(c->from);
     env_file_unref(c->to);
     bytes_free(&c->pending);
+    gap_writer_free(&c->gaps);
     txns_free(&c->aborted);
     txn_tracker_free(&c->txns);
     index_free(&c->summary.index);
@@ -95,7 +96,8 @@ static enum err read_batches(struct compaction *c, struct env_fs *fs, int64_t bu
     struct segment_checker checker;
     struct scanned_batch found;
     const struct compaction_source *source = &c->sources[c->at];
-    struct segment_context context = {.base_offset = source->base_offset,
+    struct segment_context context = {.log_path = c->path,
+                                      .base_offset = source->base_offset,
                                       .end_offset = source->end_offset,
                                       .epochs = &c->epochs,
                                       .epochs_end_offset = source->end_offset,
@@ -420,6 +422,7 @@ static enum err copy_batch(struct compaction *c, struct env_fs *fs,
         }
     }
     index_output_batch(c, start);
+    gap_writer_add(&c->gaps, fs, batch->base_offset, batch_next_offset(batch));
     return c->pending.size >= WRITE_BYTES ? write_pending(c, fs, text) : ERR_NONE;
 }
 
@@ -468,6 +471,7 @@ static enum err copy_step(struct compaction *c, struct env_fs *fs, int64_t budge
         index_free(&c->summary.index);
         c->summary = segment_summary_empty(base);
         c->to_size = 0;
+        gap_writer_create(&c->gaps, fs, c->path, base, GAP_INDEX_CLEANED_SUFFIX);
     }
     while (e == ERR_NONE && c->at < c->group_end && c->step_bytes < budget_bytes) {
         bool ended = false;
@@ -525,6 +529,11 @@ static enum err seal_step(struct compaction *c, struct env_fs *fs, struct err_te
     }
     if (e == ERR_NONE) {
         e = write_index(c, fs, &times, ".timeindex.cleaned", text);
+    }
+    if (e == ERR_NONE) {
+        int64_t next_base = c->sources[c->group_end - 1].next_base_offset;
+        gap_writer_add(&c->gaps, fs, next_base, next_base);
+        e = gap_writer_finish(&c->gaps, fs, true, text);
     }
     if (e == ERR_NONE) {
         e = write_txns(c, fs, text);
@@ -593,6 +602,12 @@ static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_te
     if (e == ERR_NONE) {
         e = env_fs_sync_dir(fs, c->path, text);
     }
+    e = e == ERR_NONE ? gap_index_install(fs, c->path, base, GAP_INDEX_CLEANED_SUFFIX, text) : e;
+    if (e == ERR_NOT_FOUND && c->swap_committed) {
+        /* Unless an earlier attempt has renamed the new index, another program has removed it. */
+        e = c->swap_retried ? ERR_NONE
+                            : segment_remove_file(fs, c->path, base, GAP_INDEX_SUFFIX, text);
+    }
     for (size_t i = c->group + 1; e == ERR_NONE && i < c->group_end; i++) {
         /* The usual rename to .deleted could fail on a full disk. */
         e = segment_remove_files(fs, c->path, c->sources[i].base_offset,
@@ -630,6 +645,10 @@ void compaction_remove_files(const struct compaction *c, struct env_fs *fs)
         (void)file_remove(fs, (const char *)path.data, NULL);
         bytes_free(&path);
         mem_free(plain_path);
+    }
+    if (c->group < c->source_count && !c->swap_committed) {
+        (void)segment_remove_file(fs, c->path, c->sources[c->group].base_offset,
+                                  GAP_INDEX_CLEANED_SUFFIX, NULL);
     }
 }
 

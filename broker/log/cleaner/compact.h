@@ -10,6 +10,7 @@
 struct compaction_source {
     int64_t base_offset;
     int64_t end_offset;
+    int64_t next_base_offset; /* of the following segment */
     int64_t size;
 };
 
@@ -58,6 +59,7 @@ struct compaction {
     struct env_file *to;
     struct bytes pending; /* retained batches not yet written to the .cleaned file */
     int64_t to_size;
+    struct gap_writer gaps;
     struct segment_summary summary; /* describes the output segment */
     bool swap_committed;            /* the .swap file exists, so the swap must be completed */
     /* Replacing the old segments with the compacted one ran out of disk space and is being

@@ -181,6 +181,7 @@ static void start_compaction(struct log *log, const struct cleanable_range *d)
         *MEM_PUSH(c->sources, c->source_count, c->source_capacity) =
             (struct compaction_source){.base_offset = segment->base_offset,
                                        .end_offset = segment->end_offset,
+                                       .next_base_offset = log->segments[i + 1]->base_offset,
                                        .size = segment->size};
     }
     c->producers = producer_table_share(&log->producers->table);
@@ -331,7 +332,9 @@ static void step_failed(struct log *log, struct task *task)
         return;
     }
     const struct compaction *c = log->activity->cleaning.compaction;
-    bool is_damaged = task->error == ERR_CORRUPT && log->owner.events->damaged != NULL;
+    bool is_missing = task->error == ERR_NOT_FOUND && c->at < c->source_count;
+    bool is_damaged =
+        (task->error == ERR_CORRUPT || is_missing) && log->owner.events->damaged != NULL;
     if (is_damaged) {
         log_check_segment(log, c->sources[c->at].base_offset);
     }

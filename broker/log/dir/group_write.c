@@ -38,6 +38,7 @@ bool segment_write_prepare(struct log *log, struct sync_item *item)
     struct segment_write *write = &item->write;
     struct segment *segment = write_queue_first(log)->segment;
     *write = (struct segment_write){.segment = segment,
+                                    .base_offset = segment->base_offset,
                                     .position = write_queue_first(log)->position,
                                     .create = segment->file == NULL && !segment->exists};
     if (segment->file != NULL) {
@@ -50,8 +51,12 @@ bool segment_write_prepare(struct log *log, struct sync_item *item)
     while ((pending = write_queue_first(log)) != NULL && pending->segment == segment) {
         write->bytes += (int64_t)pending->batch.size;
         write->end_offset = batch_next_offset(&pending->batch);
+        write->has_gaps |= pending->batch.base_offset > pending->previous_end;
         list_remove(&pending->node);
         list_push(&write->batches, &pending->node);
+    }
+    if (write->has_gaps || (write->position == 0 && log->config->compacted)) {
+        write->log_path = mem_strdup(log->path);
     }
     write->checks_space = disk_space_charge(log, write->bytes);
     write->preallocate_bytes = bytes_to_preallocate(log, write);
@@ -75,6 +80,20 @@ static enum err check_free_space(struct segment_write *write, struct env_fs *fs,
         e = ERR_NO_SPACE;
     }
     return e;
+}
+
+/* Only a follower that copies compacted records writes gaps, and so has to wait for this sync. */
+static enum err write_gap_index(struct segment_write *write, struct env_fs *fs,
+                                struct err_text *text)
+{
+    struct gap_writer writer;
+    gap_writer_resume(&writer, fs, write->log_path, write->base_offset,
+                      CONTAINER_OF(write->batches.next, struct pending_batch, node)->previous_end);
+    LIST_FOREACH(node, &write->batches) {
+        const struct batch *batch = &CONTAINER_OF(node, struct pending_batch, node)->batch;
+        gap_writer_add(&writer, fs, batch->base_offset, batch_next_offset(batch));
+    }
+    return gap_writer_finish(&writer, fs, write->has_gaps, text);
 }
 
 static enum err write_batches(struct segment_write *write, struct env_fs *fs, struct err_text *text)
@@ -116,6 +135,13 @@ enum err segment_writes_run(struct sync_round *round, struct env_fs *fs, struct 
         if (e == ERR_NONE && write->file == NULL) {
             int flags = ENV_OPEN_WRITE | (write->create ? ENV_OPEN_CREATE : 0);
             e = env_fs_open(fs, write->path, flags, &write->file, text);
+            if (e == ERR_NOT_FOUND) { /* The earlier batches become a hole, which is damage. */
+                write->create = true;
+                e = env_fs_open(fs, write->path, flags | ENV_OPEN_CREATE, &write->file, text);
+            }
+        }
+        if (e == ERR_NONE && write->log_path != NULL) {
+            e = write_gap_index(write, fs, text);
         }
         if (e == ERR_NONE) {
             e = write_batches(write, fs, text);
@@ -188,6 +214,7 @@ void segment_write_release(struct log_dir *dir, struct segment_write *write)
         pending_batches_drop(dir, &write->batches, -1);
         env_file_unref(write->file);
         mem_free(write->path);
+        mem_free(write->log_path);
     }
 }
 

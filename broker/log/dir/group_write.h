@@ -7,16 +7,19 @@
 struct sync_item;
 struct sync_round;
 
-/* Consecutive batches for one segment. The write owns `batches`, `file` and `path`. */
+/* Consecutive batches for one segment. The write owns `batches`, `file` and both paths. */
 struct segment_write {
     struct segment *segment; /* NULL if there is no write. The job must not dereference it. */
     struct list batches;     /* of struct pending_batch */
     struct env_file *file;
-    char *path; /* set if the job must open the file */
+    char *path;     /* set if the job must open the file */
+    char *log_path; /* set if the job must write the gap index */
+    int64_t base_offset;
     int64_t position;
     int64_t bytes;
     int64_t preallocate_bytes; /* counted from `position`; usually 0 */
     int64_t end_offset;
+    bool has_gaps;
     bool create;
     bool succeeded;
     bool checks_space; /* The job first measures the next two fields. */

@@ -1,7 +1,7 @@
 /* Rebuilds the derived files of one segment of an open log.
  *
  * Happy path: a first job scans the segment, compares the files with it, and prepares their new
- * content. It holds up nothing but the log's other bulk jobs. A second, short job claims the
+ * content. It holds up nothing but the log's other bulk jobs. A second job claims the
  * segment and replaces the damaged files atomically.
  *
  * Failure modes: if the segment changes between the jobs, is damaged, or the disk is full, the
@@ -27,8 +27,11 @@ struct scan_task {
     int64_t size;
     int32_t index_interval_bytes;
     bool flushed;
+    bool compacted;
     /* The results, filled in by the worker thread. */
     struct derived_check check;
+    bool needs_gap_index;
+    bool had_gap_index;
     struct segment_summary summary;
     struct txns aborted;
     struct bytes snapshot; /* empty if the snapshot cannot be rebuilt */
@@ -39,6 +42,9 @@ struct write_task {
     int64_t base_offset;
     const char *damage[DERIVED_FILES];
     struct bytes contents[DERIVED_FILES];
+    int64_t size;
+    int64_t next_base_offset; /* 0 unless the gap index is rebuilt */
+    bool had_gap_index;
     struct rebuilt_files rebuilt;
 };
 
@@ -83,6 +89,16 @@ static void write_run(struct task *task, struct env_fs *fs)
                                       t->damage[i]);
         }
     }
+    if (task->error == ERR_NONE && t->next_base_offset > 0) {
+        struct segment_context context = {.log_path = task->path,
+                                          .base_offset = t->base_offset,
+                                          .end_offset = t->next_base_offset};
+        task->error = segment_rebuild_gap_index(fs, &context, t->size, &task->text);
+        if (task->error == ERR_NONE && t->had_gap_index) {
+            rebuilt_files_add_segment(&t->rebuilt, t->base_offset, GAP_INDEX_SUFFIX,
+                                      "is incomplete");
+        }
+    }
     if (task->error == ERR_NONE) {
         task->error = env_fs_sync_dir(fs, task->path, &task->text);
     }
@@ -119,6 +135,12 @@ static void submit_write(struct log *log, struct segment *segment, struct scan_t
     static const struct task_ops task_ops = {write_run, write_finished, write_release};
     struct write_task *t = task_new(sizeof *t, log->dir, log, &task_ops);
     t->base_offset = segment->base_offset;
+    if (scan->needs_gap_index) {
+        t->size = segment->size;
+        t->next_base_offset =
+            log->segments[log_segment_by_base(log, t->base_offset) + 1]->base_offset;
+        t->had_gap_index = scan->had_gap_index;
+    }
     for (int i = 0; i < DERIVED_FILES; i++) {
         t->damage[i] = scan->check.damage[i];
     }
@@ -145,7 +167,9 @@ static enum err scan_batches(struct scan_task *t, struct env_fs *fs, struct env_
 {
     struct segment_checker checker;
     struct scanned_batch found;
-    struct segment_context context = {.base_offset = t->summary.base_offset,
+    struct segment_context context = {.log_path = t->task.path,
+                                      .is_uncompacted = !t->compacted,
+                                      .base_offset = t->summary.base_offset,
                                       .end_offset = t->end_offset};
     enum err e = ERR_NONE;
     segment_checker_init(&checker, fs, file, 0, t->size, &context);
@@ -158,6 +182,8 @@ static enum err scan_batches(struct scan_task *t, struct env_fs *fs, struct env_
             segment_summary_append(&t->summary, &found.batch, t->index_interval_bytes);
         }
     }
+    t->needs_gap_index = t->flushed && checker.needs_gap_index;
+    t->had_gap_index = !checker.gaps.is_missing;
     segment_checker_free(&checker);
     index_add_time(&t->summary.index, t->summary.base_offset, t->summary.max_timestamp,
                    t->summary.max_timestamp_offset);
@@ -221,7 +247,7 @@ static void scan_finished(struct task *task)
     }
     if (task->error != ERR_NONE) {
         segment->rebuild_after_ms = env_now_ms(log->env) + RETRY_AFTER_MS;
-    } else if (!derived_check_end(&t->check)) {
+    } else if (!derived_check_end(&t->check) || t->needs_gap_index) {
         submit_write(log, segment, t);
     }
 }
@@ -254,6 +280,7 @@ void log_rebuild_derived_files(struct log *log, int64_t base_offset)
     t->size = segment->written;
     t->index_interval_bytes = log->config->index_interval_bytes;
     t->flushed = segment->flushed;
+    t->compacted = log->config->compacted;
     t->summary = segment_summary_empty(base_offset);
     arbiter_submit(&t->task, ACCESS_SCAN, segment, log_queue(log, LOG_QUEUE_BULK));
 }

@@ -39,11 +39,12 @@ static void replay_damage(struct replay *replay, const struct damaged_range *dam
 
 /* Replays the batches from file position `at`. Returns ERR_CORRUPT if no intact batch is there, so
  * that the position may be wrong. */
-static enum err replay_file(struct replay *replay, struct env_fs *fs, struct env_file *file,
-                            int64_t at, int64_t size, int64_t base, int64_t end_offset,
-                            struct err_text *text)
+static enum err replay_file(struct replay *replay, struct env_fs *fs, const char *path,
+                            struct env_file *file, int64_t at, int64_t size, int64_t base,
+                            int64_t end_offset, struct err_text *text)
 {
-    struct segment_context context = {.base_offset = base,
+    struct segment_context context = {.log_path = path,
+                                      .base_offset = base,
                                       .end_offset = INT64_MAX,
                                       .checkpointed_offset = end_offset,
                                       .ignores_epochs = true,
@@ -80,10 +81,10 @@ static enum err replay_segment(struct replay *replay, struct env_fs *fs, const c
         struct index_search search = {
             .fs = fs, .log_path = path, .base_offset = base, .file = file, .file_size = size};
         int64_t position = replay->from > base ? index_file_floor(&search, replay->from - 1) : 0;
-        e = replay_file(replay, fs, file, position, size, base, end_offset, text);
+        e = replay_file(replay, fs, path, file, position, size, base, end_offset, text);
     }
     if (e == ERR_CORRUPT) {
-        e = replay_file(replay, fs, file, 0, size, base, end_offset, text);
+        e = replay_file(replay, fs, path, file, 0, size, base, end_offset, text);
     }
     env_file_unref(file);
     mem_free(file_path);

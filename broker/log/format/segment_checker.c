@@ -25,8 +25,10 @@ enum {
 void segment_checker_init(struct segment_checker *checker, struct env_fs *fs, struct env_file *file,
                           int64_t at, int64_t size, const struct segment_context *context)
 {
-    *checker = (struct segment_checker){.context = *context,
-                                        .next_offset = at == 0 ? context->base_offset : -1};
+    *checker = (struct segment_checker){
+        .context = *context,
+        .gaps = {.fs = fs, .log_path = context->log_path, .base_offset = context->base_offset},
+        .next_offset = at == 0 ? context->base_offset : -1};
     batch_scanner_init(&checker->scan, fs, file, at, size);
     checker->scan.exact_timestamps = true;
 }
@@ -34,6 +36,7 @@ void segment_checker_init(struct segment_checker *checker, struct env_fs *fs, st
 void segment_checker_free(struct segment_checker *checker)
 {
     batch_scanner_free(&checker->scan);
+    gap_reader_free(&checker->gaps);
 }
 
 /* Reads exactly `size` bytes, without disturbing the scanner's buffer. */
@@ -138,6 +141,43 @@ static bool gap_is_plausible(struct segment_checker *c, const struct scanned_bat
     return false;
 }
 
+/* Judges a batch whose predecessor is unknown: one of the next two must be where the gap index then
+ * expects it. Where an iteration begins, a doubt only makes the caller begin earlier. */
+static bool is_confirmed_by_successor(struct segment_checker *c, const struct scanned_batch *found)
+{
+    struct batch next = found->batch;
+    int64_t position = found->position;
+    int64_t expected = next.base_offset;
+    for (int i = 0; i < 2 && expected <= c->context.end_offset - offset_count(&next); i++) {
+        position += (int64_t)next.size;
+        expected = gap_reader_skip(&c->gaps, expected + offset_count(&next));
+        if (expected >= 0 && position == c->scan.size && c->context.end_offset < INT64_MAX) {
+            return expected >= c->context.end_offset;
+        }
+        if (expected < 0 || !peek_header(c, position, &next)) {
+            return i == 0 && (c->follows_damage || expected < 0 || position == c->scan.size);
+        }
+        if (next.base_offset == expected) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool base_offset_is_plausible(struct segment_checker *c, const struct scanned_batch *found)
+{
+    int64_t base_offset = found->batch.base_offset;
+    bool has_predecessor = c->next_offset >= 0 && !c->follows_damage;
+    int64_t expected = gap_reader_skip(&c->gaps, has_predecessor ? c->next_offset : base_offset);
+    if (expected >= 0) {
+        c->needs_gap_index |= gap_reader_skip(&c->gaps, batch_next_offset(&found->batch)) < 0;
+        return base_offset == expected && (has_predecessor || is_confirmed_by_successor(c, found));
+    }
+    c->needs_gap_index |= !c->context.is_uncompacted || !c->gaps.is_missing ||
+                          (has_predecessor && base_offset != c->next_offset);
+    return base_offset == c->next_offset || gap_is_plausible(c, found);
+}
+
 static enum err check_offsets(struct segment_checker *c, const struct scanned_batch *found,
                               struct err_text *text)
 {
@@ -145,7 +185,7 @@ static enum err check_offsets(struct segment_checker *c, const struct scanned_ba
     if (batch->base_offset >= lowest_offset(c) &&
         batch_next_offset(batch) <= c->context.end_offset &&
         batch_last_offset(batch) - c->context.base_offset <= INT32_MAX &&
-        (batch->base_offset == c->next_offset || gap_is_plausible(c, found))) {
+        base_offset_is_plausible(c, found)) {
         return ERR_NONE;
     }
     err_set(text,
@@ -294,10 +334,12 @@ static bool try_end(struct segment_checker *c, int64_t position)
         c->context.checkpointed_offset = 0;
         c->context.lacks_gaps = false;         /* The damaged bytes explain a gap of any size. */
         c->next_offset = lowest_offset(c) + 1; /* The damaged bytes held at least one offset. */
+        c->follows_damage = true;
         ends = segment_checker_next_intact(c, &found, NULL) == ERR_NONE &&
                !(context.is_uncompacted && has_lowered_base_offset(c, &found));
         c->damage.next_offset = ends ? found.batch.base_offset : c->damage.next_offset;
     }
+    c->follows_damage = false;
     c->previous = previous;
     c->context = context;
     c->next_offset = next_offset;
@@ -483,7 +525,9 @@ bool segment_checker_found_bit_flip(struct segment_checker *c)
         field[index] ^= (uint8_t)(1U << (flipped % 8));
     }
     struct wire_in in = wire_in_of(field, sizeof field);
-    int64_t next_offset = c->damage.first_offset + wire_get_i32(&in) + 1;
+    int64_t base_offset = gap_reader_skip(&c->gaps, c->damage.first_offset);
+    bool is_known = base_offset >= 0 && base_offset < c->damage.next_offset;
+    int64_t next_offset = (is_known ? base_offset : c->damage.first_offset) + wire_get_i32(&in) + 1;
     if (next_offset <= c->damage.first_offset || next_offset > c->damage.next_offset) {
         return false;
     }

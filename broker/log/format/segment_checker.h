@@ -2,18 +2,20 @@
  * threads only.
  *
  * A batch is intact if it matches its CRC, and if the two fields outside the CRC agree with their
- * context: the base offset with the neighbouring batches, and the leader epoch with the leader
- * epoch cache or the neighbouring batches. After damage, the checker continues at the next intact
- * batch.
+ * context: the base offset with the gap index or the neighbouring batches, and the leader epoch
+ * with the leader epoch cache or the neighbouring batches. After damage, the checker continues at
+ * the next intact batch.
  *
- * A base offset that moves a batch within a gap left by compaction cannot be detected. */
+ * Only the gap index reveals a base offset that moves a batch within a gap left by compaction. */
 #ifndef BROKER_LOG_FORMAT_SEGMENT_CHECKER_H
 #define BROKER_LOG_FORMAT_SEGMENT_CHECKER_H
 
 #include "broker/log/format/batch_scanner.h"
+#include "broker/log/format/gap_index.h"
 
 /* What the caller knows about a segment, independently of its file. */
 struct segment_context {
+    const char *log_path; /* Borrowed. If this is NULL, the gap index is not used. */
     int64_t base_offset;
     int64_t end_offset; /* No batch ends above this offset. INT64_MAX if it is unknown. */
     /* Borrowed, and may be NULL. The entries are believed for batches below epochs_end_offset. */
@@ -60,7 +62,10 @@ struct segment_checker {
     int64_t next_offset;
     struct damaged_range damage; /* set when segment_checker_next returns ERR_CORRUPT */
     bool read_failed; /* Some read has failed, so the damage may look worse than it is. */
+    struct gap_reader gaps;
+    bool needs_gap_index; /* The index was silent about a batch that it should have confirmed. */
     /* The remaining fields are private. */
+    bool follows_damage;   /* next_offset is only a lower bound. */
     struct batch previous; /* size is 0 if there is none */
     int64_t suspect_end;   /* The last invalid batch casts doubt on the bytes up to here. */
 };

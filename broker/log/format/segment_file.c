@@ -9,6 +9,7 @@ const struct segment_file_kind segment_file_kinds[] = {
     {.suffix = ".index", .content = SEGMENT_INDEXES},
     {.suffix = ".timeindex", .content = SEGMENT_INDEXES},
     {.suffix = DAMAGE_MARKER_SUFFIX, .content = SEGMENT_INDEXES},
+    {.suffix = GAP_INDEX_SUFFIX, .content = SEGMENT_GAPS},
     {.suffix = ".txnindex", .content = SEGMENT_TXNS},
     {.suffix = ".txnsum", .content = SEGMENT_TXNS},
     {.suffix = ".snapshot", .content = SEGMENT_SNAPSHOT},
@@ -84,6 +85,41 @@ enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
     }
     segment_checker_free(&checker);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
+enum err segment_rebuild_gap_index(struct env_fs *fs, const struct segment_context *context,
+                                   int64_t size, struct err_text *text)
+{
+    struct segment_checker checker;
+    struct scanned_batch found;
+    struct gap_writer writer;
+    struct env_file *file = NULL;
+    const char *path = context->log_path;
+    enum err e =
+        segment_open_file(fs, path, context->base_offset, ".log", ENV_OPEN_READ, &file, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    segment_checker_init(&checker, fs, file, 0, size, context);
+    checker.context.ignores_epochs = true;
+    checker.context.read_errors_are_damage = true;
+    gap_writer_create(&writer, fs, path, context->base_offset, GAP_INDEX_STAGED_SUFFIX);
+    while (e == ERR_NONE || e == ERR_CORRUPT) {
+        e = segment_checker_next(&checker, &found, text);
+        if (e == ERR_NONE) {
+            gap_writer_add(&writer, fs, found.batch.base_offset, checker.next_offset);
+        } else if (e != ERR_NOT_FOUND) {
+            gap_writer_omit(&writer, fs,
+                            e == ERR_CORRUPT ? checker.next_offset : context->end_offset);
+        }
+    }
+    gap_writer_add(&writer, fs, context->end_offset, context->end_offset);
+    segment_checker_free(&checker);
+    env_file_unref(file);
+    e = gap_writer_finish(&writer, fs, true, text);
+    return e == ERR_NONE
+               ? gap_index_install(fs, path, context->base_offset, GAP_INDEX_STAGED_SUFFIX, text)
+               : e;
 }
 
 struct listing {

@@ -41,6 +41,10 @@ struct segment_scan_options {
 enum err segment_scan(struct env_fs *fs, struct env_file *file, int64_t size,
                       const struct segment_scan_options *options, struct segment_summary *summary,
                       struct err_text *text);
+/* Replaces the gap index durably with one from the segment's intact batches. context->end_offset is
+ * the offset at which the log continues. Nothing may be changing the segment. */
+enum err segment_rebuild_gap_index(struct env_fs *fs, const struct segment_context *context,
+                                   int64_t size, struct err_text *text);
 /* Writes .index and .timeindex, and syncs them if `sync` is set. The caller syncs the directory. */
 enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,
                                const struct segment_index *index, bool sync, struct err_text *text);
@@ -92,6 +96,7 @@ enum segment_content {
     SEGMENT_INDEXES = 2,  /* anything that depends on the positions of the batches */
     SEGMENT_TXNS = 4,     /* the aborted transactions */
     SEGMENT_SNAPSHOT = 8, /* the producer state before the segment */
+    SEGMENT_GAPS = 16,    /* the offsets that have no batch */
 };
 
 struct segment_file_kind {

@@ -32,6 +32,7 @@ void load_release(struct task *task)
     mem_free(load->manifest);
     mem_free(load->snapshots);
     mem_free(load->txn_sums);
+    mem_free(load->gap_indexes);
     free_names(load->leftovers, load->leftover_count);
     free_names(load->swaps, load->swap_count);
 }
@@ -62,6 +63,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     } else if (segment_name_parse(name, ".txnindex", &offset)) {
         load->txns = true;
         load->lowest_index = offset < load->lowest_index ? offset : load->lowest_index;
+    } else if (segment_name_parse(name, GAP_INDEX_SUFFIX, &offset)) {
+        *MEM_PUSH(load->gap_indexes, load->gap_index_count, load->gap_index_capacity) = offset;
     } else if (segment_name_parse(name, ".txnsum", &offset)) {
         load->txns = true;
         *MEM_PUSH(load->txn_sums, load->txn_sum_count, load->txn_sum_capacity) = offset;
@@ -99,6 +102,7 @@ static enum err list_names(struct load *load, struct env_fs *fs)
     load->base_count = 0;
     load->snapshot_count = 0;
     load->txn_sum_count = 0;
+    load->gap_index_count = 0;
     load->index_count = 0;
     load->time_index_count = 0;
     load->lowest_index = INT64_MAX;
@@ -209,6 +213,22 @@ static bool is_followed_by_batch(void *ctx, struct segment_checker *checker,
     return checker->damage.next_offset != INT64_MAX || segment_checker_found_bit_flip(checker);
 }
 
+/* The .swap file must be durable before its gap index replaces that of the old segment. */
+static enum err install_swap_gap_index(struct load *load, struct env_fs *fs, const char *name)
+{
+    int64_t base = 0;
+    (void)segment_name_parse(name, ".log.swap", &base);
+    enum err e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
+    if (e == ERR_NONE) {
+        e = gap_index_install(fs, load->task.path, base, GAP_INDEX_CLEANED_SUFFIX,
+                              &load->task.text);
+    }
+    if (e == ERR_NO_SPACE) {
+        e = segment_remove_file(fs, load->task.path, base, GAP_INDEX_SUFFIX, &load->task.text);
+    }
+    return e == ERR_NOT_FOUND ? ERR_NONE : e;
+}
+
 /* Completes an interrupted compaction: the .swap file replaces every segment that it covers. */
 static enum err finish_swap(struct load *load, struct env_fs *fs, const char *name)
 {
@@ -226,16 +246,18 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     }
     if (e == ERR_NONE) {
         struct segment_scan_options options = {
-            .context = {.base_offset = base, .end_offset = INT64_MAX},
+            .context = {.log_path = load->task.path, .base_offset = base, .end_offset = INT64_MAX},
             .index_interval_bytes = load->index_interval_bytes,
             .on_damage = load->keeps_damage ? is_followed_by_batch : NULL};
         e = segment_scan(fs, file, size, &options, &summary, &load->task.text);
     }
+    /* The last segments that it covers may have no record left. */
+    int64_t end = gap_index_skip(fs, load->task.path, base, summary.end_offset);
+    end = end < 0 ? summary.end_offset : end - base > INT32_MAX ? base + INT32_MAX : end;
     for (size_t i = 0; e == ERR_NONE && i < load->base_count; i++) {
         /* The segment with the same base offset is removed even if the .swap file is empty, so that
          * its stale indexes are not reused. */
-        if (load->bases[i] == base ||
-            (load->bases[i] > base && load->bases[i] < summary.end_offset)) {
+        if (load->bases[i] == base || (load->bases[i] > base && load->bases[i] < end)) {
             e = load_remove_segment(load, fs, load->bases[i], load->bases[i] == base);
         }
     }
@@ -290,12 +312,17 @@ static void keep_commit_marker(struct load *load)
 
 static enum err clean_up_directory(struct load *load, struct env_fs *fs)
 {
-    enum err e = remove_leftovers(load, fs);
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < load->swap_count; i++) {
+        e = install_swap_gap_index(load, fs, load->swaps[i]);
+    }
+    e = e == ERR_NONE ? remove_leftovers(load, fs) : e;
     for (size_t i = 0; e == ERR_NONE && i < load->swap_count; i++) {
         e = finish_swap(load, fs, load->swaps[i]);
     }
     if (e == ERR_NONE && load->swap_count > 0) {
         e = list_names(load, fs);
+        keep_commit_marker(load);
     }
     return e == ERR_NONE ? remove_orphaned_checksums(load, fs) : e;
 }

@@ -51,6 +51,11 @@ struct load {
     int64_t *txn_sums;
     size_t txn_sum_count;
     size_t txn_sum_capacity;
+    int64_t *gap_indexes;
+    size_t gap_index_count;
+    size_t gap_index_capacity;
+    /* Where the log continues after the last loaded segment, by its gap index; -1 if unknown. */
+    int64_t continuation;
     int64_t lowest_index; /* the lowest base offset of a .timeindex or .txnindex, or INT64_MAX */
     int64_t *indexed;     /* base offsets of the .index files */
     size_t indexed_capacity;
@@ -79,7 +84,7 @@ struct load {
 void load_run(struct task *task, struct env_fs *fs);
 void load_release(struct task *task);
 /* Removes a segment's files, except for its producer snapshot. `keep_txns` also keeps the
- * .txnindex, which a compaction has already rewritten. */
+ * .txnindex and the gap index, which a compaction has already rewritten. */
 enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_offset,
                              bool keep_txns);
 /* Returns what is known about the segment that is being loaded, the last of load->segments. */
@@ -87,8 +92,9 @@ struct segment_context load_segment_context(const struct load *load, int64_t bas
 /* Returns the highest of the recovery point, the high watermark and the commit point. */
 int64_t load_checkpointed_end(const struct load *load);
 /* Returns true if an offset gap before segment `i` indicates lost records. A gap below the log
- * start offset is normal. So is a gap that starts below the checkpointed recovery point or high
- * watermark, if the log was compacted or the two base offsets are at least 2^31 apart. */
+ * start offset is normal. So is a gap that the gap index lists. Without an index, so is one below
+ * the checkpointed recovery point or high watermark, if the log was compacted or the two base
+ * offsets are at least 2^31 apart. */
 bool load_has_lost_tail(const struct load *load, size_t i);
 /* These add a placeholder segment to load->bases if synced records are missing before the first
  * segment, or after segment `i`, the last one loaded. An empty segment `i` becomes the placeholder
@@ -119,6 +125,8 @@ void load_report_rebuilt_indexes(struct load *load, const struct segment_summary
 bool load_files_match_manifest(const struct load *load, struct env_fs *fs);
 /* Fills load->segments from the manifest. Returns false if the segments must be read instead. */
 bool load_from_manifest(struct load *load, struct env_fs *fs);
+/* Makes the gap indexes match the loaded segments. */
+enum err load_gap_indexes(struct load *load, struct env_fs *fs, bool from_manifest);
 /* Leaves load->epochs empty if the epochs must be rebuilt from the segments. */
 enum err load_epochs(struct load *load, struct env_fs *fs);
 /* Rebuilds the producer state: loads the newest valid producer snapshot and replays the batches

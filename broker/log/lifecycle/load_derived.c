@@ -8,6 +8,9 @@
 #include "broker/log/lifecycle/load.h"
 #include "common/base/assert.h"
 
+/* Opening a log reads this much of its rolled segments in order to rebuild their gap indexes. */
+enum { GAP_REBUILD_BYTES = 8 << 20, GAP_REBUILD_OVERHEAD_BYTES = 256 << 10 };
+
 enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t size,
                     struct segment_index *index)
 {
@@ -185,6 +188,56 @@ bool load_from_manifest(struct load *load, struct env_fs *fs)
     load->segments[count - 1].index = index;
     load->no_producers = last->producers == 0;
     return true;
+}
+
+/* A rolled segment that exceeds the budget is left to the scrubber. */
+static enum err rebuild_gap_index(struct load *load, struct env_fs *fs, size_t i,
+                                  int64_t *budget_bytes)
+{
+    const struct segment_summary *segment = &load->segments[i];
+    bool is_last = i + 1 == load->segment_count;
+    struct segment_context context = {.log_path = load->task.path,
+                                      .base_offset = segment->base_offset,
+                                      .end_offset =
+                                          is_last ? segment->end_offset : segment[1].base_offset};
+    if (is_last ? segment->size == 0 : segment->size > *budget_bytes) {
+        return ERR_NONE;
+    }
+    *budget_bytes -= segment->size + GAP_REBUILD_OVERHEAD_BYTES;
+    enum err e = segment_rebuild_gap_index(fs, &context, segment->size, &load->task.text);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
+enum err load_gap_indexes(struct load *load, struct env_fs *fs, bool from_manifest)
+{
+    const char *path = load->task.path;
+    int64_t budget_bytes = GAP_REBUILD_BYTES;
+    enum err e = ERR_NONE;
+    /* Both lists are sorted. */
+    for (size_t i = 0, k = 0;
+         e == ERR_NONE && (i < load->segment_count || k < load->gap_index_count);) {
+        if (i == load->segment_count ||
+            (k < load->gap_index_count && load->gap_indexes[k] < load->segments[i].base_offset)) {
+            e = segment_remove_file(fs, path, load->gap_indexes[k++], GAP_INDEX_SUFFIX,
+                                    &load->task.text);
+            continue;
+        }
+        const struct segment_summary *segment = &load->segments[i];
+        bool exists = k < load->gap_index_count && load->gap_indexes[k] == segment->base_offset;
+        bool rebuilds = !exists && load->compacted;
+        if (exists && !from_manifest &&
+            (!segment->flushed || segment->end_offset >= load->recovery_point)) {
+            rebuilds = gap_index_skip(fs, path, segment->base_offset, segment->end_offset) < 0;
+            e = i + 1 == load->segment_count
+                    ? gap_index_truncate(fs, path, segment->base_offset, segment->end_offset,
+                                         &load->task.text)
+                    : gap_index_sync(fs, path, segment->base_offset, &load->task.text);
+        }
+        e = e == ERR_NONE && rebuilds ? rebuild_gap_index(load, fs, i, &budget_bytes) : e;
+        k += exists;
+        i++;
+    }
+    return e;
 }
 
 /* Kafka's file has no copy, and after a crash it may lack the epochs above the recovery point.

@@ -47,6 +47,7 @@ struct segment_context load_segment_context(const struct load *load, int64_t bas
 {
     size_t next = load->segment_count;
     return (struct segment_context){
+        .log_path = load->task.path,
         .base_offset = base_offset,
         .end_offset = next < load->base_count ? load->bases[next] : INT64_MAX,
         .epochs = &load->saved_epochs,
@@ -236,10 +237,12 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
 bool load_has_lost_tail(const struct load *load, size_t i)
 {
     if (i == 0 || load->segment_count == 0 || load->bases[i] <= load->start_offset ||
-        load->segments[i - 1].end_offset == load->bases[i]) {
+        load->segments[i - 1].end_offset == load->bases[i] ||
+        load->continuation >= load->bases[i]) {
         return false;
     }
-    bool gap_expected = load->compacted || load->bases[i] - load->bases[i - 1] > INT32_MAX;
+    bool gap_expected = (load->compacted && load->continuation < 0) ||
+                        load->bases[i] - load->bases[i - 1] > INT32_MAX;
     return !gap_expected || load->segments[i - 1].end_offset >= load_checkpointed_end(load);
 }
 
@@ -392,6 +395,11 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
             e = remove_after(load, fs, i + 1);
         }
         size_t count = load->base_count;
+        bool precedes_gap =
+            e == ERR_NONE && i + 1 < count && load->segments[i].end_offset < load->bases[i + 1];
+        load->continuation = precedes_gap ? gap_index_skip(fs, load->task.path, load->bases[i],
+                                                           load->segments[i].end_offset)
+                                          : -1;
         e = e == ERR_NONE && load->keeps_damage ? load_replace_missing_after(load, fs, i) : e;
         check_from += i < check_from && load->base_count > count;
     }
@@ -552,6 +560,7 @@ enum err load_segments(struct load *load, struct env_fs *fs)
     if (e == ERR_NONE) {
         e = drop_below_start(load, fs);
     }
+    e = e == ERR_NONE ? load_gap_indexes(load, fs, from_manifest) : e;
     if (e == ERR_NONE && !load->clean && !load->opened.created) {
         e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
@@ -562,6 +571,6 @@ enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_
                              bool keep_txns)
 {
     return segment_remove_files(fs, load->task.path, base_offset,
-                                SEGMENT_SNAPSHOT | (keep_txns ? SEGMENT_TXNS : 0),
+                                SEGMENT_SNAPSHOT | (keep_txns ? SEGMENT_TXNS | SEGMENT_GAPS : 0),
                                 &load->task.text);
 }

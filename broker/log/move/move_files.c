@@ -61,7 +61,8 @@ static enum err read_batches(struct move_files *files, struct env_fs *fs, struct
     }
     struct epochs epochs = {0};
     (void)epochs_parse(files->epochs.data, files->epochs.size, &epochs, NULL);
-    struct segment_context context = {.base_offset = segment->base_offset,
+    struct segment_context context = {.log_path = files->source,
+                                      .base_offset = segment->base_offset,
                                       .end_offset = files->segment_end_offset,
                                       .epochs = &epochs,
                                       .epochs_end_offset = files->log_end_offset,

@@ -8,6 +8,8 @@
 
 struct damage_entry {
     struct log_damage range;
+    bool unlinked; /* The file has been removed, and the log may still append through a descriptor.
+                    */
     bool header_only; /* as in struct damaged_range */
     bool unreadable;
     /* The segment's indexes and timestamps, and perhaps the leader epoch cache, were built without

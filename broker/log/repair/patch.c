@@ -83,10 +83,11 @@ enum err patch_from_records(struct patch *patch, const struct damage_entry *entr
     return ERR_CORRUPT;
 }
 
-/* Recomputes the four fields that the CRC does not cover. The base offset is certain only if the
- * batch fills the range, or if the stored one lies within it and so another field is wrong. */
+/* Recomputes the four fields that the CRC does not cover. Without a gap index, the base offset is
+ * certain only if the batch fills the range, or if the stored one lies within it and so another
+ * field is wrong. */
 static void restore_header(struct patch *patch, const struct damage_entry *entry,
-                           const struct epochs *epochs, uint8_t *data)
+                           const struct epochs *epochs, struct gap_reader *gaps, uint8_t *data)
 {
     const struct log_damage *range = &entry->range;
     struct batch batch;
@@ -104,7 +105,11 @@ static void restore_header(struct patch *patch, const struct damage_entry *entry
     }
     int64_t highest = range->next_offset - 1 - batch.last_offset_delta;
     batch.base_offset = highest == range->first_offset ? highest : stored_offset;
-    if (batch.base_offset < range->first_offset || batch.base_offset > highest) {
+    int64_t indexed = gap_reader_skip(gaps, range->first_offset);
+    batch.base_offset = indexed >= 0 ? indexed : batch.base_offset;
+    if (batch.base_offset < range->first_offset || batch.base_offset > highest ||
+        (indexed >= 0 && indexed < highest &&
+         gap_reader_skip(gaps, batch_next_offset(&batch)) < range->next_offset)) {
         return;
     }
     /* An incomplete cache may lack an epoch that begins with this batch. */
@@ -120,15 +125,15 @@ static void restore_header(struct patch *patch, const struct damage_entry *entry
 }
 
 static void add_restored_batch(struct patch *patch, const struct damage_entry *entry,
-                               const struct epochs *epochs, struct env_fs *fs,
-                               struct env_file *file)
+                               struct segment_checker *checker)
 {
     const struct log_damage *range = &entry->range;
     size_t got = 0;
     uint8_t *data = mem_alloc((size_t)range->size);
-    if (env_fs_read(fs, file, data, (size_t)range->size, range->position, &got, NULL) == ERR_NONE &&
+    if (env_fs_read(checker->scan.fs, checker->scan.file, data, (size_t)range->size,
+                    range->position, &got, NULL) == ERR_NONE &&
         got == (size_t)range->size) {
-        restore_header(patch, entry, epochs, data);
+        restore_header(patch, entry, checker->context.epochs, &checker->gaps, data);
     }
     mem_free(data);
 }
@@ -155,14 +160,14 @@ enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
     for (int64_t expected = range->first_offset;
          !entry->header_only && patch->batches.size < LOCAL_PATCH_MAX_BYTES &&
          segment_checker_next_intact(&checker, &found, text) == ERR_NONE &&
-         found.batch.base_offset == expected;
+         (found.batch.base_offset == expected || gap_reader_skip(&checker.gaps, expected) >= 0);
          expected = patch->next_offset) {
         add_batch(patch, found.bytes, &found.batch);
     }
-    segment_checker_free(&checker);
     if (entry->header_only) {
-        add_restored_batch(patch, entry, context.epochs, fs, file);
+        add_restored_batch(patch, entry, &checker);
     }
+    segment_checker_free(&checker);
     env_file_unref(file);
     if ((int64_t)patch->batches.size == range->size) {
         patch->next_offset = range->next_offset;

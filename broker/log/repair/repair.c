@@ -32,6 +32,7 @@ struct repair_task {
     struct placement placement;
     struct segment_reader reader;
     bool reindexes;
+    bool is_flushed;
     bool removes_snapshots;
     int32_t index_interval_bytes;
     struct segment_summary summary; /* the result, if `reindexes` is set */
@@ -94,6 +95,10 @@ static void repair_run(struct task *task, struct env_fs *fs)
     if (e == ERR_NONE && t->reindexes && t->placement.in_place) {
         e = segment_remove_indexes(fs, task->path, range->segment_base_offset, &task->text);
         e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+    }
+    if (e == ERR_NONE && t->source != SOURCE_LOCAL) {
+        e = gap_index_patch(fs, task->path, range->segment_base_offset, t->patch.first_offset,
+                            t->patch.next_offset, &t->patch.batches, !t->is_flushed, &task->text);
     }
     if (e == ERR_NONE) {
         e = patch_write(&t->patch, &t->entry, &t->placement, &t->reader, fs, task->path,
@@ -170,6 +175,9 @@ static void apply_patch(struct log *log, struct repair_task *t, struct segment *
     if (log->generation == t->generation) {
         damage_list_adopt(log, &t->reader.findings);
     }
+    if (t->entry.unlinked) { /* The new file lacks what was appended after the range. */
+        log_check_segment(log, t->offset);
+    }
     report_result(log, t);
 }
 
@@ -242,6 +250,7 @@ static void submit(struct log *log, struct repair_task *t, struct segment *segme
 {
     segment_reader_prepare(&t->reader, log, segment);
     t->index_interval_bytes = log->config->index_interval_bytes;
+    t->is_flushed = segment->flushed;
     log->entry->clean = false;
     if (t->reindexes) {
         position_cache_drop_before(&log->positions, segment->end_offset);
@@ -266,7 +275,8 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
         t->source == SOURCE_REPLICA &&
         (log->config->compacted || log->entry->first_dirty_offset >= 0) &&
         (t->placement.shift_bytes != 0 || t->placement.rest_count > 0 || t->entry.partly_repaired);
-    bool needs_flushed = t->reindexes || t->placement.shift_bytes != 0;
+    bool needs_flushed =
+        t->reindexes || t->placement.shift_bytes != 0 || may_revive || t->entry.unlinked;
     if (needs_flushed && !segment->sealed) {
         write_queue_roll(log, segment->end_offset);
         write_queue_schedule(log);

@@ -30,6 +30,8 @@ void segment_reader_prepare(struct segment_reader *reader, const struct log *log
                     .is_uncompacted = !log->config->compacted,
                     .read_errors_are_damage = log->owner.events->damaged != NULL},
         .size = segment->written};
+    reader->log_path = mem_strdup(log->path);
+    reader->context.log_path = reader->log_path;
     copy_epochs(&reader->epochs, &log->epochs, segment);
     for (size_t i = 0; i < log_damage_count(log); i++) {
         if (log_damage_at(log, i)->segment_base_offset == segment->base_offset) {
@@ -45,6 +47,7 @@ void segment_reader_free(struct segment_reader *reader)
     damage_findings_free(&reader->findings);
     epochs_free(&reader->epochs);
     mem_free(reader->listed);
+    mem_free(reader->log_path);
     *reader = (struct segment_reader){0};
 }
 
@@ -78,6 +81,7 @@ enum err segment_reader_open(struct segment_reader *reader, struct env_fs *fs, c
                                       .next_offset = reader->context.end_offset,
                                       .size = reader->size};
         damage_findings_add(&reader->findings, base_offset, &whole, text);
+        reader->findings.entries[reader->findings.count - 1].unlinked = true;
         return ERR_CORRUPT;
     }
     return e;

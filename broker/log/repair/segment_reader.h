@@ -12,6 +12,7 @@ struct segment_reader {
     struct segment_checker checker;
     struct damage_findings findings; /* the ranges that were passed, listed ones included */
     /* The remaining fields are private. */
+    char *log_path;
     struct epochs epochs;
     struct damage_entry *listed; /* the ranges of this segment that the log already lists */
     size_t listed_count;

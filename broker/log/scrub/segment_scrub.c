@@ -65,10 +65,11 @@ static void begin_derived_check(struct segment_scrub *scrub, struct env_fs *fs,
  */
 static void evict_derived_files(struct env_fs *fs, const char *log_path, int64_t base_offset)
 {
-    for (int i = 0; i < DERIVED_FILES; i++) {
+    for (size_t i = 0; i < segment_file_kind_count; i++) {
         struct env_file *file = NULL;
-        if (segment_open_file(fs, log_path, base_offset, derived_suffixes[i], ENV_OPEN_READ, &file,
-                              NULL) == ERR_NONE) {
+        if (segment_file_kinds[i].content != SEGMENT_RECORDS &&
+            segment_open_file(fs, log_path, base_offset, segment_file_kinds[i].suffix,
+                              ENV_OPEN_READ, &file, NULL) == ERR_NONE) {
             env_fs_evict(fs, file);
             env_file_unref(file);
         }
@@ -138,8 +139,9 @@ enum err segment_scrub_step(struct segment_scrub *scrub, struct segment_reader *
     scrub->position = checker->scan.at;
     scrub->next_offset = checker->next_offset;
     scrub->finished = e != ERR_NONE || scrub->position >= scrub->size;
+    scrub->needs_gap_index |= scrub->flushed && checker->needs_gap_index;
     if (scrub->checks_derived && scrub->position == scrub->size) {
-        scrub->derived_damaged = !derived_check_end(&scrub->derived);
+        scrub->derived_damaged = !derived_check_end(&scrub->derived) || scrub->needs_gap_index;
     }
     if (scrub->finished && scrub->derived_damaged) {
         evict_derived_files(fs, log_path, scrub->base_offset);

@@ -19,7 +19,8 @@ struct segment_scrub {
     int64_t previous_position; /* the beginning of that batch */
     int restarts;              /* how often the segment was found to have been rewritten */
     bool finished;
-    bool checks_derived;  /* False once a batch has been missed or repeated. */
+    bool checks_derived; /* False once a batch has been missed or repeated. */
+    bool needs_gap_index;
     bool derived_damaged; /* Once `finished` is set: a derived file disagrees with the batches. */
     struct derived_check derived;
 };

@@ -116,7 +116,7 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
 static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
 {
     char *path = segment_path(t->task.path, t->summary.base_offset, ".log");
-    int flags = ENV_OPEN_WRITE | (t->keep ? 0 : ENV_OPEN_CREATE);
+    int flags = ENV_OPEN_WRITE | (t->keep && t->reader.size == 0 ? 0 : ENV_OPEN_CREATE);
     enum err e = env_fs_open(fs, path, flags, &t->file, &t->task.text);
     mem_free(path);
     if (e == ERR_NOT_FOUND && t->keep) {
@@ -147,6 +147,10 @@ static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
     }
     if (e == ERR_NONE) {
         e = segment_sync(fs, t->file, &t->task.text);
+    }
+    if (e == ERR_NONE) {
+        e = gap_index_truncate(fs, t->task.path, t->summary.base_offset, t->summary.end_offset,
+                               &t->task.text);
     }
     return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
 }

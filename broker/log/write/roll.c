@@ -25,11 +25,14 @@ static void roll_run(struct task *task, struct env_fs *fs)
 {
     struct roll_task *t = CONTAINER_OF(task, struct roll_task, task);
     if (t->file == NULL) {
-        task->error = segment_open_file(fs, task->path, t->base_offset, ".log", ENV_OPEN_WRITE,
-                                        &t->file, &task->text);
+        task->error = segment_open_file(fs, task->path, t->base_offset, ".log",
+                                        ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->file, &task->text);
     }
     if (task->error == ERR_NONE) {
         task->error = segment_sync(fs, t->file, &task->text);
+    }
+    if (task->error == ERR_NONE) { /* A gap index without gaps has not been synced yet. */
+        task->error = gap_index_sync(fs, task->path, t->base_offset, &task->text);
     }
     if (task->error == ERR_NONE) {
         task->error = txns_write(fs, t->task.path, t->base_offset, &t->txns, &task->text);

@@ -163,6 +163,7 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     ASSERT(!active->sealed && active->size + (int64_t)batch->size <= INT32_MAX);
     pending->segment = active;
     pending->position = active->size;
+    pending->previous_end = active->end_offset;
     segment_append(active, batch, index_interval_bytes);
     if (batch->max_timestamp < 0) {
         active->modified_ms = env_wall_ms(log->env);

@@ -25,7 +25,7 @@ def compaction_cpu_s(system, produce):
 
     def is_compacted():
         entries = [line.split() for path in glob.glob(directory + '/../cleaner-offset-checkpoint') for line in read(path).splitlines()]
-        return any(entry[0] == topic and int(entry[2]) >= end for entry in entries) and not glob.glob(directory + '/*.deleted')
+        return any(entry[0] == topic and int(entry[2]) >= end for entry in entries) and not glob.glob(directory + '/*.log.deleted')
 
     with system.topic(1, NEVER) as topic, Conn(system.address) as conn:
         directory, = system.directories(topic)

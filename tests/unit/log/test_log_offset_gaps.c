@@ -119,7 +119,7 @@ static void test_read_waits_for_truncation(void **state)
             assert_int_equal(fx->error, ERR_NONE);
             assert_int_equal(next, 2);
         }
-        assert_in_range(sim_disk_ops_of(fx->node, SIM_READ) - before, 1, 20);
+        assert_in_range(sim_disk_ops_of(fx->node, SIM_READ) - before, 1, 40);
         fixture_free(fx);
     }
 }
