@@ -24,6 +24,11 @@ static void set(struct server *server, const char *key, const char *value)
     }
 }
 
+static bool has_late_replicas(const struct simulation *run)
+{
+    return run->restoring && run->seed % 3 == 0;
+}
+
 static void set_number(struct server *server, const char *key, int64_t value)
 {
     char text[24];
@@ -96,9 +101,11 @@ static void set_quorum(struct server *server, const char *voters)
     }
     /* Faults can keep a starting broker from the quorum for any length of time. */
     set_number(server, "initial.broker.registration.timeout.ms", INT32_MAX);
-    /* A restored broker is safe only if the others return within this timeout. */
+    /* With the short timeout, the others may return too late for a restored broker. */
     set_number(server, "leader.recovery.timeout.ms",
-               server->simulation->restoring ? 6 * CLUSTER_DOWN_MAX_MS : config->lag_ms / 2);
+               server->simulation->restoring && !has_late_replicas(server->simulation)
+                   ? 6 * CLUSTER_DOWN_MAX_MS
+                   : config->lag_ms / 2);
     set_number(server, "min.insync.replicas", config->min_insync);
     if (server->simulation->replicas > 0) {
         set_number(server, "offsets.topic.replication.factor", server->simulation->replicas);
@@ -260,6 +267,16 @@ static void set_log_internals(struct server *server)
                5000 >> random_below(run, 6));
 }
 
+void server_speed_up_scrubber(struct server *server)
+{
+    set_number(server, "log.scrubber.io.max.bytes.per.second", 4 << 20);
+    for (int i = 0; server->ready && !server->stopping && i < server->broker->dir_count; i++) {
+        if (server->broker->dirs[i] != NULL) {
+            module_config_apply_log_dir(server->broker, server->broker->dirs[i]);
+        }
+    }
+}
+
 void server_configure(struct server *server, const char *voters)
 {
     struct simulation *run = server->simulation;
@@ -362,6 +379,9 @@ static void schedule_restart(struct server *server)
                              sim_now_us(run->sim) < run->storm_until_us;
         bool soon = crash_looping || random_chance(run, 50);
         max_ms = soon ? DOWN_MAX_MS / 10 : CLUSTER_DOWN_MAX_MS;
+    }
+    if (has_late_replicas(run) && run->wiped != NULL && run->wiped != server && server->is_broker) {
+        max_ms = 4 * CLUSTER_DOWN_MAX_MS;
     }
     sim_at(run->sim, sim_now_us(run->sim) + random_below(run, max_ms * 1000), restart, server);
 }

@@ -29,6 +29,7 @@ struct arguments {
     bool hung_disk;
     bool restores;
     bool epoch_jumps;
+    bool damage;
     bool stop;
     bool phases;
     /* If nonzero, inject only cluster-wide power failures, at least this many. */
@@ -88,6 +89,7 @@ static int usage(void)
           "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
           "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
+          "  --damage       damage batches (default: about half of the seeds)\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
           "  --stop         stop at the first failing seed\n",
           stderr);
@@ -116,6 +118,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--full-follower", &a->full_follower},
         {"--hung-disk", &a->hung_disk},
         {"--transactions", &a->transactions},
+        {"--damage", &a->damage},
         {"--epoch-jumps", &a->epoch_jumps},
         {"--share-groups", &a->share_groups},
         {"--tiering", &a->tiering},
@@ -188,6 +191,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
            (unsigned long long)t->audits, (unsigned long long)t->commits,
            (unsigned long long)t->rebalances, (unsigned long long)t->topics,
            (unsigned long long)t->flips_found);
+    printf(" reported-losses %llu", (unsigned long long)t->reported_losses);
     printf(" metadata-damage %llu", (unsigned long long)t->metadata_damage);
     for (int i = 0; i < FAULTS; i++) {
         printf(" %s %llu", fault_name((enum fault)i), (unsigned long long)t->faults[i]);
@@ -213,6 +217,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.transactions = a->transactions;
     options.share_groups = a->share_groups;
     options.tiering = a->tiering;
+    options.damage = a->damage;
     options.epoch_jumps = a->epoch_jumps;
     options.restores = a->restores;
     options.dir_moves = a->dir_moves;

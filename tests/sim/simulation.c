@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/link_faults.h"
+#include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
@@ -300,6 +301,7 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->hung_disk = options->hung_disk;
     run->dir_moves = !options->quorum && !options->hung_disk &&
                      (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
+    run->always_damages = options->damage;
     run->epoch_jumps =
         options->epoch_jumps || (options->quorum && options->seed % EPOCH_JUMPS_EVERY_SEEDS == 0);
     run->sim = sim_new(&sim);
@@ -354,15 +356,19 @@ static bool event_limit_reached(const struct simulation *run)
     return run->max_events > 0 && sim_events(run->sim) >= run->max_events;
 }
 
-static bool failed(const struct simulation *run)
+static bool has_ended(const struct simulation *run)
 {
-    return run->status.failed || event_limit_reached(run);
+    return run->status.failed || event_limit_reached(run) || lost_records_end_run(run);
 }
 
 /* Checks the invariants. Runs after every simulated event. */
 static bool check_invariants(void *ctx)
 {
     struct simulation *run = ctx;
+    lost_records_step(run);
+    if (lost_records_end_run(run)) {
+        return true;
+    }
     tiering_step(run);
     checker_step(run->checker);
     voters_step(run);
@@ -370,7 +376,7 @@ static bool check_invariants(void *ctx)
     epoch_jumps_check(run);
     fencing_checker_step(run);
     faults_disk_watch(run);
-    return failed(run);
+    return has_ended(run);
 }
 
 /* Returns an unfinished workload, or NULL. Producers come first because the others wait for
@@ -408,7 +414,7 @@ static bool recovery_complete(void *ctx)
 /* Runs until all workloads finish and the cluster converges. A timeout is a liveness violation. */
 static void wait_for_all(struct simulation *run)
 {
-    if (sim_run_until(run->sim, recovery_complete, run, RECOVERY_TIMEOUT_MS, 0) || failed(run)) {
+    if (sim_run_until(run->sim, recovery_complete, run, RECOVERY_TIMEOUT_MS, 0) || has_ended(run)) {
         return;
     }
     struct actor *actor = unfinished(run);
@@ -477,18 +483,18 @@ static void run_phases(struct simulation *run)
         int64_t for_ms = 2000 + random_below(run, max_ms);
         sim_run_until(run->sim, check_invariants, run, for_ms > min_ms ? for_ms : min_ms, 0);
     }
-    if (failed(run)) {
+    if (has_ended(run)) {
         return;
     }
     run->recovering = true;
     faults_end(run);
     wait_for_all(run);
-    if (!failed(run) && random_chance(run, LAST_CRASH_PERCENT)) {
+    if (!has_ended(run) && random_chance(run, LAST_CRASH_PERCENT)) {
         crash_all(run);
         run->final_crash_done = true;
         wait_for_all(run);
     }
-    if (!failed(run)) {
+    if (!has_ended(run)) {
         history_check_end(run->history);
     }
 }
@@ -498,7 +504,9 @@ void simulation_run(const struct simulation_options *options, struct run_stats *
 {
     struct simulation *run = mem_zalloc(sizeof *run);
     simulation_init(run, options, stats);
+    lost_records_begin(run);
     run_phases(run);
+    lost_records_finish(run);
     *result = (struct simulation_result){
         .failed = run->status.failed, .hash = sim_hash(run->sim), .events = sim_events(run->sim)};
     snprintf(result->why, sizeof result->why, "at %lld.%06lld s: %s",

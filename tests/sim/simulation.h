@@ -21,6 +21,7 @@ enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 #define SERVER_METADATA_DIR "/data/a"
 #define QUORUM_STATE_PATH   SERVER_METADATA_DIR "/" QUORUM_TOPIC "-0/quorum-state"
 
+struct log;
 struct simulation;
 
 /* The state of the faults injected into one server's disk (faults/disk.c). */
@@ -77,6 +78,8 @@ void server_init(struct server *server, struct simulation *run, int32_t id, bool
 /* Call after all servers are initialized. `voters` is the value of controller.quorum.voters, or of
  * controller.quorum.bootstrap.servers for a dynamic quorum. */
 void server_configure(struct server *server, const char *voters);
+/* Sets a scrubber rate at which a pass ends within the recovery phase. */
+void server_speed_up_scrubber(struct server *server);
 void server_start(struct server *server);
 /* Crashes the server and schedules its restart. Does nothing if it is down. */
 void server_crash(struct server *server, enum sim_crash how);
@@ -255,6 +258,8 @@ struct simulation {
     struct flipped_bytes flips[FLIPS_MAX];
     int flip_count;
     int64_t flips_ended_us;
+    bool always_damages;
+    struct loss_checker *losses;
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
     int wipe_attempts_left;       /* Remaining retries of a disk wipe that is not yet safe. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
@@ -282,6 +287,7 @@ struct simulation_options {
     bool dir_moves;                            /* Move replicas with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
+    bool damage;                               /* Damage batches with every seed. */
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */
@@ -383,6 +389,8 @@ void faults_flip_begin(struct simulation *run);
 /* Returns true if all such damage has been repaired. */
 bool faults_flip_resolved(struct simulation *run);
 void faults_flip_end(struct simulation *run);
+/* Returns true if the server's `log` has damage above its start offset that it does not list. */
+bool faults_has_unlisted_damage(const struct server *server, int tracked, const struct log *log);
 /* Returns true if this server's replica of the log was corrupted on purpose. */
 bool faults_is_corrupted(const struct simulation *run, const struct server *server, int tracked);
 /* Returns true if faults must spare this server, because a broker whose disks were wiped still has

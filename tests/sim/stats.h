@@ -106,6 +106,7 @@ struct run_stats {
     uint64_t rebalances;
     /* Injected damage to .log files that a broker has repaired. */
     uint64_t flips_found;
+    uint64_t reported_losses;
     uint64_t metadata_damage; /* Damaged places in metadata files. */
     uint64_t faults[FAULTS];
     uint64_t faults_by_phase[FAULTS][PHASES];

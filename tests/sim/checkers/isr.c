@@ -1,7 +1,7 @@
 /* ISR invariants: each partition's committed metadata is consistent, and every ISR member has
  * durably stored all committed records.
  *
- * The simulated topics fsync before acknowledging. A server with a failed, wiped or corrupted disk
+ * The simulated topics fsync before acknowledging. A server with a failed or wiped disk
  * is exempt until it has caught up. */
 #include "tests/sim/checkers/replica_state_internal.h"
 
@@ -91,9 +91,5 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
     }
     for (int at = 0; at < run->server_count; at++) {
         s->lost_data[at] = s->lost_data[at] && (lacks[at] || !run->servers[at].ready);
-    }
-    /* After a crash, zeroed bytes above the checkpoints look like an incomplete write. */
-    for (int i = 0; i < run->flip_count; i++) {
-        s->lost_data[run->flips[i].server->id - 1] = true;
     }
 }

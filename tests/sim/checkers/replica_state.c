@@ -368,7 +368,9 @@ static void check_replica_converged(void *ctx, struct replica *replica)
                  log == NULL ? -1LL : (long long)log_end(log),
                  (long long)replica_high_watermark(replica), (long long)high);
     } else if (log_damage_count(log) > 0 ||
-               faults_is_corrupted(converged->checker->u, converged->server, at)) {
+               (converged->checker->logs[at].pruned
+                    ? faults_has_unlisted_damage(converged->server, at, log)
+                    : faults_is_corrupted(converged->checker->u, converged->server, at))) {
         converged->ok = false;
         snprintf(converged->why, converged->size, "server %d has not repaired %s (%zu ranges)",
                  converged->server->id, converged->checker->logs[at].name, log_damage_count(log));
@@ -560,12 +562,6 @@ int64_t checker_high_watermark(const struct checker *checker, int tracked)
 bool checker_is_compacted(const struct checker *checker, int tracked)
 {
     return checker->logs[tracked].compacted;
-}
-
-bool checker_is_pruned(const struct checker *checker, int tracked)
-{
-    const struct tracked_log *log = &checker->logs[tracked];
-    return log->pruned && (!log->tiered || strcmp(log->topic, EXPIRING_TOPIC) == 0);
 }
 
 int32_t checker_committed_leader_epoch(const struct checker *checker, const char *topic,

@@ -56,8 +56,6 @@ int64_t checker_committed(const struct checker *checker);
 int checker_log_count(const struct checker *checker);
 /* Returns true if the cleaner rewrites the log in this run. */
 bool checker_is_compacted(const struct checker *checker, int tracked);
-/* Returns true if the broker advances the log start offset. */
-bool checker_is_pruned(const struct checker *checker, int tracked);
 /* Returns the latest committed metadata. */
 const struct image *checker_committed_image(const struct checker *checker);
 /* Returns the offset after the last batch seen of a log that is not compacted, pruned or tiered. */

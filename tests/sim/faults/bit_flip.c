@@ -1,15 +1,14 @@
 /* Simulates silent corruption of a partition's .log files: flips a bit anywhere in a committed
  * batch, or zeroes a run of bytes, on running and on stopped brokers, beside all other faults.
  *
- * Another replica always has an intact copy of the damaged batches, so the workloads' checks stay
- * in force: no client may receive a corrupt batch, an error about one, or a gap in its place. After
- * the last fault, every damaged byte must have its old value again. */
+ * Any replica may be damaged, whatever the state of the others, and some faults hit the same
+ * offsets on several. No client may receive a corrupt batch or a gap in its place. After the last
+ * fault, the brokers must find all damage, and repair it or report it (checkers/lost_records.c). */
 #include <stdio.h>
 #include <string.h>
 
 #include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
-#include "broker/log/scrub/scrubber.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
@@ -21,8 +20,7 @@ enum {
     ZEROED_BYTES_MAX = 1500,
     EPOCH_AT = 12,
     ATTEMPT_GAP_MAX_US = 400000,
-    SCRUBBER_WAIT_US = 5000000,
-    CHECK_EVERY_US = 1000000
+    SECOND_REPLICA_PERCENT = 10
 };
 
 struct choice {
@@ -33,47 +31,15 @@ struct choice {
     const struct replica *replica;
 };
 
-static struct replica *online_replica(const struct server *server, const struct replica *like)
-{
-    const struct image_topic *topic =
-        server->ready && server->broker != NULL && server->is_broker
-            ? image_topic_by_name(server->broker->image, replica_topic(like))
-            : NULL;
-    struct replica *replica =
-        topic != NULL ? replicas_find(server->broker->replicas, &topic->id, replica_partition(like))
-                      : NULL;
-    return replica != NULL && replica_log(replica) != NULL ? replica : NULL;
-}
-
-/* Returns the offset below which every replica has the partition's records, or 0. */
-static int64_t replicated_end(const struct choice *choice, const struct replica *replica)
-{
-    const struct image_topic *topic =
-        image_topic_by_name(choice->server->broker->image, replica_topic(replica));
-    if (topic == NULL || replica_partition(replica) >= topic->partition_count) {
-        return 0;
-    }
-    struct image_ids ids = topic->partitions[replica_partition(replica)]->replicas;
-    int64_t end = ids.count > 1 ? replica_high_watermark(replica) : 0;
-    for (int32_t i = 0; i < ids.count; i++) {
-        const struct replica *other =
-            online_replica(&choice->run->servers[ids.ids[i] - 1], replica);
-        int64_t other_end = other != NULL ? replica_high_watermark(other) : 0;
-        end = other_end < end ? other_end : end;
-    }
-    return end;
-}
-
 static void consider_replica(void *ctx, struct replica *replica)
 {
     struct choice *choice = ctx;
     int tracked =
         checker_find_log(choice->run->checker, replica_topic(replica), replica_partition(replica));
     const struct log *log = replica_log(replica);
-    if (tracked > 0 && !checker_is_pruned(choice->run->checker, tracked) && log != NULL &&
-        !log_failed(log) &&
+    if (tracked > 0 && log != NULL && !log_failed(log) &&
         (!choice->leading || replica_leader_id(replica) == choice->server->id) &&
-        replicated_end(choice, replica) > log_local_start(log) &&
+        replica_high_watermark(replica) > log_local_start(log) &&
         random_below(choice->run, ++choice->seen) == 0) {
         choice->replica = replica;
     }
@@ -123,16 +89,13 @@ static void consider_file(void *ctx, const char *path, const uint8_t *data, size
     }
 }
 
-static bool overlaps_other_damage(const struct simulation *run, const struct flipped_bytes *flip)
+/* A second flip of the same bit would undo the first. */
+static bool is_already_damaged(const struct simulation *run, const struct flipped_bytes *flip)
 {
     for (int i = 0; i < run->flip_count; i++) {
         const struct flipped_bytes *other = &run->flips[i];
-        /* Damage on one server may be adjacent, but is not undone by another flip. */
-        bool same_file = other->server == flip->server && strcmp(other->path, flip->path) == 0;
-        bool compacted = checker_is_compacted(run->checker, flip->tracked);
-        if (other->tracked == flip->tracked &&
-            ((other->first_offset < flip->next_offset && flip->first_offset < other->next_offset) ||
-             (compacted && !same_file) || ((other->zeroed || flip->zeroed) && !same_file))) {
+        if (other->server == flip->server && other->tracked == flip->tracked &&
+            other->first_offset < flip->next_offset && flip->first_offset < other->next_offset) {
             return true;
         }
     }
@@ -189,6 +152,37 @@ static void damage(struct simulation *run, const struct batch_choice *choice)
              (long long)flip.first_offset);
 }
 
+/* Damages a committed batch, within the offsets of `like` unless that is NULL. */
+static void damage_replica(struct simulation *run, struct server *server,
+                           const struct replica *replica, const struct flipped_bytes *like)
+{
+    char path[256];
+    struct batch_choice batch = {.run = run,
+                                 .start_offset = log_local_start(replica_log(replica)),
+                                 .end_offset = replica_high_watermark(replica)};
+    if (like != NULL) {
+        batch.start_offset =
+            like->first_offset > batch.start_offset ? like->first_offset : batch.start_offset;
+        batch.end_offset =
+            like->next_offset < batch.end_offset ? like->next_offset : batch.end_offset;
+    }
+    batch.flip.server = server;
+    /* Above the checkpoint, recovery takes more than one flipped bit for a torn write. */
+    int64_t checkpointed = replica_log(replica)->entry->checkpointed_high_watermark;
+    batch.flip.zeroed = checkpointed > batch.start_offset && random_chance(run, 40);
+    if (batch.flip.zeroed && checkpointed < batch.end_offset) {
+        batch.end_offset = checkpointed;
+    }
+    batch.flip.tracked =
+        checker_find_log(run->checker, replica_topic(replica), replica_partition(replica));
+    snprintf(path, sizeof path, "%s/%s-%d", server_replica_dir(server, replica),
+             replica_topic(replica), replica_partition(replica));
+    sim_disk_walk(server->node, path, consider_file, &batch);
+    if (batch.seen > 0 && !is_already_damaged(run, &batch.flip)) {
+        damage(run, &batch);
+    }
+}
+
 static void flip_some_batches(struct simulation *run)
 {
     struct choice choice = {.run = run, .leading = random_chance(run, LEADER_PERCENT)};
@@ -201,24 +195,14 @@ static void flip_some_batches(struct simulation *run)
     const struct replica *replica = choice.replica;
     for (int64_t left = 1 + random_below(run, FLIPS_PER_FAULT_MAX);
          replica != NULL && left > 0 && run->flip_count < FLIPS_MAX; left--) {
-        char path[256];
-        struct batch_choice batch = {.run = run,
-                                     .start_offset = log_local_start(replica_log(replica)),
-                                     .end_offset = replicated_end(&choice, replica)};
-        batch.flip.server = choice.server;
-        /* Above the checkpoint, recovery takes more than one flipped bit for a torn write. */
-        int64_t checkpointed = replica_log(replica)->entry->checkpointed_high_watermark;
-        batch.flip.zeroed = checkpointed > batch.start_offset && random_chance(run, 40);
-        if (batch.flip.zeroed && checkpointed < batch.end_offset) {
-            batch.end_offset = checkpointed;
-        }
-        batch.flip.tracked =
-            checker_find_log(run->checker, replica_topic(replica), replica_partition(replica));
-        snprintf(path, sizeof path, "%s/%s-%d", server_replica_dir(choice.server, replica),
-                 replica_topic(replica), replica_partition(replica));
-        sim_disk_walk(choice.server->node, path, consider_file, &batch);
-        if (batch.seen > 0 && !overlaps_other_damage(run, &batch.flip)) {
-            damage(run, &batch);
+        int index = run->flip_count;
+        damage_replica(run, choice.server, replica, NULL);
+        struct server *other = &run->servers[random_below(run, run->broker_count)];
+        const struct replica *copy =
+            server_find_replica(other, replica_topic(replica), replica_partition(replica));
+        if (run->flip_count > index && run->flip_count < FLIPS_MAX && copy != NULL &&
+            replica_log(copy) != NULL && random_chance(run, SECOND_REPLICA_PERCENT)) {
+            damage_replica(run, other, copy, &run->flips[index]);
         }
     }
     /* Recovery and a restart without recovery meet the damage in different ways. */
@@ -229,7 +213,6 @@ static void flip_some_batches(struct simulation *run)
     }
 }
 
-/* The conditions for damage seldom hold among other faults, so it is attempted often. */
 static void next_flip(void *ctx)
 {
     struct simulation *run = ctx;
@@ -264,6 +247,16 @@ static bool has_invalid_batch(const struct flipped_bytes *flip)
     return false;
 }
 
+static bool has_same_bytes(const struct flipped_bytes *flip)
+{
+    for (int i = 0; i < flip->stored_count; i++) {
+        if (sim_disk_stored_byte(flip->server->node, flip->path, flip->at - i) != flip->stored[i]) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* The repair of another range can move the damaged bytes, or other bytes to their position. */
 static bool remains(const struct flipped_bytes *flip)
 {
@@ -275,12 +268,7 @@ static bool remains(const struct flipped_bytes *flip)
         sim_disk_exists(flip->server->node, renamed)) {
         return true;
     }
-    for (int i = 0; i < flip->stored_count; i++) {
-        if (sim_disk_stored_byte(flip->server->node, flip->path, flip->at - i) != flip->stored[i]) {
-            return has_invalid_batch(flip);
-        }
-    }
-    return true;
+    return has_same_bytes(flip) || has_invalid_batch(flip);
 }
 
 bool faults_flip_resolved(struct simulation *run)
@@ -296,45 +284,27 @@ bool faults_flip_resolved(struct simulation *run)
     return kept == 0;
 }
 
-struct search {
-    struct simulation *run;
-    const struct flipped_bytes *flip;
-    bool overdue;
-};
-
-static void search_replica(void *ctx, struct replica *replica)
-{
-    const struct search *search = ctx;
-    if (replica_log(replica) != NULL &&
-        checker_find_log(search->run->checker, replica_topic(replica),
-                         replica_partition(replica)) == search->flip->tracked &&
-        (search->overdue || !log_dir_scrub_progress(replica_dir(replica)).enabled)) {
-        (void)sim_disk_evict(search->flip->server->node, search->flip->path);
-        log_check_segment(replica_log(replica), search->flip->first_offset);
-    }
-}
-
-/* Stands in for a scrubber that is off, or too slow for the recovery phase. */
-static void point_out_damage(void *ctx)
-{
-    struct simulation *run = ctx;
-    if (faults_flip_resolved(run)) {
-        return;
-    }
-    for (int i = 0; i < run->flip_count; i++) {
-        struct search search = {run, &run->flips[i],
-                                sim_now_us(run->sim) - run->flips_ended_us >= SCRUBBER_WAIT_US};
-        if (search.flip->server->ready) {
-            replicas_each(search.flip->server->broker->replicas, search_replica, &search);
-        }
-    }
-    sim_at(run->sim, sim_now_us(run->sim) + CHECK_EVERY_US, point_out_damage, run);
-}
-
 void faults_flip_end(struct simulation *run)
 {
     run->flips_ended_us = sim_now_us(run->sim);
-    point_out_damage(run);
+    for (int i = 0; run->flip_count > 0 && i < run->broker_count; i++) {
+        server_speed_up_scrubber(&run->servers[i]);
+    }
+}
+
+bool faults_has_unlisted_damage(const struct server *server, int tracked, const struct log *log)
+{
+    const struct simulation *run = server->simulation;
+    for (int i = 0; i < run->flip_count; i++) {
+        const struct flipped_bytes *flip = &run->flips[i];
+        const struct log_damage *range = log_damage_from(log, flip->first_offset);
+        if (flip->server == server && flip->tracked == tracked &&
+            flip->first_offset >= log_local_start(log) &&
+            (range == NULL || range->first_offset >= flip->next_offset) && has_same_bytes(flip)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool faults_is_corrupted(const struct simulation *run, const struct server *server, int tracked)

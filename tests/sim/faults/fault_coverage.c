@@ -77,8 +77,7 @@ static const char *phase_name(int phase)
 }
 
 /* Returns false if `fault` can never be injected in this cluster phase, so that the coverage report
- * does not expect that combination. For example, bits are flipped only while the rest of the
- * cluster is healthy. */
+ * does not expect that combination. Bit flips have their own schedule, which aims at no phase. */
 static bool possible(enum fault fault, enum phase phase)
 {
     static const unsigned never = 1U << PHASE_QUIET | 1U << PHASE_STARTING | 1U << PHASE_STOPPING |

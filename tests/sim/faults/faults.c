@@ -278,7 +278,9 @@ void faults_begin(struct simulation *run)
     if (run->quorum_only) {
         run->leader_faults_until_us = INT64_MAX;
     } else if (run->server_count == 1) {
-        run->fault_kinds &= (1U << FAULT_PARTITION) - 1;
+        /* Damage to the only replica is a loss, after which the workloads cannot finish. */
+        run->fault_kinds &=
+            ((1U << FAULT_PARTITION) - 1) | (run->seed % 5 == 0 ? 1U << FAULT_FLIP : 0);
     }
     if (run->restoring && random_chance(run, 75)) {
         /* A restore needs a healthy cluster, which these faults make rare. */
@@ -291,6 +293,7 @@ void faults_begin(struct simulation *run)
         run->fault_kinds = 0;
         return;
     }
+    run->fault_kinds |= run->always_damages ? 1U << FAULT_FLIP : 0;
     faults_flip_begin(run);
     sim_at(run->sim, sim_now_us(run->sim) + random_below(run, 2000 * run->fault_gap_ms), next_fault,
            run);

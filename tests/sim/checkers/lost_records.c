@@ -1,0 +1,280 @@
+/* Two faults can cost committed records whatever the brokers do.
+ *
+ * Damage may hit every usable copy of a batch. The other safety checks stay in force. After the
+ * last fault, the brokers must list all damage and have repaired what any replica can supply, and
+ * no replica may have given up a copy that it had.
+ *
+ * The other replicas may return to a restored leader after leader.recovery.timeout.ms. The leader
+ * must have waited that long, and must know of no better log. Two histories then exist, so the
+ * other checks end. A replica that knows the missing records to be committed must keep them, and
+ * must report the conflict unless the leader has copied them. */
+#include "tests/sim/checkers/lost_records.h"
+
+#include "broker/log/repair/damage.h"
+#include "broker/replica/leader_recovery.h"
+#include "common/base/mem.h"
+#include "tests/sim/checkers/replica_state_internal.h"
+
+enum { POLL_US = 20000, REPAIR_US = 60000000, DEADLINE_US = 170000000, RETURN_MS = 30000 };
+
+struct loss_checker {
+    struct simulation *run;
+    int64_t next_poll_us;
+    /* The highest high watermark since the server last got an empty replica or lost a disk. */
+    int64_t held_end[SERVERS_MAX][TRACKED_LOGS_MAX];
+    uint64_t disk_failures[SERVERS_MAX];
+    bool has_ended;
+    bool has_damage;           /* A leader is damaged. */
+    struct err_text objection; /* Why the damage is not acceptable yet, or empty. */
+    /* The partition whose restored leader lacks the committed offset `missing_offset`. */
+    char *topic;
+    int32_t partition;
+    int64_t missing_offset;
+    int32_t missing_epochs[SERVERS_MAX]; /* Its epoch on the replicas that must keep it, or -1. */
+    int32_t leader_epoch;
+};
+
+static const struct replica *find_online(const struct server *server, const char *topic,
+                                         int32_t partition)
+{
+    const struct replica *replica = server_find_replica(server, topic, partition);
+    return replica != NULL && replica_log(replica) != NULL ? replica : NULL;
+}
+
+/* Returns the first offset from `offset` on that the log can read, or its end offset. */
+static int64_t next_intact_offset(const struct log *log, int64_t offset)
+{
+    offset = offset > log_local_start(log) ? offset : log_local_start(log);
+    for (const struct log_damage *range = log_damage_from(log, offset);
+         range != NULL && range->first_offset <= offset; range = log_damage_from(log, offset)) {
+        offset = range->next_offset;
+    }
+    return offset;
+}
+
+static void check_range(struct loss_checker *self, const struct replica *replica, int tracked,
+                        const struct log_damage *range)
+{
+    int64_t first = range->first_offset > log_local_start(replica->log)
+                        ? range->first_offset
+                        : log_local_start(replica->log);
+    for (int i = 0; i < self->run->broker_count; i++) {
+        const struct replica *other =
+            find_online(&self->run->servers[i], replica->topic, replica->key.partition);
+        if (other == NULL) {
+            continue;
+        }
+        int64_t intact = next_intact_offset(other->log, first);
+        const char *problem = NULL;
+        if (other == replica && range->state == LOG_DAMAGE_REPAIRING) {
+            problem = "does not report the loss";
+        } else if (intact < range->next_offset && intact < other->high_watermark &&
+                   log_may_mix_batches(replica->log, intact, log_highest_clean_offset(other->log),
+                                       log_removed_offset(other->log))) {
+            problem = "has an intact copy";
+        } else if (log_end(other->log) <= first && self->held_end[i][tracked] > first) {
+            problem = "has given up its copy";
+        } else if (other->leading && intact == first && log_damage_count(other->log) == 0) {
+            problem = "leads with a complete log";
+        }
+        if (problem != NULL) {
+            err_set(&self->objection,
+                    "offsets %lld to %lld of %s-%d are damaged on server %d, and server %d %s",
+                    (long long)first, (long long)range->next_offset - 1, replica->topic,
+                    replica->key.partition, replica->manager->config.broker_id, i + 1, problem);
+        }
+    }
+}
+
+static bool is_repair_overdue(const struct simulation *run)
+{
+    return run->recovering && sim_now_us(run->sim) - run->flips_ended_us >= REPAIR_US;
+}
+
+static void check_partition(struct loss_checker *self, const char *topic,
+                            const struct image_partition *partition)
+{
+    struct simulation *run = self->run;
+    int tracked = checker_find_log(run->checker, topic, partition->partition);
+    for (int i = 0; tracked > 0 && i < run->broker_count; i++) {
+        const struct server *server = &run->servers[i];
+        const struct replica *replica = find_online(server, topic, partition->partition);
+        int64_t *held_end = &self->held_end[i][tracked];
+        if (!ids_contain(partition->replicas, server->id) ||
+            ids_contain(partition->adding, server->id) || run->wiped == server ||
+            sim_disk_failed(server->node) != self->disk_failures[i]) {
+            *held_end = 0;
+        } else if (replica != NULL && replica->high_watermark > *held_end) {
+            *held_end = replica->high_watermark;
+        }
+        if (replica == NULL || !is_repair_overdue(run)) {
+            continue;
+        }
+        if (faults_has_unlisted_damage(server, tracked, replica->log)) {
+            err_set(&self->objection, "server %d has not found the damage in %s-%d", server->id,
+                    topic, partition->partition);
+        }
+        for (size_t k = 0; k < log_damage_count(replica->log); k++) {
+            self->has_damage |= replica->leader_id == server->id;
+            check_range(self, replica, tracked, log_damage_at(replica->log, k));
+        }
+    }
+}
+
+static bool check_topic(void *ctx, const struct image_topic *topic)
+{
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        check_partition(ctx, topic->name, topic->partitions[i]);
+    }
+    return true;
+}
+
+static void check_damage(struct loss_checker *self)
+{
+    struct simulation *run = self->run;
+    self->has_damage = false;
+    self->objection.text[0] = '\0';
+    if (run->recovering) {
+        (void)faults_flip_resolved(run);
+    }
+    image_each_topic(checker_committed_image(run->checker), check_topic, self);
+    for (int i = 0; i < run->broker_count; i++) {
+        self->disk_failures[i] = sim_disk_failed(run->servers[i].node);
+        self->has_damage &= run->servers[i].ready;
+    }
+    self->has_ended = self->has_damage && self->objection.text[0] == '\0';
+    if (self->has_damage && !self->has_ended &&
+        sim_now_us(run->sim) - run->flips_ended_us >= DEADLINE_US) {
+        report_violation(&run->status, "avoidable loss: %s", self->objection.text);
+    }
+}
+
+/* If the leader has no excuse for the missing records, the other checkers report them. */
+static void check_restored_leader(struct loss_checker *self, const struct leader_recovery *recovery)
+{
+    const struct replica *replica = recovery->replica;
+    const struct replica_manager *manager = replica->manager;
+    if (!replica->leading || self->has_ended ||
+        env_now_ms(manager->env) - recovery->started_ms <
+            manager->config.replication.leader_recovery_timeout_ms) {
+        return;
+    }
+    int tracked = checker_find_log(self->run->checker, replica->topic, replica->key.partition);
+    bool lacks_records = false;
+    for (int32_t i = 0; tracked > 0 && i < recovery->peer_count; i++) {
+        const struct recovery_peer *peer = &recovery->peers[i];
+        if (peer->state == PEER_KNOWN && peer->position.high_watermark > replica->epoch_start) {
+            return;
+        }
+        lacks_records |=
+            peer->state != PEER_KNOWN &&
+            checker_high_watermark(self->run->checker, tracked) > log_assigned_end(replica->log);
+    }
+    if (lacks_records) {
+        sim_note(self->run->sim, "the replicas of %s-%d are too late for their restored leader",
+                 replica->topic, replica->key.partition);
+        self->has_ended = true;
+        self->topic = mem_strdup(replica->topic);
+        self->partition = replica->key.partition;
+        self->missing_offset = replica->epoch_start;
+        self->leader_epoch = replica->leader_epoch;
+    }
+}
+
+/* Returns the leader epoch of the missing offset if the replica has that offset, or else -1. */
+static int32_t epoch_of_missing(const struct loss_checker *self, const struct replica *replica)
+{
+    return log_end(replica->log) > self->missing_offset
+               ? log_epoch_at(replica->log, self->missing_offset)
+               : -1;
+}
+
+static bool watch_late_replicas(void *ctx)
+{
+    struct loss_checker *self = ctx;
+    for (int i = 0; i < self->run->broker_count; i++) {
+        const struct replica *replica =
+            find_online(&self->run->servers[i], self->topic, self->partition);
+        if (replica == NULL || log_start(replica->log) > self->missing_offset) {
+            self->missing_epochs[i] = -1;
+            continue;
+        }
+        int32_t epoch = epoch_of_missing(self, replica);
+        if (self->missing_epochs[i] >= 0 && epoch != self->missing_epochs[i]) {
+            err_set(&self->objection, "server %d has truncated it", i + 1);
+        } else if (replica->high_watermark > self->missing_offset && epoch < self->leader_epoch) {
+            self->missing_epochs[i] = epoch;
+        }
+    }
+    return false;
+}
+
+static void check_late_replicas(struct loss_checker *self)
+{
+    struct simulation *run = self->run;
+    self->objection.text[0] = '\0';
+    if (!run->recovering) {
+        run->recovering = true;
+        faults_end(run);
+    }
+    sim_run_until(run->sim, watch_late_replicas, self, RETURN_MS, 0);
+    run->status.failed = false; /* The workloads have noticed the loss. */
+    for (int i = 0; i < run->broker_count; i++) {
+        const struct replica *replica = find_online(&run->servers[i], self->topic, self->partition);
+        if (self->missing_epochs[i] < 0 || replica->following == NULL) {
+            continue;
+        }
+        const struct replica *leader =
+            find_online(&run->servers[replica->leader_id - 1], self->topic, self->partition);
+        if (leader != NULL && epoch_of_missing(self, leader) != self->missing_epochs[i] &&
+            replica_statistics(replica).conflict_offset < 0) {
+            err_set(&self->objection, "server %d reports no conflict", i + 1);
+        }
+    }
+    if (self->objection.text[0] != '\0') {
+        report_violation(
+            &run->status, "the restored leader of %s-%d lacks the committed offset %lld, and %s",
+            self->topic, self->partition, (long long)self->missing_offset, self->objection.text);
+    }
+}
+
+void lost_records_begin(struct simulation *run)
+{
+    run->losses = mem_zalloc(sizeof *run->losses);
+    run->losses->run = run;
+    for (int i = 0; i < SERVERS_MAX; i++) {
+        run->losses->missing_epochs[i] = -1;
+    }
+}
+
+void lost_records_step(struct simulation *run)
+{
+    struct loss_checker *self = run->losses;
+    const struct broker *restored =
+        run->restoring && run->wiped != NULL ? run->wiped->broker : NULL;
+    if (restored != NULL && restored->replicas != NULL) {
+        LIST_FOREACH(node, &restored->replicas->recoveries.active) {
+            check_restored_leader(self, CONTAINER_OF(node, struct leader_recovery, node));
+        }
+    }
+    if (!self->has_ended && (run->fault_kinds & (1U << FAULT_FLIP)) &&
+        sim_now_us(run->sim) >= self->next_poll_us) {
+        self->next_poll_us = sim_now_us(run->sim) + POLL_US;
+        check_damage(self);
+    }
+}
+
+bool lost_records_end_run(const struct simulation *run)
+{
+    return run->losses->has_ended;
+}
+
+void lost_records_finish(struct simulation *run)
+{
+    if (run->losses->topic != NULL && !run->status.failed) {
+        check_late_replicas(run->losses);
+    }
+    run->stats->reported_losses += run->losses->has_ended;
+    mem_free(run->losses->topic);
+    mem_free(run->losses);
+}

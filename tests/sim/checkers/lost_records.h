@@ -1,0 +1,15 @@
+/* Checks the losses that no broker can avoid. Such a loss ends the run, which passes. */
+#ifndef TESTS_SIM_CHECKERS_LOST_RECORDS_H
+#define TESTS_SIM_CHECKERS_LOST_RECORDS_H
+
+#include "tests/sim/simulation.h"
+
+void lost_records_begin(struct simulation *run);
+/* Runs after every event, before the other checkers. */
+void lost_records_step(struct simulation *run);
+/* Returns true once an unavoidable loss keeps the workloads from finishing. */
+bool lost_records_end_run(const struct simulation *run);
+/* Makes the last checks, and frees the checker. */
+void lost_records_finish(struct simulation *run);
+
+#endif
