@@ -88,8 +88,9 @@ static void truncate_log(struct replica *replica, int64_t offset)
             replica->topic, replica->key.partition, replica->leader_id, (long long)offset,
             (long long)replica->high_watermark);
     }
-    /* After a crash, the high watermark may be far below the acknowledged records. */
-    if (offset < replica->high_watermark ||
+    /* After a crash, the high watermark may be far below the acknowledged records. The leader lacks
+     * them after an unclean election, or if it was restored while this broker was down. */
+    if (offset < replica->high_watermark || !replica->log_confirmed ||
         log_epoch_at(replica->log, offset) < replica_metadata(replica)->clean_since_epoch) {
         log_discard(replica->log, offset);
     } else {

@@ -318,6 +318,26 @@ static void test_follower_truncates_after_an_unclean_election(void **state)
     fixture_free(s.f);
 }
 
+static void count_discarded(void *count, const char *path, const uint8_t *data, size_t size)
+{
+    (void)data;
+    *(int *)count += size > 0 && strstr(path, ".discarded") != NULL;
+}
+
+/* The follower's high watermark is outdated, so it cannot tell that the leader was restored. */
+static void test_restarted_follower_sets_its_records_aside(void **state)
+{
+    (void)state;
+    struct scene s;
+    int files = 0;
+    begin(&s, 0, 2);
+    change(&s, 2, 0, 0, IMAGE_RECOVERED);
+    send_divergence(&s, 2, 1);
+    sim_disk_walk(s.f->node, "/data", count_discarded, &files);
+    assert_int_equal(files, 1);
+    fixture_free(s.f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -330,6 +350,7 @@ int main(void)
         cmocka_unit_test(test_only_a_requested_unclean_election_skips_recovery),
         cmocka_unit_test(test_follower_keeps_committed_records),
         cmocka_unit_test(test_follower_truncates_after_an_unclean_election),
+        cmocka_unit_test(test_restarted_follower_sets_its_records_aside),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
