@@ -119,17 +119,24 @@ void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partit
                           const char *reason,
                           void (*done)(void *ctx, enum err error, const struct err_text *text),
                           void *ctx);
-/* Like log_dir_rename_stray, for a directory that the caller will pass to log_dir_remove_stray.
- * Returns its new path, which is valid until `done` returns. */
-const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
-                              void (*done)(void *ctx, enum err error, const struct err_text *text),
-                              void *ctx);
 /* A directory that log_dir_set_aside has renamed, and the offsets with which its log was closed. */
 struct set_aside_log {
     char *path;
     int64_t start_offset;
+    int64_t end_offset;
     int64_t high_watermark;
 };
+/* Like log_dir_rename_stray, for a directory that the caller will pass to log_dir_remove_stray.
+ * `kept` has the offsets of a log that may be put back; with NULL, the next start removes the
+ * directory. Returns its new path, which is valid until `done` returns. */
+const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
+                              const struct set_aside_log *kept,
+                              void (*done)(void *ctx, enum err error, const struct err_text *text),
+                              void *ctx);
+/* Returns true, once, for a directory that was kept before the last restart. The caller frees
+ * old->path. The high watermark is 0. */
+bool log_dir_take_set_aside(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
+                            struct set_aside_log *old);
 /* Gives such a directory its name back, and deletes the partition's current one. That log must be
  * closed, and be the shorter one. `old` is copied. Errors are as for the rename. */
 void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,

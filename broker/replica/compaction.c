@@ -29,8 +29,8 @@ enum { WARN_AFTER_MS = 3600 * 1000, WARN_INTERVAL_MS = 10000 };
 /* A partition directory that is kept until the copy that replaces it is in sync. */
 struct outdated_copy {
     struct log_dir *dir;
-    struct set_aside_log old; /* The path is NULL if there is none. */
-    int64_t old_end_offset;   /* 0 once the replica must not return to that log. */
+    /* The path is NULL if there is none. The end offset is 0 if the log must not be put back. */
+    struct set_aside_log old;
     bool is_abandoned;        /* The old log is being put back. */
     const char *renaming_to;  /* The path that the running rename will give the current log. */
     int64_t committed_offset; /* The new copy is incomplete below this offset. */
@@ -119,6 +119,32 @@ void compaction_forget_copy(struct replica *replica)
     }
 }
 
+void compaction_on_log_opened(struct replica *replica)
+{
+    const struct replica_manager *manager = replica->manager;
+    const struct log *log = replica->log;
+    struct set_aside_log old;
+    for (int i = 0; i < manager->dir_count && replica->outdated_copy == NULL; i++) {
+        if (log_dir_take_set_aside(manager->dirs[i], &replica->key.topic_id, replica->key.partition,
+                                   &old)) {
+            bool is_unfinished =
+                log_end(log) == log_start(log) || log_end(log) < log_removed_offset(log);
+            old.end_offset = is_unfinished ? old.end_offset : 0;
+            replica->outdated_copy = mem_zalloc(sizeof *replica->outdated_copy);
+            replica->outdated_copy->dir = manager->dirs[i];
+            replica->outdated_copy->old = old;
+        }
+    }
+}
+
+void compaction_on_replica_dropped(struct replica *replica)
+{
+    const struct outdated_copy *copy = replica->outdated_copy;
+    if (copy != NULL && copy->old.path != NULL) {
+        log_dir_remove_stray(copy->dir, copy->old.path);
+    }
+}
+
 static void delete_outdated_copy(struct replica *replica)
 {
     const struct outdated_copy *copy = replica->outdated_copy;
@@ -147,7 +173,7 @@ void compaction_advance(struct replica *replica)
         (replica->leading ||
          (following != NULL && following->leader_high_watermark >= 0 &&
           log_assigned_end(replica->log) >= following->leader_high_watermark))) {
-        replica->outdated_copy->old_end_offset = 0; /* The ISR may now count on the copy. */
+        replica->outdated_copy->old.end_offset = 0; /* The ISR may now count on the copy. */
     }
     if (replica->outdated_copy != NULL && replica->isr.count > 1 &&
         isr_has(replica, replica->manager->config.broker_id) &&
@@ -241,8 +267,10 @@ void compaction_set_aside(struct replica *replica,
                          &replica->outdated_copy->old, done, replica);
         return;
     }
-    replica->outdated_copy->renaming_to =
-        log_dir_set_aside(replica->dir, replica->topic, replica->key.partition, done, replica);
+    struct outdated_copy *copy = replica->outdated_copy;
+    bool keeps = !copy->is_incomplete && copy->old.path == NULL;
+    copy->renaming_to = log_dir_set_aside(replica->dir, replica->topic, replica->key.partition,
+                                          keeps ? &copy->old : NULL, done, replica);
 }
 
 void compaction_on_set_aside(struct replica *replica)
@@ -281,7 +309,7 @@ static void copy_again(struct replica *replica, int64_t committed_offset)
     if (replica->outdated_copy->old.path == NULL) {
         replica->outdated_copy->old.start_offset = log_start(replica->log);
         replica->outdated_copy->old.high_watermark = replica->high_watermark;
-        replica->outdated_copy->old_end_offset = log_end(replica->log);
+        replica->outdated_copy->old.end_offset = log_end(replica->log);
     }
     replica->outdated_copy->committed_offset = committed_offset;
     replica->outdated_copy->is_incomplete =
@@ -293,13 +321,14 @@ bool compaction_has_set_aside(const struct replica *replica, int64_t offset)
 {
     const struct outdated_copy *copy = replica->outdated_copy;
     return copy != NULL && copy->old.path != NULL && copy->dir == replica->dir &&
-           offset >= log_assigned_end(replica->log) && offset < copy->old_end_offset;
+           offset >= log_assigned_end(replica->log) && offset < copy->old.end_offset;
 }
 
 bool compaction_abandon_copy(struct replica *replica, const char *cause)
 {
     if (replica->state != REPLICA_ONLINE || replica->manager->closed != NULL ||
         !compaction_has_set_aside(replica, log_assigned_end(replica->log)) ||
+        ids_contain(replica_metadata(replica)->elr, replica->manager->config.broker_id) ||
         !prepare_copy(replica)) {
         return false;
     }

@@ -56,6 +56,10 @@ enum compaction_verdict compaction_check_response(struct replica *replica,
 void compaction_set_aside(struct replica *replica,
                           void (*done)(void *ctx, enum err error, const struct err_text *text));
 void compaction_on_set_aside(struct replica *replica);
+/* Finds the old directory of a copy that a restart has interrupted. */
+void compaction_on_log_opened(struct replica *replica);
+/* Deletes the old directory, if there is one. */
+void compaction_on_replica_dropped(struct replica *replica);
 /* Frees the replica's record of its old directory, and leaves that directory on disk. */
 void compaction_forget_copy(struct replica *replica);
 

@@ -304,6 +304,7 @@ void replica_drop(struct replica *replica, int16_t error)
     replica_end_role(replica);
     replica->deleting = true;
     dir_move_on_replica_dropped(replica);
+    compaction_on_replica_dropped(replica);
     replica_fail_appends(replica, error);
     replica_fire_watches(replica);
     if (was_leader) {
@@ -385,6 +386,7 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
         log_configure(log, &replica->settings->log);
         replica->high_watermark = log_recovered_high_watermark(log);
         dir_move_on_log_opened(replica, opened->created);
+        compaction_on_log_opened(replica);
         tiering_update(replica);
         replica_begin_role(replica);
         env_post(manager->env, &replica->advance_post);

@@ -875,6 +875,22 @@ static void test_missing_segment_is_not_deleted_elsewhere(void **state)
     three_brokers_free(t);
 }
 
+static void test_follower_restarts_during_copy(void **state)
+{
+    (void)state;
+    struct three_brokers *t = outdate_follower();
+    brokers_start_async(t, 2);
+    assert_true(sim_run_until(t->sim, has_begun_copy, t, 20000, 0));
+    brokers_kill(t, 2);
+    flip_segment_bit(t, 1, "t", IN_BODY);
+    brokers_start(t, 2);
+    brokers_await_isr(t, 1, "t", 2);
+    brokers_run(t, 2000);
+    assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS);
+    assert_int_equal(brokers_stray_files(t, 2, "t"), 0);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -903,6 +919,7 @@ int main(void)
         cmocka_unit_test(test_complete_replica_takes_over),
         cmocka_unit_test(test_damaged_leader_causes_no_truncation),
         cmocka_unit_test(test_missing_segment_is_not_deleted_elsewhere),
+        cmocka_unit_test(test_follower_restarts_during_copy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,5 +17,8 @@ void remnants_free(struct list *remnants);
 char *remnant_source_path(const struct log_dir *dir, const char *topic, int32_t partition);
 /* Deletes a future or source directory in the background, or renames it to "-stray". */
 void remnant_remove(struct log_dir *dir, const char *path, bool keep_data);
+/* Returns a "-stray" path that records the log's offsets. The caller frees it. */
+char *remnant_set_aside_path(const struct log_dir *dir, const char *topic, int32_t partition,
+                             const struct set_aside_log *old);
 
 #endif

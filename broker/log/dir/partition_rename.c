@@ -2,6 +2,7 @@
  * that is opened during the rename waits for it and then starts empty. */
 #include <stdio.h>
 
+#include "broker/log/dir/move_remnants.h"
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
@@ -49,19 +50,23 @@ static enum err rename_durably(struct task *task, struct env_fs *fs, const char 
 static void rename_run(struct task *task, struct env_fs *fs)
 {
     struct rename_task *t = CONTAINER_OF(task, struct rename_task, task);
+    if (t->reason == NULL) {
+        /* An earlier replica may have left a directory with the same offsets in its name. If it
+         * cannot be removed, the rename reports that. */
+        (void)dir_remove_tree(fs, t->to, false, NULL);
+    }
     task->error = rename_durably(task, fs, t->from, t->to);
     if (task->error == ERR_NONE && t->old.path != NULL) {
         task->error = rename_durably(task, fs, t->old.path, t->from);
     }
 }
 
-/* Without a recovery point, opening checks the whole log. */
 static void restore_entry(struct log_dir *dir, const struct rename_task *t)
 {
     dir_entry_clear_manifest(t->entry);
     t->entry->on_disk = true;
     t->entry->clean = false;
-    t->entry->recovery_point = -1;
+    t->entry->recovery_point = t->old.end_offset;
     t->entry->start = t->old.start_offset;
     t->entry->high_watermark = t->old.high_watermark;
     t->entry->first_dirty_offset = 0;
@@ -90,10 +95,8 @@ static void rename_finished(struct task *task)
     if (task->error == ERR_NONE && t->old.path != NULL) {
         restore_entry(dir, t);
     } else if (task->error == ERR_NONE && t->reason == NULL) {
-        logger_info(env_logger(dir->env),
-                    "%s: its directory was renamed to %s. If the broker restarts before it has "
-                    "deleted that directory, delete it once the partition is in sync",
-                    t->entry->name, t->to);
+        logger_info(env_logger(dir->env), "%s: its directory was renamed to %s", t->entry->name,
+                    t->to);
         discard_entry(dir, t->entry);
     } else if (task->error == ERR_NONE) {
         logger_warn(env_logger(dir->env),
@@ -137,8 +140,10 @@ start_rename(struct log_dir *dir, const char *topic, int32_t partition, const ch
     struct rename_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task->entry = entry;
     task->from = path_join(dir->path, entry->name);
-    task->to = dir_unique_path(dir, topic, partition, old != NULL ? "-delete" : "-stray");
-    if (old != NULL) {
+    task->to = old != NULL && old->path == NULL
+                   ? remnant_set_aside_path(dir, topic, partition, old)
+                   : dir_unique_path(dir, topic, partition, reason != NULL ? "-stray" : "-delete");
+    if (old != NULL && old->path != NULL) {
         task->old = *old;
         task->old.path = mem_strdup(old->path);
     }
@@ -158,10 +163,11 @@ void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partit
 }
 
 const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
+                              const struct set_aside_log *kept,
                               void (*done)(void *ctx, enum err error, const struct err_text *text),
                               void *ctx)
 {
-    return start_rename(dir, topic, partition, NULL, NULL, done, ctx);
+    return start_rename(dir, topic, partition, NULL, kept, done, ctx);
 }
 
 void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
@@ -174,5 +180,5 @@ void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
 
 void log_dir_remove_stray(struct log_dir *dir, const char *path)
 {
-    dir_remove_later(dir, path, 0);
+    remnant_remove(dir, path, false); /* A crash must not leave a part of it under this name. */
 }

@@ -45,8 +45,9 @@ int64_t log_move_end_offset(const struct log_move *move);
 /* A remnant is a partition directory that a move has left behind. It proves that the replica had a
  * log in some other log directory. The values can be combined as a bit mask. */
 enum log_remnant {
-    LOG_REMNANT_FUTURE = 1, /* an unfinished copy that was found at startup */
-    LOG_REMNANT_SOURCE = 2  /* the old files of a log that has moved to another directory */
+    LOG_REMNANT_FUTURE = 1,    /* an unfinished copy that was found at startup */
+    LOG_REMNANT_SET_ASIDE = 4, /* not from a move; only log_dir_take_set_aside finds it */
+    LOG_REMNANT_SOURCE = 2     /* the old files of a log that has moved to another directory */
 };
 
 /* Returns the kinds of remnant that the directory has for a partition, or 0. */
