@@ -9,7 +9,7 @@
 #   clang        a build of everything with clang, with warnings as errors
 #   power        200 simulated power failures of a whole cluster
 #   power-cuts   100 rounds of power cuts of a real broker, and 30 of three, on ext4 and on XFS images (needs root)
-#   damage       truncated files and flipped bits
+#   damage       truncated files and flipped bits, and 300 crashes of three nodes with damage to a file or an object on MinIO
 #   namespaces   network and process faults, with brokers in network namespaces
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
@@ -199,6 +199,8 @@ run_damage() {
     record_result $? "checkpoint and metadata corruption"
     echo "Flipping 200 bits on three nodes under traffic, seed $SIM_FIRST"
     integration test_random_damage FLIPS=200 SEED="$SIM_FIRST" TRANSACTION_PRODUCER=build/release/tests/integration/transaction_producer
+    echo "Combining 300 crashes with damage to a file or an object, seed $SIM_FIRST"
+    integration ../interop/crash_with_damage ROUNDS=300 SEED="$SIM_FIRST"
 }
 
 run_upgrade() {
