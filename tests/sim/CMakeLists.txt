@@ -15,7 +15,7 @@ program(sim
     checkers/hung_disk.c
     checkers/share_delivery.c workloads/share_admin.c workloads/share_member.c
     workloads/tiering.c workloads/tiering_producer.c workloads/tiering_consumer.c
-    checkers/lost_records.c checkers/remote_segments.c checkers/tiered_retention.c faults/object_store.c
+    checkers/lost_records.c checkers/remote_segments.c checkers/tiered_retention.c faults/object_damage.c faults/object_store.c
     faults/metadata_damage.c faults/epoch_jumps.c checkers/quorum_memory.c checkers/statistics.c
   USES metadata_inspect server config client simenv wire env base)
 

@@ -225,6 +225,9 @@ static void set_tiering(struct server *server)
         set_number(server, "remote.log.manager.copy.max.bytes.per.second",
                    50000 + random_below(run, 200000));
     }
+    set_number(server, "remote.log.scrubber.interval.ms", 20 + random_below(run, 80));
+    set_number(server, "remote.log.scrubber.read.max.bytes.per.day",
+               run->tiering->damage.reads_back ? INT64_MAX : 0);
     set_number(server, "remote.log.reader.threads", 1 + random_below(run, 4));
     set_number(server, "remote.log.reader.cache.bytes", 262144 << random_below(run, 8));
     set_number(server, "remote.log.index.file.cache.total.size.bytes",

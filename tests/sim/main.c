@@ -166,9 +166,11 @@ static void print_tiering(const struct tiering_stats *t)
     printf("; %" PRIu64 " runs with tiered storage: %" PRIu64 " segments copied, %" PRIu64
            " deleted, %" PRIu64 " diverged, %" PRIu64 " unfinished copies deleted, %" PRIu64
            " uploads aborted, %" PRIu64 " downloads, %" PRIu64 " followers rebuilt, %" PRIu64
-           " store faults with %" PRIu64 " errors",
+           " store faults with %" PRIu64 " errors, %" PRIu64 " late requests, %" PRIu64
+           " objects damaged, %" PRIu64 " reported as lost",
            t->runs, t->copied, t->deleted, t->diverged, t->abandoned, t->aborted_uploads,
-           t->downloads, t->rebuilt_followers, t->store_faults, t->store_errors);
+           t->downloads, t->rebuilt_followers, t->store_faults, t->store_errors, t->late_requests,
+           t->damaged_objects, t->restored_objects);
 }
 
 static void print_summary(const struct run_stats *t, uint64_t failures)

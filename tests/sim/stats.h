@@ -72,6 +72,9 @@ struct tiering_stats {
     uint64_t rebuilt_followers;
     uint64_t store_faults;
     uint64_t store_errors;
+    uint64_t late_requests;
+    uint64_t damaged_objects;
+    uint64_t restored_objects; /* Those of them whose records had no other copy. */
 };
 
 struct run_stats {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/server/server_internal.h"
@@ -22,8 +23,13 @@ struct known_segment {
     struct uuid id;
     int state; /* An enum remote_segment_state, or UNANNOUNCED. */
     bool was_finished;
-    bool was_diverged; /* A replica has had other records at some of its offsets. */
-    unsigned objects;  /* Those in the store, as a bit mask of indexes into `suffixes`. */
+    bool was_diverged;     /* A replica has had other records at some of its offsets. */
+    unsigned objects;      /* Those in the store, as a bit mask of indexes into `suffixes`. */
+    unsigned late_objects; /* Those that arrived after their put had failed. */
+    enum object_state damage;
+    /* If the segment was damaged from the start, the replica that must notice it. */
+    const struct server *uploader;
+    int32_t uploader_epoch;
     struct remote_log_segment_metadata_record record;
 };
 
@@ -200,8 +206,9 @@ void remote_history_on_object(struct simulation *run, const struct server *serve
     if (segment != NULL) {
         segment->objects =
             op == SIM_STORE_PUT ? segment->objects | object : segment->objects & ~object;
+        segment->late_objects |= op == SIM_STORE_PUT && server == NULL ? object : 0;
     }
-    if (op == SIM_STORE_PUT && object == 1U) {
+    if (op == SIM_STORE_PUT && object == 1U && server != NULL) {
         check_upload(run, server, key);
     }
 }
@@ -268,9 +275,11 @@ static int64_t matching_end(const struct known_segment *segment, const struct lo
     return 0;
 }
 
+enum { COUNTS_DELETED = 1, SKIPS_DAMAGED = 2, SKIPS_BAD_UPLOADS = 4, SKIPS_EVIDENT_DAMAGE = 8 };
+
 /* Returns the first offset from `offset` on that no finished segment holds for the replica. */
 static int64_t covered_end(struct remote_history *history, const struct replica *replica,
-                           int64_t offset, bool counts_deleted)
+                           int64_t offset, int flags)
 {
     const struct log *log = replica_log(replica);
     for (int64_t before = -1; before != offset;) {
@@ -278,7 +287,10 @@ static int64_t covered_end(struct remote_history *history, const struct replica 
         for (size_t i = 0; i < history->count; i++) {
             struct known_segment *segment = &history->segments[i];
             if (segment->record.start_offset <= offset && offset <= segment->record.end_offset &&
-                (counts_deleted || segment->state == REMOTE_COPY_FINISHED) &&
+                !((flags & SKIPS_DAMAGED) && segment->damage != OBJECT_INTACT) &&
+                !((flags & SKIPS_EVIDENT_DAMAGE) && segment->damage == OBJECT_DAMAGED) &&
+                !((flags & SKIPS_BAD_UPLOADS) && segment->uploader != NULL) &&
+                ((flags & COUNTS_DELETED) || segment->state == REMOTE_COPY_FINISHED) &&
                 is_of_replica(segment, replica)) {
                 int64_t end = matching_end(segment, log);
                 segment->was_diverged |= end <= segment->record.end_offset && end < log_end(log) &&
@@ -317,7 +329,7 @@ static void check_coverage(void *ctx, struct replica *replica)
         int64_t first = epochs->count > 0 ? epochs->entries[0].start_offset : log_end(log);
         offset = first > offset ? first : offset;
     }
-    offset = covered_end(run->tiering->remote, replica, offset, !is_tracked);
+    offset = covered_end(run->tiering->remote, replica, offset, is_tracked ? 0 : COUNTS_DELETED);
     if (offset < log_local_start(log)) {
         report_violation(&run->status,
                          "data loss: the local log of %s-%d on server %d starts at offset %lld, "
@@ -337,6 +349,118 @@ static void each_replica(struct visit *visit, void (*each)(void *ctx, struct rep
     }
 }
 
+static struct replica *replica_of(const struct known_segment *segment, const struct server *server)
+{
+    const struct remote_log_segment_metadata_record *record = &segment->record;
+    struct replica *replica =
+        server->ready ? replicas_find(server->broker->replicas,
+                                      &record->remote_log_segment_id.topic_id_partition.id,
+                                      record->remote_log_segment_id.topic_id_partition.partition)
+                      : NULL;
+    return replica != NULL && replica_tiered(replica) != NULL ? replica : NULL;
+}
+
+/* Returns the first offset of the segment that the replica needs and no other segment has, or -1.
+ */
+static int64_t first_exposed_offset(struct simulation *run, const struct known_segment *segment,
+                                    const struct replica *replica, int flags)
+{
+    const struct log *log = replica_log(replica);
+    int64_t offset = segment->record.start_offset > log_start(log) ? segment->record.start_offset
+                                                                   : log_start(log);
+    offset = covered_end(run->tiering->remote, replica, offset, flags);
+    return offset < matching_end(segment, log) ? offset : -1;
+}
+
+bool remote_history_set_state(struct simulation *run, const char *key, enum object_state state,
+                              const struct server *uploader)
+{
+    unsigned object = 0;
+    struct known_segment *segment = segment_of_key(run->tiering->remote, key, &object);
+    if (state != OBJECT_INTACT && segment->damage != OBJECT_INTACT) {
+        return false;
+    }
+    const struct replica *replica =
+        state == OBJECT_DAMAGED && uploader != NULL ? replica_of(segment, uploader) : NULL;
+    segment->damage = state;
+    segment->uploader = NULL;
+    if (replica != NULL && replica_check(replica, -1, true) == KAFKA_NONE) {
+        segment->uploader = uploader;
+        segment->uploader_epoch = replica_leader_epoch(replica);
+    }
+    return true;
+}
+
+static void check_bad_upload(struct simulation *run, struct known_segment *segment)
+{
+    const struct replica *replica = replica_of(segment, segment->uploader);
+    if (replica == NULL || replica_leader_epoch(replica) != segment->uploader_epoch) {
+        segment->uploader = NULL; /* It may lose its disk, or skip the records as a follower. */
+        return;
+    }
+    int64_t offset =
+        first_exposed_offset(run, segment, replica, COUNTS_DELETED | SKIPS_BAD_UPLOADS);
+    if (offset >= 0 && offset < log_local_start(replica_log(replica))) {
+        report_violation(
+            &run->status,
+            "data loss: server %d has deleted offset %lld, although %s was never intact",
+            segment->uploader->id, (long long)offset, segment_text(segment).text);
+    }
+}
+
+static bool reports_offset(const struct replica *replica, int64_t offset)
+{
+    const struct log_damage *ranges = NULL;
+    size_t count = tiered_partition_damage(replica_tiered(replica), &ranges);
+    for (size_t i = 0; i < count; i++) {
+        if (ranges[i].first_offset <= offset && offset < ranges[i].next_offset) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool can_copy_again(const struct known_segment *segment, const struct replica *replica,
+                           int64_t offset)
+{
+    const struct log *log = replica_log(replica);
+    return offset >= log_local_start(log) && offset < matching_end(segment, log) &&
+           log_damage_count(log) == 0 && !log_lacks_first_snapshot(log) &&
+           !log_configuration(log)->remote_copy_disabled &&
+           (segment->damage == OBJECT_DAMAGED || reports_offset(replica, offset));
+}
+
+enum remote_loss remote_history_loss(struct simulation *run, const char *key)
+{
+    unsigned object = 0;
+    const struct known_segment *segment = segment_of_key(run->tiering->remote, key, &object);
+    const struct replica *leader = NULL;
+    for (int i = 0; i < run->broker_count; i++) {
+        const struct replica *replica = replica_of(segment, &run->servers[i]);
+        if (replica != NULL && replica_leader_id(replica) == run->servers[i].id) {
+            leader = replica;
+        }
+    }
+    int64_t offset =
+        leader != NULL && segment->damage != OBJECT_INTACT && segment->state == REMOTE_COPY_FINISHED
+            ? first_exposed_offset(run, segment, leader, SKIPS_DAMAGED)
+            : -1;
+    if (offset < 0) {
+        return LOSS_NONE;
+    }
+    for (int i = 0; i < run->broker_count; i++) {
+        const struct replica *replica = replica_of(segment, &run->servers[i]);
+        if (replica != NULL && can_copy_again(segment, replica, offset)) {
+            return LOSS_REPAIRABLE;
+        }
+    }
+    if (reports_offset(leader, offset)) {
+        return is_up_to_date(run) ? LOSS_REPORTED : LOSS_UNREPORTED;
+    }
+    return first_exposed_offset(run, segment, leader, SKIPS_EVIDENT_DAMAGE) < 0 ? LOSS_NONE
+                                                                                : LOSS_UNREPORTED;
+}
+
 void remote_history_check(struct simulation *run)
 {
     const struct remote_history *history = run->tiering->remote;
@@ -346,6 +470,9 @@ void remote_history_check(struct simulation *run)
     for (size_t i = 0; i < history->count; i++) {
         const struct known_segment *segment = &history->segments[i];
         char id[UUID_TEXT_BYTES];
+        if (segment->uploader != NULL && segment->state == REMOTE_COPY_FINISHED) {
+            check_bad_upload(run, &history->segments[i]);
+        }
         if (segment->state == UNANNOUNCED && segment->objects != 0) {
             report_violation(&run->status, "remote segment %s has an object, but no metadata",
                              uuid_format(&segment->id, id));
@@ -402,8 +529,8 @@ static const char *reason_to_delete(const struct simulation *run,
         return has_expired(run, segment, leader) ? "is outside retention" : NULL;
     }
     /* A delayed record could still finish the copy, so it stays until another one replaces it. */
-    bool is_replaced = covered_end(run->tiering->remote, leader, log_local_start(log), false) >=
-                       matching_end(segment, log);
+    bool is_replaced = covered_end(run->tiering->remote, leader, log_local_start(log),
+                                   SKIPS_DAMAGED) >= matching_end(segment, log);
     return segment->state == REMOTE_COPY_STARTED && !is_replaced ? NULL : "has not been cleaned up";
 }
 
@@ -412,8 +539,10 @@ static void find_leftover(void *ctx, const char *key, struct bytes *content)
     const struct visit *visit = ctx;
     unsigned object = 0;
     const struct known_segment *segment = segment_of_key(visit->run->tiering->remote, key, &object);
-    /* Each broker has a key for its check of the store, which its next start uses again. */
-    if (segment != NULL && segment->state != REMOTE_COPY_STARTED &&
+    /* Each broker has a key for its check of the store, which its next start uses again. No broker
+     * can know of an object that has arrived after its deletion. */
+    if (segment != NULL && !(segment->late_objects & object) &&
+        segment->state != REMOTE_COPY_STARTED &&
         (content == NULL || segment->state != REMOTE_COPY_FINISHED)) {
         snprintf(visit->why, visit->size, "the %s %s is left over",
                  content == NULL ? "unfinished upload" : "object", key);
@@ -436,7 +565,7 @@ static void find_overdue_segment(void *ctx, struct replica *replica)
         (config->local_retention_ms >= 0 && age_ms > config->local_retention_ms) ||
         (config->local_retention_bytes > 0 && first.later_bytes > config->local_retention_bytes);
     if (is_due && (replica_leader_id(replica) == visit->server->id ||
-                   covered_end(visit->run->tiering->remote, replica, log_local_start(log), false) >=
+                   covered_end(visit->run->tiering->remote, replica, log_local_start(log), 0) >=
                        first.end_offset)) {
         snprintf(visit->why, visit->size,
                  "segment %lld of %s-%d on server %d is outside local retention",

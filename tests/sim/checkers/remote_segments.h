@@ -19,12 +19,33 @@ void remote_history_free(struct remote_history *history, struct run_stats *stats
 /* Call this for each committed batch of __remote_log_metadata, in the order of its partition. */
 void remote_history_on_metadata(struct simulation *run, const uint8_t *data,
                                 const struct batch *batch);
-/* Call this when the server has stored or deleted an object. */
+/* Call this when the server has stored or deleted an object. `server` is NULL for a late request.
+ */
 void remote_history_on_object(struct simulation *run, const struct server *server,
                               enum sim_store_op op, const char *key);
 /* Call this right after the replicas have been checked, which replays the metadata. */
 void remote_history_check(struct simulation *run);
 /* Returns true if the brokers have nothing left to copy or delete, and otherwise sets `why`. */
 bool remote_history_is_settled(struct simulation *run, char *why, size_t size);
+
+enum object_state {
+    OBJECT_INTACT,
+    OBJECT_SILENTLY_DAMAGED, /* Only a read can notice it, or it is in a field that nothing uses. */
+    OBJECT_DAMAGED
+};
+
+/* Notes damage to the segment of `key`, or its end. `uploader` is NULL unless no broker can have
+ * checked the segment yet. Returns false if the segment is already damaged. */
+bool remote_history_set_state(struct simulation *run, const char *key, enum object_state state,
+                              const struct server *uploader);
+
+enum remote_loss {
+    LOSS_NONE,       /* The records have another remote copy, or are no longer needed. */
+    LOSS_REPAIRABLE, /* A running replica has them. */
+    LOSS_UNREPORTED,
+    LOSS_REPORTED
+};
+
+enum remote_loss remote_history_loss(struct simulation *run, const char *key);
 
 #endif

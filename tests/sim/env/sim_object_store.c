@@ -23,7 +23,18 @@ struct sim_upload {
     uint64_t id;
 };
 
+/* A put or deletion that the store has received. */
+struct store_change {
+    struct list node; /* In bucket->late_changes. */
+    struct sim *sim;
+    enum sim_store_op op;
+    char *key;
+    struct bytes content;
+    uint64_t upload_id;
+};
+
 struct sim_bucket {
+    struct list late_changes;
     struct sim_object *objects; /* Sorted by key. */
     size_t object_count;
     size_t object_capacity;
@@ -139,7 +150,17 @@ struct sim_store_totals sim_store_totals(const struct sim *sim)
 
 struct sim_bucket *sim_bucket_new(void)
 {
-    return mem_zalloc(sizeof(struct sim_bucket));
+    struct sim_bucket *bucket = mem_zalloc(sizeof *bucket);
+    list_init(&bucket->late_changes);
+    return bucket;
+}
+
+static void free_change(struct store_change *change)
+{
+    list_remove(&change->node);
+    mem_free(change->key);
+    bytes_free(&change->content);
+    mem_free(change);
 }
 
 void sim_bucket_free(struct sim_bucket *bucket)
@@ -150,6 +171,9 @@ void sim_bucket_free(struct sim_bucket *bucket)
     }
     for (size_t i = 0; i < bucket->upload_count; i++) {
         mem_free(bucket->uploads[i].key);
+    }
+    LIST_FOREACH(node, &bucket->late_changes) {
+        free_change(CONTAINER_OF(node, struct store_change, node));
     }
     mem_free(bucket->objects);
     mem_free(bucket->uploads);
@@ -219,12 +243,48 @@ static enum err begin_call(const struct object_call *call, enum sim_store_op op,
     return request(call, op, key, takes_effect, text);
 }
 
-static void report_change(const struct object_call *call, enum sim_store_op op, const char *key)
+/* Frees the change. Returns false if its upload was aborted, or there is no object to delete. */
+static bool apply_change(struct store_change *change, struct sim_node *node)
 {
-    const struct sim_bucket *bucket = sim_of(call)->bucket;
-    if (bucket->changed != NULL) {
-        bucket->changed(bucket->changed_ctx, task_of(call)->node, op, key);
+    struct sim *sim = change->sim;
+    struct sim_bucket *bucket = sim->bucket;
+    bool applies =
+        change->op == SIM_STORE_DELETE
+            ? sim_store_peek(sim, change->key) != NULL
+            : change->upload_id == 0 || remove_uploads(bucket, change->key, change->upload_id) > 0;
+    if (applies && change->op == SIM_STORE_DELETE) {
+        sim_store_remove(sim, change->key);
+    } else if (applies) {
+        sim_store_put(sim, change->key, change->content.data, change->content.size);
     }
+    if (applies && bucket->changed != NULL) {
+        bucket->changed(bucket->changed_ctx, node, change->op, change->key);
+    }
+    free_change(change);
+    return applies;
+}
+
+static void apply_late_change(void *ctx)
+{
+    struct store_change *change = ctx;
+    sim_note(change->sim, "late %s %s", op_names[change->op], change->key);
+    (void)apply_change(change, NULL);
+}
+
+/* Takes over the key and the content. `error` is what the caller of the store is about to get. */
+static bool submit_change(const struct object_call *call, struct store_change values,
+                          enum err error)
+{
+    struct sim *sim = sim_of(call);
+    struct store_change *change = mem_dup(&values, sizeof values);
+    int64_t late_max_us = sim->bucket->fault.late_max_us;
+    change->sim = sim;
+    list_push(&sim->bucket->late_changes, &change->node);
+    if (error == ERR_NONE || late_max_us == 0) {
+        return apply_change(change, task_of(call)->node);
+    }
+    sim_at(sim, sim_now_us(sim) + sim_between(sim, 0, late_max_us), apply_late_change, change);
+    return true;
 }
 
 /* Reads the source in pieces of random sizes, which need not end at batch boundaries. */
@@ -258,14 +318,16 @@ static enum err put(const struct object_call *call, const char *key,
     takes_effect = false;
     error = error != ERR_NONE ? error : read_source(sim, source, &content, text);
     error = error != ERR_NONE ? error : request(call, SIM_STORE_PUT, key, &takes_effect, text);
-    if (takes_effect && upload_id != 0 && remove_uploads(bucket, key, upload_id) == 0) {
-        err_set(text, "the multipart upload was aborted");
-        error = error != ERR_NONE ? error : ERR_IO;
-    } else if (takes_effect) {
-        sim_store_put(sim, key, content.data, content.size);
-        report_change(call, SIM_STORE_PUT, key);
+    if (!takes_effect) {
+        bytes_free(&content);
+        return error;
     }
-    bytes_free(&content);
+    struct store_change change = {
+        .op = SIM_STORE_PUT, .key = mem_strdup(key), .content = content, .upload_id = upload_id};
+    if (!submit_change(call, change, error) && error == ERR_NONE) {
+        err_set(text, "the multipart upload was aborted");
+        error = ERR_IO;
+    }
     return error;
 }
 
@@ -313,9 +375,9 @@ static enum err remove_object(const struct object_call *call, const char *key,
 {
     bool takes_effect = false;
     enum err error = begin_call(call, SIM_STORE_DELETE, key, &takes_effect, text);
-    if (takes_effect && sim_store_peek(sim_of(call), key) != NULL) {
-        sim_store_remove(sim_of(call), key);
-        report_change(call, SIM_STORE_DELETE, key);
+    if (takes_effect) {
+        (void)submit_change(
+            call, (struct store_change){.op = SIM_STORE_DELETE, .key = mem_strdup(key)}, error);
     }
     return error;
 }

@@ -30,13 +30,16 @@ struct sim_store_fault {
     bool hangs; /* The request waits until the fault is replaced or its call is cancelled. */
     int64_t delay_max_us; /* The request takes up to this much longer. */
     enum err error;
-    bool takes_effect; /* A put or deletion takes effect although it returns `error`. */
+    bool takes_effect;   /* A put or deletion takes effect although it returns `error`. */
+    int64_t late_max_us; /* After an error, a crash or a cancellation, it does so up to this much
+                            later. */
 };
 
 /* Replaces the store's fault. A zeroed struct removes it. */
 void sim_store_set_fault(struct sim *sim, struct sim_store_fault fault);
 /* Calls `changed` whenever a node has created (SIM_STORE_PUT) or deleted an object. The callback
- * may inspect the simulator and call sim_at, but must not change nodes. */
+ * may inspect the simulator and call sim_at, but must not change nodes. `node` is NULL if the
+ * request takes effect late. */
 void sim_store_watch(struct sim *sim,
                      void (*changed)(void *ctx, struct sim_node *node, enum sim_store_op op,
                                      const char *key),

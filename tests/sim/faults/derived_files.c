@@ -38,34 +38,6 @@ struct choice {
     char path[PATH_BYTES];
 };
 
-struct first_segment {
-    const char *snapshot;
-    bool is_earlier;
-};
-
-static void compare_segment(void *ctx, const char *path, const uint8_t *data, size_t size)
-{
-    struct first_segment *first = ctx;
-    const char *suffix = strrchr(path, '.');
-    (void)data;
-    (void)size;
-    first->is_earlier |= suffix != NULL && strcmp(suffix, ".log") == 0 &&
-                         strncmp(path, first->snapshot, strlen(path) - strlen(".log")) < 0;
-}
-
-/* Returns true for a snapshot that describes records that only remote storage may still have. */
-static bool is_irreplaceable(const struct server *server, const char *path)
-{
-    char directory[PATH_BYTES];
-    struct first_segment first = {.snapshot = path};
-    if (server->simulation->tiering == NULL || strstr(path, ".snapshot") == NULL) {
-        return false;
-    }
-    snprintf(directory, sizeof directory, "%.*s", (int)(strrchr(path, '/') - path), path);
-    sim_disk_walk(server->node, directory, compare_segment, &first);
-    return !first.is_earlier;
-}
-
 static void consider_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
     struct choice *choice = ctx;
@@ -157,8 +129,7 @@ void faults_damage_derived_files(struct server *server)
         struct choice choice = {.run = run,
                                 .kind = &kinds[random_below(run, sizeof kinds / sizeof *kinds)]};
         sim_disk_walk(server->node, "/data", consider_file, &choice);
-        if (choice.seen > 0 && !is_irreplaceable(server, choice.path) &&
-            choose_of_pair(server, choice.kind->partner, choice.path)) {
+        if (choice.seen > 0 && choose_of_pair(server, choice.kind->partner, choice.path)) {
             damage_file(server, choice.path);
         }
     }

@@ -1,48 +1,17 @@
 #include "tests/sim/faults/object_store.h"
 
-#include <stdio.h>
-#include <string.h>
-
+#include "broker/log/trim/tiering.h"
+#include "broker/server/server_internal.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { FAULTY_RUNS_PERCENT = 75, GAP_MAX_US = 4000000, FAULT_MAX_US = 4000000 };
 enum { DELAY_MAX_US = 1000000, POLL_US = 200000, UPLOADER_FAULT_PERCENT = 20 };
+enum { LATE_MAX_US = 20000000 };
 enum { SCENARIO_PERCENT = 50, ISOLATION_MIN_US = 4500000, BROKER_PORT = 9092 };
 
 static const unsigned MILD_FAULTS = 1U << FAULT_POWER | 1U << FAULT_AT_OP | 1U << FAULT_RESET |
                                     1U << FAULT_WALL_JUMP | 1U << FAULT_DRIFT |
                                     1U << FAULT_DERIVED_FILE | 1U << FAULT_FLIP;
-
-struct object_choice {
-    struct simulation *run;
-    int seen;
-};
-
-static void consider_object(void *ctx, const char *key, struct bytes *content)
-{
-    struct object_choice *choice = ctx;
-    struct store_faults *faults = &choice->run->tiering->store;
-    const char *suffix = strrchr(key, '.');
-    struct batch batch;
-    if (content != NULL && suffix != NULL && strcmp(suffix, ".log") == 0 &&
-        random_below(choice->run, ++choice->seen) == 0 &&
-        batch_parse(content->data, content->size, &batch, NULL) == ERR_NONE) {
-        snprintf(faults->damaged_key, sizeof faults->damaged_key, "%s", key);
-        faults->damaged_at = (size_t)random_below(choice->run, batch.size);
-    }
-}
-
-/* Damages the chosen object, or restores it as an operator would from an older version. */
-static void toggle_damage(struct simulation *run)
-{
-    const struct store_faults *faults = &run->tiering->store;
-    struct bytes *content = sim_store_peek(run->sim, faults->damaged_key);
-    if (content != NULL) {
-        content->data[faults->damaged_at] ^= 1;
-        sim_note(run->sim, "flipped a bit in byte %zu of %s", faults->damaged_at,
-                 faults->damaged_key);
-    }
-}
 
 static struct sim_store_fault choose_fault(struct simulation *run)
 {
@@ -63,23 +32,37 @@ static struct sim_store_fault choose_fault(struct simulation *run)
         fault.error = errors[random_below(run, sizeof errors / sizeof *errors)];
         fault.takes_effect = random_chance(run, 40);
     }
+    fault.late_max_us = random_chance(run, 50) ? random_below(run, LATE_MAX_US) : 0;
     return fault;
 }
 
 static void begin_fault(void *ctx);
+
+static void note_missing_snapshot(void *ctx, struct replica *replica)
+{
+    *(bool *)ctx |= replica_log(replica) != NULL && log_lacks_first_snapshot(replica_log(replica));
+}
+
+/* Without its producer state, a broker cannot recognize a retried batch. */
+static bool writes_need_store(const struct server *server)
+{
+    bool lacks_snapshot = false;
+    if (server->ready) {
+        replicas_each(server->broker->replicas, note_missing_snapshot, &lacks_snapshot);
+    }
+    return lacks_snapshot;
+}
 
 static void end_fault(void *ctx)
 {
     struct simulation *run = ctx;
     struct store_faults *faults = &run->tiering->store;
     int64_t now_us = sim_now_us(run->sim);
-    if (faults->outlasts_producers && !run->producers_done) {
+    if (faults->outlasts_producers && !run->producers_done && !writes_need_store(run->servers)) {
         sim_at(run->sim, now_us + POLL_US, end_fault, run);
         return;
     }
     sim_store_set_fault(run->sim, (struct sim_store_fault){0});
-    toggle_damage(run);
-    faults->damaged_key[0] = '\0';
     sim_at(run->sim, now_us + random_below(run, GAP_MAX_US), begin_fault, run);
 }
 
@@ -95,9 +78,8 @@ static void begin_fault(void *ctx)
     if (faults->outlasts_producers) {
         sim_store_set_fault(run->sim,
                             (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP, .hangs = true});
-    } else if (random_chance(run, 15)) {
-        sim_store_walk(run->sim, consider_object, &(struct object_choice){.run = run});
-        toggle_damage(run);
+    } else if (random_chance(run, 30)) {
+        object_damage_inject(run);
     } else {
         sim_store_set_fault(run->sim, choose_fault(run));
     }
@@ -197,7 +179,6 @@ void faults_store_on_change(struct simulation *run, const struct server *server)
     }
 }
 
-/* A broker keeps the error of a read-ahead until the client asks for those records. */
 bool faults_store_explains(const struct simulation *run, int16_t error)
 {
     return run->tiering != NULL && run->tiering->store.has_begun &&

@@ -8,8 +8,6 @@ struct store_faults {
     bool has_begun; /* The run has had a fault of the store. */
     /* The store hangs until the producers have finished, which they must do without it. */
     bool outlasts_producers;
-    char damaged_key[256]; /* The object in which one bit is flipped; empty if there is none. */
-    size_t damaged_at;
 };
 
 /* Starts injecting faults into the store, unless the seed has none or has no tiering. Some runs

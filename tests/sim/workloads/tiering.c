@@ -20,11 +20,19 @@ struct tiering_admin {
 static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op op, const char *key)
 {
     struct simulation *run = ctx;
+    if (node == NULL) {
+        run->stats->tiering.late_requests++;
+        remote_history_on_object(run, NULL, op, key);
+        return;
+    }
     const struct server *server = run->servers;
     while (server->node != node) {
         server++;
     }
     remote_history_on_object(run, server, op, key);
+    if (op == SIM_STORE_PUT) {
+        object_damage_on_upload(run, server, key);
+    }
     faults_store_on_change(run, server);
 }
 
@@ -42,6 +50,7 @@ struct tiering *tiering_new(struct simulation *run)
         /* Every segment costs a copy, so most hold more than a few batches. */
         run->topics[i].segment_index_bytes *= random_chance(run, 90) ? 4 : 1;
     }
+    tiering->damage.reads_back = random_chance(run, 40);
     sim_store_watch(run->sim, on_store_change, run);
     return tiering;
 }
@@ -56,6 +65,7 @@ void tiering_free(struct simulation *run)
         stats->aborted_uploads += totals.aborted_uploads;
         stats->store_errors += totals.injected_errors;
         remote_history_free(run->tiering->remote, run->stats);
+        object_damage_free(&run->tiering->damage);
         retention_history_free(&run->tiering->retention);
         mem_free(run->tiering);
     }
@@ -268,7 +278,9 @@ static void step(struct actor *actor)
         act(admin, image);
     } else if (run->producers_done) {
         admin->settled_pass = simulation_pass(run);
-        (void)remote_history_is_settled(run, admin->unsettled, sizeof admin->unsettled);
+        if (object_damage_is_settled(run, admin->unsettled, sizeof admin->unsettled)) {
+            (void)remote_history_is_settled(run, admin->unsettled, sizeof admin->unsettled);
+        }
     }
 }
 

@@ -8,6 +8,7 @@
 
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/tiered_retention.h"
+#include "tests/sim/faults/object_damage.h"
 #include "tests/sim/faults/object_store.h"
 #include "tests/sim/workloads/transactions.h"
 
@@ -19,6 +20,7 @@ struct tiering {
     struct remote_history *remote;
     struct retention_history retention;
     struct store_faults store;
+    struct object_damage damage;
 };
 
 /* Chooses the limits, and shortens the planned topics' segments. Call this after planning them. */
