@@ -68,6 +68,23 @@ const struct remote_segment *tier_next_segment(const struct tiered_partition *pa
     return NULL;
 }
 
+/* Returns the first offset from `offset` on that no intact segment has. *index keeps the position
+ * among the segments, so that a whole log takes linear time. */
+static int64_t skip_intact(const struct tiered_partition *partition, int64_t offset, size_t *index)
+{
+    const struct remote_log *remote = partition->remote;
+    for (; *index < remote->segment_count && remote->segments[*index]->start_offset <= offset;
+         ++*index) {
+        const struct remote_segment *segment = remote->segments[*index];
+        if (segment->end_offset >= offset && segment->state == REMOTE_COPY_FINISHED &&
+            !remote_segment_is_damaged(segment)) {
+            int64_t valid_end = remote_segment_valid_end(segment, tier_lineage(partition));
+            offset = MAX(offset, valid_end);
+        }
+    }
+    return offset;
+}
+
 /* Adds the ranges within [offset, end_offset), and returns the new count. */
 static size_t find_ranges(const struct tiered_partition *partition, int64_t offset,
                           int64_t end_offset, enum log_damage_state state,
@@ -77,11 +94,11 @@ static size_t find_ranges(const struct tiered_partition *partition, int64_t offs
     struct remote_lineage lineage = tier_lineage(partition);
     int64_t deleted_end = remote_log_deleted_end(remote, lineage);
     size_t first = count;
-    for (int64_t next = 0; offset < end_offset && count - first < RANGES_MAX; offset = next) {
+    size_t index = 0;
+    for (int64_t next = 0; (offset = skip_intact(partition, offset, &index)) < end_offset &&
+                           count - first < RANGES_MAX;
+         offset = next) {
         const struct remote_segment *segment = remote_log_find(remote, lineage, offset, &next);
-        if (segment != NULL && !remote_segment_is_damaged(segment)) {
-            continue;
-        }
         next = MIN(segment != NULL ? next : INT64_MAX, remote_log_next_start(remote, offset));
         next = MIN(next, end_offset);
         if (segment == NULL && offset < deleted_end) {

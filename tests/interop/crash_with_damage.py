@@ -55,7 +55,7 @@ class Scenario:
         self.committed = LineCounter(self.outcomes, b'committed')
         client = Client({broker.node_id: broker.address for broker in cluster.brokers}, threading.Event(), threading.Event())
         self.worker = ShareConsumer(client, 'workers', 'ledger', 0)
-        self.ledger, self.table, self.writes = [], {}, 0
+        self.ledger, self.table, self.writes, self.last_copy = [], {}, 0, None
         self.recent_starts = collections.deque([0], maxlen=3)
 
     def read(self, topic, offset, fields, isolation='read_committed'):
@@ -106,7 +106,7 @@ class Scenario:
 
         def find():
             assert self.producer.poll() is None, 'the transactional producer has failed'
-            return [key for key in self.s3.keys() if key.endswith('.rsm-manifest') and base_offset(key) > newest]
+            return [key for key in self.s3.keys(self.last_copy) if key.endswith('.rsm-manifest') and base_offset(key) > newest]
         return self.cluster.until('a segment is copied', find)[0].removesuffix('.rsm-manifest')
 
     def damaged(self, data):
@@ -139,7 +139,7 @@ class Scenario:
 
     def run_round(self, number, target):
         self.write_table()
-        stem = self.await_new_copy()
+        stem = self.last_copy = self.await_new_copy()
         victims = self.random.sample(self.cluster.brokers, self.random.choice([1, 1, 2, 3]))
         for broker in victims:
             broker.kill9()

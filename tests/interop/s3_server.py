@@ -112,9 +112,9 @@ class S3Server:
         self._launch()
         self._wait_until_writable()
 
-    def keys(self):
-        """Returns the keys of all objects."""
-        keys, query = [], {'list-type': '2'}
+    def keys(self, after=None):
+        """Returns the keys of all objects, or those that sort behind `after`."""
+        keys, query = [], {'list-type': '2', **({'start-after': after} if after else {})}
         while True:
             page = self._list(query)
             keys += [key.text for key in page.iterfind('{*}Contents/{*}Key')]

@@ -80,6 +80,23 @@ enum err remote_objects_read_manifest(const struct remote_call *call,
     return name_object(e, key, text);
 }
 
+struct remote_manifest *remote_objects_assume_manifest(const struct remote_call *call,
+                                                       const struct remote_location *location,
+                                                       int32_t segment_bytes)
+{
+    struct remote_manifest plain = {
+        .segment_bytes = segment_bytes, .chunk_bytes = INT32_MAX, .is_assumed = true};
+    bool was_rewritten = false;
+    return remote_objects_check(call, location, &plain, &was_rewritten, NULL) == ERR_NONE
+               ? mem_dup(&plain, sizeof plain)
+               : NULL;
+}
+
+bool remote_manifest_is_assumed(const struct remote_manifest *manifest)
+{
+    return manifest->is_assumed;
+}
+
 /* Decodes the stored form of a chunk, which it may overwrite. The `original_size` bytes at
  * *original are then within `stored` or `scratch`. */
 static enum err decode_chunk(const struct remote_manifest *manifest, uint8_t *stored, size_t size,
@@ -191,6 +208,10 @@ enum err remote_objects_read_index(const struct remote_call *call,
     size_t old_size = out->size;
     char key[OBJECT_KEY_MAX_BYTES + 1];
     enum err e = remote_objects_key(call->config, location, REMOTE_OBJECT_INDEXES, key, text);
+    if (e == ERR_NONE && manifest->is_assumed) {
+        err_set(text, "its manifest is missing or damaged");
+        return name_object(ERR_NOT_FOUND, key, text);
+    }
     if (e == ERR_NONE && remote_manifest_index_bytes(manifest, index) > REMOTE_INDEX_MAX_BYTES) {
         err_set(text, "the %s index has %" PRId32 " bytes, but the limit is %d",
                 manifest_index_name(index), stored->size, REMOTE_INDEX_MAX_BYTES);

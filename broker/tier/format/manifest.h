@@ -21,6 +21,7 @@ struct remote_manifest {
     bool compressed;
     bool encrypted;
     bool has_checksums;
+    bool is_assumed; /* The real manifest is unreadable, so the indexes cannot be located. */
     /* object_stat.checksum of the other two objects after their upload, or 0. */
     uint32_t store_checksums[REMOTE_OBJECT_MANIFEST];
     struct data_key key; /* Valid if `encrypted` is set. */

@@ -94,6 +94,12 @@ struct remote_manifest;
 enum err remote_objects_read_manifest(const struct remote_call *call,
                                       const struct remote_location *location, int32_t segment_bytes,
                                       struct remote_manifest **out, struct err_text *text);
+/* Returns a substitute for a lost manifest if the log object has the size of a plain segment, and
+ * otherwise NULL. Takes one request. Reads of indexes with it return ERR_NOT_FOUND. */
+struct remote_manifest *remote_objects_assume_manifest(const struct remote_call *call,
+                                                       const struct remote_location *location,
+                                                       int32_t segment_bytes);
+bool remote_manifest_is_assumed(const struct remote_manifest *manifest);
 void remote_manifest_free(struct remote_manifest *manifest); /* NULL is allowed. */
 size_t remote_manifest_memory_bytes(const struct remote_manifest *manifest);
 /* Returns the number of bytes that are downloaded and decoded as a unit: 1 for a plain segment, and

@@ -2,6 +2,7 @@
  * its aborted transactions. A segment never changes, so entries only expire.
  *
  * Failure modes: without usable offset and time indexes, a read scans the segment from its start.
+ * That also works without a manifest, unless the segment is compressed or encrypted.
  * Any other failure is reported to the streams that wait for the load. */
 #include "broker/tier/reader/reader_internal.h"
 #include "common/base/assert.h"
@@ -20,6 +21,8 @@ struct index_download {
     bool needs_offsets;
     bool needs_times;
     struct remote_manifest *manifest; /* Set if the job has loaded it. */
+    enum err manifest_error;
+    struct err_text manifest_text;
     struct segment_index index;
     enum err index_error;
     struct err_text index_text;
@@ -263,6 +266,13 @@ static void run_index_download(void *task, struct env_fs *fs)
         struct remote_location location = segment_cache_location(segment, segment->metadata);
         download->error = remote_objects_read_manifest(
             &call, &location, segment->metadata->size_bytes, &job->manifest, &download->text);
+        job->manifest_error = download->error;
+        job->manifest_text = download->text;
+        if (download->error == ERR_NOT_FOUND || download->error == ERR_CORRUPT) {
+            job->manifest =
+                remote_objects_assume_manifest(&call, &location, segment->metadata->size_bytes);
+            download->error = job->manifest != NULL ? ERR_NONE : download->error;
+        }
     }
     if (download->error != ERR_NONE || !job->needs_offsets) {
         return;
@@ -283,7 +293,7 @@ static void on_indexes(void *task)
         segment->manifest = job->manifest;
         job->manifest = NULL;
     }
-    reader_report_damage(segment, segment->metadata, job->download.error, job->download.text.text);
+    reader_report_damage(segment, segment->metadata, job->manifest_error, job->manifest_text.text);
     if (job->download.error == ERR_NONE && job->needs_offsets) {
         if (job->index_error != ERR_NONE) {
             err_wrap(&job->index_text, "the segment is read from its start");
@@ -355,7 +365,8 @@ static void run_aborted_download(void *task, struct env_fs *fs)
     struct remote_location location = segment_cache_location(segment, job->source);
     struct remote_manifest *other = NULL;
     struct bytes index = {0};
-    if (!uuid_equal(&job->source->id, &segment->metadata->id)) {
+    if (!uuid_equal(&job->source->id, &segment->metadata->id) ||
+        remote_manifest_is_assumed(segment->manifest)) {
         download->error = remote_objects_read_manifest(&call, &location, job->source->size_bytes,
                                                        &other, &download->text);
     }
