@@ -64,8 +64,9 @@ class Scenario:
         return [line.split() for line in output.decode().splitlines()]
 
     def write_table(self):
+        # Compaction keeps an empty batch for each idempotent producer, and librdkafka 2.0 fails after ten responses that hold only those.
         rows = [(str(self.random.randrange(KEYS)), self.random.choice(['', str(self.writes + i)])) for i in range(WRITES_PER_ROUND)]
-        self.cluster.kcat('-P', '-Z', '-K:', '-t', 'table', '-Xenable.idempotence=true', '-Xbatch.num.messages=3',
+        self.cluster.kcat('-P', '-Z', '-K:', '-t', 'table', '-Xmax.in.flight=1', '-Xbatch.num.messages=3',
                           data=''.join('%s:%s\n' % row for row in rows).encode())
         self.writes += len(rows)
         self.table.update(rows)
