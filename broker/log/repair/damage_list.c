@@ -119,7 +119,19 @@ bool damage_blocks_producers(const struct log *log)
     const struct producers_damage *damage = &log->producers->damage;
     return damage->found &&
            (damage->lacks_snapshot || log_damage_from(log, damage->first_offset) == NULL ||
-            is_being_repaired_above(log, damage->first_offset));
+            log->damage->producers_outdated || is_being_repaired_above(log, damage->first_offset));
+}
+
+bool damage_hides_sequences(const struct log *log)
+{
+    const struct producers_damage *damage = &log->producers->damage;
+    for (size_t i = index_from(log, damage->first_offset);
+         damage->found && i < log_damage_count(log); i++) {
+        if (log_damage_at(log, i)->state == LOG_DAMAGE_SOURCE_UNAVAILABLE) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* Returns true until the producer state includes the batches that have been repaired. */

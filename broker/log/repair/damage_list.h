@@ -90,6 +90,8 @@ bool damage_blocks_producers(const struct log *log);
 /* Returns the `start_offset` for a producers_replay() that must include all of the log's segments.
  */
 int64_t log_replay_start(const struct log *log);
+/* Returns true while it lacks batches of which an unavailable replica may have a copy. */
+bool damage_hides_sequences(const struct log *log);
 /* Starts whatever is due: a repair, a check, or rebuilding the producer state. */
 void damage_schedule(struct log *log);
 

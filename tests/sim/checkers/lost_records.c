@@ -15,7 +15,7 @@
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
-enum { POLL_US = 20000, REPAIR_US = 60000000, DEADLINE_US = 170000000, RETURN_MS = 30000 };
+enum { POLL_US = 20000, REPAIR_US = 30000000, DEADLINE_US = 170000000, RETURN_MS = 30000 };
 
 struct loss_checker {
     struct simulation *run;
@@ -23,6 +23,7 @@ struct loss_checker {
     /* The highest high watermark since the server last got an empty replica or lost a disk. */
     int64_t held_end[SERVERS_MAX][TRACKED_LOGS_MAX];
     uint64_t disk_failures[SERVERS_MAX];
+    bool is_listed[TRACKED_LOGS_MAX];
     bool has_ended;
     bool has_damage;           /* A leader is damaged. */
     struct err_text objection; /* Why the damage is not acceptable yet, or empty. */
@@ -86,6 +87,25 @@ static void check_range(struct loss_checker *self, const struct replica *replica
     }
 }
 
+static bool lists_loss(const struct replica *replica)
+{
+    for (size_t i = 0; replica != NULL && i < log_damage_count(replica->log); i++) {
+        if (log_damage_at(replica->log, i)->state == LOG_DAMAGE_NO_COPY) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool lost_records_are_listed(struct simulation *run, const char *topic, int32_t partition)
+{
+    bool *is_listed = &run->losses->is_listed[checker_find_log(run->checker, topic, partition)];
+    for (int i = 0; i < run->broker_count; i++) {
+        *is_listed |= lists_loss(find_online(&run->servers[i], topic, partition));
+    }
+    return *is_listed;
+}
+
 static bool is_repair_overdue(const struct simulation *run)
 {
     return run->recovering && sim_now_us(run->sim) - run->flips_ended_us >= REPAIR_US;
@@ -99,6 +119,7 @@ static void check_partition(struct loss_checker *self, const char *topic,
     for (int i = 0; tracked > 0 && i < run->broker_count; i++) {
         const struct server *server = &run->servers[i];
         const struct replica *replica = find_online(server, topic, partition->partition);
+        self->is_listed[tracked] |= lists_loss(replica);
         int64_t *held_end = &self->held_end[i][tracked];
         if (!ids_contain(partition->replicas, server->id) ||
             ids_contain(partition->adding, server->id) || run->wiped == server ||

@@ -9,6 +9,8 @@ void lost_records_begin(struct simulation *run);
 void lost_records_step(struct simulation *run);
 /* Returns true once an unavoidable loss keeps the workloads from finishing. */
 bool lost_records_end_run(const struct simulation *run);
+/* Returns true if a broker has listed offsets of the partition as having no intact copy. */
+bool lost_records_are_listed(struct simulation *run, const char *topic, int32_t partition);
 /* Makes the last checks, and frees the checker. */
 void lost_records_finish(struct simulation *run);
 

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/transactions.h"
 
 enum { RETRY_MS = 150, PAUSE_MAX_MS = 4000, BATCH_RECORDS_MAX = 3 };
@@ -176,7 +177,11 @@ static void on_rejected(struct txn_producer *p, int16_t error)
     struct simulation *run = p->actor.simulation;
     /* A leader with stale metadata may ask a former coordinator, which need not know the ID. */
     bool may_be_stale = error == KAFKA_INVALID_PRODUCER_ID_MAPPING && run->broker_count > 1;
-    if (error != KAFKA_PRODUCER_FENCED && error != KAFKA_INVALID_PRODUCER_EPOCH &&
+    bool reports_loss = false;
+    for (int i = 0; error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && i < TXN_PARTS; i++) {
+        reports_loss |= lost_records_are_listed(run, txn_parts[i].topic, txn_parts[i].partition);
+    }
+    if (error != KAFKA_PRODUCER_FENCED && error != KAFKA_INVALID_PRODUCER_EPOCH && !reports_loss &&
         error != KAFKA_INVALID_TXN_STATE && error != KAFKA_TRANSACTION_ABORTABLE && !may_be_stale) {
         report_violation(&run->status, "%s: transaction %d failed with %s", p->actor.name, p->txn,
                          kafka_error_name(error));

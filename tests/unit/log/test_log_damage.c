@@ -773,6 +773,22 @@ static void test_damaged_abort_marker_and_index(void **state)
     fixture_free(fx);
 }
 
+/* OUT_OF_ORDER_SEQUENCE_NUMBER tells a producer that records are lost (KIP-98). */
+static void test_damaged_last_batch_of_producer(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    stop(fx, CRASH);
+    flip(fx, BATCHES - 1, IN_RECORDS, 0);
+    start(fx, CRASH);
+    assert_true(fixture_run(fx, 1000));
+    log_damage_set_state(fx->log, log_end(fx->log) - 1, LOG_DAMAGE_SOURCE_UNAVAILABLE);
+    assert_int_equal(fixture_append(fx, RECORDS, 20, 1), KAFKA_KAFKA_STORAGE_ERROR);
+    log_damage_set_state(fx->log, log_end(fx->log) - 1, LOG_DAMAGE_NO_COPY);
+    assert_int_equal(fixture_append(fx, RECORDS, 20, 1), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -799,6 +815,7 @@ int main(void)
         cmocka_unit_test(test_damaged_abort_marker),
         cmocka_unit_test(test_repair_from_less_compacted_replica),
         cmocka_unit_test(test_damaged_abort_marker_and_index),
+        cmocka_unit_test(test_damaged_last_batch_of_producer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
