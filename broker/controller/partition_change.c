@@ -9,8 +9,8 @@
  * 1. The designated successor, or the preferred replica in a preferred election.
  * 2. The current leader.
  * 3. An ISR member or, if the ISR is empty, an ELR member (see eligible_leaders.c).
- * 4. The last known leader, if the ELR is empty too.
- * 5. In an unclean election, the most complete live replica (see unclean_recovery.c).
+ * 4. In an unclean election, the most complete live replica (see unclean_recovery.c).
+ * 5. In other elections, the last known leader, if the ELR is empty too.
  *
  * In cases 4 and 5 the leader is the only ISR member and is marked as recovering.
  *
@@ -270,10 +270,11 @@ static void reset_isr_to_leader(struct partition_change *change, struct image_pa
     after->isr.count = 1;
 }
 
-static int32_t elect_unclean(const struct partition_change *change)
+/* Returns a leader from outside the ISR and ELR, or NO_BROKER. */
+static int32_t elect_without_proof(const struct partition_change *change)
 {
     if (change->election != ELECT_UNCLEAN && change->election != ELECT_UNCLEAN_NOW) {
-        return NO_BROKER;
+        return find_replica(change, may_lead_as_last_known);
     }
     enum unclean_wait wait = unclean_recovery_wait(change);
     if (wait == UNCLEAN_WAIT_REPORT ||
@@ -301,10 +302,7 @@ static void elect(struct partition_change *change, struct image_partition *after
         after->elr = ids_without(change->arena, change->elr, after->isr);
     }
     if (after->leader == NO_BROKER) {
-        after->leader = find_replica(change, may_lead_as_last_known);
-        if (after->leader == NO_BROKER) {
-            after->leader = elect_unclean(change);
-        }
+        after->leader = elect_without_proof(change);
         if (after->leader != NO_BROKER) {
             reset_isr_to_leader(change, after);
             after->elr.count = 0; /* The ELR members' logs may now diverge from the leader's. */

@@ -16,7 +16,7 @@
  * - After an outage, the first broker to return may have the shortest log. The election waits for
  *   fenced replicas until no replica has returned for UNCLEAN_RETURN_WAIT_MS.
  * - Apache Kafka and Barnabas 0.9.0 report nothing. Such a replica ranks above an empty or offline
- *   log, and the assignment order decides between it and the best reported log.
+ *   log, and rank_of() and the assignment order decide between it and the best reported log.
  * - Damage only breaks ties. A longer, damaged log is repaired from the shorter ones, whereas a
  *   shorter leader would discard intact records. */
 #include "broker/controller/controller_internal.h"
@@ -244,7 +244,7 @@ static int32_t best_reported_replica(const struct partition_change *change)
 
 /* What can be said about a replica without a comparison, from worst to best. A replica that a
  * reassignment is adding may have little data. */
-enum rank { RANK_NONE, RANK_OFFLINE, RANK_EMPTY, RANK_ADDING, RANK_ORIGINAL };
+enum rank { RANK_NONE, RANK_OFFLINE, RANK_EMPTY, RANK_ADDING, RANK_ORIGINAL, RANK_LAST_LEADER };
 
 static enum rank rank_of(const struct partition_change *change, int32_t id)
 {
@@ -254,6 +254,9 @@ static enum rank rank_of(const struct partition_change *change, int32_t id)
     }
     if (log != NULL && log->end_offset == 0) {
         return RANK_EMPTY;
+    }
+    if (ids_contain(change->partition->last_known_elr, id)) {
+        return RANK_LAST_LEADER;
     }
     return ids_contain(change->adding, id) ? RANK_ADDING : RANK_ORIGINAL;
 }

@@ -156,6 +156,19 @@ static void test_request_waits_for_current_positions(void **state)
     fixture_stop(&cluster.fixture);
 }
 
+static void test_last_leader_with_lost_writes_does_not_win(void **state)
+{
+    (void)state;
+    struct cluster cluster;
+    cluster_start(&cluster, "1");
+    take_offline(&cluster, "true");
+    restart(&cluster, 3, false);
+    report(&cluster, 3, &(position)LOG(0, 150));
+    keep_reporting(&cluster, &(position)LOG(0, 200), 2);
+    assert_int_equal(partition_state(&cluster)->leader, 2);
+    fixture_stop(&cluster.fixture);
+}
+
 static void test_many_partitions_take_several_heartbeats(void **state)
 {
     (void)state;
@@ -213,6 +226,7 @@ int main(void)
         cmocka_unit_test(test_most_complete_log_wins),
         cmocka_unit_test(test_wait_for_report_is_bounded),
         cmocka_unit_test(test_request_waits_for_current_positions),
+        cmocka_unit_test(test_last_leader_with_lost_writes_does_not_win),
         cmocka_unit_test(test_many_partitions_take_several_heartbeats),
         cmocka_unit_test(test_brokers_that_expire_together_stay_eligible),
         cmocka_unit_test(test_silent_broker_leads_only_after_a_heartbeat)};
