@@ -83,9 +83,11 @@ static void test_paused_single_node_keeps_leading(void **state)
 {
     (void)state;
     struct three_brokers *t = start_cluster(ONE_BROKER);
-    for (int64_t pause_ms = 9500; pause_ms < 100000; pause_ms *= 2) {
-        sim_node_stall(brokers_get(t, 1)->node, 1000 * pause_ms);
-        brokers_run(t, pause_ms + 3300);
+    enum { PAUSE_MS = 10000 };
+    /* Some pauses must begin when the session's timer is due before the next heartbeat. */
+    for (int64_t gap_ms = 100; gap_ms < 10000; gap_ms += 170) {
+        sim_node_stall(brokers_get(t, 1)->node, PAUSE_MS * INT64_C(1000));
+        brokers_run(t, PAUSE_MS + gap_ms);
         assert_int_equal(brokers_partition(t, 1, "t")->leader_epoch, 0);
     }
     three_brokers_free(t);
