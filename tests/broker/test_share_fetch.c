@@ -592,12 +592,13 @@ static void test_error_of_an_abandoned_read_expires(void **state)
     produce_batch(f, "t", 10, 10);
     brokers_run(f->cluster, 10000);
     sim_disk_hang(node, 1U << SIM_READ, "/t-0/", 500000);
-    sim_disk_fail(node, 1U << SIM_READ, "/t-0/", 1, ERR_ACCESS, false);
+    sim_disk_fail(node, 1U << SIM_READ, "/t-0/", 1, ERR_ACCESS, true);
     send_fetch(a, "");
     brokers_run(f->cluster, 100);
     disconnect(a);
     brokers_run(f->cluster, 5000);
-    assert_int_equal(sim_disk_failed(node), 1);
+    assert_true(sim_disk_failed(node) > 0);
+    sim_disk_heal(node);
     EXPECT(fetch(b), "0-9x1");
     share_fixture_free(f);
 }
