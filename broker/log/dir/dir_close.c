@@ -1,4 +1,6 @@
 /* Closes a log directory: writes the checkpoints and the clean shutdown marker, then unlocks it. */
+#include <string.h>
+
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "common/base/assert.h"
@@ -7,6 +9,7 @@ struct close_task {
     struct task task;
     struct checkpoint lists[CHECKPOINTS];
     struct bytes manifest;
+    struct bytes markers;  /* the paths of the logs' marker files, each ending in NUL */
     struct env_file *lock; /* the descriptor for syncfs; NULL if everything is synced */
     int64_t broker_epoch;
     bool clean;
@@ -20,6 +23,7 @@ static void close_release(struct task *task)
         checkpoint_free(&t->lists[i]);
     }
     bytes_free(&t->manifest);
+    bytes_free(&t->markers);
     env_file_unref(t->lock);
 }
 
@@ -33,6 +37,11 @@ static void close_run(struct task *task, struct env_fs *fs)
     if (task->error == ERR_NONE) {
         task->error =
             dir_checkpoint_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text);
+    }
+    for (size_t at = 0; task->error == ERR_NONE && at < t->markers.size;) {
+        const char *path = (const char *)t->markers.data + at;
+        task->error = file_remove(fs, path, &task->text);
+        at += strlen(path) + 1;
     }
     if (task->error == ERR_NONE && t->clean) {
         task->error =
@@ -72,6 +81,19 @@ static bool all_clean(const struct log_dir *dir)
     return !dir->close.unclean;
 }
 
+static void list_markers(const struct log_dir *dir, struct bytes *out)
+{
+    for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
+        if (entry->closed_marker != 0) {
+            char *log_path = path_join(dir->path, entry->name);
+            char *path = journal_marker_path(log_path, entry->closed_marker);
+            bytes_append(out, path, strlen(path) + 1);
+            mem_free(path);
+            mem_free(log_path);
+        }
+    }
+}
+
 static void close_start(struct log_dir *dir)
 {
     static const struct task_ops task_ops = {close_run, close_finished, close_release};
@@ -80,6 +102,7 @@ static void close_start(struct log_dir *dir)
     task->clean = all_clean(dir);
     task->has_journal = dir->journal.file != NULL && !dir->journal.has_abandoned_entries;
     journal_stop(dir);
+    list_markers(dir, &task->markers);
     task->lock = dir->close.needs_sync ? env_file_ref(dir->lock) : NULL;
     dir_collect_checkpoints(dir, CHECKPOINT_ALL, task->lists);
     manifest_format(dir, dir->close.broker_epoch, &task->manifest);

@@ -28,6 +28,8 @@ struct dir_entry {
     bool moving_in;       /* a move from another log directory has reserved the name */
     bool clean;           /* closed cleanly since it was last written */
     uint32_t commit_slot; /* 0 until the log has a commit point (dir_commits.h) */
+    /* The marker file of the closed log, which keeps its commit point until the last checkpoint. */
+    uint32_t closed_marker;
     /* The next three offsets are the values to checkpoint; -1 if unknown. */
     int64_t recovery_point;
     int64_t high_watermark;

@@ -17,7 +17,6 @@ struct flush_task {
     struct flush_file *files; /* the segments that are not flushed yet */
     size_t file_count;
     size_t file_capacity;
-    uint32_t journal_marker;
     bool writes_snapshot;
     struct producer_table producers;
     struct bytes epochs; /* new content of leader-epoch-checkpoint; empty if it is up to date */
@@ -45,7 +44,7 @@ static void flush_release(struct task *task)
 static void flush_run(struct task *task, struct env_fs *fs)
 {
     struct flush_task *t = CONTAINER_OF(task, struct flush_task, task);
-    enum err e = journal_remove_marker(fs, task->path, t->journal_marker, &task->text);
+    enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < t->file_count; i++) {
         struct flush_file *file = &t->files[i];
         if (file->file != NULL) {
@@ -99,7 +98,6 @@ static void submit_final_flush(struct log *log)
     group_commit_cancel(log);
     struct flush_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->end_offset = log->assigned;
-    task->journal_marker = log->journal_marker;
     for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         if (!segment->exists) {
@@ -135,6 +133,7 @@ static void finish_close(struct log *log)
     dir_entry_refresh(entry);
     if (log->activity->closing.state == CLOSING_FLUSHED) {
         entry->recovery_point = log_recoverable_end(log);
+        entry->closed_marker = log->journal_marker;
         manifest_record_log(entry, log);
     } else if (log_is_truncating(log) &&
                log->dir->checkpoints.completed < log->truncation->checkpoint) {

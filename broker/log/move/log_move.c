@@ -360,6 +360,7 @@ static void on_renamed(struct log_move *move)
         log_fail(log, destination->error, &destination->text);
     }
     end_move(move, ERR_NONE, log_error_text(log));
+    group_commit_renew_point(log);
 }
 
 /* Recovery needs the log start offset, and must know which offset gaps come from compaction, so the

@@ -431,7 +431,10 @@ static void truncate_submit(struct log *log)
     task->offset = log->truncation->offset;
     task->fully = log->truncation->state == TRUNCATION_FULL;
     task->generation = log->generation;
-    task->journal_marker = log->journal_marker;
+    /* A truncation that only rebuilds the producer state leaves the commit point in force. */
+    bool keeps_records = !task->fully && log->segment_count > 0 &&
+                         task->offset >= log_active_segment(log)->end_offset;
+    task->journal_marker = keeps_records ? 0 : log->journal_marker;
     task->index_interval_bytes = log->config->index_interval_bytes;
     task->log_start_offset = log->start;
     task->start_offset = log->local_start;

@@ -453,12 +453,12 @@ static void commit_batches(struct log_fixture *fx, int count)
 }
 
 /* Damage in a finished commit is no torn write (Alagappan et al., FAST 2018). That holds after a
- * truncation, and when the broker crashes again before the repair. */
+ * truncation, during a shutdown, and when the broker crashes again before the repair. */
 static void test_zeroed_batch_above_checkpoints(void **state)
 {
     (void)state;
-    for (int i = 0; i < 9; i++) {
-        enum { KILL, POWER_LOSS, TRUNCATION } event = (unsigned)i / 3;
+    for (int i = 0; i < 12; i++) {
+        enum { KILL, POWER_LOSS, TRUNCATION, SHUTDOWN } event = (unsigned)i / 3;
         int batch = BATCHES + i % 3;
         struct log_fixture *fx = open_filled_log(20);
         commit_batches(fx, event == TRUNCATION ? 5 : 3);
@@ -466,6 +466,7 @@ static void test_zeroed_batch_above_checkpoints(void **state)
             fixture_truncate(fx, (BATCHES + 3) * RECORDS);
         }
         assert_true(event == KILL || fixture_run(fx, 500));
+        assert_true(event != SHUTDOWN || fixture_close_log(fx));
         zero_records(fx, batch);
         for (int crashes = 0; crashes < 2; crashes++) {
             fixture_crash(fx, event == KILL && crashes == 0 ? SIM_KILL : SIM_POWER);
