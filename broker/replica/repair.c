@@ -174,7 +174,7 @@ static void give_up(struct repair *repair, int64_t end_offset)
         compaction_request_copy(replica, repair->compacted_source);
     }
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
-    if (range != NULL && range->missing && state == LOG_DAMAGE_NO_COPY &&
+    if (range != NULL && range->missing && range->precedes_segment && state == LOG_DAMAGE_NO_COPY &&
         !repair->is_stored_elsewhere && range->first_offset <= log_local_start(replica->log) &&
         range->next_offset <= end_offset && range->next_offset < log_end(replica->log)) {
         start_after_missing_segments(replica, range);

@@ -227,8 +227,7 @@ static void check_corrupt_offline_replica(bool crashes)
     brokers_run(t, 6000); /* Wait until the recovery point is checkpointed past the records. */
     assert_true(brokers_segment(t, 1, "b", path, sizeof path));
     (crashes ? brokers_kill : brokers_stop)(t, 1);
-    sim_disk_remove(brokers_get(t, 1)->node,
-                    path); /* Without any segment, the log does not open. */
+    brokers_empty_partition(t, 1, path);
     brokers_start(t, 1);
     brokers_await_leader(t, 1, "b", false);
     brokers_await_leader(t, 1, beside, true);

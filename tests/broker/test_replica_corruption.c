@@ -40,14 +40,14 @@ static struct log_damage_stats stats_of(struct three_brokers *t, int32_t id)
 
 static char removed_path[128];
 
-/* Moves the only segment of topic "t" out of the log directory, so that the log does not open. */
+/* Empties the directory of topic "t", so that the log does not open, and saves its only segment. */
 static void remove_segment(struct three_brokers *t, int32_t id)
 {
     struct bytes content = {0};
     assert_true(brokers_segment(t, id, "t", removed_path, sizeof removed_path));
     assert_true(sim_disk_get(brokers_get(t, id)->node, removed_path, &content));
     sim_disk_put(brokers_get(t, id)->node, "/segment", content.data, content.size);
-    sim_disk_remove(brokers_get(t, id)->node, removed_path);
+    brokers_empty_partition(t, id, removed_path);
     bytes_free(&content);
 }
 

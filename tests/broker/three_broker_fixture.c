@@ -543,3 +543,19 @@ void brokers_cycle_power(struct three_brokers *t)
         assert_true(t->servers[i].ready);
     }
 }
+
+void brokers_empty_partition(struct three_brokers *t, int32_t id, const char *segment_path)
+{
+    struct sim_node *node = brokers_get(t, id)->node;
+    struct bytes metadata = {0};
+    char directory[128];
+    char path[160];
+    snprintf(directory, sizeof directory, "%.*s", (int)(strrchr(segment_path, '/') - segment_path),
+             segment_path);
+    snprintf(path, sizeof path, "%s/partition.metadata", directory);
+    assert_true(sim_disk_get(node, path, &metadata));
+    sim_disk_remove(node, directory);
+    sim_disk_mkdir(node, directory);
+    sim_disk_put(node, path, metadata.data, metadata.size);
+    bytes_free(&metadata);
+}

@@ -100,5 +100,8 @@ const char *brokers_fill_disk(struct three_brokers *t, int32_t id,
 int brokers_seconds_until_writable(struct three_brokers *t, int32_t via_id, const char *topic);
 /* Returns the node id of the active controller, or 0 if there is none. */
 int32_t brokers_active_controller(struct three_brokers *t);
+/* Removes all files but partition.metadata from a segment's directory. The log then does not open.
+ */
+void brokers_empty_partition(struct three_brokers *t, int32_t id, const char *segment_path);
 
 #endif

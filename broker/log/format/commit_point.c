@@ -8,7 +8,7 @@
 #include "broker/log/format/segment_file.h"
 #include "common/base/crc32c.h"
 
-/* The size divides that of a sector, so a power loss does not tear a cell. */
+/* The size divides that of a sector, so a disk with atomic sector writes tears no cell. */
 enum { CELL_BYTES = 64, CRC_BYTES = 4, FILE_LIMIT_BYTES = 256 << 20 };
 
 struct commit_point commit_point_of(const char *partition, uint32_t marker, int64_t end_offset,

@@ -17,6 +17,7 @@ enum {
     MAGIC_AT = 16,
     LAST_OFFSET_DELTA_AT = 23,
     PAGE_BYTES = 4096,
+    LOOKAHEAD_BATCHES = 8,
     CRC_BLOCK_BYTES = 64 << 10,
     /* A larger batch is read into memory only after its CRC has confirmed its length. */
     UNCONFIRMED_BATCH_MAX_BYTES = 16 << 20
@@ -164,6 +165,35 @@ static bool is_confirmed_by_successor(struct segment_checker *c, const struct sc
     return false;
 }
 
+/* Judges a gap before a batch whose successor may be damaged too. There is no gap if two later
+ * batches, or the end of the segment, are where they would be without one. In a log without
+ * compaction, one wrong bit also explains a gap better if no batch confirms it before other damage.
+ */
+static bool gap_is_refuted(struct segment_checker *c, const struct scanned_batch *found)
+{
+    struct batch batch = found->batch;
+    int64_t position = found->position;
+    int64_t count = 0;
+    int matches = 0;
+    uint64_t changed_bits = (uint64_t)(batch.base_offset ^ c->next_offset);
+    bool is_suspect = c->context.is_uncompacted && batch.records_count > 0 &&
+                      (changed_bits & (changed_bits - 1)) == 0;
+    for (int i = 0; i < LOOKAHEAD_BATCHES && matches < 2; i++) {
+        position += (int64_t)batch.size;
+        count += offset_count(&batch);
+        if (position == c->scan.size) {
+            return c->context.end_offset - c->next_offset == count ||
+                   (is_suspect && c->context.checkpointed_offset - c->next_offset == count);
+        }
+        if (!peek_header(c, position, &batch)) {
+            return is_suspect;
+        }
+        matches += batch.base_offset - c->next_offset == count;
+        is_suspect = is_suspect && batch.base_offset - found->batch.base_offset != count;
+    }
+    return matches == 2;
+}
+
 static bool base_offset_is_plausible(struct segment_checker *c, const struct scanned_batch *found)
 {
     int64_t base_offset = found->batch.base_offset;
@@ -175,7 +205,8 @@ static bool base_offset_is_plausible(struct segment_checker *c, const struct sca
     }
     c->needs_gap_index |= !c->context.is_uncompacted || !c->gaps.is_missing ||
                           (has_predecessor && base_offset != c->next_offset);
-    return base_offset == c->next_offset || gap_is_plausible(c, found);
+    return base_offset == c->next_offset ||
+           (gap_is_plausible(c, found) && !(has_predecessor && gap_is_refuted(c, found)));
 }
 
 static enum err check_offsets(struct segment_checker *c, const struct scanned_batch *found,

@@ -34,19 +34,39 @@ static void insert_base(struct load *load, size_t i, int64_t base)
  * segment, something else has removed the earlier ones, and the other replicas must not follow.
  *
  * Local retention raises neither, so only the manifest shows where a tiered log's segments began.
- */
+ * If none is left, its first producer snapshot does. Returns INT64_MAX if there is no evidence. */
+static int64_t expected_start(const struct load *load)
+{
+    if (load->may_lack_start && load->clean && load->manifest_count > 0) {
+        return load->manifest[0].base_offset;
+    }
+    if (load->may_lack_start && load->base_count > 0) {
+        return INT64_MAX;
+    }
+    if (load->may_lack_start && load->snapshot_count > 0 &&
+        load->snapshots[0] < load_checkpointed_end(load)) {
+        return load->snapshots[0];
+    }
+    if (load->epochs.count > 0) {
+        return load->epochs.entries[0].start_offset;
+    }
+    return load->commit.epoch_end > 0 && load->commit.previous_epoch < 0 ? load->commit.epoch_start
+                                                                         : INT64_MAX;
+}
+
 enum err load_replace_missing_start(struct load *load, struct env_fs *fs)
 {
-    if (load->base_count == 0 || load->epochs.count == 0 || load->is_metadata_log ||
-        (load->may_lack_start && (!load->clean || load->manifest_count == 0))) {
+    int64_t start = expected_start(load);
+    int64_t end = load->base_count > 0 ? load->bases[0] : load_checkpointed_end(load);
+    start = start > load->start_offset ? start : load->start_offset;
+    if (load->is_metadata_log || start >= end || end - start > INT32_MAX ||
+        end > load_checkpointed_end(load)) {
         return ERR_NONE;
     }
-    int64_t start =
-        load->may_lack_start ? load->manifest[0].base_offset : load->epochs.entries[0].start_offset;
-    start = start > load->start_offset ? start : load->start_offset;
-    if (start >= load->bases[0] || load->bases[0] - start > INT32_MAX ||
-        load->bases[0] > load_checkpointed_end(load)) {
-        return ERR_NONE;
+    /* A repair needs the leader epochs, and must fit in one segment. */
+    bool has_epochs = load->epochs.count > 0 || load->commit.epoch_end > 0;
+    if (load->base_count == 0 && (!has_epochs || load->index_count > 2)) {
+        return ERR_NONE; /* The log does not open, and the replica is copied again. */
     }
     insert_base(load, 0, start);
     return write_placeholder(load, fs, start);

@@ -27,8 +27,9 @@ struct log_damage {
     int64_t segment_base_offset;
     int64_t position; /* The bytes [position, position + size) of that segment's .log file. */
     int64_t size;
-    bool missing;     /* The segment file is gone, and those bytes are only a placeholder. */
-    int64_t found_ms; /* Unix time */
+    bool missing;          /* The segment file is gone, and those bytes are only a placeholder. */
+    bool precedes_segment; /* The next segment begins at next_offset. */
+    int64_t found_ms;      /* Unix time */
     enum log_damage_state state;
 };
 

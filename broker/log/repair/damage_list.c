@@ -279,6 +279,8 @@ static void add_entry(struct log *log, const struct damage_entry *found)
 {
     struct damage_entry entry = *found;
     entry.range.state = LOG_DAMAGE_REPAIRING;
+    entry.range.precedes_segment =
+        log_segment_by_base(log, entry.range.next_offset) < log->segment_count;
     entry.range.found_ms = env_wall_ms(log->env);
     splice_entries(damage_list_of(log), index_from(log, entry.range.first_offset), 0, &entry, 1);
     log->dir->damage_stats.found++;

@@ -228,6 +228,24 @@ static void test_base_offset_flip_after_damage(void **state)
     }
 }
 
+/* The raised base offset, 6 instead of 2, looks like a gap, because the next header is wrong too.
+ */
+static void test_base_offset_flip_before_damage(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2 * RESTARTS; i++) {
+        struct log_fixture *fx = open_filled_log(20);
+        stop(fx, i / 2);
+        flip(fx, 1, 7, 2);
+        flip(fx, 2, i % 2 == 0 ? 5 : 16, 0);
+        start(fx, i / 2);
+        assert_int_equal(read_batch(fx, RECORDS), ERR_BUSY);
+        check_damaged(fx, 1, 3);
+        repair_all(fx);
+        check_restored(fx);
+    }
+}
+
 static void test_lost_bytes(void **state)
 {
     (void)state;
@@ -795,6 +813,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_any_flip_hides_one_batch),
         cmocka_unit_test(test_base_offset_flip_after_damage),
+        cmocka_unit_test(test_base_offset_flip_before_damage),
         cmocka_unit_test(test_lost_bytes),
         cmocka_unit_test(test_zeroed_batch_above_checkpoints),
         cmocka_unit_test(test_torn_commit_is_not_damage),

@@ -225,6 +225,24 @@ static void test_missing_or_cut_segment_is_repaired(void **state)
     }
 }
 
+static void test_only_segment_is_repaired(void **state)
+{
+    (void)state;
+    for (enum restart how = CLEAN_RESTART; how < RESTARTS; how++) {
+        struct log_fixture *fx = open_empty_log(1);
+        replicate(fx, 0);
+        replicate(fx, STRIDE);
+        assert_true(fixture_run(fx, 1000));
+        struct path path = file_of(fx, 0, ".log");
+        stop(fx, how);
+        sim_disk_remove(fx->node, path.text);
+        start(fx, how);
+        assert_true(repair_from_replica(fx, STRIDE));
+        assert_string_equal(describe_log(fx), "a0 b8");
+        fixture_free(fx);
+    }
+}
+
 /* The other replica has compacted less, and the broker crashes at any point of the repair. */
 static void test_repair_changes_gaps(void **state)
 {
@@ -341,6 +359,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_flipped_base_offset_is_restored),
         cmocka_unit_test(test_missing_or_cut_segment_is_repaired),
+        cmocka_unit_test(test_only_segment_is_repaired),
         cmocka_unit_test(test_repair_changes_gaps),
         cmocka_unit_test(test_lost_gap_is_forgotten),
         cmocka_unit_test(test_rebuilt_after_another_broker),

@@ -56,7 +56,8 @@ static void count_stray_file(void *ctx, const char *path, const uint8_t *data, s
     struct strays *s = ctx;
     const char *at = strstr(path, "/topic-3.");
     (void)data;
-    if (strstr(path, "-stray/") != NULL) {
+    /* The removal of the marker file is not synced, so a power loss may undo it. */
+    if (strstr(path, "-stray/") != NULL && strstr(path, JOURNAL_FILE) == NULL) {
         s->files++;
         s->bytes += strstr(path, ".log") != NULL ? size : 0;
         s->named = at != NULL && strspn(at + 9, "0123456789abcdef") == 32 &&
