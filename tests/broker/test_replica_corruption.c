@@ -863,7 +863,8 @@ static void test_missing_segment_is_not_deleted_elsewhere(void **state)
     brokers_stop(t, 2);
     brokers_run(t, CHECKPOINT_MS);
     brokers_stop(t, 1);
-    remove_segment(t, 1);
+    assert_true(brokers_segment(t, 1, "t", removed_path, sizeof removed_path));
+    sim_disk_remove(brokers_get(t, 1)->node, removed_path);
     flip_segment_bit(t, 2, "t", IN_BODY);
     brokers_start(t, 1);
     brokers_start(t, 2);

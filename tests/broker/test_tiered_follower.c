@@ -179,7 +179,7 @@ static void followers_recover_from_an_unclean_election(void **state)
     tiered_set_outage(c.t, true); /* The follower cannot catch up. */
     brokers_start(c.t, c.follower);
     brokers_stop(c.t, third);
-    sim_disk_remove(brokers_get(c.t, third)->node, path_of(&c, third, TIERED, ".log"));
+    brokers_empty_partition(c.t, third, path_of(&c, third, TIERED, ".log"));
     brokers_start(c.t, third);
     brokers_run(c.t, 3000);
     brokers_stop(c.t, old_leader);

@@ -70,6 +70,8 @@ struct journal_member {
      * not release. Both are INT64_MAX if there is none. */
     int64_t first_offset;
     int64_t next_first_offset;
+    /* The end of the last entry. A checkpoint may start before log->durable has reached it. */
+    int64_t end_offset;
     /* A copy of the bytes that are written and wait for a commit. It begins at copy_start_offset,
      * and copy_entry locates it. */
     struct bytes copy;

@@ -319,8 +319,8 @@ static void start_checkpoint(struct log_dir *dir)
         char *marker = journal_marker_path(log->path, log->journal_marker);
         bytes_append(&t->markers, marker, strlen(marker) + 1);
         mem_free(marker);
-        *MEM_PUSH(t->points.items, t->points.count, t->points.capacity) =
-            dir_commits_prepare(log, CELL_OF_JOURNAL, log->journal_marker, log->durable);
+        *MEM_PUSH(t->points.items, t->points.count, t->points.capacity) = dir_commits_prepare(
+            log, CELL_OF_JOURNAL, log->journal_marker, log->activity->journal.end_offset);
         log_activate(log)->journal.next_first_offset = INT64_MAX;
         for (size_t i = log_first_unflushed(log); i < log->segment_count; i++) {
             if (log->segments[i]->file != NULL) {

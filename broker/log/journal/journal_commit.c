@@ -279,6 +279,11 @@ void journal_round_finish(struct sync_round *round)
     struct log_dir *dir = round->group->dir;
     struct journal *journal = &dir->journal;
     const struct journal_commit *commit = &round->commit;
+    for (size_t i = 0; i < round->item_count; i++) {
+        const struct sync_item *item = &round->items[i];
+        log_activate(item->member->log)->journal.end_offset =
+            item->write.succeeded ? item->write.end_offset : item->end_offset;
+    }
     if (commit->result == JOURNAL_WRITTEN) {
         journal->head = next_commit_start(journal) + (int64_t)commit->content.size;
         journal->next_sequence++;

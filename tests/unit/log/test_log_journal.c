@@ -260,12 +260,15 @@ static void test_loss_after_release_is_damage(void **state)
     (void)state;
     struct log_fixture *fx = open_log(19);
     size_t synced_size = file_size(fx, SEGMENT);
-    commit(fx, 3, 100);
-    assert_true(fixture_run(fx, 6000));
+    while (!fx->dir->journal.checkpoint_running) { /* The end of a commit starts the checkpoint. */
+        commit(fx, 1, 100);
+    }
+    int64_t end_offset = log_end(fx->log);
+    assert_true(fixture_run(fx, 1000));
     fixture_crash(fx, SIM_POWER);
     cut_file(fx, SEGMENT, synced_size);
     reopen(fx);
-    check_damage(fx, 1, 4);
+    check_damage(fx, 1, end_offset);
     fixture_free(fx);
 }
 
