@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "tests/sim/checkers/replica_state_internal.h"
@@ -182,7 +183,8 @@ void compaction_check_replica(struct tracked_log *tracked, const struct server *
                         .has_deleted_keys = strcmp(tracked->topic, TXN_TABLE_TOPIC) == 0};
     snprintf(path, sizeof path, "%s/%s", server_replica_dir(server, replica), tracked->name);
     sim_disk_walk(server->node, path, scan_file, &scan);
-    if (!scan.unusable) {
+    /* A listed range may hold the tombstone or marker, and no consumer can pass it. */
+    if (!scan.unusable && log_damage_count(replica_log(replica)) == 0) {
         check_scan(&scan, tracked, server);
     }
     mem_free(scan.present.items);
