@@ -50,6 +50,12 @@ static int64_t expected_start(const struct load *load)
     if (load->epochs.count > 0) {
         return load->epochs.entries[0].start_offset;
     }
+    if (load->keeps_damage && load->base_count > 0 &&
+        load_checkpointed_end(load) > load->bases[0]) {
+        /* The epochs of these records are lost too. If retention did delete the earlier segments,
+         * the repair finds no copy and starts the log after them. */
+        return load->start_offset;
+    }
     return load->commit.epoch_end > 0 && load->commit.previous_epoch < 0 ? load->commit.epoch_start
                                                                          : INT64_MAX;
 }

@@ -808,9 +808,25 @@ static void test_damaged_last_batch_of_producer(void **state)
     fixture_free(fx);
 }
 
+static void test_first_segment_and_epochs_are_missing(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    stop(fx, CRASH);
+    sim_disk_remove(fx->node, segment_of_batch(0).text);
+    sim_disk_remove(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint");
+    sim_disk_remove(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint.tmp");
+    start(fx, CRASH);
+    check_damaged(fx, 0, 8);
+    repair_all(fx);
+    assert_true(fixture_check_exact(fx));
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_first_segment_and_epochs_are_missing),
         cmocka_unit_test(test_any_flip_hides_one_batch),
         cmocka_unit_test(test_base_offset_flip_after_damage),
         cmocka_unit_test(test_base_offset_flip_before_damage),
