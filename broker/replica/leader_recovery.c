@@ -222,6 +222,14 @@ static const struct recovery_peer *find_unanswered(const struct leader_recovery 
     return NULL;
 }
 
+/* The last known leader may have lost the partition's directory. It must not hand out the offsets
+ * from 0 again while a replica that has them is only stopped. */
+static bool is_needed_by_empty_log(const struct replica *replica, int32_t peer_id)
+{
+    return log_end(replica->log) == 0 && partition_of(replica)->recovery == IMAGE_RECOVERING &&
+           !replica->settings->unclean_election && !is_unfenced(replica, peer_id);
+}
+
 /* Logs why a partition is still unavailable. The rate is limited for the whole broker. */
 static void report_delay(const struct leader_recovery *recovery, int32_t peer_id, int64_t now)
 {
@@ -238,6 +246,12 @@ static void report_delay(const struct leader_recovery *recovery, int32_t peer_id
             "unclean.leader.election.enable=true to accept their loss",
             replica->topic, replica->key.partition, (long long)log_end(replica->log),
             (long long)recovery->committed_end - 1, peer_id);
+    } else if (is_needed_by_empty_log(replica, peer_id)) {
+        replica_log_line(replica, LOGGER_WARN,
+                         "%s-%d is unavailable because its leader's log is empty and may have been "
+                         "lost; start broker %d, or set the topic's "
+                         "unclean.leader.election.enable=true to accept the loss of its records",
+                         replica->topic, replica->key.partition, peer_id);
     } else {
         replica_log_line(replica, LOGGER_WARN,
                          "%s-%d is unavailable while its restarted leader waits for the log of "
@@ -280,6 +294,12 @@ static void check_leading(struct leader_recovery *recovery, int64_t now)
 static void check_waiting(struct leader_recovery *recovery, int64_t now)
 {
     struct replica *replica = recovery->replica;
+    for (int32_t i = 0; i < recovery->peer_count; i++) {
+        const struct recovery_peer *peer = &recovery->peers[i];
+        if (is_unanswered(replica, peer) && is_needed_by_empty_log(replica, peer->id)) {
+            recovery->deadline_ms = now + timeout_ms(replica);
+        }
+    }
     const struct recovery_peer *awaited = find_unanswered(recovery, true, now);
     const struct recovery_peer *unanswered = find_unanswered(recovery, false, now);
     struct recovery_peer *source = choose_source(recovery);

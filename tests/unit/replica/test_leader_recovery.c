@@ -338,9 +338,30 @@ static void test_restarted_follower_sets_its_records_aside(void **state)
     fixture_free(s.f);
 }
 
+static void test_empty_last_known_leader_waits(void **state)
+{
+    (void)state;
+    struct scene s;
+    struct record_list list = {0};
+    begin(&s, 0, 0);
+    log_truncate(replica_log(s.replica), 0);
+    put_fencing(&list, 2, 2, 1);
+    fixture_apply(s.f, &list);
+    change(&s, -1, 0, 1, IMAGE_RECOVERED);
+    change(&s, 1, 0, 0, IMAGE_RECOVERING);
+    fixture_run(s.f, 3 * TIMEOUT_MS);
+    assert_false(leads(&s));
+    put_fencing(&list, 2, 2, -1);
+    fixture_apply(s.f, &list);
+    fixture_run(s.f, 2 * TIMEOUT_MS);
+    assert_true(leads(&s));
+    fixture_free(s.f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_empty_last_known_leader_waits),
         cmocka_unit_test(test_copies_from_the_longest_log),
         cmocka_unit_test(test_does_not_wait_for_kafka_or_an_offline_log),
         cmocka_unit_test(test_waits_longer_for_a_log_that_is_opening),
