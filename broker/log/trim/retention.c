@@ -227,9 +227,15 @@ void log_advance_start(struct log *log, int64_t offset)
     if (log->failed || offset <= log->start) {
         return;
     }
+    if (log->set_aside.may_exist || log->set_aside.running) {
+        /* A follower is not told why the offset advances. Old records that expire say nothing about
+         * the newer ones that were discarded after them. */
+        struct log_view view = log_view_of(log);
+        log->set_aside.is_purged =
+            offset == log->assigned && policy_start_by_time(&view, offset) < offset;
+    }
     log->start = offset;
     log_checkpoint_start(log);
-    log->set_aside.start_advanced = true;
     set_aside_expire(log);
     log->epoch_file.dirty = epochs_truncate_start(&log->epochs, offset) || log->epoch_file.dirty;
     epoch_checkpoint_schedule(log);

@@ -118,7 +118,7 @@ struct expire_task {
     struct task task;
     /* A file has expired if one of its values is below the one here. */
     struct set_aside_file limits;
-    bool start_advanced;
+    bool is_purged;
     int64_t now_ms;
     int removed;
     int kept;
@@ -136,7 +136,7 @@ static enum err expire_file(struct expire_task *t, struct env_fs *fs, const char
         e = e == ERR_NONE ? env_fs_modified(fs, opened, &file.created_ms, &t->task.text) : e;
         env_file_unref(opened);
         file.largest_timestamp_ms = file.created_ms;
-    } else if (t->start_advanced && file.created_ms < t->now_ms) {
+    } else if (t->is_purged && file.created_ms < t->now_ms) {
         /* Deleting all records advances the start offset only to where the discarded ones began. */
         file.removed_from--;
     }
@@ -203,7 +203,7 @@ void set_aside_expire(struct log *log)
                                         .created_ms = t->now_ms - config->set_aside_retention_ms,
                                         .largest_timestamp_ms =
                                             has_time_limit ? t->now_ms - config->retention_ms : -1};
-    t->start_advanced = log->set_aside.start_advanced;
+    t->is_purged = log->set_aside.is_purged;
     log->set_aside.running = true;
     log->set_aside.may_exist = false;
     arbiter_submit(&t->task, ACCESS_STATE, NULL, log_queue(log, LOG_QUEUE_BULK));
@@ -213,5 +213,5 @@ void set_aside_on_added(struct log *log)
 {
     log->set_aside.additions++;
     log->set_aside.may_exist = true;
-    log->set_aside.start_advanced = false;
+    log->set_aside.is_purged = false;
 }

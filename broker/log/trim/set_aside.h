@@ -2,7 +2,7 @@
  * unclean election has discarded, and damaged ranges that were skipped. Private to the log module.
  *
  * A file is removed after log.set.aside.retention.ms. It goes sooner if retention.ms expires its
- * records, if the log start offset advances to it, or with its replica. FORMAT.md has the names. */
+ * records, if the log start offset passes it, or with its replica. FORMAT.md has the names. */
 #ifndef BROKER_LOG_TRIM_SET_ASIDE_H
 #define BROKER_LOG_TRIM_SET_ASIDE_H
 
@@ -16,8 +16,8 @@ struct log;
 struct log_set_aside {
     uint32_t additions; /* incremented whenever the log has gained files */
     bool may_exist;
-    bool start_advanced; /* The log start offset has advanced since the last addition. */
-    bool running;        /* A job is removing the expired files. */
+    bool is_purged; /* All records were deleted before they expired, since the last addition. */
+    bool running;   /* A job is removing the expired files. */
 };
 
 /* What a file's name tells. Times are Unix times, or -1 if only the file's modification time is

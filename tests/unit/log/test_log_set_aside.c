@@ -192,9 +192,28 @@ static void test_move_takes_the_files_along(void **state)
     fixture_free(fx);
 }
 
+static void test_expiry_of_older_records_keeps_files(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(1);
+    fx->config.retention_ms = MINUTE_MS;
+    log_configure(fx->log, &fx->config);
+    assert_true(fixture_run(fx, MINUTE_MS));
+    assert_int_equal(fixture_append_at(fx, 1, 100, -1, env_wall_ms(fx->env)), 0);
+    assert_true(fixture_wait_durable(fx));
+    log_discard(fx->log, BATCHES);
+    assert_true(fixture_run(fx, 1000));
+    log_apply_retention(fx->log, BATCHES);
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(log_start(fx->log), BATCHES);
+    assert_int_equal(count_files(fx, "/data", DISCARDED_SUFFIX, BATCHES), 1);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_expiry_of_older_records_keeps_files),
         cmocka_unit_test(test_discarded_records_are_kept),
         cmocka_unit_test(test_crash_loses_no_discarded_record),
         cmocka_unit_test(test_full_disk_does_not_block_truncation),
