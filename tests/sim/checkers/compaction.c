@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/repair/damage.h"
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
@@ -181,6 +182,11 @@ void compaction_check_replica(struct tracked_log *tracked, const struct server *
     struct scan scan = {.history = history,
                         .high_watermark = replica_high_watermark(replica),
                         .has_deleted_keys = strcmp(tracked->topic, TXN_TABLE_TOPIC) == 0};
+    /* A journal that is newer than a restored segment leaves a hole, which the scan cannot pass. */
+    const struct log_damage *damage = log_damage_from(replica_log(replica), 0);
+    if (damage != NULL && damage->first_offset < scan.high_watermark) {
+        scan.high_watermark = damage->first_offset;
+    }
     snprintf(path, sizeof path, "%s/%s", server_replica_dir(server, replica), tracked->name);
     sim_disk_walk(server->node, path, scan_file, &scan);
     /* A listed range may hold the tombstone or marker, and no consumer can pass it. */
