@@ -242,6 +242,7 @@ static void on_exported(struct log_export *files)
     struct tiered_partition *partition = copy->partition;
     partition->start.copy_needs_snapshot = files->error == ERR_STALE;
     if (files->error != ERR_NONE) {
+        verification_note_export(partition, files->base_offset, false);
         fail_copy(copy, files->text.text);
         return;
     }
@@ -255,8 +256,11 @@ static void on_exported(struct log_export *files)
                                             .size_bytes = files->size,
                                             .txn_index_is_empty = files->txn_index.size == 0};
     /* Such a copy would never count as one, and would be repeated for ever. */
-    if (files->epochs.count == 0 ||
-        remote_segment_valid_end(&copy->segment, tier_lineage(partition)) != files->end_offset) {
+    bool has_epochs =
+        files->epochs.count > 0 &&
+        remote_segment_valid_end(&copy->segment, tier_lineage(partition)) == files->end_offset;
+    verification_note_export(partition, files->base_offset, has_epochs);
+    if (!has_epochs) {
         fail_copy(copy, "the log's leader epochs do not cover the segment; move the leadership to "
                         "another replica");
         return;
@@ -281,7 +285,7 @@ static bool find_segment_to_replace(const struct tiered_partition *partition, in
     const struct remote_damage *damage = &partition->damage;
     int64_t now_ms = env_now_ms(partition->tier->env);
     if (damage->repair_offset < 0 ||
-        (now_ms < damage->repair_after_ms && now_ms >= partition->discard_until_ms) ||
+        (now_ms < damage->repair_after_ms && !verification_is_discarding(partition)) ||
         !log_describe_segment(partition->log, damage->repair_offset, segment)) {
         return false;
     }

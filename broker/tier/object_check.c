@@ -83,14 +83,20 @@ static void check_run(void *ctx, struct env_fs *fs)
     const struct remote_location *at = &check->location;
     struct err_text *text = &check->text;
     struct remote_manifest *manifest = NULL;
+    bool lacks_checksum = false;
     enum err e =
         remote_objects_read_manifest(&call, at, check->segment->size_bytes, &manifest, text);
-    e = e == ERR_NONE ? remote_objects_check(&call, at, manifest, &check->was_rewritten, text) : e;
+    e = e == ERR_NONE ? remote_objects_check(&call, at, manifest, &check->was_rewritten,
+                                             &lacks_checksum, text)
+                      : e;
     if (e == ERR_NONE) {
         e = read_indexes(check, &call, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
                          REMOTE_INDEX_TRANSACTION);
     }
-    if (e == ERR_NONE && check->depth >= (check->was_rewritten ? CHECK_REWRITTEN : CHECK_CONTENT)) {
+    bool reads = check->depth == CHECK_CONTENT ||
+                 (check->depth >= CHECK_UNCONFIRMED && lacks_checksum) ||
+                 (check->depth >= CHECK_REWRITTEN && check->was_rewritten);
+    if (e == ERR_NONE && reads) {
         check->was_read = true;
         e = read_indexes(check, &call, manifest, REMOTE_INDEX_OFFSET, REMOTE_INDEX_TIME);
     }

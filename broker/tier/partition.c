@@ -80,6 +80,8 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     tiered->start.has_checked_segments = false;
     tiered->synced_epoch = -1;
     tiered->verified_end = -1;
+    tiered->discard = (struct log_discard_wait){0};
+    tiered->overdue = (struct overdue_records){.attached_end = log_end(log)};
     tiered->damage.repair_offset = -1;
     tiered->backlog_since_ms = -1;
     /* Tiering may just have been enabled again. The replica must not rely on segments whose

@@ -140,6 +140,28 @@ static void set_ranges(struct tiered_partition *partition, struct log_damage *ra
     }
 }
 
+/* Returns the first local offset that lacks an intact remote copy, and whose segment can be
+ * exported, or -1. */
+static int64_t first_exportable_offset(const struct tiered_partition *partition)
+{
+    struct log_damage ranges[RANGES_MAX];
+    struct log_segment_info local;
+    int64_t offset = MAX(log_local_start(partition->log), partition->discard.abandoned_end);
+    while (find_ranges(partition, offset, partition->summary.end_offset, LOG_DAMAGE_REPAIRING,
+                       ranges, 0) > 0) {
+        offset = ranges[0].first_offset;
+        if (!log_describe_segment(partition->log, offset, &local)) {
+            return offset;
+        }
+        const struct log_damage *damage = log_damage_from(partition->log, local.base_offset);
+        if (damage == NULL || damage->first_offset >= local.end_offset) {
+            return offset;
+        }
+        offset = MAX(local.end_offset, offset + 1);
+    }
+    return -1;
+}
+
 void remote_damage_review(struct tiered_partition *partition)
 {
     struct tier *tier = partition->tier;
@@ -162,6 +184,9 @@ void remote_damage_review(struct tiered_partition *partition)
         partition->damage.repair_after_ms = env_now_ms(tier->env) + intervals * interval_ms;
     }
     partition->damage.repair_offset = count > lost ? ranges[lost].first_offset : -1;
+    if (count > lost && verification_is_discarding(partition)) {
+        partition->damage.repair_offset = first_exportable_offset(partition);
+    }
     set_ranges(partition, ranges, count);
 }
 

@@ -66,8 +66,24 @@ struct unfinished_copy {
 struct remote_damage {
     struct log_damage *ranges;
     size_t count;
-    int64_t repair_offset;   /* The first one that the replica has locally, or -1. */
+    int64_t repair_offset;   /* The first one that the replica is to copy, or -1. */
     int64_t repair_after_ms; /* When a follower stops waiting for the leader to copy it. */
+};
+
+/* A follower's wait to discard its whole log. */
+struct log_discard_wait {
+    int64_t until_ms;
+    int64_t failed_offset;      /* The base offset of the segment whose export is failing. */
+    int64_t export_deadline_ms; /* When that export is given up; 0 if none is failing. */
+    int64_t abandoned_end;      /* No more copies are attempted below this offset. */
+};
+
+/* The local records that the other replicas may have deleted while this one was away. */
+struct overdue_records {
+    int64_t attached_end; /* The log end offset when the replica was attached. */
+    int64_t until_ms; /* end_offset follows local retention until then; 0 before the first sync. */
+    int64_t end_offset;
+    int64_t confirmed_end; /* Segments below this offset need not be read back again. */
 };
 
 struct start_recovery {
@@ -102,7 +118,8 @@ struct tiered_partition {
      */
     int64_t verified_end;
     int64_t verified_ms;
-    int64_t discard_until_ms; /* Until this time, the follower waits to discard its whole log. */
+    struct log_discard_wait discard;
+    struct overdue_records overdue;
     struct remote_damage damage;
     struct start_recovery start;
     struct backoff copy_backoff;
@@ -282,9 +299,10 @@ void deletion_free(struct tiered_partition *partition);
 
 /* object_check.c */
 enum check_depth {
-    CHECK_OBJECTS,   /* Sizes, the store's checksums, and the indexes that reads depend on. */
-    CHECK_REWRITTEN, /* Also every byte, if one of the store's checksums has changed. */
-    CHECK_CONTENT    /* Also every byte. */
+    CHECK_OBJECTS,     /* Sizes, the store's checksums, and the indexes that reads depend on. */
+    CHECK_REWRITTEN,   /* Also every byte, if one of the store's checksums has changed. */
+    CHECK_UNCONFIRMED, /* Also every byte, if one of them has changed or is unknown. */
+    CHECK_CONTENT      /* Also every byte. */
 };
 
 /* `text` explains an error. `is_damage` is false if the store has failed instead. */
@@ -334,8 +352,13 @@ bool remote_scrubber_charge(struct tier *tier, int64_t bytes, int64_t advance_ms
  * broker has just checked. */
 int64_t verification_end(const struct tiered_partition *partition);
 /* Returns true if the follower can discard its log without losing the last intact copy of a tiered
- * record. Otherwise checks and copies run, for as long as the call is repeated every second. */
+ * record. Otherwise checks and copies run, for as long as the call is repeated every second.
+ * Segments that local damage makes impossible to export are exempt. */
 bool verification_may_discard(struct tiered_partition *partition);
+bool verification_is_discarding(const struct tiered_partition *partition);
+/* Reports whether the local segment at `base_offset` could be exported for a copy. */
+void verification_note_export(struct tiered_partition *partition, int64_t base_offset,
+                              bool succeeded);
 /* Queues the check of the next remote segment that local retention needs to reach `expired_end`, or
  * else of a damaged or suspect one. */
 void verification_review(struct tiered_partition *partition, int64_t expired_end);

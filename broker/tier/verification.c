@@ -15,6 +15,9 @@
 
 enum {
     RESULT_EXPIRY_MS = 1000,
+    /* A returning replica learns what has expired only as it catches up. */
+    CATCH_UP_MS = 600000,
+    EXPORT_TIMEOUT_MS = 30000,
     /* A read before a deletion can still save the records, so it takes precedence over the
        scrubber. */
     BUDGET_ADVANCE_MS = 3600000,
@@ -29,6 +32,7 @@ struct verification {
     bool permits_deletion;          /* The check extends partition->verified_end. */
     size_t recheck_index;           /* Damaged segments take turns, from this one on. */
     struct backoff recheck_backoff; /* A lost segment must not delay local retention. */
+    enum check_depth depth;
     bool is_running;
     struct backoff backoff;
 };
@@ -63,9 +67,9 @@ struct tier_failure verification_failure(const struct tier *tier)
                      &CONTAINER_OF(failed->next, struct verification, failure_node)->backoff);
 }
 
-static bool is_discarding(const struct tiered_partition *partition)
+bool verification_is_discarding(const struct tiered_partition *partition)
 {
-    return env_now_ms(partition->tier->env) < partition->discard_until_ms;
+    return env_now_ms(partition->tier->env) < partition->discard.until_ms;
 }
 
 static int64_t checked_end(const struct tiered_partition *partition)
@@ -102,6 +106,10 @@ static void on_checked(void *ctx, enum err error, bool is_damage, struct err_tex
         if (partition->verified_end >= segment->start_offset) {
             partition->verified_end = remote_segment_valid_end(segment, tier_lineage(partition));
             partition->verified_ms = env_now_ms(tier->env);
+            if (verification->depth >= CHECK_UNCONFIRMED) {
+                partition->overdue.confirmed_end =
+                    MAX(partition->overdue.confirmed_end, partition->verified_end);
+            }
         }
         list_remove(&verification->failure_node);
         tier_reset_backoff(&verification->backoff);
@@ -120,6 +128,16 @@ static bool needs_reading(const struct remote_segment *segment)
     return segment->presence == REMOTE_SUSPECT || segment->presence == REMOTE_CORRUPT;
 }
 
+/* Returns true if the check may permit the deletion of the last local copy of the records. */
+static bool guards_last_copy(const struct verification *verification)
+{
+    const struct tiered_partition *partition = verification->partition;
+    return verification->permits_deletion &&
+           partition->verified_end >= partition->overdue.confirmed_end &&
+           (verification_is_discarding(partition) ||
+            partition->verified_end < partition->overdue.end_offset);
+}
+
 void verification_dispatch(struct tier *tier)
 {
     struct job_slots *slots = &tier->verifications;
@@ -133,25 +151,67 @@ void verification_dispatch(struct tier *tier)
         bool reads = needs_reading(segment) ||
                      (segment->presence == REMOTE_PRESENT &&
                       remote_scrubber_charge(tier, segment->size_bytes, BUDGET_ADVANCE_MS));
-        object_check_start(verification->partition, segment,
-                           reads ? CHECK_CONTENT : CHECK_REWRITTEN, on_checked, verification);
+        enum check_depth least =
+            guards_last_copy(verification) ? CHECK_UNCONFIRMED : CHECK_REWRITTEN;
+        verification->depth = reads ? CHECK_CONTENT : least;
+        object_check_start(verification->partition, segment, verification->depth, on_checked,
+                           verification);
     }
+}
+
+/* Damage can also prevent the export of intact segments, whose producer state depends on it. A
+ * repair may be impossible, so the follower waits for one only for a limited time. */
+void verification_note_export(struct tiered_partition *partition, int64_t base_offset,
+                              bool succeeded)
+{
+    struct log_discard_wait *discard = &partition->discard;
+    int64_t now_ms = env_now_ms(partition->tier->env);
+    struct log_segment_info local;
+    if (succeeded || !verification_is_discarding(partition) ||
+        log_damage_count(partition->log) == 0) {
+        discard->export_deadline_ms = 0;
+    } else if (discard->export_deadline_ms == 0 || discard->failed_offset != base_offset) {
+        discard->failed_offset = base_offset;
+        discard->export_deadline_ms = now_ms + EXPORT_TIMEOUT_MS;
+    } else if (now_ms >= discard->export_deadline_ms &&
+               log_describe_segment(partition->log, base_offset, &local)) {
+        discard->abandoned_end = local.end_offset;
+        tier_log_line(partition, LOGGER_WARN,
+                      "offsets %lld to %lld are discarded without a new remote copy, because the "
+                      "local log is damaged; restore their objects from a backup",
+                      (long long)base_offset, (long long)local.end_offset - 1);
+    }
+}
+
+/* Returns the next segment to check before the log is discarded, or NULL. Passes over the damaged
+ * segments that this replica cannot replace. */
+static const struct remote_segment *segment_before_discard(const struct tiered_partition *partition)
+{
+    int64_t repair_offset = partition->damage.repair_offset;
+    int64_t offset = checked_end(partition);
+    const struct remote_segment *segment = tier_next_segment(partition, &offset);
+    while (segment != NULL && remote_segment_is_damaged(segment) &&
+           (repair_offset < 0 || repair_offset >= offset)) {
+        segment = tier_next_segment(partition, &offset);
+    }
+    return segment;
 }
 
 bool verification_may_discard(struct tiered_partition *partition)
 {
     const struct log *log = partition->log;
-    if (log == NULL || log_local_start(log) >= log_end(log) || log_damage_count(log) > 0 ||
+    if (log == NULL || log_local_start(log) >= log_end(log) ||
         log_configuration(log)->remote_copy_disabled) {
         return true; /* The follower could not make a copy. */
     }
-    if (!is_discarding(partition)) {
+    if (!verification_is_discarding(partition)) {
+        partition->discard = (struct log_discard_wait){0};
         tiered_partition_wake(partition);
     }
-    partition->discard_until_ms = env_now_ms(partition->tier->env) + RESULT_EXPIRY_MS;
-    int64_t offset = checked_end(partition);
-    return partition->is_synced && partition->damage.repair_offset < 0 &&
-           tier_next_segment(partition, &offset) == NULL;
+    partition->discard.until_ms = env_now_ms(partition->tier->env) + RESULT_EXPIRY_MS;
+    /* repair_offset may be outdated while a review is due. */
+    return partition->is_synced && list_empty(&partition->review_node) &&
+           partition->damage.repair_offset < 0 && segment_before_discard(partition) == NULL;
 }
 
 /* Returns the next segment on which a deletion of local records depends, or NULL. */
@@ -159,8 +219,8 @@ static const struct remote_segment *segment_to_verify(const struct tiered_partit
                                                       int64_t expired_end)
 {
     int64_t offset = checked_end(partition);
-    if (is_discarding(partition)) {
-        return tier_next_segment(partition, &offset);
+    if (verification_is_discarding(partition)) {
+        return segment_before_discard(partition);
     }
     struct log_segment_info local;
     if (offset >= expired_end || !log_describe_segment(partition->log, offset, &local)) {
@@ -219,7 +279,8 @@ static bool queue_check(struct tiered_partition *partition, const struct remote_
         return false;
     }
     partition->verified_end = checked_end(partition);
-    if (permits_deletion && is_discarding(partition)) { /* The segments before it have expired. */
+    if (permits_deletion &&
+        verification_is_discarding(partition)) { /* The segments before it have expired. */
         partition->verified_end = MAX(partition->verified_end, segment->start_offset);
     }
     mem_free(verification->segment);
@@ -229,6 +290,18 @@ static bool queue_check(struct tiered_partition *partition, const struct remote_
     return true;
 }
 
+static void track_overdue(struct tiered_partition *partition, int64_t expired_end)
+{
+    struct overdue_records *overdue = &partition->overdue;
+    int64_t now_ms = env_now_ms(partition->tier->env);
+    if (overdue->until_ms == 0) {
+        overdue->until_ms = now_ms + CATCH_UP_MS;
+    }
+    if (now_ms < overdue->until_ms) {
+        overdue->end_offset = MAX(overdue->end_offset, MIN(expired_end, overdue->attached_end));
+    }
+}
+
 void verification_review(struct tiered_partition *partition, int64_t expired_end)
 {
     struct tier *tier = partition->tier;
@@ -236,6 +309,7 @@ void verification_review(struct tiered_partition *partition, int64_t expired_end
     if (!partition->is_synced || (verification != NULL && !list_empty(&verification->node))) {
         return;
     }
+    track_overdue(partition, expired_end);
     const struct remote_segment *needed = segment_to_verify(partition, expired_end);
     if (needed != NULL && needed->presence != REMOTE_CORRUPT &&
         queue_check(partition, needed, true)) {

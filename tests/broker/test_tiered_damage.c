@@ -204,9 +204,85 @@ static void damage_file(struct three_brokers *t, int32_t id, int64_t offset, con
     char path[128];
     snprintf(path, sizeof path, "/data/%c/t-0/%020lld%s",
              sim_disk_exists(node, "/data/a/t-0") ? 'a' : 'b', (long long)offset, suffix);
-    assert_true(sim_disk_flip(node, path, 4, 1));
+    enum { IN_HEADER = 4, IN_LAST_BATCH = 800 };
+    bool is_batch = !removes && strcmp(suffix, ".log") == 0;
+    assert_true(sim_disk_flip(node, path, is_batch ? IN_LAST_BATCH : IN_HEADER, 1));
     if (removes) {
         sim_disk_remove(node, path);
+    }
+}
+
+/* Renames the manifest's field, which leaves no checksums to compare, as in a directory. */
+static void remove_store_checksums(void *ctx, const char *key, struct bytes *content)
+{
+    (void)ctx;
+    (void)key;
+    static const char field[] = "barnabasETagCrc32c";
+    char *found = memmem(content->data, content->size, field, strlen(field));
+    if (found != NULL) {
+        *found = 'x';
+    }
+}
+
+/* Makes the follower, which is down, discard its log when it returns. */
+static void advance_past_follower(struct three_brokers *t)
+{
+    brokers_produce(t, "t", 2 * SEGMENT);
+    tiered_await_local_start(t, brokers_leader(t, "t"), "t", 5 * SEGMENT);
+    brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
+}
+
+static void a_returning_follower_reads_back_without_a_budget(void **state)
+{
+    (void)state;
+    for (int discards = 0; discards < 2; discards++) {
+        struct three_brokers *t = cluster_with_copies(THREE_BROKERS, NULL, NULL);
+        int32_t follower = leave_last_copy_on_follower(t);
+        sim_store_walk(t->sim, remove_store_checksums, NULL);
+        int added = discards * 2 * SEGMENT;
+        if (discards) {
+            advance_past_follower(t);
+        }
+        brokers_start(t, follower);
+        tiered_await_local_start(t, follower, "t", 3 * SEGMENT + added);
+        brokers_run(t, 1000);
+        assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), RECORDS + added);
+        three_brokers_free(t);
+    }
+}
+
+static void ordinary_retention_reads_nothing_back(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_copies(ONE_BROKER, NULL, NULL);
+    sim_store_walk(t->sim, remove_store_checksums, NULL);
+    damage_object(t, ".log", FLIP);
+    delete_local_segments(t, 1);
+    assert_int_equal(sim_store_totals(t->sim).objects, 3 * OBJECTS);
+    three_brokers_free(t);
+}
+
+/* The second segment is lost everywhere. The follower has the last copy of its neighbors. */
+static void a_damaged_follower_replaces_what_it_can_export(void **state)
+{
+    (void)state;
+    for (int removes = 0; removes < 2; removes++) {
+        struct three_brokers *t = cluster_with_copies(THREE_BROKERS, NULL, NULL);
+        int32_t follower = leave_last_copy_on_follower(t);
+        int32_t leader = brokers_leader(t, "t");
+        advance_past_follower(t);
+        sim_store_peek(t->sim, tiered_find_object(t, "0000000000-", ".log"))->size = 1;
+        sim_store_peek(t->sim, tiered_find_object(t, "0000000010-", ".log"))->size = 1;
+        /* Without the file, the third segment's transactions are unknown, so its export fails. */
+        damage_file(t, follower, SEGMENT, ".log", removes);
+        brokers_start(t, follower);
+        tiered_await_local_start(t, follower, "t", 5 * SEGMENT);
+        brokers_run(t, 1000);
+        assert_int_equal(sim_store_totals(t->sim).objects, (7 - removes) * OBJECTS);
+        if (!removes) {
+            assert_int_equal(brokers_read(t, leader, "t", 2 * SEGMENT), RECORDS);
+        }
+        three_brokers_free(t);
     }
 }
 
@@ -353,6 +429,9 @@ int main(void)
         cmocka_unit_test(reading_back_keeps_to_its_budget),
         cmocka_unit_test(a_follower_replaces_a_segment_however_long_that_takes),
         cmocka_unit_test(a_lagging_follower_replaces_a_segment_before_it_discards_its_log),
+        cmocka_unit_test(a_returning_follower_reads_back_without_a_budget),
+        cmocka_unit_test(ordinary_retention_reads_nothing_back),
+        cmocka_unit_test(a_damaged_follower_replaces_what_it_can_export),
         cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
         cmocka_unit_test(without_a_manifest_only_transactions_are_unreadable),
         cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),

@@ -87,7 +87,9 @@ struct remote_manifest *remote_objects_assume_manifest(const struct remote_call 
     struct remote_manifest plain = {
         .segment_bytes = segment_bytes, .chunk_bytes = INT32_MAX, .is_assumed = true};
     bool was_rewritten = false;
-    return remote_objects_check(call, location, &plain, &was_rewritten, NULL) == ERR_NONE
+    bool lacks_checksum;
+    return remote_objects_check(call, location, &plain, &was_rewritten, &lacks_checksum, NULL) ==
+                   ERR_NONE
                ? mem_dup(&plain, sizeof plain)
                : NULL;
 }
@@ -234,7 +236,7 @@ enum err remote_objects_read_index(const struct remote_call *call,
 enum err remote_objects_check(const struct remote_call *call,
                               const struct remote_location *location,
                               const struct remote_manifest *manifest, bool *was_rewritten,
-                              struct err_text *text)
+                              bool *lacks_checksum, struct err_text *text)
 {
     int64_t sizes[REMOTE_OBJECT_MANIFEST] = {
         [REMOTE_OBJECT_LOG] = manifest_chunk_position(manifest, manifest_chunk_count(manifest))};
@@ -242,6 +244,7 @@ enum err remote_objects_check(const struct remote_call *call,
         sizes[REMOTE_OBJECT_INDEXES] += manifest->indexes[i].size;
     }
     *was_rewritten = false;
+    *lacks_checksum = false;
     for (enum remote_object i = 0; i < REMOTE_OBJECT_MANIFEST; i++) {
         if (sizes[i] == 0) {
             continue; /* Reads never ask for an empty object. */
@@ -260,6 +263,7 @@ enum err remote_objects_check(const struct remote_call *call,
         }
         uint32_t expected = manifest->store_checksums[i];
         *was_rewritten |= expected != 0 && stat.checksum != 0 && stat.checksum != expected;
+        *lacks_checksum |= expected == 0 || stat.checksum == 0;
     }
     return ERR_NONE;
 }

@@ -128,11 +128,12 @@ enum err remote_objects_read_index(const struct remote_call *call,
 
 /* Checks that the log and indexes objects exist and have the sizes in the manifest, with two
  * requests. Sets *was_rewritten if the store's checksum of either has changed since the upload.
- * Only reading them then tells damage from a harmless copy. */
+ * Only reading them then tells damage from a harmless copy. Sets *lacks_checksum if the store or
+ * the manifest has no checksum to compare. */
 enum err remote_objects_check(const struct remote_call *call,
                               const struct remote_location *location,
                               const struct remote_manifest *manifest, bool *was_rewritten,
-                              struct err_text *text);
+                              bool *lacks_checksum, struct err_text *text);
 
 /* Checks that every configured key pair is usable. For the check at startup. */
 enum err remote_objects_check_keys(const struct remote_call *call, struct err_text *text);
