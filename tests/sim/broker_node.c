@@ -5,6 +5,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
+#include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/tiering.h"
@@ -256,6 +257,10 @@ static void set_leader_rebalance(struct server *server)
 static void set_log_internals(struct server *server)
 {
     struct simulation *run = server->simulation;
+    if (run->is_unsynced) {
+        set_number(server, "log.flush.interval.messages",
+                   random_chance(run, 50) ? INT64_MAX : 2 + random_below(run, 100));
+    }
     /* The sizes range from less than one batch to more than a run ever fills. */
     set_number(server, "log.batch.cache.bytes", random_below(run, 256 << random_below(run, 10)));
     /* The journal is off, or so small that it often wraps and fills. */
@@ -408,6 +413,9 @@ static void handle_exit(struct server *server)
     struct simulation *run = server->simulation;
     checker_on_server_exit(run->checker, server);
     voters_on_server_exit(run, server);
+    election_checker_on_server_exit(run, server);
+    server->data_losses += run->is_unsynced;
+    run->may_have_lost_records |= run->is_unsynced;
     free_broker(server);
     server->ready = false;
     server->stopping = false;

@@ -18,6 +18,8 @@ struct arguments {
     uint64_t max_events;
     uint64_t servers;
     bool quorum;
+    bool disk_loss;
+    bool unsynced;
     bool verbose;
     bool twice;
     bool transactions;
@@ -84,6 +86,8 @@ static int usage(void)
           "  --transactions run transactions with every seed (default: every third)\n"
           "  --share-groups run a share group with every seed (default: 3 of every 13)\n"
           "  --tiering      use tiered storage with every seed (default: 4 of every 17)\n"
+          "  --disk-loss    wipe disks often (default: rarely, with about half of the seeds)\n"
+          "  --unsynced     do not sync every write (default: every 19th seed)\n"
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
           "  --full-follower fill one disk, and inject no other fault\n"
           "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
@@ -111,6 +115,8 @@ static bool *find_flag(struct arguments *a, const char *option)
         bool *field;
     } flags[] = {
         {"--verbose", &a->verbose},
+        {"--disk-loss", &a->disk_loss},
+        {"--unsynced", &a->unsynced},
         {"--quorum", &a->quorum},
         {"--twice", &a->twice},
         {"--dir-moves", &a->dir_moves},
@@ -177,7 +183,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
 {
     printf("%llu seeds, %llu failed; %llu multi-node runs, %llu quorum elections, %llu partition "
            "leaders, %llu metadata snapshots, %llu fetched snapshots, %llu preferred elections, "
-           "%llu unclean elections of empty partitions, %llu reassignments, %llu voter changes of "
+           "%llu unclean elections by the operator, %llu reassignments, %llu voter changes of "
            "%llu requested; %llu events, %llu server starts, %llu records acknowledged, %llu "
            "reads, %llu reads from followers, %llu timestamp lookups, %llu full rereads, %llu "
            "commits, %llu rebalances, %llu topics, %llu damaged batches repaired; faults:",
@@ -199,6 +205,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
         printf(" %s %llu", fault_name((enum fault)i), (unsigned long long)t->faults[i]);
     }
     printf("; %llu restored copies", (unsigned long long)t->restores);
+    printf("; %llu elections with an unavoidable loss", (unsigned long long)t->lossy_elections);
     printf("; %llu log directory moves", (unsigned long long)t->dir_moves);
     printf("; %llu deliveries to share groups, %llu acknowledged",
            (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
@@ -222,6 +229,8 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.damage = a->damage;
     options.epoch_jumps = a->epoch_jumps;
     options.restores = a->restores;
+    options.disk_loss = a->disk_loss;
+    options.unsynced = a->unsynced;
     options.dir_moves = a->dir_moves;
     options.full_follower = a->full_follower;
     options.link_faults = a->link_faults;

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/faults/restore.h"
@@ -25,6 +26,7 @@ enum {
     TIERING_PERIOD_SEEDS = 17,
     TIERING_SEEDS = 4,
     DIR_MOVES_EVERY_SEEDS = 5,
+    UNSYNCED_EVERY_SEEDS = 19,
     EPOCH_JUMPS_EVERY_SEEDS = 11,
     RESTORES_EVERY_SEEDS = 7
 };
@@ -248,6 +250,7 @@ static void make_actors(struct simulation *run)
     }
     if (run->server_count > 1) {
         add(run, preferred_election_new(run));
+        add(run, offline_partitions_new(run));
     }
     /* These workloads change ISRs, which the checker of hung disks could not tell apart. */
     bool changes_isrs = run->broker_count > 1 && !run->hung_disk;
@@ -323,7 +326,11 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
         (options->tiering || options->seed % TIERING_PERIOD_SEEDS < TIERING_SEEDS)) {
         run->tiering = tiering_new(run);
     }
+    run->wipes_often = options->disk_loss;
+    run->is_unsynced =
+        options->unsynced || (has_ordinary_faults && options->seed % UNSYNCED_EVERY_SEEDS == 0);
     make_servers(run, options);
+    election_checker_begin(run);
     run->checker = checker_new(run);
     make_actors(run);
     for (int i = 0; i < run->server_count; i++) {
@@ -358,7 +365,7 @@ static bool event_limit_reached(const struct simulation *run)
 
 static bool has_ended(const struct simulation *run)
 {
-    return run->status.failed || event_limit_reached(run) || lost_records_end_run(run);
+    return run->status.failed || event_limit_reached(run) || lost_records_end_run(run) || election_checker_has_loss(run);
 }
 
 /* Checks the invariants. Runs after every simulated event. */
@@ -375,6 +382,7 @@ static bool check_invariants(void *ctx)
     metadata_damage_step(run);
     epoch_jumps_check(run);
     fencing_checker_step(run);
+    election_checker_step(run);
     faults_disk_watch(run);
     return has_ended(run);
 }
@@ -507,6 +515,7 @@ void simulation_run(const struct simulation_options *options, struct run_stats *
     lost_records_begin(run);
     run_phases(run);
     lost_records_finish(run);
+    election_checker_finish(run);
     *result = (struct simulation_result){
         .failed = run->status.failed, .hash = sim_hash(run->sim), .events = sim_events(run->sim)};
     snprintf(result->why, sizeof result->why, "at %lld.%06lld s: %s",

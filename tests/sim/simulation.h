@@ -69,6 +69,7 @@ struct server {
     /* The fault kind under which a scheduled crash is counted in the statistics. */
     enum fault at_op;
     struct disk_faults disk;
+    uint64_t data_losses;      /* How often the server has lost its disks or unsynced writes. */
     bool allows_short_timeout; /* broker.unresponsive.timeout.ms is in effect. */
     struct fencing_state fencing;
 };
@@ -139,6 +140,7 @@ struct actor *rebalancer_new(struct simulation *run, int index);
 struct actor *coordinator_lister_new(struct simulation *run);
 struct actor *admin_new(struct simulation *run);
 struct actor *preferred_election_new(struct simulation *run);
+struct actor *offline_partitions_new(struct simulation *run);
 struct actor *reassignment_workload_new(struct simulation *run);
 struct actor *min_isr_workload_new(struct simulation *run);
 struct actor *dir_move_workload_new(struct simulation *run);
@@ -232,6 +234,12 @@ struct simulation {
     struct cluster_config config;
     struct snapshot_config snapshots;
     struct checker *checker;
+    struct election_checker *elections;
+    bool wipes_often;
+    bool is_unsynced;           /* flush.messages is above 1. */
+    bool may_have_lost_records; /* A broker has lost its disks or unsynced writes. */
+    struct server *wiped_voter; /* A controller that lacks metadata after a wipe, or NULL. */
+    int64_t wiped_voter_goal;   /* The metadata offset that it must reach. */
     char bootstrap[160];
     struct actor *actors[ACTORS_MAX];
     int actor_count;
@@ -261,7 +269,6 @@ struct simulation {
     bool always_damages;
     struct loss_checker *losses;
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
-    int wipe_attempts_left;       /* Remaining retries of a disk wipe that is not yet safe. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
     uint64_t starts;     /* Server starts so far. */
     bool recovering;     /* The recovery phase has begun; producers create no new batches. */
@@ -291,6 +298,8 @@ struct simulation_options {
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */
+    bool disk_loss;                            /* Wipe disks often. */
+    bool unsynced;                             /* Raise flush.messages with every seed. */
     bool quorum;                               /* Run controllers only and fail their leaders. */
     bool blackouts;                            /* Inject only cluster-wide power failures. */
     void (*sink)(void *ctx, const char *line); /* Receives the event trace; may be NULL. */
@@ -381,7 +390,7 @@ void voters_end(struct simulation *run);
 /* Cancels the crashes that are scheduled, and returns true if the cluster is so healthy that the
  * broker's disks can be lost now. */
 bool faults_may_lose_disk(struct simulation *run, const struct server *server);
-/* Erases a server's disks as soon as doing so cannot lose acknowledged data. */
+/* Erases a server's disks now, possibly in a power cut, unless the quorum needs them. */
 void faults_wipe(struct simulation *run);
 void faults_reconnect(struct simulation *run); /* Restores all blocked and slow network paths. */
 /* Starts damaging batches that all replicas have, if the seed has enabled that fault. */

@@ -85,7 +85,8 @@ struct run_stats {
     uint64_t snapshots;         /* Metadata snapshots verified. */
     uint64_t fetched_snapshots; /* Metadata snapshots fetched from a leader and loaded. */
     uint64_t preferred;         /* Preferred leader election requests that got a response. */
-    uint64_t unclean;           /* Unclean elections requested for empty partitions. */
+    uint64_t unclean;           /* Unclean elections that the operator had to request. */
+    uint64_t lossy_elections;   /* Runs in which an election could not avoid a loss. */
     uint64_t voter_requests;
     uint64_t voter_changes;
     uint64_t reassignments; /* Reassignments started or cancelled. */

@@ -52,7 +52,7 @@ void isr_record_durable_end(struct isr_checker *s, const struct server *server, 
 
 static bool is_exempt(struct isr_checker *s, const struct simulation *run, int at)
 {
-    uint64_t failures = sim_disk_failed(run->servers[at].node);
+    uint64_t failures = sim_disk_failed(run->servers[at].node) + run->servers[at].data_losses;
     if (failures > s->failures[at] || run->wiped == &run->servers[at]) {
         s->failures[at] = failures;
         s->lost_data[at] = true;

@@ -123,7 +123,7 @@ static void check_partition(struct loss_checker *self, const char *topic,
         int64_t *held_end = &self->held_end[i][tracked];
         if (!ids_contain(partition->replicas, server->id) ||
             ids_contain(partition->adding, server->id) || run->wiped == server ||
-            sim_disk_failed(server->node) != self->disk_failures[i]) {
+            sim_disk_failed(server->node) + server->data_losses != self->disk_failures[i]) {
             *held_end = 0;
         } else if (replica != NULL && replica->high_watermark > *held_end) {
             *held_end = replica->high_watermark;
@@ -160,7 +160,7 @@ static void check_damage(struct loss_checker *self)
     }
     image_each_topic(checker_committed_image(run->checker), check_topic, self);
     for (int i = 0; i < run->broker_count; i++) {
-        self->disk_failures[i] = sim_disk_failed(run->servers[i].node);
+        self->disk_failures[i] = sim_disk_failed(run->servers[i].node) + run->servers[i].data_losses;
         self->has_damage &= run->servers[i].ready;
     }
     self->has_ended = self->has_damage && self->objection.text[0] == '\0';

@@ -11,7 +11,7 @@ struct quorum_memory {
     int64_t committed_end; /* The server has fsynced the committed records below this offset. */
 };
 
-/* Call after every event. The server's disk must never be wiped. */
+/* Call after every event. Zero `memory` when the server's disk is wiped. */
 void quorum_memory_check(struct quorum_memory *memory, const struct server *server);
 
 #endif

@@ -126,6 +126,11 @@ static bool has_replicas(const struct server *server)
     return server->broker != NULL && server->broker->replicas != NULL && server->is_broker;
 }
 
+static int64_t stored_end(const struct checker *checker, const struct log *log)
+{
+    return checker->u->is_unsynced ? log_end(log) : log_durable_end(log);
+}
+
 static void note_durable(void *ctx, struct replica *replica)
 {
     const struct visit *visit = ctx;
@@ -133,7 +138,7 @@ static void note_durable(void *ctx, struct replica *replica)
     int at = checker_find_log(checker, replica_topic(replica), replica_partition(replica));
     const struct log *log = replica_log(replica);
     if (at >= 0 && log != NULL && !log_failed(log)) {
-        isr_record_durable_end(&checker->isr, visit->server, at, log_durable_end(log));
+        isr_record_durable_end(&checker->isr, visit->server, at, stored_end(checker, log));
         if (checker->logs[at].compacted) {
             compaction_note_replica(&checker->logs[at], visit->server, log);
         }
@@ -243,7 +248,8 @@ static void check_replica(void *ctx, struct replica *replica)
         checker->leader_changes++;
         faults_on_new_leader(checker->u, visit->server, at);
     }
-    isr_record_durable_end(&checker->isr, visit->server, at, log_durable_end(replica_log(replica)));
+    isr_record_durable_end(&checker->isr, visit->server, at,
+                           stored_end(checker, replica_log(replica)));
     cursor->epoch = epoch;
     /* An empty follower moves its start back if DeleteRecords has put that inside a batch. After a
      * crash, a tiered log may have kept only its local start, and no leader epoch. */
@@ -415,13 +421,21 @@ bool checker_converged(struct checker *checker, char *why, size_t size)
     return converged;
 }
 
-void checker_step(struct checker *checker)
+void checker_step_metadata(struct checker *checker)
 {
     struct simulation *run = checker->u;
     for (int i = 0; i < run->server_count; i++) {
         if (run->servers[i].broker != NULL && run->servers[i].broker->quorum != NULL) {
             check_quorum(checker, &run->servers[i]);
         }
+    }
+}
+
+void checker_step(struct checker *checker)
+{
+    struct simulation *run = checker->u;
+    checker_step_metadata(checker);
+    for (int i = 0; i < run->server_count; i++) {
         if (run->servers[i].stopping) {
             /* Record the durable end offsets of a stopping server now, before it closes its
              * logs. */

@@ -25,6 +25,8 @@ void checker_free(struct checker *checker);
 
 /* Checks the invariants. Runs after every simulated event. */
 void checker_step(struct checker *checker);
+/* Does the part of that which concerns the metadata log. */
+void checker_step_metadata(struct checker *checker);
 /* Call when a server's process has exited, just before its broker is freed. */
 void checker_on_server_exit(struct checker *checker, struct server *server);
 

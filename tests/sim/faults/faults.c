@@ -237,6 +237,9 @@ static void inject_random_fault(void *ctx)
         return;
     }
     ASSERT(enabled != 0);
+    if (run->wipes_often && random_chance(run, 25)) {
+        fault = FAULT_WIPE;
+    }
     while (fault == FAULTS || (enabled & (1U << fault)) == 0) {
         fault = (enum fault)random_below(run, FAULTS);
     }
@@ -275,6 +278,7 @@ void faults_begin(struct simulation *run)
 {
     run->fault_gap_ms = 100 + random_below(run, 1500);
     run->fault_kinds = (unsigned)random_below(run, 1 << FAULTS) | (1U << random_below(run, 3));
+    run->fault_kinds |= (unsigned)run->wipes_often << FAULT_WIPE;
     if (run->quorum_only) {
         run->leader_faults_until_us = INT64_MAX;
     } else if (run->server_count == 1) {

@@ -298,11 +298,23 @@ void metadata_damage_begin(struct simulation *run)
     if (run->fault_kinds == 0 || run->blackouts || run->restoring || !random_chance(run, 33)) {
         return;
     }
-    /* A lost disk could hold the last intact copy. */
-    run->fault_kinds &= ~(1U << FAULT_WIPE);
     run->metadata_damage = mem_zalloc(sizeof *run->metadata_damage);
     sim_at(run->sim, sim_now_us(run->sim) + 1000 * random_below(run, ROUND_GAP_MAX_MS), on_timer,
            run);
+}
+
+void metadata_damage_on_wipe(const struct server *server)
+{
+    struct metadata_damage *damage = server->simulation->metadata_damage;
+    if (damage == NULL) {
+        return;
+    }
+    damage->memory[server->id - 1] = (struct quorum_memory){0};
+    for (int i = damage->count - 1; i >= 0; i--) {
+        if (damage->flips[i].server == server) {
+            damage->flips[i] = damage->flips[--damage->count];
+        }
+    }
 }
 
 void metadata_damage_step(struct simulation *run)

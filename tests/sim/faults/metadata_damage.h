@@ -8,6 +8,8 @@
 void metadata_damage_begin(struct simulation *run);
 /* Checks the invariants of checkers/quorum_memory.c. Call after every event. */
 void metadata_damage_step(struct simulation *run);
+/* Forgets the damage, votes and records of a server that has lost its disks. */
+void metadata_damage_on_wipe(const struct server *server);
 void metadata_damage_free(struct simulation *run);
 /* Reverts or restores the server's flipped bits, so that a checker can read the intact files. No
  * event may run in between. */

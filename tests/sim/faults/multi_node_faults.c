@@ -1,18 +1,15 @@
 /* Faults that involve several servers: network partitions, leader failures and disk loss.
  *
- * Kafka keeps an acknowledged record only while one ISR member has it, and the controller learns of
- * a wiped broker only when it registers again. A broker is therefore wiped only when the cluster is
- * healthy, and the other servers are protected until it is back in sync. Otherwise it could become
- * the only ISR member.
- *
- * Dedicated controllers need no such protection: committed metadata is durable on a majority, and a
- * wiped voter does not vote until it has caught up. Only one server is wiped at a time. */
+ * A broker's disks are wiped whatever the state of its partitions; checkers/elections.c judges the
+ * outcome. Controllers are wiped one at a time: committed metadata is durable on a majority, and a
+ * wiped voter does not vote until it has caught up. */
+#include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/simulation.h"
 
 enum { PARTITION_MAX_MS = 4000, PARTITION_LONG_MS = 15000, SLOW_MAX_US = 1 << 20 };
 enum { SLOW_MIN_BYTES_PER_MS = 20 };
 enum { LEADER_FAULT_MIN_MS = 1000, LEADER_FAULT_MORE_MS = 9000, LEADER_FAULT_DELAY_BITS = 20 };
-enum { WIPE_POLL_MS = 100, WIPE_ATTEMPTS = 150 };
+enum { WIPE_POLL_MS = 100, WIPE_IN_BLACKOUT_PERCENT = 30 };
 enum { COORDINATOR_FAULT_PERCENT = 4 };
 
 static int any_index(struct simulation *run)
@@ -252,31 +249,6 @@ static bool all_ready(const struct simulation *run)
     return true;
 }
 
-static void poll_later(struct simulation *run, void (*fire)(void *ctx))
-{
-    sim_at(run->sim, sim_now_us(run->sim) + WIPE_POLL_MS * INT64_C(1000), fire, run);
-}
-
-static void await_catch_up(void *ctx)
-{
-    struct simulation *run = ctx;
-    struct server *server = run->wiped;
-    if (server->ready && checker_delivered(run->checker, server) >= run->wiped_goal &&
-        checker_can_wipe(run->checker, server)) {
-        run->wiped = NULL;
-    } else if (!run->recovering) {
-        poll_later(run, await_catch_up);
-    }
-}
-
-static void wipe(struct simulation *run)
-{
-    run->wiped_goal = checker_committed(run->checker);
-    count_fault(run, FAULT_WIPE);
-    server_wipe(run->wiped);
-    poll_later(run, await_catch_up);
-}
-
 bool faults_may_lose_disk(struct simulation *run, const struct server *server)
 {
     for (int i = 0; i < run->server_count; i++) {
@@ -284,21 +256,19 @@ bool faults_may_lose_disk(struct simulation *run, const struct server *server)
     }
     run->leader_faults_until_us = 0;
     run->storm_until_us = 0;
-    return all_ready(run) && sim_now_us(run->sim) > run->faults_until_us &&
-           faults_flip_resolved(run) && checker_can_wipe(run->checker, server) &&
-           checker_voters_have_state(run->checker);
+    return run->wiped_voter == NULL && all_ready(run) &&
+           sim_now_us(run->sim) > run->faults_until_us && faults_flip_resolved(run) &&
+           checker_can_wipe(run->checker, server) && checker_voters_have_state(run->checker);
 }
 
-/* Polls until the chosen broker's disks can be wiped without losing data. */
-static void wipe_when_safe(void *ctx)
+static void await_voter(void *ctx)
 {
     struct simulation *run = ctx;
-    if (faults_may_lose_disk(run, run->wiped)) {
-        wipe(run);
-    } else if (!run->recovering && run->wipe_attempts_left-- > 0) {
-        poll_later(run, wipe_when_safe);
+    if (run->wiped_voter->ready &&
+        checker_delivered(run->checker, run->wiped_voter) >= run->wiped_voter_goal) {
+        run->wiped_voter = NULL;
     } else {
-        run->wiped = NULL;
+        sim_at(run->sim, sim_now_us(run->sim) + WIPE_POLL_MS * INT64_C(1000), await_voter, run);
     }
 }
 
@@ -311,16 +281,23 @@ void faults_wipe(struct simulation *run)
     struct server *server = &run->servers[any_index(run)];
     int same_role_count =
         server->is_broker ? run->broker_count : run->server_count - run->broker_count;
-    if (run->wiped != NULL || same_role_count == 1) {
+    bool is_needed_by_quorum = server->is_controller && (run->wiped_voter != NULL ||
+                                                         !checker_voters_have_state(run->checker));
+    if (run->wiped != NULL || same_role_count == 1 || is_needed_by_quorum) {
         return;
     }
-    run->wiped = server;
-    run->wipe_attempts_left = WIPE_ATTEMPTS;
-    if (server->is_broker) {
-        wipe_when_safe(run);
-    } else if (server->broker != NULL && checker_voters_have_state(run->checker)) {
-        wipe(run);
-    } else {
-        run->wiped = NULL;
+    sim_note(run->sim, "wiping the disks of server %d", server->id);
+    count_fault(run, FAULT_WIPE);
+    if (random_chance(run, WIPE_IN_BLACKOUT_PERCENT)) {
+        faults_blackout(run);
+    }
+    server_wipe(server);
+    metadata_damage_on_wipe(server);
+    server->data_losses++;
+    run->may_have_lost_records |= server->is_broker;
+    if (server->is_controller) {
+        run->wiped_voter = server;
+        run->wiped_voter_goal = checker_committed(run->checker);
+        await_voter(run);
     }
 }

@@ -1,16 +1,11 @@
 /* Workload that requests preferred leader elections (KIP-460) for one or all partitions. In the
- * recovery phase it retries until every preferred replica leads.
- *
- * If a partition without committed records is still leaderless a minute after faults end, it
- * requests an unclean election, as an operator would. See "Limits of the fault model" in
- * tests/sim/README.md. */
+ * recovery phase it retries until every preferred replica leads. */
 #include <stdio.h>
 
-#include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/simulation.h"
 
-enum { TIMEOUT_MS = 3000, THINK_MS = 1500, PREFERRED = 0, UNCLEAN = 1, UNCLEAN_AFTER_MS = 60000 };
+enum { TIMEOUT_MS = 3000, THINK_MS = 1500, PREFERRED = 0 };
 
 struct election_workload {
     struct actor actor;
@@ -19,8 +14,7 @@ struct election_workload {
     /* The last ElectLeaders request was sent after the producers had finished. */
     bool producers_done;
     bool finished;
-    int16_t error;             /* An error from the last response, if any. */
-    int64_t recovery_start_us; /* Start time of the recovery phase, or 0. */
+    int16_t error; /* An error from the last response, if any. */
 };
 
 /* Returns true if the ElectLeaders error code means that the preferred replica leads. */
@@ -91,67 +85,12 @@ static void elect(struct election_workload *e)
     call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
 }
 
-static void on_unclean_elected(struct call *call, const struct client_result *result)
-{
-    struct election_workload *e = call->ctx;
-    e->in_flight = false;
-    e->actor.simulation->stats->unclean += result->error == ERR_NONE;
-}
-
-struct lost {
-    const struct checker *checker;
-    const char *topic; /* The topic of an empty, leaderless partition, or NULL if none exists. */
-    int32_t partition;
-};
-
-static bool find_lost(void *ctx, const struct image_topic *topic,
-                      const struct image_partition *partition)
-{
-    struct lost *lost = ctx;
-    int tracked = checker_find_log(lost->checker, topic->name, partition->partition);
-    if (tracked < 0 || checker_high_watermark(lost->checker, tracked) == 0) {
-        lost->topic = topic->name;
-        lost->partition = partition->partition;
-    }
-    return lost->topic == NULL;
-}
-
-/* Requests an unclean election for an empty, leaderless partition. Returns false if there is
- * none. */
-static bool elect_unclean(struct election_workload *e)
-{
-    struct simulation *run = e->actor.simulation;
-    struct lost lost = {.checker = run->checker};
-    if (run->servers[0].ready) {
-        image_each_leaderless(run->servers[0].broker->image, find_lost, &lost);
-    }
-    if (lost.topic == NULL) {
-        return false;
-    }
-    struct call *call = call_new(e->actor.client, WIRE_ELECT_LEADERS, 2, on_unclean_elected, e);
-    struct elect_leaders_request *body = call->body;
-    body->election_type = UNCLEAN;
-    body->timeout_ms = TIMEOUT_MS;
-    name_partition(call, lost.topic, lost.partition);
-    e->in_flight = true;
-    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
-    return true;
-}
-
 static void step(struct actor *actor)
 {
     struct election_workload *e = CONTAINER_OF(actor, struct election_workload, actor);
     struct simulation *run = actor->simulation;
-    int64_t now_us = sim_now_us(run->sim);
     actor_within(actor, run->producers_done ? THINK_MS / 5 : THINK_MS);
-    e->recovery_start_us =
-        run->recovering && e->recovery_start_us == 0 ? now_us : e->recovery_start_us;
-    if (e->in_flight || e->finished) {
-        return;
-    }
-    bool too_early =
-        e->recovery_start_us == 0 || now_us - e->recovery_start_us < UNCLEAN_AFTER_MS * 1000;
-    if (too_early || !elect_unclean(e)) {
+    if (!e->in_flight && !e->finished) {
         elect(e);
     }
 }

@@ -12,6 +12,7 @@
 #include "broker/server/server_internal.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/wire/messages.h"
+#include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/simulation.h"
 
 enum { CHANGE_GAP_MS = 1500 };
@@ -286,6 +287,7 @@ void voters_wipe(struct simulation *run)
         true; /* The node restarts as an observer and needs no formatting. */
     count_fault(run, FAULT_WIPE);
     server_wipe(&run->servers[at]);
+    metadata_damage_on_wipe(&run->servers[at]);
 }
 
 void voters_init(struct simulation *run)

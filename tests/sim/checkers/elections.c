@@ -1,0 +1,321 @@
+/* Invariants:
+ *
+ * - No running, unfenced replica has a more complete log than the winner of an unclean election.
+ * - A leader lacks committed records only if a disk or unsynced writes were lost, and a controller
+ *   has since reported an unclean election. No replica that the election or the leader could
+ *   consult has more of those records.
+ * - After such a loss, every partition gets a leader, and each replica rejoins the ISR or reports
+ *   why it cannot.
+ *
+ * An offset and its leader epoch identify a record, so the logs are compared by their epochs. */
+#include "tests/sim/checkers/elections.h"
+
+#include <string.h>
+
+#include "broker/log/repair/damage.h"
+#include "broker/metrics/counters.h"
+#include "broker/replica/leader_recovery.h"
+#include "common/base/mem.h"
+#include "tests/sim/checkers/replica_state_internal.h"
+
+enum { POLL_US = 20000, RECOVERY_TIMEOUT_MS = 180000 };
+
+struct committed_log {
+    int32_t *epochs; /* By offset; -1 if the record was deleted before it was seen. */
+    size_t count;
+    size_t capacity;
+    int32_t leader_epoch;      /* The latest one in which a replica extended `epochs`. */
+    int32_t reported_epoch;    /* That of the last election that was reported as unclean. */
+    int64_t held[SERVERS_MAX]; /* How many of the records each running replica last had. */
+    bool is_lost;
+};
+
+struct election_checker {
+    struct simulation *run;
+    struct run_status status;
+    struct committed_log logs[TRACKED_LOGS_MAX];
+    struct image *images[SERVERS_MAX]; /* Each active controller's image after the last event. */
+    int64_t unclean_counts[SERVERS_MAX];
+    const struct server *controller; /* The one whose image is being checked. */
+    int64_t next_poll_us;
+    bool has_loss;
+    struct err_text pending; /* What has not recovered from the loss yet. */
+};
+
+static int64_t unclean_count(const struct server *server)
+{
+    return server->broker->env->counters->totals[COUNTER_UNCLEAN_ELECTIONS];
+}
+
+/* Returns the log of broker `id` if the controller could elect it, and it had stopped changing. */
+static const struct log *candidate_log(const struct election_checker *self, const char *topic,
+                                       const struct image_partition *before, int32_t id)
+{
+    const struct server *server = &self->run->servers[id - 1];
+    const struct replica *replica = server_find_replica(server, topic, before->partition);
+    const struct image_broker *broker =
+        image_broker(controller_image(self->controller->broker->controller), id);
+    bool is_candidate = replica != NULL && broker != NULL && !broker->fenced &&
+                        !broker->in_controlled_shutdown &&
+                        broker->epoch == server->broker->registration.broker_epoch &&
+                        before->leader < 0 && replica->leader_epoch == before->leader_epoch;
+    return is_candidate ? replica->log : NULL;
+}
+
+static void check_winner(struct election_checker *self, const char *topic,
+                         const struct image_partition *before, const struct image_partition *after)
+{
+    const struct log *winner = candidate_log(self, topic, before, after->leader);
+    for (int32_t i = 0; winner != NULL && i < after->replicas.count; i++) {
+        const struct log *other = candidate_log(self, topic, before, after->replicas.ids[i]);
+        if (other != NULL && log_end(other) > log_end(winner) &&
+            log_position_last_epoch(other) >= log_position_last_epoch(winner)) {
+            report_violation(&self->status,
+                             "server %d won the unclean election of %s-%d with the end offset "
+                             "%lld, but server %d has %lld",
+                             after->leader, topic, after->partition, (long long)log_end(winner),
+                             after->replicas.ids[i], (long long)log_end(other));
+        }
+    }
+}
+
+static bool check_elections(void *ctx, const struct image_topic *topic)
+{
+    struct election_checker *self = ctx;
+    int at = self->controller->id - 1;
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct image_partition *after = topic->partitions[i];
+        const struct image_partition *before = image_partition_of(self->images[at], &topic->id, i);
+        if (before == NULL || after->leader < 0 || after->leader_epoch == before->leader_epoch) {
+            continue;
+        }
+        int tracked = checker_find_log(self->run->checker, topic->name, i);
+        if (tracked > 0 && after->recovery == IMAGE_RECOVERING &&
+            unclean_count(self->controller) > self->unclean_counts[at] &&
+            after->leader_epoch > self->logs[tracked].reported_epoch) {
+            self->logs[tracked].reported_epoch = after->leader_epoch;
+        }
+        if (after->clean_since_epoch == after->leader_epoch) {
+            check_winner(self, topic->name, before, after);
+        }
+    }
+    return true;
+}
+
+static void check_controller(struct election_checker *self, const struct server *server)
+{
+    struct image **previous = &self->images[server->id - 1];
+    if (server->broker == NULL || server->broker->controller == NULL) {
+        return;
+    }
+    const struct image *image = controller_image(server->broker->controller);
+    if (*previous != NULL && image_offset(*previous) == image_offset(image)) {
+        return;
+    }
+    if (*previous != NULL && controller_active(server->broker->controller)) {
+        self->controller = server;
+        image_each_topic(image, check_elections, self);
+    }
+    image_free(*previous);
+    *previous = image_clone(image);
+    self->unclean_counts[server->id - 1] = unclean_count(server);
+}
+
+/* Returns the length of the prefix that `log` shares with the committed log. */
+static int64_t held_end(const struct committed_log *committed, const struct log *log)
+{
+    int64_t end = log_assigned_end(log);
+    end = end < (int64_t)committed->count ? end : (int64_t)committed->count;
+    while (end > log_start(log) && committed->epochs[end - 1] >= 0 &&
+           log_epoch_at(log, end - 1) != committed->epochs[end - 1]) {
+        end--;
+    }
+    return end;
+}
+
+static struct committed_log *committed_log_of(struct election_checker *self,
+                                              const struct replica *replica)
+{
+    int tracked = checker_find_log(self->run->checker, replica->topic, replica->key.partition);
+    return tracked > 0 && !self->logs[tracked].is_lost ? &self->logs[tracked] : NULL;
+}
+
+/* The simulated operator elects only while all replicas run. The last known leader asks the others
+ * itself, and forgets which have answered once it appends. */
+static bool was_consulted(const struct replica *leader, int32_t id)
+{
+    const struct image_partition *partition = replica_metadata(leader);
+    const struct recovery_peer *peer = leader_recovery_peer(leader, id);
+    return ids_contain(partition->replicas, id) &&
+           (partition->clean_since_epoch == partition->leader_epoch ||
+            (peer != NULL ? peer->state == PEER_KNOWN
+                          : log_assigned_end(leader->log) == leader->epoch_start));
+}
+
+static void check_leader(void *ctx, struct replica *replica)
+{
+    struct election_checker *self = ctx;
+    struct committed_log *committed = committed_log_of(self, replica);
+    if (committed == NULL || !replica->leading || replica_log(replica) == NULL ||
+        replica->leader_epoch < committed->leader_epoch) {
+        return;
+    }
+    int64_t end = held_end(committed, replica->log);
+    /* The other checkers fail on a loss that no controller has reported. */
+    if (end == (int64_t)committed->count || committed->reported_epoch <= committed->epochs[end]) {
+        return;
+    }
+    sim_note(self->run->sim, "%s-%d has lost the committed offsets %lld to %zu", replica->topic,
+             replica->key.partition, (long long)end, committed->count - 1);
+    committed->is_lost = true;
+    self->has_loss = true;
+    for (int i = 0; i < self->run->broker_count; i++) {
+        if (committed->held[i] > end && was_consulted(replica, i + 1)) {
+            report_violation(&self->status,
+                             "avoidable loss: server %d leads %s-%d without the committed offsets "
+                             "%lld to %lld, which server %d had",
+                             replica->leader_id, replica->topic, replica->key.partition,
+                             (long long)end, (long long)committed->held[i] - 1, i + 1);
+        }
+    }
+}
+
+static void note_replica(void *ctx, struct replica *replica)
+{
+    struct committed_log *committed = committed_log_of(ctx, replica);
+    const struct log *log = replica_log(replica);
+    if (committed == NULL) {
+        return;
+    }
+    while (log != NULL && (int64_t)committed->count < replica->high_watermark) {
+        int64_t offset = (int64_t)committed->count;
+        *MEM_PUSH(committed->epochs, committed->count, committed->capacity) =
+            offset >= log_start(log) ? log_epoch_at(log, offset) : -1;
+        committed->leader_epoch = replica->leader_epoch;
+    }
+    committed->held[replica->manager->config.broker_id - 1] =
+        log != NULL ? held_end(committed, log) : 0;
+}
+
+static void visit_replicas(struct election_checker *self,
+                           void (*visit)(void *ctx, struct replica *replica))
+{
+    for (int i = 0; i < self->run->broker_count; i++) {
+        const struct broker *broker = self->run->servers[i].broker;
+        if (broker != NULL && broker->replicas != NULL) {
+            replicas_each(broker->replicas, visit, self);
+        }
+    }
+}
+
+static void check_logs(struct election_checker *self)
+{
+    if (self->run->may_have_lost_records) {
+        visit_replicas(self, check_leader);
+    }
+    for (int i = 0; i < TRACKED_LOGS_MAX; i++) {
+        memset(self->logs[i].held, 0, sizeof self->logs[i].held);
+    }
+    visit_replicas(self, note_replica);
+}
+
+void election_checker_begin(struct simulation *run)
+{
+    run->elections = mem_zalloc(sizeof *run->elections);
+    run->elections->run = run;
+    for (int i = 0; i < TRACKED_LOGS_MAX; i++) {
+        run->elections->logs[i].reported_epoch = -1;
+    }
+}
+
+void election_checker_step(struct simulation *run)
+{
+    struct election_checker *self = run->elections;
+    for (int i = 0; i < run->server_count; i++) {
+        check_controller(self, &run->servers[i]);
+        /* A stopping broker closes its logs before it exits. */
+        self->next_poll_us = run->servers[i].stopping ? 0 : self->next_poll_us;
+    }
+    if (run->status.failed || sim_now_us(run->sim) >= self->next_poll_us) {
+        self->next_poll_us = sim_now_us(run->sim) + POLL_US;
+        check_logs(self);
+    }
+    if (self->has_loss || self->status.failed) {
+        run->status = self->status;
+    }
+}
+
+void election_checker_on_server_exit(struct simulation *run, const struct server *server)
+{
+    check_logs(run->elections);
+    for (int i = 0; i < TRACKED_LOGS_MAX; i++) {
+        run->elections->logs[i].held[server->id - 1] = 0;
+    }
+    image_free(run->elections->images[server->id - 1]);
+    run->elections->images[server->id - 1] = NULL;
+}
+
+bool election_checker_has_loss(const struct simulation *run)
+{
+    return run->elections->has_loss;
+}
+
+static void check_recovered(void *ctx, struct replica *replica)
+{
+    struct election_checker *self = ctx;
+    int32_t id = replica->manager->config.broker_id;
+    const struct replica *leader =
+        replica->leader_id < 0 ? NULL
+                               : server_find_replica(&self->run->servers[replica->leader_id - 1],
+                                                     replica->topic, replica->key.partition);
+    if (leader == NULL || !leader->leading ||
+        (!isr_has(leader, id) && replica_statistics(replica).conflict_offset < 0 &&
+         log_damage_count(leader->log) == 0)) {
+        err_set(&self->pending, "server %d is not in sync with the leader %d of %s-%d", id,
+                replica->leader_id, replica->topic, replica->key.partition);
+    }
+}
+
+static bool has_recovered(void *ctx)
+{
+    struct election_checker *self = ctx;
+    struct simulation *run = self->run;
+    bool is_due = sim_now_us(run->sim) >= self->next_poll_us;
+    checker_step_metadata(run->checker);
+    faults_disk_watch(run);
+    election_checker_step(run);
+    if (!is_due) {
+        return false;
+    }
+    self->pending.text[0] = '\0';
+    visit_replicas(self, check_recovered);
+    for (int i = 0; i < run->server_count; i++) {
+        if (!run->servers[i].ready) {
+            err_set(&self->pending, "server %d is not ready", i + 1);
+        }
+    }
+    return run->status.failed || self->pending.text[0] == '\0';
+}
+
+void election_checker_finish(struct simulation *run)
+{
+    struct election_checker *self = run->elections;
+    if (self->has_loss && !run->status.failed) {
+        run->stats->lossy_elections++;
+        if (!run->recovering) {
+            run->recovering = true;
+            faults_end(run);
+        }
+        if (!sim_run_until(run->sim, has_recovered, self, RECOVERY_TIMEOUT_MS, 0)) {
+            report_violation(&run->status, "liveness violation: after an unavoidable loss, %s",
+                             self->pending.text);
+        }
+    }
+    for (int i = 0; i < TRACKED_LOGS_MAX; i++) {
+        mem_free(self->logs[i].epochs);
+    }
+    for (int i = 0; i < SERVERS_MAX; i++) {
+        image_free(self->images[i]);
+    }
+    mem_free(self);
+}

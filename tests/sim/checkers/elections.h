@@ -1,0 +1,18 @@
+/* Checks unclean elections, and the losses that follow from lost disks and unsynced writes. */
+#ifndef TESTS_SIM_CHECKERS_ELECTIONS_H
+#define TESTS_SIM_CHECKERS_ELECTIONS_H
+
+#include "tests/sim/simulation.h"
+
+void election_checker_begin(struct simulation *run);
+/* Runs after every event, after the other checkers. It withdraws a violation from that event if an
+ * unavoidable loss explains it. */
+void election_checker_step(struct simulation *run);
+/* Call before the server's broker is freed. */
+void election_checker_on_server_exit(struct simulation *run, const struct server *server);
+/* Returns true once a leader lacks committed records, so that the other checks no longer apply. */
+bool election_checker_has_loss(const struct simulation *run);
+/* After such a loss, runs until the cluster has recovered. Frees the checker. */
+void election_checker_finish(struct simulation *run);
+
+#endif

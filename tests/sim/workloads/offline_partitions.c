@@ -1,0 +1,115 @@
+/* The operator of "Offline partitions" in broker/docs/operations.md. Once the faults have ended and
+ * all brokers run, it requests an unclean election for any partition, internal ones included, whose
+ * candidates have all lost their log directory. Every other partition must recover by itself. */
+#include <stdio.h>
+
+#include "broker/server/server_internal.h"
+#include "common/base/mem.h"
+#include "tests/sim/workloads/tiering.h"
+
+enum { TIMEOUT_MS = 3000, THINK_MS = 200, PATIENCE_US = 5000000, UNCLEAN = 1 };
+
+struct operator_workload {
+    struct actor actor;
+    int64_t unhealthy_us; /* When a broker or a log directory was last seen offline. */
+    int in_flight;
+};
+
+static void on_elected(struct call *call, const struct client_result *result)
+{
+    struct operator_workload *self = call->ctx;
+    self->in_flight--;
+    self->actor.simulation->stats->unclean += result->error == ERR_NONE;
+}
+
+static bool has_candidate(const struct image *image, const struct image_partition *partition)
+{
+    struct image_ids ids = partition->elr.count > 0 ? partition->elr : partition->last_known_elr;
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        int32_t id = partition->replicas.ids[i];
+        if (ids_contain(ids, id) &&
+            image_has_directory(image_broker(image, id), &partition->directories[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool elect_if_stuck(void *ctx, const struct image_topic *topic,
+                           const struct image_partition *partition)
+{
+    struct operator_workload *self = ctx;
+    struct simulation *run = self->actor.simulation;
+    int tracked = checker_find_log(run->checker, topic->name, partition->partition);
+    /* Without a loss, only a new replica can seem lost; see the README. */
+    bool is_explained = run->may_have_lost_records || tracked < 0 ||
+                        checker_high_watermark(run->checker, tracked) == 0;
+    if (!is_explained || has_candidate(checker_committed_image(run->checker), partition)) {
+        return true;
+    }
+    sim_note(run->sim, "the operator elects a leader of %s-%d", topic->name, partition->partition);
+    struct call *call = call_new(self->actor.client, WIRE_ELECT_LEADERS, 2, on_elected, self);
+    struct elect_leaders_request *body = call->body;
+    body->election_type = UNCLEAN;
+    body->timeout_ms = TIMEOUT_MS;
+    ALLOC_ITEMS(&call->arena, body->topic_partitions, 1);
+    body->topic_partitions.items[0].topic = wire_str(arena_strdup(&call->arena, topic->name));
+    ALLOC_ITEMS(&call->arena, body->topic_partitions.items[0].partitions, 1);
+    body->topic_partitions.items[0].partitions.items[0] = partition->partition;
+    self->in_flight++;
+    call_send(call, cluster_any(), TIMEOUT_MS, sim_now_us(run->sim));
+    return true;
+}
+
+static bool are_all_brokers_online(const struct simulation *run)
+{
+    for (int i = 0; i < run->broker_count; i++) {
+        const struct server *server = &run->servers[i];
+        const struct image_broker *broker =
+            image_broker(checker_committed_image(run->checker), server->id);
+        if (!server->ready || server->stopping || broker == NULL || broker->fenced ||
+            broker->log_dir_count < server->broker->dir_count) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void step(struct actor *actor)
+{
+    struct operator_workload *self = CONTAINER_OF(actor, struct operator_workload, actor);
+    struct simulation *run = actor->simulation;
+    actor_after(actor, THINK_MS);
+    if (!run->recovering || !are_all_brokers_online(run)) {
+        self->unhealthy_us = sim_now_us(run->sim);
+    } else if (self->in_flight == 0 && sim_now_us(run->sim) - self->unhealthy_us >= PATIENCE_US) {
+        image_each_leaderless(checker_committed_image(run->checker), elect_if_stuck, self);
+    }
+}
+
+static bool finished(struct actor *actor)
+{
+    return CONTAINER_OF(actor, struct operator_workload, actor)->in_flight == 0;
+}
+
+static void describe(struct actor *actor, char *out, size_t size)
+{
+    snprintf(out, size, "%d unclean election(s) are pending",
+             CONTAINER_OF(actor, struct operator_workload, actor)->in_flight);
+}
+
+static void operator_free(struct actor *actor)
+{
+    actor_fini(actor);
+    mem_free(CONTAINER_OF(actor, struct operator_workload, actor));
+}
+
+static const struct actor_ops ops = {
+    .step = step, .finished = finished, .describe = describe, .free = operator_free};
+
+struct actor *offline_partitions_new(struct simulation *run)
+{
+    struct operator_workload *self = mem_zalloc(sizeof *self);
+    actor_init(&self->actor, &ops, run, "operator");
+    return &self->actor;
+}
