@@ -365,7 +365,8 @@ static bool event_limit_reached(const struct simulation *run)
 
 static bool has_ended(const struct simulation *run)
 {
-    return run->status.failed || event_limit_reached(run) || lost_records_end_run(run) || election_checker_has_loss(run);
+    return run->status.failed || event_limit_reached(run) || lost_records_end_run(run) ||
+           election_checker_has_loss(run);
 }
 
 /* Checks the invariants. Runs after every simulated event. */

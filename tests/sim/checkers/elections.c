@@ -38,6 +38,7 @@ struct election_checker {
     int64_t unclean_counts[SERVERS_MAX];
     const struct server *controller; /* The one whose image is being checked. */
     int64_t next_poll_us;
+    int64_t next_recovery_check_us;
     bool has_loss;
     struct err_text pending; /* What has not recovered from the loss yet. */
 };
@@ -236,7 +237,7 @@ void election_checker_step(struct simulation *run)
         /* A stopping broker closes its logs before it exits. */
         self->next_poll_us = run->servers[i].stopping ? 0 : self->next_poll_us;
     }
-    if (run->status.failed || sim_now_us(run->sim) >= self->next_poll_us) {
+    if ((run->status.failed && !self->has_loss) || sim_now_us(run->sim) >= self->next_poll_us) {
         self->next_poll_us = sim_now_us(run->sim) + POLL_US;
         check_logs(self);
     }
@@ -280,13 +281,13 @@ static bool has_recovered(void *ctx)
 {
     struct election_checker *self = ctx;
     struct simulation *run = self->run;
-    bool is_due = sim_now_us(run->sim) >= self->next_poll_us;
     checker_step_metadata(run->checker);
     faults_disk_watch(run);
     election_checker_step(run);
-    if (!is_due) {
+    if (sim_now_us(run->sim) < self->next_recovery_check_us) {
         return false;
     }
+    self->next_recovery_check_us = sim_now_us(run->sim) + POLL_US;
     self->pending.text[0] = '\0';
     visit_replicas(self, check_recovered);
     for (int i = 0; i < run->server_count; i++) {

@@ -1,8 +1,7 @@
 /* ISR invariants: each partition's committed metadata is consistent, and every ISR member has
  * durably stored all committed records.
  *
- * The simulated topics fsync before acknowledging. A server with a failed or wiped disk
- * is exempt until it has caught up. */
+ * A server that has lost a disk or unsynced writes is exempt until it has caught up. */
 #include "tests/sim/checkers/replica_state_internal.h"
 
 static bool contains(struct image_ids ids, int32_t id)
@@ -80,6 +79,9 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
             int at = isr.ids[k] - 1;
             bool lack = s->durable[at][i] < logs[i].high;
             lacks[at] = lacks[at] || lack;
+            /* elections.c checks the winner of an unclean election. */
+            s->lost_data[at] |= lack && run->may_have_lost_records &&
+                                topic->partitions[logs[i].partition]->recovery == IMAGE_RECOVERING;
             if (lack && !is_exempt(s, run, at)) {
                 report_violation(&run->status,
                                  "server %d is in the ISR of %s, but its durable end offset %lld "

@@ -160,7 +160,8 @@ static void check_damage(struct loss_checker *self)
     }
     image_each_topic(checker_committed_image(run->checker), check_topic, self);
     for (int i = 0; i < run->broker_count; i++) {
-        self->disk_failures[i] = sim_disk_failed(run->servers[i].node) + run->servers[i].data_losses;
+        self->disk_failures[i] =
+            sim_disk_failed(run->servers[i].node) + run->servers[i].data_losses;
         self->has_damage &= run->servers[i].ready;
     }
     self->has_ended = self->has_damage && self->objection.text[0] == '\0';

@@ -276,9 +276,7 @@ static struct managed_topic *new_temporary_topic(struct admin *a)
     managed->partitions = 1 + (int32_t)random_below(a->actor.simulation, 3);
     managed->replicas = 1;
     if (a->actor.simulation->broker_count > 1) {
-        /* Avoid replication factor 1 when disks may be wiped. */
-        bool wipes = a->actor.simulation->fault_kinds & (1U << FAULT_WIPE);
-        managed->replicas = (int16_t)(REPLICAS - random_below(a->actor.simulation, wipes ? 2 : 3));
+        managed->replicas = (int16_t)(REPLICAS - random_below(a->actor.simulation, REPLICAS));
     }
     return managed;
 }

@@ -1,8 +1,8 @@
 /* Workload that starts, replaces and cancels partition reassignments (KIP-455), including changes
  * of replication factor. In the recovery phase it waits for them to complete.
  *
- * If disks may be wiped or corrupted, it keeps at least two replicas and never cancels: a damaged
- * broker stays in the ISR for a while and must not become the only replica. */
+ * If disks may be restored or corrupted, it keeps at least two replicas and never cancels: a
+ * damaged broker stays in the ISR for a while and must not become the only replica. */
 #include <stdio.h>
 #include <string.h>
 
@@ -55,7 +55,7 @@ static void on_reassigned(struct call *call, const struct client_result *result)
 
 static bool may_lose(const struct simulation *run)
 {
-    return run->restoring || (run->fault_kinds & (1U << FAULT_WIPE | 1U << FAULT_FLIP));
+    return run->restoring || (run->fault_kinds & (1U << FAULT_FLIP));
 }
 
 /* Shuffles the broker IDs into `ids` and returns how many to use as replicas. */
