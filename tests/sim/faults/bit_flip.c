@@ -292,6 +292,21 @@ void faults_flip_end(struct simulation *run)
     }
 }
 
+/* A partial repair can leave a damaged byte in a range that no longer has its original offset. */
+static bool is_position_listed(const struct flipped_bytes *flip, const struct log *log)
+{
+    for (size_t i = 0; i < log_damage_count(log); i++) {
+        const struct log_damage *range = log_damage_at(log, i);
+        char name[32];
+        snprintf(name, sizeof name, "/%020lld.log", (long long)range->segment_base_offset);
+        if (strstr(flip->path, name) != NULL && flip->at >= range->position &&
+            flip->at < range->position + range->size) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool faults_has_unlisted_damage(const struct server *server, int tracked, const struct log *log)
 {
     const struct simulation *run = server->simulation;
@@ -300,7 +315,8 @@ bool faults_has_unlisted_damage(const struct server *server, int tracked, const 
         const struct log_damage *range = log_damage_from(log, flip->first_offset);
         if (flip->server == server && flip->tracked == tracked &&
             flip->first_offset >= log_local_start(log) &&
-            (range == NULL || range->first_offset >= flip->next_offset) && has_same_bytes(flip)) {
+            (range == NULL || range->first_offset >= flip->next_offset) && has_same_bytes(flip) &&
+            !is_position_listed(flip, log)) {
             return true;
         }
     }
