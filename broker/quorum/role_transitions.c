@@ -212,6 +212,12 @@ void quorum_become_prospective(struct quorum *quorum)
         quorum_become_sole_leader(quorum);
         return;
     }
+    if (quorum->state_file.unreadable && !quorum->voting_enabled) {
+        /* This node cannot win before it knows the other voters' epochs. On a slow link, repeated
+         * pre-votes would cancel every Fetch that asks for them. */
+        quorum_become_unattached(quorum, quorum->election.epoch);
+        return;
+    }
     enter_role(quorum, QUORUM_PROSPECTIVE);
     quorum_reset_ballots(quorum);
     quorum->deadline_ms = election_due_ms(quorum);

@@ -417,6 +417,32 @@ static void no_flipped_bit_changes_the_stored_vote(void **state)
     cluster_destroy(&cluster);
 }
 
+/* Both other voters reject the node's pre-votes: one is ahead, and one has lost its disk. */
+static void voter_with_an_unreadable_state_learns_epochs_over_slow_links(void **state)
+{
+    (void)state;
+    start(950, 3, 0, false, false);
+    commit_batches(2);
+    struct member *damaged = follower();
+    member_crash(damaged, SIM_KILL);
+    commit_batches(2);
+    struct member *ahead = cluster_leader(&cluster);
+    struct member *wiped = cluster_other_voter(&cluster, ahead, damaged);
+    member_crash(ahead, SIM_KILL);
+    member_crash(wiped, SIM_KILL);
+    member_wipe(wiped);
+    sim_disk_put(damaged->node, STATE_FILE, "\0\0\0\0", 4);
+    struct sim_path path = sim_path_of(ahead->node, damaged->node);
+    path.delay_min_us = path.delay_max_us = 200000;
+    sim_path_set(ahead->node, damaged->node, path);
+    member_start(damaged);
+    member_start(wiped);
+    cluster_run(&cluster, NULL, 5000);
+    member_start(ahead);
+    assert_true(cluster_run(&cluster, cluster_has_leader, 30000));
+    cluster_destroy(&cluster);
+}
+
 /* The missing voter might be a candidate that has received the forgotten vote. */
 static void voter_with_an_unreadable_state_waits_for_all_epochs(void **state)
 {
@@ -456,6 +482,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(running_node_finds_latent_damage),
         cmocka_unit_test(sole_voter_without_a_copy_names_the_file_and_the_remedy),
         cmocka_unit_test(no_flipped_bit_changes_the_stored_vote),
+        cmocka_unit_test(voter_with_an_unreadable_state_learns_epochs_over_slow_links),
         cmocka_unit_test(voter_with_an_unreadable_state_waits_for_all_epochs),
     };
     if (argc > 1) {
