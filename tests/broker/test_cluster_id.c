@@ -180,6 +180,10 @@ static void a_random_id_is_durable_before_it_is_visible(void **state)
                      (struct sim_latency){.min_us = 5000000, .max_us = 5000000});
     start(f, 1, "1@host1:9093", NULL);
     start(f, BROKER, "1@host1:9093", NULL);
+    /* Opening the log directory may need syncs too. */
+    for (int i = 0; i < 600 && f->hosts[1].broker->cluster_id[0] == '\0'; i++) {
+        sim_run_for(f->sim, 100);
+    }
     sim_run_for(f->sim, 2000);
     assert_string_not_equal(f->hosts[1].broker->cluster_id, "");
     assert_string_equal(f->hosts[BROKER].broker->cluster_id, "");
