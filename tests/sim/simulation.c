@@ -349,6 +349,7 @@ static void simulation_fini(struct simulation *run)
     tiering_free(run);
     sim_free(run->sim);
     checker_free(run->checker);
+    lost_records_free(run);
     voters_end(run);
     faults_restores_free(run);
     metadata_damage_free(run);

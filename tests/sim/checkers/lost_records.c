@@ -297,6 +297,10 @@ void lost_records_finish(struct simulation *run)
         check_late_replicas(run->losses);
     }
     run->stats->reported_losses += run->losses->has_ended;
+}
+
+void lost_records_free(struct simulation *run)
+{
     mem_free(run->losses->topic);
     mem_free(run->losses);
 }

@@ -11,7 +11,8 @@ void lost_records_step(struct simulation *run);
 bool lost_records_end_run(const struct simulation *run);
 /* Returns true if a broker has listed offsets of the partition as having no intact copy. */
 bool lost_records_are_listed(struct simulation *run, const char *topic, int32_t partition);
-/* Makes the last checks, and frees the checker. */
+/* Makes the last checks. */
 void lost_records_finish(struct simulation *run);
+void lost_records_free(struct simulation *run);
 
 #endif
