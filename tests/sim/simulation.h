@@ -197,7 +197,7 @@ struct flipped_bytes {
     int tracked;          /* The partition, as an index from checker_find_log. */
     int64_t first_offset; /* The damage lies within the offsets [first_offset, next_offset). */
     int64_t next_offset;
-    bool zeroed; /* After a crash, such damage can cost the replica all its later batches. */
+    bool is_lost; /* The file was cut or removed, which may affect other offsets too. */
     char path[256];
     int64_t at;                         /* The file position of the first damaged byte. */
     int stored[FLIP_CONTEXT_MAX_BYTES]; /* That byte and the ones before it, after the damage. */
@@ -402,6 +402,8 @@ void faults_flip_end(struct simulation *run);
 bool faults_has_unlisted_damage(const struct server *server, int tracked, const struct log *log);
 /* Returns true if this server's replica of the log was corrupted on purpose. */
 bool faults_is_corrupted(const struct simulation *run, const struct server *server, int tracked);
+/* Returns true until a cut or removed segment of the server's replica has been repaired. */
+bool faults_has_lost_segment(const struct server *server, int tracked);
 /* Returns true if faults must spare this server, because a broker whose disks were wiped still has
  * to replicate its data. Pass NULL for a fault that affects several servers. */
 bool faults_is_protected(struct simulation *run, const struct server *server);

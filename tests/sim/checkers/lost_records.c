@@ -10,6 +10,8 @@
  * must report the conflict unless the leader has copied them. */
 #include "tests/sim/checkers/lost_records.h"
 
+#include <string.h>
+
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
@@ -24,6 +26,7 @@ struct loss_checker {
     int64_t held_end[SERVERS_MAX][TRACKED_LOGS_MAX];
     uint64_t disk_failures[SERVERS_MAX];
     bool is_listed[TRACKED_LOGS_MAX];
+    struct log_damage missing_start[SERVERS_MAX][TRACKED_LOGS_MAX]; /* as of the previous event */
     bool has_ended;
     bool has_damage;           /* A leader is damaged. */
     struct err_text objection; /* Why the damage is not acceptable yet, or empty. */
@@ -260,6 +263,42 @@ static void check_late_replicas(struct loss_checker *self)
     }
 }
 
+/* If no replica has a log's first segments, the broker warns and starts the log after them. */
+static bool has_lost_start(const struct simulation *run, const struct replica *replica,
+                           const struct log_damage *range)
+{
+    bool is_lost = range->missing && log_local_start(replica->log) == range->next_offset;
+    for (int i = 0; is_lost && i < run->broker_count; i++) {
+        const struct replica *other =
+            find_online(&run->servers[i], replica->topic, replica->key.partition);
+        int64_t intact =
+            other != NULL ? next_intact_offset(other->log, range->first_offset) : INT64_MAX;
+        is_lost = other == NULL || intact >= range->next_offset || intact >= other->high_watermark;
+    }
+    return is_lost;
+}
+
+static void watch_damaged_replica(struct loss_checker *self, const struct flipped_bytes *flip)
+{
+    const struct tracked_log *tracked = checker_log(self->run->checker, flip->tracked);
+    const struct broker *broker = flip->server->broker;
+    const struct image_topic *topic =
+        image_topic_by_name(checker_committed_image(self->run->checker), tracked->topic);
+    /* A broker repairs its logs before it is ready. */
+    const struct replica *replica =
+        broker != NULL && broker->replicas != NULL && topic != NULL
+            ? replicas_find(broker->replicas, &topic->id, tracked->partition)
+            : NULL;
+    replica = replica != NULL && replica_log(replica) != NULL ? replica : NULL;
+    struct log_damage *start = &self->missing_start[flip->server->id - 1][flip->tracked];
+    self->has_ended |= replica != NULL && has_lost_start(self->run, replica, start);
+    *start = (struct log_damage){0};
+    for (size_t i = 0; replica != NULL && i < log_damage_count(replica->log); i++) {
+        const struct log_damage *range = log_damage_at(replica->log, i);
+        *start = range->first_offset <= log_local_start(replica->log) ? *range : *start;
+    }
+}
+
 void lost_records_begin(struct simulation *run)
 {
     run->losses = mem_zalloc(sizeof *run->losses);
@@ -278,6 +317,9 @@ void lost_records_step(struct simulation *run)
         LIST_FOREACH(node, &restored->replicas->recoveries.active) {
             check_restored_leader(self, CONTAINER_OF(node, struct leader_recovery, node));
         }
+    }
+    for (int i = 0; i < run->flip_count; i++) {
+        watch_damaged_replica(self, &run->flips[i]);
     }
     if (!self->has_ended && (run->fault_kinds & (1U << FAULT_FLIP)) &&
         sim_now_us(run->sim) >= self->next_poll_us) {

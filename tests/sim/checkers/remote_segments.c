@@ -309,13 +309,11 @@ struct visit {
     size_t size;
 };
 
-static void check_coverage(void *ctx, struct replica *replica)
+int64_t remote_history_missing_offset(struct simulation *run, const struct replica *replica)
 {
-    const struct visit *visit = ctx;
-    struct simulation *run = visit->run;
     const struct log *log = replica_log(replica);
     if (log == NULL || log_failed(log) || log_local_start(log) == log_start(log)) {
-        return;
+        return -1;
     }
     const char *topic = replica_topic(replica);
     int32_t partition = replica_partition(replica);
@@ -330,7 +328,20 @@ static void check_coverage(void *ctx, struct replica *replica)
         offset = first > offset ? first : offset;
     }
     offset = covered_end(run->tiering->remote, replica, offset, is_tracked ? 0 : COUNTS_DELETED);
-    if (offset < log_local_start(log)) {
+    return offset < log_local_start(log) ? offset : -1;
+}
+
+/* A replica whose first local segment was removed has to restore it after the last fault. */
+static void check_coverage(void *ctx, struct replica *replica)
+{
+    const struct visit *visit = ctx;
+    struct simulation *run = visit->run;
+    const struct log *log = replica_log(replica);
+    const char *topic = replica_topic(replica);
+    int32_t partition = replica_partition(replica);
+    int64_t offset = remote_history_missing_offset(run, replica);
+    if (offset >= 0 &&
+        !faults_has_lost_segment(visit->server, checker_find_log(run->checker, topic, partition))) {
         report_violation(&run->status,
                          "data loss: the local log of %s-%d on server %d starts at offset %lld, "
                          "but no finished remote segment holds offset %lld in epoch %d",

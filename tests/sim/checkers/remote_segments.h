@@ -47,5 +47,7 @@ enum remote_loss {
 };
 
 enum remote_loss remote_history_loss(struct simulation *run, const char *key);
+/* Returns the first offset that the replica has neither locally nor in remote storage, or -1. */
+int64_t remote_history_missing_offset(struct simulation *run, const struct replica *replica);
 
 #endif

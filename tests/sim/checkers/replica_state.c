@@ -573,6 +573,11 @@ int64_t checker_high_watermark(const struct checker *checker, int tracked)
     return checker->logs[tracked].high;
 }
 
+const struct tracked_log *checker_log(const struct checker *checker, int tracked)
+{
+    return &checker->logs[tracked];
+}
+
 bool checker_is_compacted(const struct checker *checker, int tracked)
 {
     return checker->logs[tracked].compacted;

@@ -57,6 +57,7 @@ int64_t checker_committed(const struct checker *checker);
 /* Returns the number of tracked logs. Index 0 is the metadata log. */
 int checker_log_count(const struct checker *checker);
 /* Returns true if the cleaner rewrites the log in this run. */
+const struct tracked_log *checker_log(const struct checker *checker, int tracked);
 bool checker_is_compacted(const struct checker *checker, int tracked);
 /* Returns the latest committed metadata. */
 const struct image *checker_committed_image(const struct checker *checker);

@@ -481,6 +481,15 @@ bool sim_disk_exists(const struct sim_node *node, const char *path)
     return sim_disk_find(&node->disk, path) != NULL;
 }
 
+void sim_disk_write_back(struct sim_node *node, const char *path)
+{
+    struct sim_inode *inode = sim_disk_find(&node->disk, path);
+    if (inode != NULL) {
+        sim_inode_sync(inode, UINT64_MAX);
+        inode->has_atomic_sectors = true;
+    }
+}
+
 void sim_disk_put(struct sim_node *node, const char *path, const void *data, size_t size)
 {
     char name[256];

@@ -127,9 +127,16 @@ void sim_inode_drop(struct sim_inode *inode)
  * because deciding block by block would rarely keep or lose everything. */
 enum outcome { KEEP_ALL, LOSE_ALL, KEEP_PREFIX, MIX, OUTCOMES };
 
-/* Keeps, loses or tears each block (sometimes each sector) of a write independently. */
-static void apply_mixed(struct sim *sim, struct sim_blob *blob, const struct sim_change *change)
+static int64_t torn_size(const struct sim_inode *inode, int64_t size)
 {
+    int64_t kept = sim_between(inode->disk->sim, 0, size);
+    return inode->has_atomic_sectors && size <= SECTOR_BYTES ? size : kept;
+}
+
+/* Keeps, loses or tears each block (sometimes each sector) of a write independently. */
+static void apply_mixed(struct sim *sim, struct sim_inode *inode, const struct sim_change *change)
+{
+    struct sim_blob *blob = &inode->durable;
     int64_t unit = sim_chance(sim, 4) ? SECTOR_BYTES : BLOCK_BYTES;
     int64_t done = 0;
     while (done < change->size) {
@@ -142,7 +149,7 @@ static void apply_mixed(struct sim *sim, struct sim_blob *blob, const struct sim
             blob_write(blob, change->data + done, part, at);
             break;
         case 2:
-            blob_write(blob, change->data + done, sim_between(sim, 0, part), at);
+            blob_write(blob, change->data + done, torn_size(inode, part), at);
             break;
         case 3: /* The file size may reach the disk without the data. */
             if (sim_chance(sim, 4) && at + part > blob->size) {
@@ -164,7 +171,7 @@ static void apply_prefix(struct sim *sim, struct sim_inode *inode)
     }
     const struct sim_change *last = &inode->changes[whole];
     if (!last->truncate) {
-        blob_write(&inode->durable, last->data, sim_between(sim, 0, last->size), last->at);
+        blob_write(&inode->durable, last->data, torn_size(inode, last->size), last->at);
     }
 }
 
@@ -189,7 +196,7 @@ void sim_inode_power_fail(struct sim_inode *inode)
     case OUTCOMES:
         for (size_t i = 0; i < inode->change_count; i++) {
             if (!inode->changes[i].truncate) {
-                apply_mixed(sim, &inode->durable, &inode->changes[i]);
+                apply_mixed(sim, inode, &inode->changes[i]);
             } else if (sim_chance(sim, 2)) {
                 apply(&inode->durable, &inode->changes[i]);
             }

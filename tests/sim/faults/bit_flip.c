@@ -1,5 +1,6 @@
 /* Simulates silent corruption of a partition's .log files: flips a bit anywhere in a committed
- * batch, or zeroes a run of bytes, on running and on stopped brokers, beside all other faults.
+ * batch, zeroes a run of bytes, or cuts or removes the file, on running and on stopped brokers,
+ * beside all other faults.
  *
  * Any replica may be damaged, whatever the state of the others, and some faults hit the same
  * offsets on several. No client may receive a corrupt batch or a gap in its place. After the last
@@ -12,13 +13,14 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
-#include "tests/sim/simulation.h"
+#include "tests/sim/checkers/remote_segments.h"
 
 enum {
     LEADER_PERCENT = 60,
     FLIPS_PER_FAULT_MAX = 3,
     ZEROED_BYTES_MAX = 1500,
-    EPOCH_AT = 12,
+    ZEROED_PERCENT = 30,
+    LOST_SEGMENT_PERCENT = 15,
     ATTEMPT_GAP_MAX_US = 400000,
     SECOND_REPLICA_PERCENT = 10
 };
@@ -54,7 +56,6 @@ struct batch_choice {
     int64_t batch_at;
     int64_t batch_size;
     int64_t run_size; /* The size of this batch and the next one, if that is eligible too. */
-    bool is_last;     /* No batch follows in the file. */
 };
 
 static void consider_file(void *ctx, const char *path, const uint8_t *data, size_t size)
@@ -73,7 +74,6 @@ static void consider_file(void *ctx, const char *path, const uint8_t *data, size
         if (follows_choice) {
             choice->run_size += batch.size;
             choice->flip.next_offset = batch_next_offset(&batch);
-            choice->is_last = false;
         }
         follows_choice = batch.base_offset >= choice->start_offset &&
                          random_below(choice->run, ++choice->seen) == 0;
@@ -84,7 +84,6 @@ static void consider_file(void *ctx, const char *path, const uint8_t *data, size
             choice->batch_at = (int64_t)at;
             choice->batch_size = batch.size;
             choice->run_size = batch.size;
-            choice->is_last = true;
         }
     }
 }
@@ -102,26 +101,64 @@ static bool is_already_damaged(const struct simulation *run, const struct flippe
     return false;
 }
 
-/* Chooses a byte whose change can be detected. Nothing confirms a base offset next to a gap, or the
- * leader epoch of the last batch after a crash. */
-static int64_t choose_byte(struct simulation *run, const struct batch_choice *choice)
+/* A power loss undoes the last 100 ms of commit points, and no broker could then tell damage in
+ * those commits from a torn write. The kernel therefore writes them back before the damage. */
+static void write_back_commit_points(struct server *server, const char *log_dir)
 {
-    int64_t at =
-        random_below(run, random_chance(run, 40) ? BATCH_HEADER_BYTES : choice->batch_size);
-    bool in_offset = at < (int64_t)sizeof(int64_t);
-    bool in_epoch = at >= EPOCH_AT && at < EPOCH_AT + (int64_t)sizeof(int32_t);
-    bool undetectable = (in_offset && (choice->is_last ||
-                                       checker_is_compacted(run->checker, choice->flip.tracked))) ||
-                        (in_epoch && choice->is_last);
-    return undetectable ? BATCH_CRC_START + at : at;
+    char *path = path_join(log_dir, COMMIT_POINTS_FILE);
+    sim_disk_write_back(server->node, path);
+    mem_free(path);
+}
+
+/* Cuts the segment at or in the chosen batch, or removes it with or without its other files. */
+static void lose_segment(struct simulation *run, const struct batch_choice *choice,
+                         const struct log *log)
+{
+    struct flipped_bytes flip = choice->flip;
+    struct sim_node *node = flip.server->node;
+    struct bytes content = {0};
+    int64_t base_offset = 0;
+    enum {
+        CUT_AT_BATCH,
+        CUT_IN_BATCH,
+        REMOVE_FILE,
+        REMOVE_ALL,
+        WAYS
+    } how = (unsigned)random_below(run, WAYS);
+    if (!segment_name_parse(strrchr(flip.path, '/') + 1, ".log", &base_offset)) {
+        return;
+    }
+    flip.is_lost = true;
+    if (how <= CUT_IN_BATCH && sim_disk_get(node, flip.path, &content)) {
+        flip.at =
+            choice->batch_at + (how == CUT_IN_BATCH ? random_below(run, choice->batch_size) : 0);
+        sim_disk_put(node, flip.path, content.data, (size_t)flip.at);
+        (void)sim_disk_evict(node, flip.path);
+        bytes_free(&content);
+    } else {
+        sim_disk_remove(node, flip.path);
+    }
+    for (size_t i = 0; how == REMOVE_ALL && i < segment_file_kind_count; i++) {
+        char *path = segment_path(log->path, base_offset, segment_file_kinds[i].suffix);
+        sim_disk_remove(node, path);
+        mem_free(path);
+    }
+    run->flips[run->flip_count++] = flip;
+    count_fault(run, FAULT_FLIP);
+    sim_note(run->sim, "server %d: lost the bytes from %lld on of %s%s", flip.server->id,
+             (long long)flip.at, flip.path,
+             how == REMOVE_ALL    ? ", and all its files"
+             : how == REMOVE_FILE ? ", and the file"
+                                  : "");
 }
 
 static void damage(struct simulation *run, const struct batch_choice *choice)
 {
     struct flipped_bytes flip = choice->flip;
     struct sim_node *node = flip.server->node;
-    int64_t at = choose_byte(run, choice);
-    bool zeroes = at >= BATCH_CRC_START && flip.zeroed;
+    int64_t at =
+        random_below(run, random_chance(run, 40) ? BATCH_HEADER_BYTES : choice->batch_size);
+    bool zeroes = random_chance(run, ZEROED_PERCENT);
     int64_t size = zeroes ? 1 + random_below(run, ZEROED_BYTES_MAX) : 1;
     size = at + size <= choice->run_size ? size : choice->run_size - at;
     bool evict = random_chance(run, 80);
@@ -167,19 +204,18 @@ static void damage_replica(struct simulation *run, struct server *server,
             like->next_offset < batch.end_offset ? like->next_offset : batch.end_offset;
     }
     batch.flip.server = server;
-    /* Above the checkpoint, recovery takes more than one flipped bit for a torn write. */
-    int64_t checkpointed = replica_log(replica)->entry->checkpointed_high_watermark;
-    batch.flip.zeroed = checkpointed > batch.start_offset && random_chance(run, 40);
-    if (batch.flip.zeroed && checkpointed < batch.end_offset) {
-        batch.end_offset = checkpointed;
-    }
     batch.flip.tracked =
         checker_find_log(run->checker, replica_topic(replica), replica_partition(replica));
     snprintf(path, sizeof path, "%s/%s-%d", server_replica_dir(server, replica),
              replica_topic(replica), replica_partition(replica));
     sim_disk_walk(server->node, path, consider_file, &batch);
     if (batch.seen > 0 && !is_already_damaged(run, &batch.flip)) {
-        damage(run, &batch);
+        write_back_commit_points(server, server_replica_dir(server, replica));
+        if (random_chance(run, LOST_SEGMENT_PERCENT)) {
+            lose_segment(run, &batch, replica_log(replica));
+        } else {
+            damage(run, &batch);
+        }
     }
 }
 
@@ -247,8 +283,55 @@ static bool has_invalid_batch(const struct flipped_bytes *flip)
     return false;
 }
 
+struct file_search {
+    const struct flipped_bytes *flip;
+    bool counts_listed;
+    bool lacks_bytes;
+};
+
+static void compare_file_sizes(void *ctx, struct replica *replica)
+{
+    struct file_search *search = ctx;
+    const struct server *server = search->flip->server;
+    const struct log *log = replica_log(replica);
+    if (checker_find_log(server->simulation->checker, replica_topic(replica),
+                         replica_partition(replica)) != search->flip->tracked) {
+        return;
+    }
+    search->lacks_bytes = log == NULL || (search->counts_listed && log_damage_count(log) > 0) ||
+                          (server->simulation->tiering != NULL &&
+                           remote_history_missing_offset(server->simulation, replica) >= 0);
+    for (size_t i = 0; log != NULL && i < log->segment_count; i++) {
+        const struct segment *segment = log->segments[i];
+        const uint8_t *data = NULL;
+        size_t size = 0;
+        char *path = segment_path(log->path, segment->base_offset, ".log");
+        (void)sim_disk_peek(server->node, path, &data, &size);
+        const struct log_damage *range = log_damage_from(log, segment->base_offset);
+        search->lacks_bytes |=
+            (int64_t)size < segment->written &&
+            (range == NULL || range->segment_base_offset != segment->base_offset);
+        mem_free(path);
+    }
+}
+
+/* A repair may put lost batches into another file. Once the log matches its files and lists no
+ * damage, the comparison of the replicas shows whether it has overlooked the loss. */
+static bool lacks_bytes(const struct flipped_bytes *flip, bool counts_listed)
+{
+    struct file_search search = {flip, counts_listed,
+                                 !flip->server->ready || flip->server->stopping};
+    if (!search.lacks_bytes) {
+        replicas_each(flip->server->broker->replicas, compare_file_sizes, &search);
+    }
+    return search.lacks_bytes;
+}
+
 static bool has_same_bytes(const struct flipped_bytes *flip)
 {
+    if (flip->is_lost) {
+        return lacks_bytes(flip, false);
+    }
     for (int i = 0; i < flip->stored_count; i++) {
         if (sim_disk_stored_byte(flip->server->node, flip->path, flip->at - i) != flip->stored[i]) {
             return false;
@@ -268,7 +351,8 @@ static bool remains(const struct flipped_bytes *flip)
         sim_disk_exists(flip->server->node, renamed)) {
         return true;
     }
-    return has_same_bytes(flip) || has_invalid_batch(flip);
+    return (flip->is_lost ? lacks_bytes(flip, true) : has_same_bytes(flip)) ||
+           has_invalid_batch(flip);
 }
 
 bool faults_flip_resolved(struct simulation *run)
@@ -287,6 +371,10 @@ bool faults_flip_resolved(struct simulation *run)
 void faults_flip_end(struct simulation *run)
 {
     run->flips_ended_us = sim_now_us(run->sim);
+    for (int i = 0; i < run->flip_count;
+         i++) { /* A process may have died before a repair's sync. */
+        sim_disk_write_back(run->flips[i].server->node, run->flips[i].path);
+    }
     for (int i = 0; run->flip_count > 0 && i < run->broker_count; i++) {
         server_speed_up_scrubber(&run->servers[i]);
     }
@@ -317,6 +405,17 @@ bool faults_has_unlisted_damage(const struct server *server, int tracked, const 
             flip->first_offset >= log_local_start(log) &&
             (range == NULL || range->first_offset >= flip->next_offset) && has_same_bytes(flip) &&
             !is_position_listed(flip, log)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool faults_has_lost_segment(const struct server *server, int tracked)
+{
+    for (int i = 0; i < server->simulation->flip_count; i++) {
+        const struct flipped_bytes *flip = &server->simulation->flips[i];
+        if (flip->is_lost && flip->server == server && flip->tracked == tracked) {
             return true;
         }
     }

@@ -10,6 +10,8 @@
 
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "broker/log/format/format.h"
+#include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/faults/object_store.h"
 
 /* RACK_SINCE is the first Fetch version that carries the consumer's rack (KIP-392). */
@@ -365,6 +367,12 @@ static void check_offset(struct consumer *consumer,
             status_of(consumer),
             "ListOffsets for %s returned latest offset %lld, below the earlier high watermark %lld",
             name, (long long)found->offset, (long long)max_high);
+    }
+    char topic[LOG_NAME_MAX];
+    int32_t partition = 0;
+    if (partition_name_parse(name, topic, sizeof topic, &partition) &&
+        lost_records_are_listed(consumer->actor.simulation, topic, partition)) {
+        return; /* Only intact records match a timestamp. */
     }
     bool early = found->offset < 0 || found->timestamp < consumer->lookup_timestamp;
     if (consumer->lookup_timestamp >= 0 && (early || found->offset > seen->offset)) {
