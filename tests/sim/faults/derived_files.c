@@ -2,8 +2,7 @@
  * running and on stopped servers.
  *
  * Such damage must have no visible effect, so no checker allows for it, and no server is protected
- * from it. A file and its checksum or copy are not both damaged, and a tiered log keeps the
- * producer snapshot at its first segment. */
+ * from it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -13,22 +12,28 @@
 
 enum { PATH_BYTES = 256, ON_EXIT_PERCENT = 60, FILES_PER_FAULT_MAX = 6 };
 
-enum partner { NO_PARTNER, HAS_COPY, HAS_CHECKSUM };
+enum partner { NO_PARTNER, HAS_COPY, HAS_CHECKSUM, CONFIRMS_BATCHES };
 
 static const struct file_kind {
     const char *suffix;
     enum partner partner;
+    bool is_essential; /* Nothing else has the content of the file and its copy. */
 } kinds[] = {
-    {".index", NO_PARTNER},
-    {".timeindex", NO_PARTNER},
-    {".txnindex", HAS_CHECKSUM},
-    {".snapshot", NO_PARTNER},
-    {"/leader-epoch-checkpoint", HAS_COPY},
-    {"-offset-checkpoint", HAS_COPY},
-    {"/partition.metadata", HAS_COPY},
-    {"/meta.properties", HAS_COPY},
-    {"/.barnabas-segments", NO_PARTNER},
-    {"/.kafka_cleanshutdown", NO_PARTNER},
+    {".index", NO_PARTNER, false},
+    {".timeindex", NO_PARTNER, false},
+    {".txnindex", HAS_CHECKSUM, false},
+    {".snapshot", NO_PARTNER, false},
+    {"/leader-epoch-checkpoint", HAS_COPY, false},
+    {"/replication-offset-checkpoint", HAS_COPY, true},
+    {"/log-start-offset-checkpoint", HAS_COPY, true},
+    {"/recovery-point-offset-checkpoint", HAS_COPY, false},
+    {"/cleaner-offset-checkpoint", HAS_COPY, false},
+    {"/partition.metadata", HAS_COPY, false},
+    {"/meta.properties", HAS_COPY, true},
+    {".gaps.deleted", CONFIRMS_BATCHES, false},
+    {"/.barnabas-commits", CONFIRMS_BATCHES, false},
+    {"/.barnabas-segments", NO_PARTNER, false},
+    {"/.kafka_cleanshutdown", NO_PARTNER, false},
 };
 
 struct choice {
@@ -72,14 +77,15 @@ static bool equals_copy(const struct server *server, const char *path, const cha
 /* Changes `path` to that of the partner if this file's partner is the one to damage. Returns false
  * if the pair must be spared.
  *
- * The seed and the path decide which of the two is damaged, so it is always the same one. A power
- * failure could otherwise undo a repair and bring back damage in the other. */
-static bool choose_of_pair(const struct server *server, enum partner partner, char *path)
+ * The seed and the path decide between the file, its partner and both. A damaged file keeps the
+ * header of its copy, because a file without one counts as Kafka's or as edited by hand. */
+static bool choose_of_pair(const struct server *server, const struct file_kind *kind, char *path)
 {
+    enum partner partner = kind->partner;
     char other[PATH_BYTES + 8];
     size_t length = strlen(path);
-    if (partner == NO_PARTNER) {
-        return true;
+    if (partner == NO_PARTNER || partner == CONFIRMS_BATCHES) {
+        return partner == NO_PARTNER || !(server->simulation->fault_kinds & (1U << FAULT_FLIP));
     }
     if (partner == HAS_COPY) {
         snprintf(other, sizeof other, "%s.tmp", path);
@@ -90,8 +96,15 @@ static bool choose_of_pair(const struct server *server, enum partner partner, ch
                             : !sim_disk_exists(server->node, other)) {
         return false;
     }
-    if ((server->simulation->seed / 2 + strlen(strrchr(path, '/'))) % 4 == 0) {
+    uint64_t target = (server->simulation->seed / 2 + strlen(strrchr(path, '/'))) % 4;
+    const uint8_t *data = NULL;
+    size_t size = 0;
+    if (target == 0) {
         memcpy(path, other, strlen(other) + 1);
+    } else if (target == 1 && !kind->is_essential &&
+               sim_disk_peek(server->node, other, &data, &size) && size > 0) {
+        (void)sim_disk_flip(server->node, other, (int64_t)size - 1, 0x41);
+        sim_note(server->simulation->sim, "server %d: damaged %s", server->id, other);
     }
     return true;
 }
@@ -129,7 +142,7 @@ void faults_damage_derived_files(struct server *server)
         struct choice choice = {.run = run,
                                 .kind = &kinds[random_below(run, sizeof kinds / sizeof *kinds)]};
         sim_disk_walk(server->node, "/data", consider_file, &choice);
-        if (choice.seen > 0 && choose_of_pair(server, choice.kind->partner, choice.path)) {
+        if (choice.seen > 0 && choose_of_pair(server, choice.kind, choice.path)) {
             damage_file(server, choice.path);
         }
     }
