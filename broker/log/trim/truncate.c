@@ -41,6 +41,7 @@ struct truncate_task {
     int64_t log_start_offset;
     int64_t start_offset;
     int64_t *kept_bases; /* base offsets of the remaining segments */
+    int64_t *kept_sizes; /* their sizes in bytes, or 0 if they are about to be deleted */
     size_t kept_count;
     size_t kept_capacity;
     /* The state of the log after the truncation, filled in by the worker thread. */
@@ -66,6 +67,7 @@ static void truncate_release(struct task *task)
     mem_free(t->bases);
     mem_free(t->set_aside);
     mem_free(t->kept_bases);
+    mem_free(t->kept_sizes);
     index_free(&t->summary.index);
     env_file_unref(t->file);
     producers_free(&t->producers);
@@ -207,6 +209,31 @@ static enum err save_replayed_txns(struct truncate_task *t, struct env_fs *fs, i
     return e;
 }
 
+/* A replay would take a segment that another program has cut or removed for a complete one. With
+ * its old size, the file ends in zeros, which the replay recognizes as damage. */
+static enum err restore_file_sizes(struct truncate_task *t, struct env_fs *fs)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < t->kept_count; i++) {
+        struct env_file *file = NULL;
+        int64_t expected = i + 1 < t->kept_count ? t->kept_sizes[i] : t->summary.size;
+        int64_t size = 0;
+        if (expected == 0) {
+            continue;
+        }
+        e = segment_open_file(fs, t->task.path, t->kept_bases[i], ".log",
+                              ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &t->task.text);
+        e = e == ERR_NONE ? env_fs_size(fs, file, &size, &t->task.text) : e;
+        if (e == ERR_NONE && size < expected) {
+            e = env_fs_write(fs, file, &(struct env_iov){(const uint8_t *)"", 1}, 1, expected - 1,
+                             &t->task.text);
+            e = e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+        }
+        env_file_unref(file);
+    }
+    return e;
+}
+
 static enum err rebuild_producers(struct truncate_task *t, struct env_fs *fs)
 {
     /* A producer snapshot from before the first segment is unusable, because some of the batches to
@@ -272,7 +299,8 @@ static void truncate_run(struct task *task, struct env_fs *fs)
         e = truncate_segment(t, fs);
     }
     if (e == ERR_NONE && t->rebuild_producers) {
-        e = rebuild_producers(t, fs);
+        e = restore_file_sizes(t, fs);
+        e = e == ERR_NONE ? rebuild_producers(t, fs) : e;
     }
     task->error = e;
 }
@@ -449,12 +477,15 @@ static void truncate_submit(struct log *log)
             log->truncation->snapshot != NULL ? buf_ref(log->truncation->snapshot) : NULL;
     }
     int64_t keep = -1;
+    task->kept_sizes = mem_array(log->segment_count + 1, sizeof *task->kept_sizes);
     for (size_t i = 0; i < log->segment_count; i++) {
         int64_t base = log->segments[i]->base_offset;
         if (log->truncation->state == TRUNCATION_FULL || base >= log->truncation->offset) {
             *MEM_PUSH(task->bases, task->base_count, task->base_capacity) = base;
         } else {
             *MEM_PUSH(task->kept_bases, task->kept_count, task->kept_capacity) = base;
+            task->kept_sizes[i] =
+                log->segments[i]->end_offset > log->local_start ? log->segments[i]->written : 0;
             keep = base;
         }
     }

@@ -282,6 +282,22 @@ static void test_lost_bytes(void **state)
     }
 }
 
+/* The truncation replays the producer state from a file that has been removed meanwhile. */
+static void test_truncation_in_removed_segment(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    for (int i = 0; i < 6; i++) {
+        append(fx, 20, 1);
+    }
+    assert_true(fixture_run(fx, 1000));
+    sim_disk_remove(fx->node, segment_of_batch(BATCHES - 1).text);
+    fixture_truncate(fx, (BATCHES - 1) * RECORDS);
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(repair_with(fx, BATCHES - PER_SEGMENT, BATCHES - 1), ERR_NONE);
+    check_restored(fx);
+}
+
 static void test_unreadable_sector(void **state)
 {
     (void)state;
@@ -831,6 +847,7 @@ int main(void)
         cmocka_unit_test(test_base_offset_flip_after_damage),
         cmocka_unit_test(test_base_offset_flip_before_damage),
         cmocka_unit_test(test_lost_bytes),
+        cmocka_unit_test(test_truncation_in_removed_segment),
         cmocka_unit_test(test_zeroed_batch_above_checkpoints),
         cmocka_unit_test(test_torn_commit_is_not_damage),
         cmocka_unit_test(test_plausible_epoch_flip_after_crash),
