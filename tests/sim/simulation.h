@@ -267,6 +267,7 @@ struct simulation {
     int flip_count;
     int64_t flips_ended_us;
     bool always_damages;
+    bool loses_segments;
     struct loss_checker *losses;
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
@@ -286,15 +287,16 @@ struct simulation_result {
 };
 struct simulation_options {
     uint64_t seed;
-    uint64_t max_events;                       /* Stop after this many events; 0 for never. */
-    uint64_t servers;                          /* Cluster size; 0 picks one at random. */
-    bool transactions;                         /* Run transactions with every seed. */
-    bool share_groups;                         /* Run a share group with every seed. */
-    bool tiering;                              /* Use tiered storage with every seed. */
-    bool dir_moves;                            /* Move replicas with every seed. */
-    bool full_follower;                        /* The only fault is one full disk. */
-    bool hung_disk;                            /* The only fault is a hung or slow disk. */
-    bool damage;                               /* Damage batches with every seed. */
+    uint64_t max_events; /* Stop after this many events; 0 for never. */
+    uint64_t servers;    /* Cluster size; 0 picks one at random. */
+    bool transactions;   /* Run transactions with every seed. */
+    bool share_groups;   /* Run a share group with every seed. */
+    bool tiering;        /* Use tiered storage with every seed. */
+    bool dir_moves;      /* Move replicas with every seed. */
+    bool full_follower;  /* The only fault is one full disk. */
+    bool hung_disk;      /* The only fault is a hung or slow disk. */
+    bool damage;         /* Damage batches with every seed. */
+    bool lost_segments;
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */
