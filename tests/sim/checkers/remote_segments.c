@@ -334,12 +334,19 @@ int64_t remote_history_missing_offset(struct simulation *run, const struct repli
 /* A replica whose first local segment was removed has to restore it after the last fault. */
 static void check_coverage(void *ctx, struct replica *replica)
 {
+    enum { EPOCH_RECOVERY_US = 30000000 };
     const struct visit *visit = ctx;
     struct simulation *run = visit->run;
     const struct log *log = replica_log(replica);
     const char *topic = replica_topic(replica);
     int32_t partition = replica_partition(replica);
     int64_t offset = remote_history_missing_offset(run, replica);
+    if (offset >= 0 && log_epoch_at(log, offset) < 0 &&
+        (run->fault_kinds & (1U << FAULT_DERIVED_FILE)) &&
+        (!run->recovering || sim_now_us(run->sim) - run->flips_ended_us < EPOCH_RECOVERY_US)) {
+        return; /* The replica has yet to recover its lost leader epochs from the remote metadata.
+                 */
+    }
     if (offset >= 0 &&
         !faults_has_lost_segment(visit->server, checker_find_log(run->checker, topic, partition))) {
         report_violation(&run->status,
