@@ -273,6 +273,31 @@ static enum err rewrite_txn_indexes(const struct replay_log *log, const struct t
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
+/* A replay across a damaged commit marker attributes the committed records to the producer's next
+ * abort marker, and that entry can reach a .txnindex. Before the next snapshot makes the indexes
+ * trusted, only those with aborted transactions are rewritten, so the others are removed here. */
+static enum err remove_stale_txn_indexes(const struct replay_log *log, int64_t snapshot,
+                                         const struct txns *aborted)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < log->base_count; i++) {
+        int64_t base = log->bases[i];
+        int64_t end = segment_end(log, i, log->end_offset);
+        if (end <= snapshot || txns_count_below(aborted, end) > txns_count_below(aborted, base)) {
+            continue;
+        }
+        struct txns listed = {0};
+        bool verified = false;
+        if (txns_read(log->fs, log->path, base, end, &listed, &verified, NULL) != ERR_NONE ||
+            listed.count > 0) {
+            e = txns_write_or_remove(log->fs, log->path, base, &(struct bytes){0}, log->text);
+            e = e == ERR_NONE ? env_fs_sync_dir(log->fs, log->path, log->text) : e;
+        }
+        txns_free(&listed);
+    }
+    return e;
+}
+
 enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *path,
                            int64_t snapshot, const int64_t *bases, size_t base_count, bool txns,
                            int64_t log_start_offset, int64_t start_offset, int64_t end_offset,
@@ -297,6 +322,9 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
         e = advance_to_segment(&log, p, &(int64_t){bases[0]}, 0, end_offset);
     } else if (e == ERR_NONE) {
         e = replay_from(&log, p, snapshot >= 0 ? snapshot : start_offset, end_offset);
+    }
+    if (e == ERR_NONE && txns && !p->damage.found) {
+        e = remove_stale_txn_indexes(&log, snapshot, &p->aborted);
     }
     if (e == ERR_NONE && rebuilt != NULL) {
         e = rewrite_txn_indexes(&log, &p->aborted, states, rebuilt);

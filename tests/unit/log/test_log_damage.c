@@ -808,6 +808,57 @@ static void test_damaged_abort_marker_and_index(void **state)
     fixture_free(fx);
 }
 
+static void check_commit_marker_repair(bool rolls, bool aborts_data, enum restart after_repair)
+{
+    const enum txn_kind kinds[] = {TXN_DATA, TXN_COMMIT, aborts_data ? TXN_DATA : TXN_ABORT,
+                                   TXN_ABORT};
+    struct log_fixture *fx = fixture_new(1);
+    struct bytes content = {0};
+    struct batch first;
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    for (size_t i = 0; i < 4; i++) {
+        assert_int_equal(txn_append(fx->log, 7, kinds[i], env_wall_ms(fx->env)), ERR_NONE);
+    }
+    assert_true(fixture_wait_durable(fx));
+    stop(fx, CRASH);
+    assert_true(sim_disk_get(fx->node, file_of(0, ".log").text, &content));
+    assert_int_equal(batch_parse(content.data, content.size, &first, NULL), ERR_NONE);
+    assert_true(sim_disk_flip(fx->node, file_of(0, ".log").text, first.size + IN_RECORDS, 1));
+    start(fx, CRASH);
+    if (rolls) {
+        log_roll(fx->log);
+    }
+    stop(fx, CLEAN_RESTART); /* The .txnindex now lists offset 0 as aborted. */
+    start(fx, CLEAN_RESTART);
+    assert_true(fixture_run(fx, 2000));
+    log_repair(fx->log, 1, content.data + first.size, content.size - first.size, on_repaired, fx);
+    assert_int_equal(await_repair(fx), ERR_NONE);
+    stop(fx, after_repair);
+    start(fx, after_repair);
+    for (int restarts = 0; restarts < 2; restarts++) {
+        assert_true(fixture_run(fx, 2000));
+        assert_int_equal(log_last_stable_offset(fx->log, 4), 4);
+        assert_int_equal(log_each_aborted_txn(fx->log, 0, 1, NULL, NULL), 0);
+        assert_int_equal(log_each_aborted_txn(fx->log, 2, 4, NULL, NULL), aborts_data);
+        stop(fx, CLEAN_RESTART);
+        start(fx, CLEAN_RESTART);
+    }
+    bytes_free(&content);
+    fixture_free(fx);
+}
+
+/* An abort marker covers only the records after its producer's previous marker (KIP-98). */
+static void test_damaged_commit_marker(void **state)
+{
+    (void)state;
+    for (enum restart how = 0; how < RESTARTS; how++) {
+        for (int i = 0; i < 4; i++) {
+            check_commit_marker_repair(i % 2 == 0, i >= 2, how);
+        }
+    }
+}
+
 /* OUT_OF_ORDER_SEQUENCE_NUMBER tells a producer that records are lost (KIP-98). */
 static void test_damaged_last_batch_of_producer(void **state)
 {
@@ -868,6 +919,7 @@ int main(void)
         cmocka_unit_test(test_damaged_abort_marker),
         cmocka_unit_test(test_repair_from_less_compacted_replica),
         cmocka_unit_test(test_damaged_abort_marker_and_index),
+        cmocka_unit_test(test_damaged_commit_marker),
         cmocka_unit_test(test_damaged_last_batch_of_producer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
