@@ -97,8 +97,8 @@ void replica_clamp_high_watermark(struct replica *replica)
     if (replica->high_watermark > end) {
         replica->high_watermark = end;
     }
-    if (replica->high_watermark < log_local_start(replica->log)) {
-        replica->high_watermark = log_local_start(replica->log);
+    if (replica->high_watermark < log_start(replica->log)) {
+        replica->high_watermark = log_start(replica->log);
     }
 }
 

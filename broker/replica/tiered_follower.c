@@ -51,6 +51,7 @@ static void restart_log(struct probe *probe)
                      (long long)probe->state.end_offset - 1,
                      (long long)log_assigned_end(replica->log));
     log_restart_from_remote(replica->log, probe->start_offset, &probe->state);
+    replica->high_watermark = log_local_start(replica->log); /* Remote records are committed. */
     replica_clamp_high_watermark(replica);
     replica->following->failures = 0;
     fetcher_mark_changed(replica);
