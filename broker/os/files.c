@@ -294,6 +294,11 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
     int64_t now_us = os_monotonic_us();
     bool is_cached = at == 0 || (at == f->written_end && now_us - f->written_us < JUST_WRITTEN_US);
     struct os_page_loads *loads = is_cached ? NULL : os_page_load_begin(file, at - 1, 1);
+    if (loads == NULL && at > 0 && lseek(f->fd, 0, SEEK_END) < at) {
+        /* If another program has cut the file, this write puts zeros in place of validated bytes.
+         */
+        loads = os_page_load_assume(file);
+    }
     enum err e = ERR_NONE;
     int i = 0;
     while (e == ERR_NONE && i < iov_count) {

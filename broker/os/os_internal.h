@@ -228,6 +228,8 @@ bool os_file_stayed_cached(const struct env_file *file, int64_t at, size_t size,
  * NULL if the range is cached, and the second accepts NULL. */
 struct os_page_loads *os_page_load_begin(const struct env_file *file, int64_t at, size_t size);
 void os_page_load_end(struct os_page_loads *loads);
+/* Like os_page_load_begin, whatever is cached. */
+struct os_page_loads *os_page_load_assume(const struct env_file *file);
 
 /* Switches `fd` to O_DIRECT if possible. Free the result with mem_free(). */
 struct os_direct_reader *os_direct_reader_new(int fd);

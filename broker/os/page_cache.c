@@ -79,9 +79,12 @@ bool os_file_resident(const struct env_file *file, int64_t at, size_t size)
 
 struct os_page_loads *os_page_load_begin(const struct env_file *file, int64_t at, size_t size)
 {
-    if (size == 0 || is_resident(os_file_fd(file), at, size, true)) {
-        return NULL;
-    }
+    return size == 0 || is_resident(os_file_fd(file), at, size, true) ? NULL
+                                                                      : os_page_load_assume(file);
+}
+
+struct os_page_loads *os_page_load_assume(const struct env_file *file)
+{
     struct os_page_loads *loads = os_file_page_loads(file);
     atomic_fetch_add(&loads->running, 1);
     return loads;

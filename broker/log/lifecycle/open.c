@@ -51,8 +51,9 @@ static void apply_load(struct log *log, struct load *load)
     log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
     producers_swap(log_edit_producers(log), &load->producers);
     log->producers_loaded = true;
-    /* Unlike in Kafka, the local log start offset is no lower bound: the segments below it may have been lost before they were committed. */
-int64_t high_watermark = load->high_watermark > log->start ? load->high_watermark : log->start;
+    /* Unlike in Kafka, the local log start offset is no lower bound: the segments below it may have
+     * been lost before they were committed. */
+    int64_t high_watermark = load->high_watermark > log->start ? load->high_watermark : log->start;
     log->recovered_high_watermark = high_watermark < log->assigned ? high_watermark : log->assigned;
     log->high_watermark = log->recovered_high_watermark;
     producers_on_high_watermark(log_edit_producers(log), log->high_watermark);

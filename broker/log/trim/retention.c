@@ -199,8 +199,9 @@ static void delete_below_start(struct log *log)
 {
     if (below_start(log, 0)) {
         /* Only the high watermark shows that a tiered log's deleted records were committed. */
-log_activate(log)->retention.checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_START | (log->config->tiered ? CHECKPOINT_HIGH_WATERMARK : 0));
-/* Segment deletion normally starts after the log start offset is checkpointed. Schedule it
+        log_activate(log)->retention.checkpoint = dir_request_checkpoint(
+            log->dir, CHECKPOINT_START | (log->config->tiered ? CHECKPOINT_HIGH_WATERMARK : 0));
+        /* Segment deletion normally starts after the log start offset is checkpointed. Schedule it
          * now too, because on a full disk it runs without the checkpoint. */
         write_queue_schedule(log);
     }

@@ -60,6 +60,9 @@ void sim_inode_write(struct sim_inode *inode, const uint8_t *data, int64_t size,
     if (size == 0) {
         return;
     }
+    if (at > inode->seen.size) {
+        inode->evicted_end = at + 1; /* A hole counts as loaded, as in broker/os/files.c. */
+    }
     sim_inode_load(inode, at - at % BLOCK_BYTES);
     if (at <= inode->unreadable_at && at + size > inode->unreadable_at) {
         inode->unreadable_at = at + size;

@@ -691,22 +691,22 @@ static void test_append_and_truncate_during_restart(void **state)
 
 static void test_lost_first_segment_commits_nothing(void **state)
 {
-(void)state;
-struct log_fixture *fx = open_filled(3);
-log_set_high_watermark(fx->log, 1);
-reopen(fx);
-fixture_crash(fx, SIM_POWER);
-sim_disk_remove(fx->node, file_of(0, ".log"));
-fixture_restart(fx);
-assert_true(fixture_open(fx));
-assert_int_equal(log_recovered_high_watermark(fx->log), 1);
-fixture_free(fx);
+    (void)state;
+    struct log_fixture *fx = open_filled(3);
+    log_set_high_watermark(fx->log, 1);
+    reopen(fx);
+    fixture_crash(fx, SIM_POWER);
+    sim_disk_remove(fx->node, file_of(0, ".log"));
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_int_equal(log_recovered_high_watermark(fx->log), 1);
+    fixture_free(fx);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-cmocka_unit_test(test_lost_first_segment_commits_nothing),
+        cmocka_unit_test(test_lost_first_segment_commits_nothing),
         cmocka_unit_test(test_local_retention_deletes_only_remote_segments),
         cmocka_unit_test(test_local_retention_stops_at_the_high_watermark_and_its_limits),
         cmocka_unit_test(test_expired_active_segment_is_rolled),

@@ -246,6 +246,12 @@ static void test_any_load_ends_trust(void **state)
     assert_int_equal(env_fs_write(fs, file, &iov, 1, FROM + SIZE, NULL), ERR_NONE);
     assert_true(os_file_resident(file, SIZE, FROM));
     assert_false(os_file_stayed_cached(file, SIZE, FROM, before_ms));
+
+    /* An append to a file that another program has cut leaves zeros in a cached page. */
+    loads->last_ms = 0;
+    assert_int_equal(truncate(path, FROM + SIZE), 0);
+    assert_int_equal(env_fs_write(fs, file, &iov, 1, FROM + SIZE + 1, NULL), ERR_NONE);
+    assert_true(loads->last_ms >= before_ms);
     close_file();
 }
 
