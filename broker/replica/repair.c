@@ -46,9 +46,11 @@ struct repair {
     bool repeat;         /* Another round is due soon after this one. */
     int64_t range_start; /* The attempt concerns the damage from this offset on. */
     int64_t offset;      /* The first offset that the replicas are being asked for. */
-    int32_t source;      /* The number of replicas that have been asked for `offset`. */
-    int64_t resume_at;   /* The lowest offset at which one of them is intact again. */
-    bool unanswered;     /* A replica that may have a copy did not respond. */
+    int32_t *asked;      /* The replicas that have been asked for `offset`. */
+    size_t asked_count;
+    size_t asked_capacity;
+    int64_t resume_at; /* The lowest offset at which one of them is intact again. */
+    bool unanswered;   /* A replica that may have a copy did not respond. */
     int64_t unanswered_since_ms;
     int32_t compacted_source; /* A replica that has the range, but has compacted too far, or -1. */
     bool needs_copy;
@@ -254,7 +256,7 @@ static void on_repaired(void *ctx, enum err error, const struct err_text *text)
         on_patched(repair);
         return;
     }
-    if (repair->source > 0 || repair->asked_remote) {
+    if (repair->asked_count > 0 || repair->asked_remote) {
         repair->is_stored_elsewhere = true;
         note_reason(repair, true, text->text);
     }
@@ -398,17 +400,19 @@ static void read_remote(struct repair *repair)
     slice_unref(read.batches);
 }
 
-/* Returns the `number`th replica to ask, counting from 0, or -1. The leader comes first, and fenced
- * brokers last, because a request to them may take until its timeout. */
-static int32_t source_at(const struct replica *replica, int32_t number)
+/* Returns the next replica to ask, or -1. The leader comes first, and fenced brokers last, because
+ * a request to them may take until its timeout. That order can change between two requests. */
+static int32_t next_source(const struct repair *repair)
 {
+    const struct replica *replica = repair->replica;
+    struct image_ids asked = {repair->asked, (int32_t)repair->asked_count};
     const struct replica_manager *manager = replica->manager;
     for (int rank = 0; manager->config.rpc != NULL && rank < 3; rank++) {
         for (int32_t i = 0; i < replica->replica_count; i++) {
             int32_t id = replica->replica_ids[i];
             const struct image_broker *broker = replicas_broker(manager, id);
             int id_rank = broker == NULL || broker->fenced ? 2 : id == replica->leader_id ? 0 : 1;
-            if (id != manager->config.broker_id && id_rank == rank && number-- == 0) {
+            if (id != manager->config.broker_id && id_rank == rank && !ids_contain(asked, id)) {
                 return id;
             }
         }
@@ -423,7 +427,7 @@ static void ask_next_source(struct repair *repair)
         start_range(repair, repair->range_start); /* A truncation or an operator has removed it. */
         return;
     }
-    int32_t broker_id = source_at(repair->replica, repair->source);
+    int32_t broker_id = next_source(repair);
     if (broker_id < 0 && repair->replica->tiered != NULL && !repair->asked_remote) {
         repair->asked_remote = true;
         repair->remote_until_ms = env_now_ms(repair->replica->manager->env) + FETCH_TIMEOUT_MS;
@@ -434,14 +438,14 @@ static void ask_next_source(struct repair *repair)
         repair->asked_remote = false;
         repair->offset = repair->resume_at;
         repair->resume_at = INT64_MAX;
-        repair->source = 0;
-        broker_id = source_at(repair->replica, 0);
+        repair->asked_count = 0;
+        broker_id = next_source(repair);
     }
     if (broker_id < 0) {
         give_up(repair, range->next_offset);
         return;
     }
-    repair->source++;
+    *MEM_PUSH(repair->asked, repair->asked_count, repair->asked_capacity) = broker_id;
     send_fetch(repair, broker_id, range);
 }
 
@@ -483,7 +487,7 @@ static void start_range(struct repair *repair, int64_t offset)
     }
     repair->range_start = range->first_offset > offset ? range->first_offset : offset;
     repair->offset = repair->range_start;
-    repair->source = 0;
+    repair->asked_count = 0;
     repair->asked_remote = false;
     repair->resume_at = INT64_MAX;
     repair->unanswered = false;
@@ -539,6 +543,7 @@ void repair_free(struct replica *replica)
     }
     leave_round(repair);
     env_timer_cancel(replica->manager->env, &repair->timer);
+    mem_free(repair->asked);
     mem_free(repair);
     replica->repair = NULL;
 }

@@ -1,5 +1,6 @@
 /* Leader recovery, and the follower's refusal to truncate committed records. The test acts as the
  * controller and as brokers 2 and 3. */
+#include "broker/log/log_internal.h"
 #include "broker/replica/log_position.h"
 #include "broker/replica/statistics.h"
 #include "tests/unit/replica/fixture.h"
@@ -358,9 +359,30 @@ static void test_empty_last_known_leader_waits(void **state)
     fixture_free(s.f);
 }
 
+/* A replica that was passed over would count as having no copy. */
+static void test_repair_asks_each_replica_although_their_order_changes(void **state)
+{
+    (void)state;
+    struct scene s;
+    struct record_list list = {0};
+    begin(&s, LOCAL_END, 2);
+    char *path = segment_path(replica_log(s.replica)->path, 0, ".log");
+    assert_true(sim_disk_flip_bit(s.f->node, path, BATCH_HEADER_BYTES, 3, true));
+    mem_free(path);
+    log_check_segment(replica_log(s.replica), 0);
+    fixture_run(s.f, 100);
+    put_fencing(&list, 2, 2, 1);
+    fixture_apply(s.f, &list);
+    respond_to_fetch(&s, 2,
+                     &(struct fetch_response_partition){.error_code = KAFKA_OFFSET_OUT_OF_RANGE});
+    assert_non_null(s.fetch[3]);
+    fixture_free(s.f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_repair_asks_each_replica_although_their_order_changes),
         cmocka_unit_test(test_empty_last_known_leader_waits),
         cmocka_unit_test(test_copies_from_the_longest_log),
         cmocka_unit_test(test_does_not_wait_for_kafka_or_an_offline_log),
