@@ -178,11 +178,13 @@ class Inspect(unittest.TestCase):
         self.verify(DAMAGED, PARTITION + ': the partition had records')
 
     def test_an_incomplete_write_differs_from_damage(self):
-        for source, status in ((self.crashed, INCOMPLETE_WRITE), (self.stopped, DAMAGED)):
-            self.copy(source)
-            last = self.files('*.log')[-1]
-            os.truncate(last, os.path.getsize(last) - 1000)
-            self.verify(status, 'offsets? 120')
+        last = self.files('*.log')[-1]
+        os.truncate(last, os.path.getsize(last) - 1000)
+        self.verify(DAMAGED, 'offsets? 120')
+        self.copy(self.crashed)
+        with open(self.files('*.log')[-1], 'ab') as file:
+            file.write(bytes(100))  # Only bytes after the last commit can be an incomplete write.
+        self.verify(INCOMPLETE_WRITE, 'offsets? 122')
         self.copy(self.crashed)
         last = self.files('*.log')[-1]
         flip(last, os.path.getsize(last) - 1000)
