@@ -203,9 +203,12 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
                 commit_point_of(last->partition, last->marker, last->end_offset, NULL);
         }
     }
+    /* The segments are synced first, because the journal's last commit may never have become
+     * durable. */
+    e = e == ERR_NONE && replay->lock != NULL ? sync_all(fs, replay->lock, text) : e;
     e = e == ERR_NONE ? commit_points_append(&points, fs, replay->dir_path, text) : e;
     mem_free(points.items);
-    return e == ERR_NONE && replay->lock != NULL ? sync_all(fs, replay->lock, text) : e;
+    return e;
 }
 
 static bool is_complete(const struct journal_replay *replay)

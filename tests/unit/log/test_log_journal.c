@@ -556,9 +556,37 @@ static void test_journal_needs_free_space(void **state)
     fixture_free(fx);
 }
 
+/* The first crash may leave an unsynced commit in the journal, which the second one removes. */
+static void test_power_loss_while_replaying_an_unsynced_commit(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 24; seed++) {
+        bool opened = false;
+        for (uint64_t operation = 1; !opened; operation++) {
+            struct log_fixture *fx = open_log(seed);
+            /* With four partitions, one syncfs call covers the replayed segments. */
+            sim_disk_mkdir(fx->node, DIR "/other-0");
+            sim_disk_mkdir(fx->node, DIR "/other-1");
+            sim_disk_mkdir(fx->node, DIR "/other-2");
+            fixture_crash_at(fx, 2 + seed % 2, SIM_KILL);
+            assert_int_equal(fixture_append(fx, 1, 100, -1), 0);
+            assert_false(fixture_run(fx, 10000));
+            fixture_restart(fx);
+            fixture_crash_at(fx, operation, SIM_POWER);
+            opened = fixture_open_dir(fx);
+            if (!opened) {
+                reopen(fx);
+                assert_int_equal(log_damage_count(fx->log), 0);
+            }
+            fixture_free(fx);
+        }
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_power_loss_while_replaying_an_unsynced_commit),
         cmocka_unit_test(test_small_commit_is_one_synced_write),
         cmocka_unit_test(test_bulk_data_is_written_once),
         cmocka_unit_test(test_ring_wraps),
