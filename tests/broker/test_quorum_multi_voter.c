@@ -273,6 +273,7 @@ static void resigning_passes_leadership_on(void **state)
     cluster_init(&cluster, 71, 3, 1);
     cluster_start(&cluster);
     cluster_expect_progress(&cluster, 10000);
+    cluster_run(&cluster, NULL, 5000); /* In a new cluster, pre-votes must be unanimous. */
     for (int i = 0; i < 10; i++) {
         struct member *leader = cluster_leader(&cluster);
         int32_t epoch = leader->active_epoch;
