@@ -244,7 +244,9 @@ static bool is_barnabasd_config(const char *key)
 {
     return command_list_contains("client.memory.max.bytes client.memory.max.bytes.per.principal "
                                  "log.scrubber.backoff.ms log.scrubber.io.max.bytes.per.second "
-                                 "network.threads.min.load.percent remote.log.reader.cache.bytes",
+                                 "network.threads.min.load.percent remote.log.reader.cache.bytes "
+                                 "remote.log.scrubber.interval.ms "
+                                 "remote.log.scrubber.read.max.bytes.per.day",
                                  key);
 }
 
