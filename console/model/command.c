@@ -238,7 +238,7 @@ static const char *find_nearest(const struct grammar *g, enum command_where wher
     }
     for (const struct command_alias *a = g->aliases; a->name != NULL; a++) {
         const struct command *c = command_named(g, a->command);
-        if (command_is_available(c, where)) {
+        if (c != NULL && command_is_available(c, where)) {
             consider(&best, c->name, count_mistakes(typed, a->name));
         }
     }
