@@ -7,7 +7,7 @@
  * A job of one task calls arbiter_submit(). Work that spans several tasks holds a claim, and passes
  * each task to arbiter_continue(). A task of a log cannot be submitted in any other way.
  *
- * Readers hold up nobody but an exclusive access. They check task_is_stale() when they finish. */
+ * Only closing and moving wait for readers. Readers check task_is_stale() at the end. */
 #ifndef BROKER_LOG_FILES_ARBITER_H
 #define BROKER_LOG_FILES_ARBITER_H
 
