@@ -32,7 +32,6 @@ struct arguments {
     bool restores;
     bool epoch_jumps;
     bool damage;
-    bool lost_segments;
     bool stop;
     bool phases;
     /* If nonzero, inject only cluster-wide power failures, at least this many. */
@@ -95,7 +94,6 @@ static int usage(void)
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
           "  --restores     restore old copies of brokers' disks (default: every seventh seed)\n"
           "  --damage       damage batches (default: about half of the seeds)\n"
-          "  --lost-segments let that damage also cut and remove segment files\n"
           "  --epoch-jumps  raise the quorum's epoch (default: every 11th seed of --quorum)\n"
           "  --stop         stop at the first failing seed\n",
           stderr);
@@ -127,7 +125,6 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--hung-disk", &a->hung_disk},
         {"--transactions", &a->transactions},
         {"--damage", &a->damage},
-        {"--lost-segments", &a->lost_segments},
         {"--epoch-jumps", &a->epoch_jumps},
         {"--share-groups", &a->share_groups},
         {"--tiering", &a->tiering},
@@ -230,7 +227,6 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.share_groups = a->share_groups;
     options.tiering = a->tiering;
     options.damage = a->damage;
-    options.lost_segments = a->lost_segments;
     options.epoch_jumps = a->epoch_jumps;
     options.restores = a->restores;
     options.disk_loss = a->disk_loss;

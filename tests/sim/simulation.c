@@ -305,7 +305,6 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->dir_moves = !options->quorum && !options->hung_disk &&
                      (options->dir_moves || options->seed % DIR_MOVES_EVERY_SEEDS == 0);
     run->always_damages = options->damage;
-    run->loses_segments = options->lost_segments;
     run->epoch_jumps =
         options->epoch_jumps || (options->quorum && options->seed % EPOCH_JUMPS_EVERY_SEEDS == 0);
     run->sim = sim_new(&sim);

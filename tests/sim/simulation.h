@@ -267,7 +267,6 @@ struct simulation {
     int flip_count;
     int64_t flips_ended_us;
     bool always_damages;
-    bool loses_segments;
     struct loss_checker *losses;
     int64_t next_repair_check_us; /* Time of the next check for failed log directories. */
     struct broken_path broken[SERVERS_MAX][SERVERS_MAX];
@@ -296,7 +295,6 @@ struct simulation_options {
     bool full_follower;  /* The only fault is one full disk. */
     bool hung_disk;      /* The only fault is a hung or slow disk. */
     bool damage;         /* Damage batches with every seed. */
-    bool lost_segments;
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */

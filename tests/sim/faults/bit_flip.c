@@ -211,7 +211,7 @@ static void damage_replica(struct simulation *run, struct server *server,
     sim_disk_walk(server->node, path, consider_file, &batch);
     if (batch.seen > 0 && !is_already_damaged(run, &batch.flip)) {
         write_back_commit_points(server, server_replica_dir(server, replica));
-        if (run->loses_segments && random_chance(run, LOST_SEGMENT_PERCENT)) {
+        if (random_chance(run, LOST_SEGMENT_PERCENT)) {
             lose_segment(run, &batch, replica_log(replica));
         } else {
             damage(run, &batch);
