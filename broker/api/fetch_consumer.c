@@ -6,6 +6,7 @@
  * replica in that rack. It prefers the highest log end offset, then the most recent catch-up, then
  * the highest broker id. */
 #include "broker/api/fetch.h"
+#include "broker/log/repair/damage.h"
 
 enum { ANY_REPLICA_VERSION = 11 };
 
@@ -86,10 +87,10 @@ bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
     const struct log *log = replica_log(replica);
     int64_t offset = part->requested.fetch_offset;
     part->out.high_watermark = replica_high_watermark(replica);
-    part->out.last_stable_offset = log_last_stable_offset(log, part->out.high_watermark);
+    part->out.last_stable_offset = log_reported_stable_offset(log, part->out.high_watermark);
     part->out.log_start_offset = log_start(log);
     part->limit_offset = fetch_reads_committed(fetch_part_request(part))
-                             ? part->out.last_stable_offset
+                             ? log_last_stable_offset(log, part->out.high_watermark)
                              : part->out.high_watermark;
     part->out.preferred_read_replica = any_replica ? preferred_replica(part, replica) : -1;
     if (part->out.preferred_read_replica >= 0) {

@@ -6,6 +6,7 @@
  * -2, any replica returns its log end offset; tools use this to measure follower lag. */
 #include "broker/api/handlers.h"
 #include "broker/api/batch_validation_job.h"
+#include "broker/log/repair/damage.h"
 #include "broker/replica/read.h"
 #include "common/base/hash.h"
 #include "common/base/mem.h"
@@ -181,7 +182,7 @@ static int64_t visible_end_offset(const struct request *request, const struct re
         return log_end(log);
     }
     int64_t high_watermark = replica_high_watermark(replica);
-    return body->isolation_level == 1 ? log_last_stable_offset(log, high_watermark)
+    return body->isolation_level == 1 ? log_reported_stable_offset(log, high_watermark)
                                       : high_watermark;
 }
 

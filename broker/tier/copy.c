@@ -1,5 +1,6 @@
 /* Copies a leader's closed segments to the object store. A follower copies only to replace a
- * damaged remote segment.
+ * damaged remote segment. If such a segment is no longer local but its log object is intact, the
+ * leader rebuilds it: it copies that object, with new indexes and a new manifest.
  *
  * Happy path: partitions take turns, one segment each. A copy exports the segment from the log,
  * writes COPY_SEGMENT_STARTED, uploads the objects and writes COPY_SEGMENT_FINISHED. The first
@@ -11,18 +12,32 @@
  * have forgotten the segment.
  *
  * Source: KIP-405, KIP-956, KIP-1241; Kafka's RLMCopyTask. */
+#include <sys/param.h>
+
+#include "broker/log/repair/damage.h"
 #include "broker/memory/account.h"
 #include "broker/tier/tier_internal.h"
 
-enum copy_step { COPY_WAITING, COPY_EXPORTING, COPY_STARTING, COPY_UPLOADING, COPY_FINISHING };
+enum { REBUILD_PAUSE_MS = 10000 };
+
+enum copy_step {
+    COPY_WAITING,
+    COPY_REPLAYING,
+    COPY_EXPORTING,
+    COPY_STARTING,
+    COPY_UPLOADING,
+    COPY_FINISHING
+};
 
 struct segment_copy {
     struct list node; /* In the copier's slots. */
     struct tiered_partition *partition;
     enum copy_step step;
     _Atomic bool cancelled;
+    int32_t base_epoch; /* Of the record before the segment, when the replay began. */
     struct log_export files;
-    struct remote_segment segment; /* Borrows the epochs of `files`. */
+    struct remote_segment *source; /* The segment that is being rebuilt, or NULL. */
+    struct remote_segment segment; /* Borrows the epochs of `files` or `source`. */
     struct remote_request request;
 };
 
@@ -31,6 +46,7 @@ struct upload_task {
     struct segment_copy *copy;
     struct remote_call call;
     struct remote_upload upload;
+    struct object_scan source;
     bool file_failed;
     enum err error;
     struct err_text text;
@@ -50,6 +66,7 @@ void copy_free(struct tiered_partition *partition)
         list_remove(&copy->node);
         remote_request_cancel(&copy->request);
         log_export_free(&copy->files);
+        mem_free(copy->source);
         mem_free(copy);
     }
 }
@@ -57,6 +74,9 @@ void copy_free(struct tiered_partition *partition)
 static void end_copy(struct segment_copy *copy)
 {
     struct tiered_partition *partition = copy->partition;
+    if (copy->source != NULL) { /* Ordinary copies run meanwhile. */
+        partition->damage.rebuild_after_ms = env_now_ms(partition->tier->env) + REBUILD_PAUSE_MS;
+    }
     copy_free(partition);
     tiered_partition_wake(partition);
 }
@@ -84,7 +104,7 @@ static void fail_write(struct segment_copy *copy, const char *cause)
 void copy_cancel(struct tiered_partition *partition)
 {
     struct segment_copy *copy = partition->copy;
-    if (copy != NULL && copy->step < COPY_UPLOADING) {
+    if (copy != NULL && copy->step < COPY_UPLOADING && copy->step != COPY_REPLAYING) {
         end_copy(copy);
     } else if (copy != NULL) {
         copy->cancelled = true;
@@ -176,6 +196,12 @@ static void upload_run(void *ctx, struct env_fs *fs)
     task->call.objects.fs = fs;
     task->call.objects.cancelled = &task->copy->cancelled;
     task->error = remote_objects_copy(&task->call, &task->upload, &task->file_failed, &task->text);
+    object_scan_free(&task->source);
+}
+
+static enum err read_source(void *ctx, struct slice *batches, struct err_text *text)
+{
+    return object_scan_next(ctx, batches, text);
 }
 
 static void upload_finished(void *ctx)
@@ -220,7 +246,16 @@ static void on_start_written(struct remote_request *request, enum err error, con
     struct remote_upload *upload = &task->upload;
     upload->file = copy->files.file;
     upload->position = copy->files.position;
-    upload->size = copy->files.size;
+    upload->size = copy->segment.size_bytes;
+    if (copy->source != NULL) {
+        task->source = (struct object_scan){
+            .call = &task->call,
+            .segment = copy->source,
+            .location = tier_locate(copy->partition->remote, copy->source),
+            .max_message_bytes = log_configuration(copy->partition->log)->max_message_bytes};
+        upload->read_batches = read_source;
+        upload->ctx = &task->source;
+    }
     upload->indexes[REMOTE_INDEX_OFFSET] = slice_of_index(&copy->files.offset_index);
     upload->indexes[REMOTE_INDEX_TIME] = slice_of_index(&copy->files.time_index);
     upload->indexes[REMOTE_INDEX_PRODUCER_SNAPSHOT] =
@@ -234,6 +269,13 @@ static void on_start_written(struct remote_request *request, enum err error, con
     copy->step = COPY_UPLOADING;
     count(copy->partition, COUNTER_REMOTE_COPY_REQUESTS, 1);
     tier_submit(tier, ENV_WORKER_REMOTE_COPY, &task->task);
+}
+
+static void write_start(struct segment_copy *copy)
+{
+    copy->step = COPY_STARTING;
+    copy->request.done = on_start_written;
+    remote_log_write(copy->partition->remote, &copy->segment, REMOTE_COPY_STARTED, &copy->request);
 }
 
 static void on_exported(struct log_export *files)
@@ -265,9 +307,73 @@ static void on_exported(struct log_export *files)
                         "another replica");
         return;
     }
-    copy->step = COPY_STARTING;
-    copy->request.done = on_start_written;
-    remote_log_write(partition->remote, &copy->segment, REMOTE_COPY_STARTED, &copy->request);
+    write_start(copy);
+}
+
+static void start_export(struct segment_copy *copy, const struct bytes *base_snapshot)
+{
+    copy->step = COPY_EXPORTING;
+    copy->files.base_offset = copy->segment.start_offset;
+    copy->files.base_snapshot = base_snapshot;
+    copy->files.done = on_exported;
+    log_export_segment(copy->partition->log, &copy->files);
+}
+
+static void describe_rebuilt_segment(struct segment_copy *copy)
+{
+    const struct epochs *known = log_leader_epochs(copy->partition->log);
+    struct remote_segment *segment = &copy->segment;
+    struct epochs *epochs = &copy->files.epochs;
+    *segment = *copy->source;
+    segment->id = env_random_uuid(copy->partition->tier->env);
+    segment->custom_metadata = (struct wire_bytes){NULL, -1};
+    segment->txn_index_is_empty = copy->files.txn_index.size == 0;
+    for (size_t i = 0; i < known->count && known->entries[i].start_offset < segment->start_offset;
+         i++) {
+        (void)epochs_assign(epochs, known->entries[i].epoch, known->entries[i].start_offset);
+    }
+    for (int32_t i = 0; i < segment->epoch_count; i++) {
+        (void)epochs_assign(epochs, segment->epochs[i].epoch, segment->epochs[i].start_offset);
+    }
+    epochs_format(epochs, &copy->files.epoch_checkpoint);
+}
+
+/* Pays off the debt for the time that has passed. Idle time earns no credit. */
+static void settle_debt(struct copier *copier, int64_t now_ms)
+{
+    copier->debt_bytes -=
+        (double)copier->bytes_per_second * (double)(now_ms - copier->debt_ms) / 1000;
+    if (copier->debt_bytes < 0 || copier->bytes_per_second == INT64_MAX) {
+        copier->debt_bytes = 0;
+    }
+    copier->debt_ms = now_ms;
+}
+
+static void on_replayed(struct remote_replay *replay)
+{
+    struct tier *tier = replay->partition->tier;
+    struct segment_copy *copy = replay->partition->copy;
+    bool succeeded = replay->files.error == ERR_NONE;
+    if (copy->cancelled || tier->is_stopping ||
+        log_epoch_at(replay->partition->log, replay->offset - 1) != copy->base_epoch) {
+        end_copy(copy);
+    } else if (copy->source == NULL) {
+        start_export(copy, succeeded ? &replay->files.producer_snapshot : NULL);
+    } else if (succeeded) {
+        copy->files = replay->files;
+        replay->files = (struct log_export){0};
+        describe_rebuilt_segment(copy);
+        settle_debt(&tier->copier, env_now_ms(tier->env));
+        tier->copier.debt_bytes += copy->segment.size_bytes;
+        write_start(copy);
+    } else { /* The segment's offsets remain listed as damage. */
+        tier_log_line(replay->partition, LOGGER_DEBUG,
+                      "cannot rebuild the remote segment at offset %lld: %s",
+                      (long long)replay->offset, replay->files.text.text);
+        tier->rebuild_after_ms = MAX(tier->rebuild_after_ms, env_now_ms(tier->env)) +
+                                 replay->downloaded_bytes / TIER_REREAD_BYTES_PER_MS;
+        end_copy(copy);
+    }
 }
 
 /* A timestamp in the future says nothing about a segment's age, and must not keep it local. */
@@ -337,11 +443,36 @@ static bool has_too_many_segments(const struct tiered_partition *partition)
                             memory_account_bytes(account, MEMORY_REMOTE_SEGMENTS));
 }
 
+static void queue_copy(struct tiered_partition *partition, const struct remote_segment *source)
+{
+    partition->copy = mem_zalloc(sizeof *partition->copy);
+    partition->copy->partition = partition;
+    partition->copy->source = source != NULL ? remote_segment_clone(source) : NULL;
+    list_push(&partition->tier->copier.slots.waiting, &partition->copy->node);
+}
+
+/* The damaged segments take turns. */
+static void review_rebuild(struct tiered_partition *partition, int64_t now_ms)
+{
+    struct remote_damage *damage = &partition->damage;
+    if (partition->copy != NULL || damage->count == 0 || !tiered_partition_leads(partition) ||
+        now_ms < MAX(damage->rebuild_after_ms, partition->tier->rebuild_after_ms) ||
+        log_configuration(partition->log)->remote_copy_disabled ||
+        has_too_many_segments(partition)) {
+        return;
+    }
+    const struct remote_segment *source =
+        remote_damage_next_lost(partition, &damage->rebuild_offset);
+    if (source != NULL) {
+        queue_copy(partition, source);
+    }
+}
+
 void copy_review(struct tiered_partition *partition)
 {
-    struct tier *tier = partition->tier;
-    int64_t now_ms = env_now_ms(tier->env);
+    int64_t now_ms = env_now_ms(partition->tier->env);
     struct log_segment_info segment;
+    review_rebuild(partition, now_ms);
     if (!find_due_segment(partition, &segment)) {
         partition->backlog_since_ms = -1;
         tier_reset_backoff(&partition->copy_backoff);
@@ -362,21 +493,8 @@ void copy_review(struct tiered_partition *partition)
                 partition->remote->segment_count);
         tiered_partition_fail(partition, &partition->copy_backoff, &text);
     } else if (partition->copy == NULL) {
-        partition->copy = mem_zalloc(sizeof *partition->copy);
-        partition->copy->partition = partition;
-        list_push(&tier->copier.slots.waiting, &partition->copy->node);
+        queue_copy(partition, NULL);
     }
-}
-
-/* Pays off the debt for the time that has passed. Idle time earns no credit. */
-static void settle_debt(struct copier *copier, int64_t now_ms)
-{
-    copier->debt_bytes -=
-        (double)copier->bytes_per_second * (double)(now_ms - copier->debt_ms) / 1000;
-    if (copier->debt_bytes < 0 || copier->bytes_per_second == INT64_MAX) {
-        copier->debt_bytes = 0;
-    }
-    copier->debt_ms = now_ms;
 }
 
 void copy_set_quota(struct tier *tier, int64_t bytes_per_second)
@@ -390,18 +508,31 @@ static void start_copy(struct segment_copy *copy)
     struct tiered_partition *partition = copy->partition;
     struct copier *copier = &partition->tier->copier;
     struct log_segment_info segment;
-    if (!find_due_segment(partition, &segment)) {
+    if (copy->source != NULL) {
+        segment = (struct log_segment_info){.base_offset = copy->source->start_offset};
+    } else if (!find_due_segment(partition, &segment)) {
         copy_free(partition);
         return;
     }
     list_push(&copier->slots.running, &copy->node);
     copier->slots.running_count++;
     copier->debt_bytes += (double)segment.bytes;
-    copy->step = COPY_EXPORTING;
     copy->segment.start_offset = segment.base_offset;
-    copy->files.base_offset = segment.base_offset;
-    copy->files.done = on_exported;
-    log_export_segment(partition->log, &copy->files);
+    /* The local log may not know the producer state after its own damage. */
+    bool follows_damage = log_damage_count(partition->log) > 0 &&
+                          log_damage_at(partition->log, 0)->next_offset <= segment.base_offset;
+    if (copy->source == NULL &&
+        !(follows_damage && segment.base_offset < partition->summary.end_offset)) {
+        start_export(copy, NULL);
+        return;
+    }
+    copy->step = COPY_REPLAYING;
+    copy->base_epoch = log_epoch_at(partition->log, segment.base_offset - 1);
+    remote_replay_start(&(struct remote_replay){.partition = partition,
+                                                .offset = segment.base_offset,
+                                                .indexed = copy->source,
+                                                .cancelled = &copy->cancelled,
+                                                .done = on_replayed});
 }
 
 static void on_copier_timer(struct env_timer *timer)

@@ -99,6 +99,9 @@ static void download_finished(void *task)
     } else if (d->error != ERR_NONE) {
         tier_note_store_error(d->tier);
     }
+    const struct tiered_partition *partition =
+        tier_find_partition(d->tier, &d->location.topic_id, d->location.partition);
+    d->state.sets_aside = partition != NULL && remote_damage_has_local_copy(partition);
     finish(d->load, d->error == ERR_NONE ? &d->state : NULL, d->text.text);
 }
 

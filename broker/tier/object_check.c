@@ -6,7 +6,6 @@
  * Failure modes: a store that fails proves nothing about the segment. */
 #include <sys/param.h>
 
-#include "broker/tier/reader/batch_scan.h"
 #include "broker/tier/tier_internal.h"
 
 enum { BLOCK_BYTES = 4 << 20 };
@@ -17,7 +16,7 @@ struct object_check {
     struct remote_segment *segment;
     struct remote_location location;
     enum check_depth depth;
-    struct batch_visitor visitor;
+    int32_t max_message_bytes;
     object_check_done *done;
     void *ctx;
     bool was_rewritten;
@@ -26,41 +25,52 @@ struct object_check {
     struct err_text text;
 };
 
-enum err object_check_batches(const struct remote_call *call,
-                              const struct remote_location *location,
-                              const struct remote_segment *segment,
-                              const struct remote_manifest *manifest, struct batch_visitor visitor,
-                              struct err_text *text)
+enum err object_scan_next(struct object_scan *scan, struct slice *batches, struct err_text *text)
 {
-    int32_t unit = remote_manifest_alignment(manifest);
-    int32_t block_bytes = MAX(BLOCK_BYTES / unit, 1) * unit;
-    struct scan_cursor cursor = scan_cursor_at_start(segment, segment->start_offset);
-    struct bytes data = {0};
-    enum err e = ERR_NONE;
-    for (int32_t at = 0; e == ERR_NONE && at < segment->size_bytes;) {
-        int32_t size = MIN(block_bytes, segment->size_bytes - at);
-        e = remote_objects_read_log(call, location, manifest, at, size, &data, text);
-        if (e != ERR_NONE) {
-            break;
-        }
-        at += size;
-        struct batch_scan scan = {.segment = segment,
-                                  .max_batch_bytes =
-                                      MAX(SCAN_BATCH_MAX_BYTES, visitor.max_message_bytes),
-                                  .timestamp_ms = -1,
-                                  .cursor = cursor};
-        e = batch_scan_run(&scan, data.data, data.size, text);
-        if (visitor.each != NULL) {
-            visitor.each(visitor.ctx,
-                         (struct slice){NULL, data.data + scan.batches_at, scan.batches_bytes});
-        }
-        size_t passed = (size_t)(scan.cursor.position - cursor.position);
-        data.size -= passed;
-        memmove(data.data, data.data + passed, data.size);
-        cursor = scan.cursor;
+    const struct remote_segment *segment = scan->segment;
+    struct bytes *data = &scan->data;
+    enum err e = scan->manifest != NULL
+                     ? ERR_NONE
+                     : remote_objects_read_manifest(scan->call, &scan->location,
+                                                    segment->size_bytes, &scan->manifest, text);
+    if (e == ERR_NOT_FOUND || e == ERR_CORRUPT) {
+        scan->manifest =
+            remote_objects_assume_manifest(scan->call, &scan->location, segment->size_bytes);
     }
-    bytes_free(&data);
+    if (scan->manifest == NULL) {
+        return e;
+    }
+    if (scan->downloaded_bytes == 0) {
+        scan->cursor = scan_cursor_at_start(segment, segment->start_offset);
+    } else {
+        size_t rest = (size_t)(scan->downloaded_bytes - scan->cursor.position);
+        memmove(data->data, data->data + data->size - rest, rest);
+        data->size = rest;
+    }
+    int32_t unit = remote_manifest_alignment(scan->manifest);
+    int32_t block_bytes = MAX(BLOCK_BYTES / unit, 1) * unit;
+    int32_t size = MIN(block_bytes, segment->size_bytes - scan->downloaded_bytes);
+    e = remote_objects_read_log(scan->call, &scan->location, scan->manifest, scan->downloaded_bytes,
+                                size, data, text);
+    if (e != ERR_NONE) {
+        return e;
+    }
+    scan->downloaded_bytes += size;
+    struct batch_scan block = {.segment = segment,
+                               .max_batch_bytes =
+                                   MAX(SCAN_BATCH_MAX_BYTES, scan->max_message_bytes),
+                               .timestamp_ms = -1,
+                               .cursor = scan->cursor};
+    e = batch_scan_run(&block, data->data, data->size, text);
+    scan->cursor = block.cursor;
+    *batches = (struct slice){NULL, data->data + block.batches_at, block.batches_bytes};
     return e;
+}
+
+void object_scan_free(struct object_scan *scan)
+{
+    remote_manifest_free(scan->manifest);
+    bytes_free(&scan->data);
 }
 
 static enum err read_indexes(struct object_check *check, const struct remote_call *call,
@@ -100,10 +110,15 @@ static void check_run(void *ctx, struct env_fs *fs)
         check->was_read = true;
         e = read_indexes(check, &call, manifest, REMOTE_INDEX_OFFSET, REMOTE_INDEX_TIME);
     }
-    if (e == ERR_NONE && check->was_read) {
-        e = object_check_batches(&call, at, check->segment, manifest, check->visitor, text);
+    struct object_scan scan = {.call = &call,
+                               .segment = check->segment,
+                               .location = *at,
+                               .max_message_bytes = check->max_message_bytes,
+                               .manifest = manifest};
+    while (e == ERR_NONE && check->was_read && scan.downloaded_bytes < check->segment->size_bytes) {
+        e = object_scan_next(&scan, &(struct slice){0}, text);
     }
-    remote_manifest_free(manifest);
+    object_scan_free(&scan);
     check->error = e;
 }
 
@@ -140,7 +155,7 @@ void object_check_start(const struct tiered_partition *partition,
     check->tier = tier;
     check->segment = remote_segment_clone(segment);
     check->location = tier_locate(partition->remote, check->segment);
-    check->visitor.max_message_bytes = log_configuration(partition->log)->max_message_bytes;
+    check->max_message_bytes = log_configuration(partition->log)->max_message_bytes;
     check->depth = depth;
     check->done = done;
     check->ctx = ctx;

@@ -3,9 +3,9 @@
  * Happy path: a damaged segment no longer counts as a copy, so the leader copies its records again,
  * under a new segment id. If the leader does not, a follower that has the records does.
  *
- * Failure modes: what a broker finds is neither shared nor saved, because it may have another store
- * than the other brokers. For the same reason, a damaged segment stays until retention passes it.
- */
+ * Failure modes: each broker relies only on its own checks, because it may have another store than
+ * the others. For the same reason, a damaged segment stays until retention passes it. Only a read
+ * finds corruption, so the broker that finds it asks the others to read the segment too. */
 #include <sys/param.h>
 
 #include "broker/log/repair/damage.h"
@@ -30,6 +30,9 @@ void remote_damage_record(struct tier *tier, const struct remote_location *locat
         segment->presence == presence ||
         (presence == REMOTE_SUSPECT && remote_segment_is_damaged(segment))) {
         return;
+    }
+    if (presence == REMOTE_CORRUPT && segment->presence == REMOTE_PRESENT) {
+        remote_log_report_corruption(partition->remote, &segment->id);
     }
     bool was_damaged = remote_segment_is_damaged(segment);
     remote_log_set_presence(partition->remote, &segment->id, presence);
@@ -92,7 +95,9 @@ static size_t find_ranges(const struct tiered_partition *partition, int64_t offs
 {
     const struct remote_log *remote = partition->remote;
     struct remote_lineage lineage = tier_lineage(partition);
-    int64_t deleted_end = remote_log_deleted_end(remote, lineage);
+    /* Only the leader knows the log start offset well enough to judge a gap below the local log. */
+    int64_t deleted_end =
+        MAX(remote_log_deleted_end(remote, lineage), first_watched_offset(partition));
     size_t first = count;
     size_t index = 0;
     for (int64_t next = 0; (offset = skip_intact(partition, offset, &index)) < end_offset &&
@@ -170,8 +175,8 @@ void remote_damage_review(struct tiered_partition *partition)
     size_t count = 0;
     if (partition->log != NULL && partition->is_synced && remote_log_is_loaded(partition->remote)) {
         int64_t local_start = log_local_start(partition->log);
-        lost = find_ranges(partition, first_watched_offset(partition), local_start,
-                           LOG_DAMAGE_NO_COPY, ranges, 0);
+        lost = find_ranges(partition, log_start(partition->log), local_start, LOG_DAMAGE_NO_COPY,
+                           ranges, 0);
         count = find_ranges(partition, local_start, partition->summary.end_offset,
                             LOG_DAMAGE_REPAIRING, ranges, lost);
     }
@@ -188,6 +193,39 @@ void remote_damage_review(struct tiered_partition *partition)
         partition->damage.repair_offset = first_exportable_offset(partition);
     }
     set_ranges(partition, ranges, count);
+}
+
+bool remote_damage_has_local_copy(const struct tiered_partition *partition)
+{
+    const struct remote_damage *damage = &partition->damage;
+    for (size_t i = 0; i < damage->count; i++) {
+        if (damage->ranges[i].state == LOG_DAMAGE_REPAIRING &&
+            damage->ranges[i].first_offset < log_end(partition->log)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+const struct remote_segment *remote_damage_next_lost(const struct tiered_partition *partition,
+                                                     int64_t *offset)
+{
+    for (size_t i = 0; i < partition->damage.count; i++) {
+        const struct log_damage *range = &partition->damage.ranges[i];
+        for (int64_t at = MAX(*offset, range->first_offset);
+             range->state == LOG_DAMAGE_NO_COPY && at < range->next_offset;
+             at = remote_log_next_start(partition->remote, at)) {
+            int64_t end = 0;
+            const struct remote_segment *segment =
+                remote_log_find(partition->remote, tier_lineage(partition), at, &end);
+            if (segment != NULL && remote_segment_is_damaged(segment)) {
+                *offset = end;
+                return segment;
+            }
+        }
+    }
+    *offset = 0;
+    return NULL;
 }
 
 bool remote_damage_overlaps(const struct tiered_partition *partition,

@@ -8,6 +8,7 @@
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
 #include "broker/tier/metadata/remote_metadata.h"
+#include "broker/tier/reader/batch_scan.h"
 #include "broker/tier/reads.h"
 #include "broker/tier/tier.h"
 #include "common/base/hash.h"
@@ -22,6 +23,7 @@ enum {
     /* Per pool. Clients decide how many of the threads start, and each keeps descriptors open. */
     TIER_THREADS_MAX = 128,
     TIER_SCRUBBERS = 2,
+    TIER_REREAD_BYTES_PER_MS = 100, /* For suspect and corrupt segments: 8.6 GB per day. */
     TIER_WARNING_INTERVAL_MS = 30000
 };
 
@@ -68,6 +70,9 @@ struct remote_damage {
     size_t count;
     int64_t repair_offset;   /* The first one that the replica is to copy, or -1. */
     int64_t repair_after_ms; /* When a follower stops waiting for the leader to copy it. */
+    /* Where and when the leader next tries to rebuild a segment from its log object. */
+    int64_t rebuild_offset;
+    int64_t rebuild_after_ms;
 };
 
 /* A follower's wait to discard its whole log. */
@@ -90,6 +95,7 @@ struct start_recovery {
     bool has_checked_segments;
     bool copy_needs_snapshot; /* An export could not replay the producer state. */
     bool is_running;
+    int32_t leader_epoch; /* Of the record before the snapshot that is being restored. */
     struct backoff backoff;
 };
 
@@ -197,7 +203,8 @@ struct tier {
     struct remote_scrubber scrubbers[TIER_SCRUBBERS];
     double read_back_debt_bytes; /* What the daily budget has not paid for, as of read_back_ms. */
     int64_t read_back_ms;
-    int64_t reread_after_ms; /* When the next suspect or corrupt segment may be read. */
+    int64_t reread_after_ms;  /* When the next suspect or corrupt segment may be read. */
+    int64_t rebuild_after_ms; /* The same for a rebuild, after one has read a segment in vain. */
     int64_t damage_events;
     struct logger_limit damage_warning;
     struct image_sync image_sync;
@@ -313,19 +320,44 @@ void object_check_start(const struct tiered_partition *partition,
                         const struct remote_segment *segment, enum check_depth depth,
                         object_check_done *done, void *ctx);
 
-struct batch_visitor {
-    int32_t max_message_bytes;                     /* The topic's max.message.bytes. */
-    void (*each)(void *ctx, struct slice batches); /* Receives whole batches. May be NULL. */
-    void *ctx;
+/* A sequential read of a whole remote segment. Jobs only. The caller sets the first four fields and
+ * zeroes the others. */
+struct object_scan {
+    const struct remote_call *call;
+    const struct remote_segment *segment;
+    struct remote_location location;
+    int32_t max_message_bytes;        /* The topic's max.message.bytes. */
+    struct remote_manifest *manifest; /* Owned. If NULL, it is loaded, or else assumed. */
+    struct scan_cursor cursor;
+    struct bytes data;
+    int32_t downloaded_bytes;
 };
 
-/* Downloads and checks all batches of a segment. Jobs only. Returns the errors of
+/* Downloads a block, and sets *batches to the intact batches that end in it, valid until the next
+ * call. Requires downloaded_bytes to be below the segment's size. Returns the errors of
  * remote_objects_read_log(). */
-enum err object_check_batches(const struct remote_call *call,
-                              const struct remote_location *location,
-                              const struct remote_segment *segment,
-                              const struct remote_manifest *manifest, struct batch_visitor visitor,
-                              struct err_text *text);
+enum err object_scan_next(struct object_scan *scan, struct slice *batches, struct err_text *text);
+void object_scan_free(struct object_scan *scan);
+
+/* remote_replay.c */
+struct remote_replay {
+    /* Inputs. */
+    struct tiered_partition *partition; /* Must have a replica now, and exist until `done`. */
+    int64_t offset;                     /* The producer state is wanted at this offset. */
+    /* If not NULL, a segment that starts there. It is replayed too, and its indexes are built. */
+    const struct remote_segment *indexed;
+    bool skips_lost_start; /* The replay may begin with the first remote segment, even after a gap.
+                            */
+    const _Atomic bool *cancelled; /* May be NULL. */
+    void (*done)(struct remote_replay *replay);
+    /* Results. Of `files`, only the error, the snapshot and the indexes are set. `done` may take
+     * them. */
+    struct log_export files;
+    int64_t downloaded_bytes;
+};
+
+/* Derives producer state from remote segments in a job, and calls `done` with a copy of *replay. */
+void remote_replay_start(const struct remote_replay *replay);
 
 /* remote_damage.c */
 /* Sets the presence of a finished segment of a replica, and logs a change. `cause` explains damage.
@@ -334,6 +366,12 @@ void remote_damage_record(struct tier *tier, const struct remote_location *locat
                           enum remote_presence presence, const char *cause);
 /* Updates partition->damage, which is empty without a replica. */
 void remote_damage_review(struct tiered_partition *partition);
+/* Returns true if the local log has offsets without an intact remote copy. */
+bool remote_damage_has_local_copy(const struct tiered_partition *partition);
+/* Returns the first damaged segment from *offset on whose records are not local, and advances
+ * *offset past it. After the last one, returns NULL and resets *offset. */
+const struct remote_segment *remote_damage_next_lost(const struct tiered_partition *partition,
+                                                     int64_t *offset);
 bool remote_damage_overlaps(const struct tiered_partition *partition,
                             const struct remote_segment *segment);
 /* Returns the first segment from *offset on that a read would use, or NULL, and advances *offset

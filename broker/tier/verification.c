@@ -20,8 +20,7 @@ enum {
     EXPORT_TIMEOUT_MS = 30000,
     /* A read before a deletion can still save the records, so it takes precedence over the
        scrubber. */
-    BUDGET_ADVANCE_MS = 3600000,
-    REREAD_BYTES_PER_MS = 100 /* For suspect and corrupt segments: 8.6 GB per day. */
+    BUDGET_ADVANCE_MS = 3600000
 };
 
 struct verification {
@@ -177,7 +176,7 @@ void verification_note_export(struct tiered_partition *partition, int64_t base_o
                log_describe_segment(partition->log, base_offset, &local)) {
         discard->abandoned_end = local.end_offset;
         tier_log_line(partition, LOGGER_WARN,
-                      "offsets %lld to %lld are discarded without a new remote copy, because the "
+                      "offsets %lld to %lld are set aside without a new remote copy, because the "
                       "local log is damaged; restore their objects from a backup",
                       (long long)base_offset, (long long)local.end_offset - 1);
     }
@@ -324,7 +323,7 @@ void verification_review(struct tiered_partition *partition, int64_t expired_end
         partition->verification->recheck_index = next;
         if (needs_reading(segment)) {
             tier->reread_after_ms =
-                env_now_ms(tier->env) + segment->size_bytes / REREAD_BYTES_PER_MS;
+                env_now_ms(tier->env) + segment->size_bytes / TIER_REREAD_BYTES_PER_MS;
         }
     } else if (segment == NULL && needed == NULL && partition->damage.count == 0) {
         verification_free(partition);

@@ -273,15 +273,67 @@ static void a_damaged_follower_replaces_what_it_can_export(void **state)
         advance_past_follower(t);
         sim_store_peek(t->sim, tiered_find_object(t, "0000000000-", ".log"))->size = 1;
         sim_store_peek(t->sim, tiered_find_object(t, "0000000010-", ".log"))->size = 1;
-        /* Without the file, the third segment's transactions are unknown, so its export fails. */
+        /* Without the file, only the remote snapshot tells the third segment's transactions. */
         damage_file(t, follower, SEGMENT, ".log", removes);
         brokers_start(t, follower);
         tiered_await_local_start(t, follower, "t", 5 * SEGMENT);
         brokers_run(t, 1000);
-        assert_int_equal(sim_store_totals(t->sim).objects, (7 - removes) * OBJECTS);
-        if (!removes) {
-            assert_int_equal(brokers_read(t, leader, "t", 2 * SEGMENT), RECORDS);
+        assert_int_equal(sim_store_totals(t->sim).objects, 7 * OBJECTS);
+        assert_int_equal(brokers_read(t, leader, "t", 2 * SEGMENT), RECORDS);
+        three_brokers_free(t);
+    }
+}
+
+static void count_discarded(void *ctx, const char *path, const uint8_t *data, size_t size)
+{
+    (void)data;
+    *(int *)ctx += size > 0 && strstr(path, ".discarded") != NULL;
+}
+
+static void a_follower_sets_aside_the_last_copies_that_it_cannot_upload(void **state)
+{
+    (void)state;
+    for (int is_damaged = 0; is_damaged < 2; is_damaged++) {
+        struct three_brokers *t = cluster_with_copies(THREE_BROKERS, NULL, NULL);
+        int32_t follower = leave_last_copy_on_follower(t);
+        advance_past_follower(t);
+        damage_object(t, ".indexes", REMOVE);
+        sim_store_peek(t->sim, tiered_find_object(t, "0000000010-", ".log"))->size = 1;
+        if (is_damaged) {
+            damage_file(t, follower, SEGMENT, ".log", true);
         }
+        brokers_start(t, follower);
+        tiered_await_local_start(t, follower, "t", 5 * SEGMENT);
+        brokers_run(t, 2000);
+        int files = 0;
+        sim_disk_walk(brokers_get(t, follower)->node, "/data", count_discarded, &files);
+        assert_int_equal(files, is_damaged ? 4 : 0);
+        three_brokers_free(t);
+    }
+}
+
+/* Only `reader` has deleted its local copy, or else all replicas have. */
+static void corruption_that_one_replica_reads_is_replaced_or_reported(void **state)
+{
+    (void)state;
+    enum { LEADER_READS, FOLLOWER_READS, NO_COPY, VARIANTS };
+    for (int variant = LEADER_READS; variant < VARIANTS; variant++) {
+        struct three_brokers *t = cluster_with_copies(THREE_BROKERS, NULL, NULL);
+        int32_t leader = brokers_leader(t, "t");
+        int32_t reader = variant == LEADER_READS ? leader : leader % 3 + 1;
+        if (variant == NO_COPY) {
+            delete_local_segments(t, leader);
+        } else {
+            log_advance_local_start(log_of(t, reader), 3 * SEGMENT);
+        }
+        brokers_run(t, 1000);
+        damage_object(t, ".log", FLIP);
+        assert_int_equal(brokers_read(t, reader, "t", 0), -KAFKA_CORRUPT_MESSAGE);
+        brokers_run(t, 15000);
+        assert_string_equal(reported(t, reader), variant == NO_COPY ? "5-10:2 " : "");
+        assert_string_equal(reported(t, leader), variant == NO_COPY ? "5-10:2 " : "");
+        assert_int_equal(brokers_read(t, reader, "t", 0),
+                         variant == NO_COPY ? -KAFKA_CORRUPT_MESSAGE : RECORDS);
         three_brokers_free(t);
     }
 }
@@ -362,6 +414,9 @@ static void without_a_manifest_only_transactions_are_unreadable(void **state)
     brokers_run(t, 500);
     brokers_produce(t, "t", SEGMENT + 1);
     tiered_await_local_start(t, 1, "t", 1);
+    /* The segment cannot be rebuilt. */
+    sim_store_set_fault(
+        t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT, .error = ERR_ACCESS});
     sim_store_peek(t->sim, tiered_find_object(t, "", ".rsm-manifest"))->size--;
     assert_int_equal(brokers_read(t, 1, "t", 2), SEGMENT + 1);
     struct fetch_request *request = new_fetch_request(&f->arena, 0, 0, 0);
@@ -373,6 +428,61 @@ static void without_a_manifest_only_transactions_are_unreadable(void **state)
     brokers_run(t, 5000);
     expect_aborted(f, 1);
     assert_string_equal(reported(t, 1), "");
+    txn_fixture_free(f);
+}
+
+/* The abort marker is in the second segment, and its transaction begins in the first. */
+static void lost_indexes_and_manifests_are_rebuilt_from_the_log_object(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        struct txn_fixture *f = open_transaction(ONE_BROKER);
+        struct three_brokers *t = f->cluster;
+        brokers_produce(t, "t", SEGMENT + 1);
+        assert_int_equal(end_txn(f, 3, 0, ABORT), KAFKA_NONE);
+        brokers_run(t, 500);
+        brokers_produce(t, "t", 2 * SEGMENT);
+        tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+        const struct bytes *stored =
+            sim_store_peek(t->sim, tiered_find_object(t, "0000000006-", ".indexes"));
+        struct bytes original = {0};
+        bytes_append(&original, stored->data, stored->size);
+        char *key = mem_strdup(tiered_find_object(t, "0000000006-", ".indexes"));
+        if (i & 1) {
+            sim_store_walk(t->sim, cut_indexes, NULL);
+        }
+        if (i & 2) {
+            sim_store_peek(t->sim, tiered_find_object(t, "0000000006-", ".rsm-manifest"))->size--;
+        }
+        sim_store_remove(t->sim, key);
+        mem_free(key);
+        brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "log.scrubber.backoff.ms", "500");
+        brokers_run(t, 100000);
+        assert_string_equal(reported(t, 1), "");
+        stored = sim_store_peek(t->sim, tiered_find_object(t, "0000000006-", ".indexes"));
+        assert_int_equal(stored->size, original.size);
+        assert_memory_equal(stored->data, original.data, original.size);
+        expect_aborted(f, 1);
+        assert_int_equal(brokers_read(t, 1, "t", 0), 3 * SEGMENT + 3);
+        bytes_free(&original);
+        txn_fixture_free(f);
+    }
+}
+
+/* Source: KIP-98. A consumer that seeks to the end must not be sent back to the start. */
+static void a_lost_first_segment_does_not_lower_the_last_stable_offset(void **state)
+{
+    (void)state;
+    struct txn_fixture *f = mem_zalloc(sizeof *f);
+    struct three_brokers *t = f->cluster = cluster_with_copies(ONE_BROKER, NULL, NULL);
+    delete_local_segments(t, 1);
+    brokers_run(t, 1000);
+    tiered_set_outage(t, true); /* The repair has to wait. */
+    assert_true(log_restore_first_segments(log_of(t, 1), 2 * SEGMENT));
+    brokers_run(t, 500);
+    assert_int_equal(log_damage_count(log_of(t, 1)), 1);
+    assert_int_equal(list_committed(f, -1), RECORDS);
+    assert_int_equal(fetch_committed(f, RECORDS)->last_stable_offset, RECORDS);
     txn_fixture_free(f);
 }
 
@@ -432,6 +542,10 @@ int main(void)
         cmocka_unit_test(a_returning_follower_reads_back_without_a_budget),
         cmocka_unit_test(ordinary_retention_reads_nothing_back),
         cmocka_unit_test(a_damaged_follower_replaces_what_it_can_export),
+        cmocka_unit_test(a_follower_sets_aside_the_last_copies_that_it_cannot_upload),
+        cmocka_unit_test(corruption_that_one_replica_reads_is_replaced_or_reported),
+        cmocka_unit_test(lost_indexes_and_manifests_are_rebuilt_from_the_log_object),
+        cmocka_unit_test(a_lost_first_segment_does_not_lower_the_last_stable_offset),
         cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
         cmocka_unit_test(without_a_manifest_only_transactions_are_unreadable),
         cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),

@@ -33,6 +33,10 @@ struct log_damage {
     enum log_damage_state state;
 };
 
+/* Returns the last stable offset that clients are told. Damage can lower log_last_stable_offset(),
+ * which limits reads, but the transactions below its earlier value have still ended (KIP-98). */
+int64_t log_reported_stable_offset(const struct log *log, int64_t high_watermark);
+
 size_t log_damage_count(const struct log *log);
 /* Returns a range, in offset order. The pointer is valid until control returns to the event loop or
  * the log is changed. */

@@ -155,6 +155,19 @@ void damage_list_on_patch(struct log *log, int64_t first_offset, int64_t next_of
     list->producers_outdated = true;
 }
 
+int64_t log_reported_stable_offset(const struct log *log, int64_t high_watermark)
+{
+    int64_t current = log_last_stable_offset(log, high_watermark);
+    int64_t saved = log->damage != NULL ? log->damage->stable_offset : 0;
+    return saved > current && saved <= high_watermark ? saved : current;
+}
+
+void damage_save_stable_offset(struct log *log)
+{
+    int64_t offset = log_reported_stable_offset(log, log->high_watermark);
+    damage_list_of(log)->stable_offset = offset;
+}
+
 /* Rebuilds producer state that was replayed across damage, once that can give a better result.
  * Returns true if it has to be called again later. */
 static bool rebuild_producers_step(struct log *log)
@@ -174,6 +187,7 @@ static bool rebuild_producers_step(struct log *log)
     }
     list->rebuild_after_ms = env_now_ms(log->env) + REBUILD_INTERVAL_MS;
     list->producers_outdated = false;
+    damage_save_stable_offset(log);
     log_rebuild_producers(log);
     return false;
 }

@@ -42,6 +42,7 @@ struct damage_list {
     int64_t repaired_from;
     int64_t repaired_to;
     int64_t rebuild_after_ms; /* The producer state is not rebuilt again before this time. */
+    int64_t stable_offset;    /* The last stable offset before damage lowered it. */
     struct list delayed_tasks;
     struct env_timer timer; /* armed while any of the above waits */
 };
@@ -92,6 +93,8 @@ bool damage_blocks_producers(const struct log *log);
 int64_t log_replay_start(const struct log *log);
 /* Returns true while it lacks batches of which an unavailable replica may have a copy. */
 bool damage_hides_sequences(const struct log *log);
+/* Saves the last stable offset for log_reported_stable_offset(), before damage lowers it. */
+void damage_save_stable_offset(struct log *log);
 /* Starts whatever is due: a repair, a check, or rebuilding the producer state. */
 void damage_schedule(struct log *log);
 

@@ -126,6 +126,8 @@ static void placeholder_finished(struct task *task)
         return; /* The next start finds the placeholder, unless it is deleted first. */
     }
     log->local_start = offset > log->start ? offset : log->start;
+    /* The lost segments may hold the abort marker of any remote record. */
+    damage_save_stable_offset(log);
     producers_mark_damage(log_edit_producers(log), offset, false);
     producers_limit_stable_offset(log_edit_producers(log), 0);
     struct damage_findings findings = {0};

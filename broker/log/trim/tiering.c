@@ -21,6 +21,8 @@ struct export_task {
     int64_t log_start_offset;
     int32_t index_interval_bytes;
     struct segment_reader reader;
+    struct bytes base_snapshot; /* Unless it is empty, the scan replays `producers` from it. */
+    struct producers producers;
     /* The job completes this. Its error is not the task's, where ERR_IO means a failed write. */
     struct log_export result;
 };
@@ -113,6 +115,10 @@ static enum err build_indexes(struct export_task *t, struct env_fs *fs)
                                        : segment_reader_next(&t->reader, &found, &result->text);
         if (e == ERR_NONE) {
             segment_summary_append(&summary, &found.batch, t->index_interval_bytes);
+            if (t->base_snapshot.size > 0 && found.batch.producer_id >= 0) {
+                struct producer_append append = producer_append_of(&found.batch, found.bytes);
+                producers_update(&t->producers, &append);
+            }
         } else if (e == ERR_CORRUPT && damage->next_offset <= t->log_start_offset) {
             index_free(&summary.index);
             summary = segment_summary_empty(damage->next_offset);
@@ -139,12 +145,22 @@ static void export_run(struct task *task, struct env_fs *fs)
     struct log_export *result = &t->result;
     bool replayed = false;
     enum err e = segment_reader_open(&t->reader, fs, task->path, &result->file, &result->text);
+    if (e == ERR_NONE && t->base_snapshot.size > 0) {
+        e = producers_restore(&t->producers, t->base_snapshot.data, t->base_snapshot.size,
+                              &result->text);
+    }
     e = e == ERR_NONE ? build_indexes(t, fs) : e;
-    if (e == ERR_NONE) {
+    if (e == ERR_NONE && t->base_snapshot.size > 0) {
+        result->txn_index.size = 0;
+        txns_encode(&t->producers.aborted, result->base_offset, result->end_offset,
+                    &result->txn_index);
+        producers_snapshot(&t->producers, &result->producer_snapshot);
+    } else if (e == ERR_NONE) {
         e = snapshot_read_or_replay(fs, task->path, t->bases, t->base_count, t->log_start_offset,
                                     result->end_offset, &result->producer_snapshot, &replayed,
                                     &result->text);
     }
+    producers_free(&t->producers);
     result->error = e;
 }
 
@@ -187,6 +203,7 @@ static void export_release(struct task *task)
         t->caller->task = NULL;
     }
     mem_free(t->bases);
+    bytes_free(&t->base_snapshot);
     segment_reader_free(&t->reader);
     log_export_free(&t->result);
 }
@@ -210,7 +227,7 @@ static enum err check_exportable(const struct log *log, size_t i, struct log_exp
         return ERR_CORRUPT;
     }
     const struct producers_damage *damage = &log->producers->damage;
-    if (damage->found && damage->first_offset < end_offset) {
+    if (segment->base_snapshot == NULL && damage->found && damage->first_offset < end_offset) {
         err_set(&segment->text, "its transactions are unknown until offset %lld is repaired",
                 (long long)damage->first_offset);
         return ERR_BUSY;
@@ -265,6 +282,9 @@ void log_export_segment(struct log *log, struct log_export *segment)
     t->caller = segment;
     t->log_start_offset = log->start;
     t->index_interval_bytes = log->config->index_interval_bytes;
+    if (segment->base_snapshot != NULL) {
+        bytes_append(&t->base_snapshot, segment->base_snapshot->data, segment->base_snapshot->size);
+    }
     t->base_count = i + 1;
     t->bases = log_base_offsets(log, t->base_count);
     segment_reader_prepare(&t->reader, log, log->segments[i]);
@@ -317,6 +337,8 @@ void log_restart_from_remote(struct log *log, int64_t start_offset, struct log_r
 {
     ASSERT(log->config->tiered && start_offset < state->end_offset);
     if (!log->failed) {
+        log_edit_truncation(log)->sets_aside |=
+            state->sets_aside && log->config->set_aside_retention_ms > 0;
         truncation_restart(log, start_offset, state->end_offset,
                            buf_copy(state->producer_snapshot.data, state->producer_snapshot.size));
         log->epochs = state->epochs;

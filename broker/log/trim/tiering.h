@@ -38,6 +38,9 @@ bool log_describe_segment(const struct log *log, int64_t offset, struct log_segm
 struct log_export {
     /* Inputs. */
     int64_t base_offset;
+    /* If not NULL, the producer snapshot at base_offset, which is copied. The export then does not
+     * depend on the earlier segments. */
+    const struct bytes *base_snapshot;
     void (*done)(struct log_export *segment);
     /* Results. Errors: ERR_BUSY if the segment is being changed, or its transactions are unknown
      * until an earlier range is repaired; ERR_CORRUPT if it is damaged, which the log then lists;
@@ -107,6 +110,7 @@ struct log_remote_state {
     int64_t end_offset;             /* of the remote segment; exclusive */
     struct bytes producer_snapshot; /* the segment's snapshot, unparsed */
     struct epochs epochs;           /* the segment's leader epoch checkpoint */
+    bool sets_aside;                /* The old log is kept in .discarded files. */
 };
 
 /* Parses `epoch_checkpoint` into the empty state->epochs, and checks it and the snapshot, which may

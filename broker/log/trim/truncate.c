@@ -358,18 +358,19 @@ static void set_snapshot(struct log *log, struct buf *snapshot)
 
 static void report_set_aside(struct log *log, const struct truncate_task *t)
 {
+    long long from = t->snapshot != NULL ? t->set_aside[0].first_offset : t->offset;
     set_aside_on_added(log);
     if (t->set_aside_failure.text[0] != '\0') {
         log_report(log, LOGGER_ERROR,
                    "some discarded records of %s from offset %lld on could not be kept; look "
                    "for " DISCARDED_SUFFIX " files on the other replicas: %s",
-                   log->name, (long long)t->offset, t->set_aside_failure.text);
+                   log->name, from, t->set_aside_failure.text);
     } else if (t->task.error == ERR_NONE) {
         log_report(
             log, LOGGER_WARN,
             "the discarded records of %s from offset %lld on are kept in %s/*" DISCARDED_SUFFIX
             " for up to log.set.aside.retention.ms; read them with barnabasd dump-log",
-            log->name, (long long)t->offset, log->path);
+            log->name, from, log->path);
     }
 }
 
@@ -448,6 +449,12 @@ static struct set_aside_file *describe_discarded(const struct log *log)
             .removed_from = log->truncation->offset,
             .created_ms = env_wall_ms(log->env),
             .largest_timestamp_ms = segment_largest_timestamp(segment)};
+        if (log->truncation->snapshot != NULL) { /* The log restarts above these records. */
+            files[i].removed_from =
+                segment->base_offset < log->start && log->start < segment->end_offset
+                    ? log->start
+                    : segment->base_offset;
+        }
     }
     return files;
 }
@@ -603,6 +610,9 @@ static void request_truncation(struct log *log, int64_t offset, bool fully)
     log->generation++;
     log_edit_truncation(log)->stable_offset = 0;
     damage_list_remove(log, fully ? 0 : offset, INT64_MAX);
+    if (log->damage != NULL && offset < log->damage->stable_offset) {
+        log->damage->stable_offset = 0;
+    }
     log->epoch_file.end_offset = min_i64(log->epoch_file.end_offset, fully ? 0 : offset);
     removal_on_truncate(log, offset);
     if (log->entry->first_dirty_offset > offset || (fully && log->entry->first_dirty_offset >= 0)) {

@@ -59,6 +59,9 @@ struct remote_upload {
     struct env_file *file; /* The segment's .log file. It may be open with ENV_OPEN_DIRECT. */
     int32_t position;      /* The first byte to upload, where a batch begins. */
     int32_t size;          /* The bytes from there to the end. Compaction may have left none. */
+    /* If `file` is NULL, this supplies the next batches, which it has checked. They may be none. */
+    enum err (*read_batches)(void *ctx, struct slice *batches, struct err_text *text);
+    void *ctx;
     struct slice indexes[REMOTE_INDEXES];
     /* The manifest repeats these fields of the metadata record. */
     int64_t end_offset; /* The last offset, inclusive. */

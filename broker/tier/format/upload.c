@@ -21,6 +21,7 @@ struct piece_stream {
 
 struct batch_stream {
     struct piece_stream pieces;
+    const struct remote_upload *upload;
     struct segment_checker checker;
     bool failed;
 };
@@ -53,6 +54,11 @@ static enum err read_pieces(void *ctx, uint8_t *to, size_t size, struct err_text
 static enum err next_batch(struct piece_stream *pieces, struct err_text *text)
 {
     struct batch_stream *stream = CONTAINER_OF(pieces, struct batch_stream, pieces);
+    if (stream->upload->file == NULL) {
+        enum err e = stream->upload->read_batches(stream->upload->ctx, &pieces->rest, text);
+        stream->failed = e != ERR_NONE;
+        return e;
+    }
     struct scanned_batch found;
     enum err e = segment_checker_next_intact(&stream->checker, &found, text);
     if (e != ERR_NONE) {
@@ -86,9 +92,11 @@ static enum err put_log(const struct remote_call *call, const char *key,
                                       .end_offset = upload->end_offset + 1,
                                       .epochs = epochs,
                                       .epochs_end_offset = upload->end_offset + 1};
-    struct batch_stream batches = {.pieces.next = next_batch};
-    segment_checker_init(&batches.checker, call->objects.fs, upload->file, upload->position,
-                         upload->position + upload->size, &context);
+    struct batch_stream batches = {.pieces.next = next_batch, .upload = upload};
+    if (upload->file != NULL) {
+        segment_checker_init(&batches.checker, call->objects.fs, upload->file, upload->position,
+                             upload->position + upload->size, &context);
+    }
     batches.checker.next_offset = context.base_offset;
     struct encrypted_stream encrypted = {
         .pieces.next = next_encrypted_chunk, .plaintext = &batches.pieces, .manifest = manifest};

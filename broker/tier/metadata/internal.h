@@ -18,7 +18,8 @@ struct stored_segment {
     struct stored_log *log;
     struct metadata_partition *source; /* The partition whose snapshot contains the segment. */
     struct list node;                  /* Entry in the list of that partition. */
-    int64_t record_offset; /* Of its first record there; -1 if the topic no longer has that. */
+    int64_t record_offset;      /* Of its first record there; -1 if the topic no longer has that. */
+    int32_t corruption_reports; /* Those that this broker has written. */
     uint8_t *custom_metadata;
     struct epoch_entry epochs[];
 };

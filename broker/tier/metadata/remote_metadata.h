@@ -176,6 +176,9 @@ void remote_log_sync(struct remote_log *log, struct remote_request *request);
  * must be retried with a new segment id: a repeated one could bring back a deleted segment. */
 void remote_log_write(struct remote_log *log, const struct remote_segment *segment,
                       enum remote_segment_state state, struct remote_request *request);
+/* Makes a finished segment REMOTE_SUSPECT on the other brokers, by repeating its COPY_FINISHED
+ * record with a new time. Kafka accepts the repetition, and draws no conclusion from it. */
+void remote_log_report_corruption(struct remote_log *log, const struct uuid *segment_id);
 /* Starts writing the records of the finished segments that have lost `is_recorded`, and that end
  * between the two offsets. The leader calls this regularly. Later segments are copied again
  * instead, because a segment that was deleted unnoticed must not justify the deletion of its local

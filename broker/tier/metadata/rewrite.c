@@ -1,5 +1,6 @@
 /* Writes the records of segments again after __remote_log_metadata has lost them, so that every
- * broker knows those segments. A log's segments are written one at a time.
+ * broker knows those segments. A log's segments are written one at a time. A repeated record also
+ * reports a corrupt segment.
  *
  * Failure modes: a failed write ends the pass, and the leader starts another later. If only the
  * first record was written, other brokers see an unfinished copy that is not redundant. */
@@ -13,6 +14,7 @@ struct rewrite {
     int64_t until_offset;
     struct uuid segment_id;
     enum remote_segment_state state; /* Of the pending write. */
+    bool is_report;
 };
 
 static void end_rewrite(struct rewrite *rewrite)
@@ -20,8 +22,10 @@ static void end_rewrite(struct rewrite *rewrite)
     struct remote_log *log = rewrite->log;
     remote_request_cancel(&rewrite->request);
     list_remove(&rewrite->node);
+    if (!rewrite->is_report) {
+        stored_log_of(log)->is_rewriting = false;
+    }
     mem_free(rewrite);
-    stored_log_of(log)->is_rewriting = false;
     remote_log_close(log);
 }
 
@@ -79,6 +83,38 @@ void remote_log_rewrite_lost_records(struct remote_log *log, int64_t log_start_o
     stored->is_rewriting = true;
     stored->references++;
     write_next_segment(rewrite);
+}
+
+static void on_reported(struct remote_request *request, enum err error, const char *why)
+{
+    struct rewrite *report = CONTAINER_OF(request, struct rewrite, request);
+    struct remote_metadata *metadata = stored_log_of(report->log)->metadata;
+    if (error != ERR_NONE && error != ERR_STALE) {
+        logger_line(env_logger(metadata->env),
+                    warning_limit_level(metadata->env, &metadata->rewrite_warning, 0),
+                    "cannot tell the other brokers of a corrupt remote segment of %s-%d: %s",
+                    report->log->topic, report->log->partition, why);
+        remote_log_report_corruption(report->log, &report->segment_id);
+    }
+    end_rewrite(report);
+}
+
+void remote_log_report_corruption(struct remote_log *log, const struct uuid *segment_id)
+{
+    enum { REPORTS_MAX = 5 }; /* The topic keeps every record. */
+    struct stored_log *stored = stored_log_of(log);
+    struct stored_segment *entry = remote_segments_find(stored, segment_id);
+    if (stored->metadata->is_stopped || entry == NULL || !entry->segment.is_recorded ||
+        entry->corruption_reports == REPORTS_MAX) {
+        return;
+    }
+    entry->corruption_reports++;
+    struct rewrite *report = mem_alloc(sizeof *report);
+    *report = (struct rewrite){
+        .request.done = on_reported, .log = log, .segment_id = *segment_id, .is_report = true};
+    list_push(&stored->metadata->rewrites, &report->node);
+    stored->references++;
+    remote_log_write(log, &entry->segment, REMOTE_COPY_FINISHED, &report->request);
 }
 
 void remote_rewrites_stop(struct remote_metadata *metadata)

@@ -370,6 +370,11 @@ void remote_segments_update(struct metadata_partition *source, const struct remo
         if (segment->state == REMOTE_COPY_FINISHED && update->state == REMOTE_DELETE_STARTED) {
             note_deletion(log, source, segment);
         }
+        if (segment->is_recorded && update->state == REMOTE_COPY_FINISHED &&
+            segment->presence == REMOTE_PRESENT &&
+            update->event_timestamp_ms != segment->event_timestamp_ms) {
+            segment->presence = REMOTE_SUSPECT; /* See remote_log_report_corruption(). */
+        }
         segment->state = update->state;
         segment->broker_id = update->broker_id;
         segment->event_timestamp_ms = update->event_timestamp_ms;

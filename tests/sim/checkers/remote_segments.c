@@ -390,6 +390,19 @@ static int64_t first_exposed_offset(struct simulation *run, const struct known_s
     return offset < matching_end(segment, log) ? offset : -1;
 }
 
+static bool is_rebuilt(const struct remote_history *history, const struct known_segment *segment,
+                       const struct replica *replica)
+{
+    const struct remote_log_segment_metadata_record *record = &segment->record;
+    for (const struct known_segment *old = history->segments; old < segment; old++) {
+        if (is_of_replica(old, replica) && old->record.start_offset == record->start_offset &&
+            old->record.end_offset == record->end_offset) {
+            return record->start_offset < log_local_start(replica_log(replica));
+        }
+    }
+    return false;
+}
+
 bool remote_history_set_state(struct simulation *run, const char *key, enum object_state state,
                               const struct server *uploader)
 {
@@ -402,7 +415,9 @@ bool remote_history_set_state(struct simulation *run, const char *key, enum obje
         state == OBJECT_DAMAGED && uploader != NULL ? replica_of(segment, uploader) : NULL;
     segment->damage = state;
     segment->uploader = NULL;
-    if (replica != NULL && replica_check(replica, -1, true) == KAFKA_NONE) {
+    /* A segment that is rebuilt from its log object has no local records to keep. */
+    if (replica != NULL && replica_check(replica, -1, true) == KAFKA_NONE &&
+        !is_rebuilt(run->tiering->remote, segment, replica)) {
         segment->uploader = uploader;
         segment->uploader_epoch = replica_leader_epoch(replica);
     }
@@ -466,13 +481,17 @@ enum remote_loss remote_history_loss(struct simulation *run, const char *key)
     if (offset < 0) {
         return LOSS_NONE;
     }
+    bool is_reported = reports_offset(leader, offset);
     for (int i = 0; i < run->broker_count; i++) {
         const struct replica *replica = replica_of(segment, &run->servers[i]);
         if (replica != NULL && can_copy_again(segment, replica, offset)) {
             return LOSS_REPAIRABLE;
         }
+        /* Only the replica that reads a flipped bit is sure to know of it. */
+        is_reported |= replica != NULL && segment->damage == OBJECT_SILENTLY_DAMAGED &&
+                       reports_offset(replica, offset);
     }
-    if (reports_offset(leader, offset)) {
+    if (is_reported) {
         return is_up_to_date(run) ? LOSS_REPORTED : LOSS_UNREPORTED;
     }
     return first_exposed_offset(run, segment, leader, SKIPS_EVIDENT_DAMAGE) < 0 ? LOSS_NONE
