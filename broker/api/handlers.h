@@ -33,15 +33,13 @@ struct replica *api_replica(struct request *request, const struct image_topic *t
 /* The sequence guard keeps an idempotent producer's batches in order after a retriable error; see
  * producer_sequence_guard.c. Times come from the monotonic clock. */
 uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id);
-void sequence_guard_add(struct sequence_guard *refused, const struct sequence_guard_key *key,
-                        int32_t sequence, int64_t now_ms);
 /* Returns true if this batch must be rejected because an earlier batch of the same producer, with a
  * lower sequence number, failed and has not been retried yet. */
-bool sequence_guard_blocks(struct sequence_guard *refused, const struct sequence_guard_key *key,
+bool sequence_guard_blocks(struct sequence_guard *guard, const struct sequence_guard_key *key,
                            int32_t sequence, int64_t now_ms);
-/* Stops blocking a producer's later batches, once its rejected batch has been retried
- * successfully. */
-void sequence_guard_remove(struct sequence_guard *refused, const struct sequence_guard_key *key);
+/* Records the Kafka error code of a batch, which may be NONE. Returns the code for the response. */
+int16_t sequence_guard_record(struct sequence_guard *guard, const struct sequence_guard_key *key,
+                              int32_t sequence, int16_t error, int64_t now_ms);
 /* Returns a broker's endpoint on the request's listener, or NULL if it has none or is fenced. */
 const struct image_endpoint *api_endpoint(const struct request *request, int32_t broker_id);
 /* Returns true if the replica's broker is unavailable or its log directory is offline, as in

@@ -35,6 +35,9 @@ enum {
     EXPANSION_BYTES_MAX = 128 << 20,
 };
 
+static const char retry_in_order[] =
+    "an earlier batch of this producer was rejected; retry that one first";
+
 struct produce;
 
 struct produce_part {
@@ -384,8 +387,7 @@ static void complete_next_part(struct produce *produce, const struct validation_
             sequence_guard_blocks(&api->sequence_guard, &key, sequence, now_ms) &&
             !log_has_producer(replica_log(replica), key.producer_id)) {
             append->error = KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
-            append->message =
-                "an earlier batch of this producer was rejected; retry that one first";
+            append->message = retry_in_order;
         } else if (append->error == KAFKA_NONE) {
             append_validated(part, replica, result);
         }
@@ -393,13 +395,13 @@ static void complete_next_part(struct produce *produce, const struct validation_
             append->log_start_offset = log_start(replica_log(replica));
         }
     }
-    if (idempotent && append->error == KAFKA_NONE) {
-        sequence_guard_remove(&api->sequence_guard, &key);
-    } else if (idempotent && kafka_error_retriable(append->error) &&
-               /* An unknown topic id precedes authorization, and all clients share the guard. */
-               (append->error != KAFKA_UNKNOWN_TOPIC_ID ||
-                api_may_write_any_topic(produce->request))) {
-        sequence_guard_add(&api->sequence_guard, &key, sequence, now_ms);
+    /* An unknown topic id precedes authorization, and all clients share the guard. */
+    if (idempotent &&
+        (append->error != KAFKA_UNKNOWN_TOPIC_ID || api_may_write_any_topic(produce->request))) {
+        int16_t error =
+            sequence_guard_record(&api->sequence_guard, &key, sequence, append->error, now_ms);
+        append->message = error != append->error ? retry_in_order : append->message;
+        append->error = error;
     }
     if (part->waiting) {
         produce->waiting++;

@@ -1,19 +1,24 @@
-/* Keeps the first batches of an idempotent producer in order.
+/* Handles the batches that an idempotent producer has in flight behind one that failed with a
+ * retriable error, as when this broker learns of its election just after the producer.
  *
- * A log accepts any sequence number from an unknown producer. Suppose that the first of several
- * in-flight batches fails with a retriable error, such as NOT_ENOUGH_REPLICAS, and the second is
- * accepted. The retry of the first is then permanently out of order, which is fatal for the
- * producer. The guard therefore remembers the rejected sequence, and later sequences get
- * OUT_OF_ORDER_SEQUENCE_NUMBER until it is retried. Kafka does this for transactions only
- * (VerificationStateEntry.lowestSequence).
+ * - A log accepts any sequence number from an unknown producer. If it accepted the second batch,
+ * the retry of the first would be permanently out of order. Kafka prevents this for transactions
+ * only (VerificationStateEntry.lowestSequence).
+ * - Kafka answers the later batches with OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then bumps its
+ *   epoch and renumbers its unacknowledged batches, so those that an earlier leader has stored are
+ *   stored again (librdkafka issue 4953). They therefore get the error of the first batch.
  *
- * The table is small, because losing an entry only falls back to Kafka's behaviour. */
+ * The table has a fixed size, because losing an entry only falls back to Kafka's behaviour. */
 #include "broker/api/handlers.h"
 #include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/wire/kafka_error.h"
 
-enum { REMEMBER_MS = 300000 };
+enum {
+    REMEMBER_MS = 300000,
+    /* A producer that has given up the first batch must learn of the gap. */
+    REPEAT_ERROR_MS = 10000
+};
 
 /* Hashes the topic name or id from the request, because the topic may not be in this
  * broker's metadata yet. A collision costs only a retry. */
@@ -23,14 +28,21 @@ uint64_t sequence_guard_hash_topic(struct wire_str name, const struct uuid *id)
                          : hash_bytes(id->bytes, sizeof id->bytes);
 }
 
-static struct sequence_guard_entry *find(struct sequence_guard *guard,
-                                         const struct sequence_guard_key *key)
+static struct sequence_guard_entry *bucket_of(struct sequence_guard *guard,
+                                              const struct sequence_guard_key *key)
 {
-    ASSERT(guard->next < SEQUENCE_GUARD_MAX && key->producer_id >= 0);
-    ASSERT(guard->used >= 0 && guard->used <= SEQUENCE_GUARD_MAX);
-    for (int i = 0; guard->used > 0 && i < SEQUENCE_GUARD_MAX; i++) {
-        struct sequence_guard_entry *entry = &guard->entries[i];
-        if (entry->used && entry->key.topic == key->topic &&
+    ASSERT(key->producer_id >= 0);
+    uint64_t fields[] = {key->topic, (uint64_t)key->partition, (uint64_t)key->producer_id};
+    return guard->buckets[hash_bytes(fields, sizeof fields) % SEQUENCE_GUARD_BUCKETS];
+}
+
+static struct sequence_guard_entry *find(struct sequence_guard *guard,
+                                         const struct sequence_guard_key *key, int64_t now_ms)
+{
+    struct sequence_guard_entry *bucket = now_ms < guard->until_ms ? bucket_of(guard, key) : NULL;
+    for (int i = 0; bucket != NULL && i < SEQUENCE_GUARD_BUCKET_SIZE; i++) {
+        struct sequence_guard_entry *entry = &bucket[i];
+        if (now_ms < entry->until_ms && entry->key.topic == key->topic &&
             entry->key.partition == key->partition && entry->key.producer_id == key->producer_id &&
             entry->key.producer_epoch == key->producer_epoch) {
             return entry;
@@ -39,45 +51,51 @@ static struct sequence_guard_entry *find(struct sequence_guard *guard,
     return NULL;
 }
 
-static void drop(struct sequence_guard *guard, struct sequence_guard_entry *entry)
+static struct sequence_guard_entry *replace_oldest(struct sequence_guard *guard,
+                                                   const struct sequence_guard_key *key)
 {
-    ASSERT(entry->used && guard->used > 0);
-    entry->used = false;
-    guard->used--;
-}
-
-void sequence_guard_add(struct sequence_guard *guard, const struct sequence_guard_key *key,
-                        int32_t sequence, int64_t now_ms)
-{
-    struct sequence_guard_entry *entry = find(guard, key);
-    if (entry == NULL) {
-        entry = &guard->entries[guard->next];
-        guard->used += !entry->used;
-        guard->next = (guard->next + 1) % SEQUENCE_GUARD_MAX;
-        *entry =
-            (struct sequence_guard_entry){.used = true, .key = *key, .lowest_sequence = sequence};
+    struct sequence_guard_entry *bucket = bucket_of(guard, key);
+    struct sequence_guard_entry *oldest = bucket;
+    for (int i = 1; i < SEQUENCE_GUARD_BUCKET_SIZE; i++) {
+        oldest = bucket[i].until_ms < oldest->until_ms ? &bucket[i] : oldest;
     }
-    if (sequence < entry->lowest_sequence) {
-        entry->lowest_sequence = sequence;
-    }
-    entry->until_ms = now_ms + REMEMBER_MS;
+    *oldest = (struct sequence_guard_entry){.key = *key, .lowest_sequence = INT32_MAX};
+    return oldest;
 }
 
 bool sequence_guard_blocks(struct sequence_guard *guard, const struct sequence_guard_key *key,
                            int32_t sequence, int64_t now_ms)
 {
-    struct sequence_guard_entry *entry = find(guard, key);
-    if (entry != NULL && now_ms >= entry->until_ms) {
-        drop(guard, entry);
-        entry = NULL;
-    }
+    const struct sequence_guard_entry *entry = find(guard, key, now_ms);
     return entry != NULL && sequence > entry->lowest_sequence;
 }
 
-void sequence_guard_remove(struct sequence_guard *guard, const struct sequence_guard_key *key)
+int16_t sequence_guard_record(struct sequence_guard *guard, const struct sequence_guard_key *key,
+                              int32_t sequence, int16_t error, int64_t now_ms)
 {
-    struct sequence_guard_entry *entry = find(guard, key);
-    if (entry != NULL) {
-        drop(guard, entry);
+    struct sequence_guard_entry *entry = find(guard, key, now_ms);
+    if (error != KAFKA_NONE && kafka_error_retriable(error)) {
+        entry = entry != NULL ? entry : replace_oldest(guard, key);
+        entry->lowest_sequence =
+            sequence < entry->lowest_sequence ? sequence : entry->lowest_sequence;
+        entry->error = error;
+        entry->until_ms = guard->until_ms = now_ms + REMEMBER_MS;
     }
+    if (entry == NULL) {
+        return error;
+    }
+    if (error == KAFKA_NONE) {
+        entry->lowest_sequence = INT32_MAX;
+        entry->until_ms = sequence < entry->highest_sequence ? entry->until_ms : 0;
+        return error;
+    }
+    if (sequence > entry->highest_sequence &&
+        (error == entry->error || error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER)) {
+        entry->highest_sequence = sequence;
+    }
+    /* CORRUPT_MESSAGE describes only the first batch, and not every producer retries it. */
+    bool repeats = error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER &&
+                   entry->error != KAFKA_CORRUPT_MESSAGE &&
+                   now_ms < entry->until_ms - REMEMBER_MS + REPEAT_ERROR_MS;
+    return repeats ? entry->error : error;
 }

@@ -56,6 +56,16 @@ static void count_append(struct replica *replica, const struct log_append_result
     counters_add_topic(counters, &replica->key.topic_id, COUNTER_MESSAGES_IN, records);
 }
 
+/* A producer may reach a new leader before it retries a batch that the old one rejected.
+ * OUT_OF_ORDER_SEQUENCE_NUMBER would make librdkafka fail, or duplicate its unacknowledged batches
+ * (api/producer_sequence_guard.c). */
+static bool expects_retries(const struct replica *replica)
+{
+    enum { RETRIES_MS = 3000 };
+    return replica->leader_epoch > 0 && replica->replica_count > 1 &&
+           env_now_ms(replica->manager->env) - replica->epoch_start_ms < RETRIES_MS;
+}
+
 bool replica_append(struct replica *replica, struct buf *buf, size_t offset, size_t size,
                     int16_t acks, struct replica_append *append)
 {
@@ -82,6 +92,10 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     } else {
         log_append_for_client(replica->log, buf, offset, size, replica->leader_epoch,
                               append->account, &result);
+    }
+    if (result.error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && expects_retries(replica)) {
+        return reject_append(append, KAFKA_NOT_LEADER_OR_FOLLOWER,
+                             "the leader has changed; retry this producer's earlier batches first");
     }
     if (result.error != KAFKA_NONE) {
         if (log_dir_full(replica->dir)) {

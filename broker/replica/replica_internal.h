@@ -137,6 +137,7 @@ struct replica {
     int64_t redirect_after_ms;
     struct leader_recovery *recovery; /* NULL unless the log is being compared with others. */
     int64_t epoch_start;
+    int64_t epoch_start_ms;
     struct followers followers;
     struct list lag_node; /* Entry in full_followers.watched. */
     /* The fetch state, or NULL unless this broker follows the partition. */

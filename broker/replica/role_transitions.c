@@ -150,6 +150,7 @@ void replica_begin_leading(struct replica *replica)
     log_begin_epoch(replica->log, replica->leader_epoch);
     replica->leading = true;
     replica->epoch_start = log_assigned_end(replica->log);
+    replica->epoch_start_ms = env_now_ms(replica->manager->env);
     replica->announce_leader = true;
     followers_rebuild(replica, false);
     tiering_update(replica);

@@ -352,6 +352,23 @@ static void test_connection_closes_inside_handler(void **state)
     fixture_free(s);
 }
 
+/* librdkafka 2.0.2 can send a batch to a new leader before it retries the previous one. */
+static void test_new_leader_expects_retries(void **state)
+{
+    (void)state;
+    struct fixture *s = fixture_new(2);
+    assert_int_equal(produce_idempotent(s, s->leader, 0), KAFKA_NONE);
+    brokers_stop(s->cluster, s->leader);
+    brokers_run(s->cluster, 500);
+    int32_t next = brokers_leader(s->cluster, "t");
+    assert_int_equal(produce_idempotent(s, next, 2), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(produce_idempotent(s, next, 1), KAFKA_NONE);
+    assert_int_equal(produce_idempotent(s, next, 2), KAFKA_NONE);
+    brokers_run(s->cluster, 3000);
+    assert_int_equal(produce_idempotent(s, next, 4), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    fixture_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -361,6 +378,7 @@ int main(void)
         cmocka_unit_test(test_paused_leader_rejects_requests),
         cmocka_unit_test(test_offset_not_available),
         cmocka_unit_test(test_connection_closes_inside_handler),
+        cmocka_unit_test(test_new_leader_expects_retries),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

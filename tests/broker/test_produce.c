@@ -194,8 +194,8 @@ static void test_rejected_batch_is_not_overtaken(void **state)
     raw_conn_create_topic(c, "late", "delete");
     /* A producer with no rejected batch may start at any sequence number. */
     assert_int_equal(produce(c, other), 0);
-    assert_int_equal(produce(c, second), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
-    assert_int_equal(produce(c, second), KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_int_equal(produce(c, second), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(produce(c, second), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(produce(c, first), 0);
     assert_int_equal(produce(c, second), 0);
     assert_int_equal(produce(c, first), 0); /* Duplicates are acknowledged. */

@@ -39,7 +39,8 @@ class Rolling(unittest.TestCase):
         self.servers.wait_in_sync('h', PARTITIONS)
         # Lower librdkafka's 10 s maximum reconnect backoff, because restarted brokers become leaders immediately.
         self.writers = {name: self.run_client(name, HISTORY_PRODUCER, self.servers.bootstrap, 'h', str(PARTITIONS), str(PER_SECOND), name,
-                                              'enable.idempotence=true', 'reconnect.backoff.max.ms=100', *login) for name in 'ab'}
+                                              'enable.idempotence=true', 'reconnect.backoff.max.ms=100', 'debug=eos', *login)
+                        for name in 'ab'}
         self.readers = {name: self.run_client(name, 'kcat', '-E', '-u', '-b', self.servers.bootstrap, '-f', '%p %o %s\n', '-X',
                                               'auto.offset.reset=earliest', *('-X' + setting for setting in login), '-G', 'readers', 'h')
                         for name in ('r0', 'r1')}
@@ -114,7 +115,9 @@ class Rolling(unittest.TestCase):
         self.servers.until('all records are consumed', lambda: len(set(rows())) >= len(final))
         writers = [history_checker.Writer(name, self.lines(name)) for name in self.writers]
         found = history_checker.verify(writers, {}, final)
-        self.assertEqual(found, {}, '\n' + history_checker.explain(found))
+        # librdkafka stores unacknowledged batches again after it bumps its epoch.
+        bumps = [line for name in self.writers for line in self.lines(name + '.stderr') if 'ERRSEQ' in line or 'bump' in line]
+        self.assertEqual(found, {}, '\n'.join(['', history_checker.explain(found), *bumps]))
         for writer in writers:
             self.assertEqual(len(writer.acked), len(writer.sent), 'every record was acknowledged')
         gap = max(map(self.longest_gap, writers))
