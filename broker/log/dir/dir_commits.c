@@ -29,13 +29,35 @@ struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, 
     return point;
 }
 
+struct sync_task {
+    struct task task;
+    struct env_file *created;
+};
+
+/* The file is missing if the disk was full when the directory was opened. */
 static void sync_run(struct task *task, struct env_fs *fs)
 {
-    task->error = env_fs_sync_data(fs, task->dir->commits.file, &task->text);
+    struct sync_task *t = CONTAINER_OF(task, struct sync_task, task);
+    const struct log_dir *dir = task->dir;
+    if (dir->commits.file != NULL) {
+        task->error = env_fs_sync_data(fs, dir->commits.file, &task->text);
+        return;
+    }
+    enum err e = commit_points_open(fs, dir->path, &t->created, &task->text);
+    task->error = t->created != NULL ? env_fs_sync_dir(fs, dir->path, &task->text) : e;
+}
+
+static void sync_release(struct task *task)
+{
+    env_file_unref(CONTAINER_OF(task, struct sync_task, task)->created);
 }
 
 static void sync_finished(struct task *task)
 {
+    struct sync_task *t = CONTAINER_OF(task, struct sync_task, task);
+    if (t->created != NULL) {
+        task->dir->commits.file = env_file_ref(t->created);
+    }
     task->dir->commits.sync_running = false;
     if (task->error != ERR_NONE && task->error != ERR_NO_SPACE) {
         err_wrap(&task->text, "cannot sync " COMMIT_POINTS_FILE);
@@ -45,19 +67,20 @@ static void sync_finished(struct task *task)
 
 static void on_sync_timer(struct env_timer *timer)
 {
-    static const struct task_ops task_ops = {sync_run, sync_finished, NULL};
+    static const struct task_ops task_ops = {sync_run, sync_finished, sync_release};
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, commits.sync_timer);
     if (dir->commits.sync_running) {
         dir_commits_schedule_sync(dir);
     } else if (!dir->failed && dir->close.state == DIR_CLOSE_NONE) {
         dir->commits.sync_running = true;
-        task_submit(task_new(sizeof(struct task), dir, NULL, &task_ops), dir->checkpoint_queue);
+        task_submit(task_new(sizeof(struct sync_task), dir, NULL, &task_ops),
+                    dir->checkpoint_queue);
     }
 }
 
 void dir_commits_schedule_sync(struct log_dir *dir)
 {
-    if (dir->commits.file != NULL && !env_timer_armed(&dir->commits.sync_timer)) {
+    if (!env_timer_armed(&dir->commits.sync_timer)) {
         dir->commits.sync_timer.fire = on_sync_timer;
         env_timer_after(dir->env, &dir->commits.sync_timer, SYNC_DELAY_MS);
     }

@@ -347,14 +347,10 @@ static enum err open_commit_points(struct open_task *t, struct env_fs *fs)
         }
     }
     mem_free(all.items);
-    e = e == ERR_NONE ? commit_points_replace(kept, fs, t->task.path, &t->task.text) : e;
-    char *path = path_join(t->task.path, COMMIT_POINTS_FILE);
-    if (e == ERR_NONE) {
-        e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->commits.file,
-                        &t->task.text);
-    }
-    mem_free(path);
-    return e == ERR_NO_SPACE ? ERR_NONE : e;
+    e = e == ERR_NONE ? commit_points_replace(kept, t->entry_count, fs, t->task.path, &t->task.text)
+                      : e;
+    return e == ERR_NONE ? commit_points_open(fs, t->task.path, &t->commits.file, &t->task.text)
+                         : e;
 }
 
 static enum err lock_directory(struct open_task *t, struct env_fs *fs)

@@ -59,7 +59,7 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
     e = e == ERR_NONE ? sync_files(round, fs, text) : e;
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
         const struct sync_item *item = &round->items[i];
-        if (item->write.segment == NULL || item->write.succeeded) {
+        if (item->point.marker != 0 && (item->write.segment == NULL || item->write.succeeded)) {
             e = commit_point_write(&item->point, fs, round->task.dir->commits.file, text);
         }
     }

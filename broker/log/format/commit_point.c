@@ -9,7 +9,7 @@
 #include "common/base/crc32c.h"
 
 /* The size divides that of a sector, so a disk with atomic sector writes tears no cell. */
-enum { CELL_BYTES = 64, CRC_BYTES = 4, FILE_LIMIT_BYTES = 256 << 20 };
+enum { CELL_BYTES = 64, CRC_BYTES = 4, FILE_LIMIT_BYTES = 256 << 20, SPARE_LOGS = 32 };
 
 struct commit_point commit_point_of(const char *partition, uint32_t marker, int64_t end_offset,
                                     const struct epochs *epochs)
@@ -71,6 +71,15 @@ static bool decode(const uint8_t cell[CELL_BYTES], struct commit_point *point)
     return crc == crc32c(cell + CRC_BYTES, CELL_BYTES - CRC_BYTES) && point->epoch_start >= 0;
 }
 
+enum err commit_points_open(struct env_fs *fs, const char *dir_path, struct env_file **file,
+                            struct err_text *text)
+{
+    char *path = path_join(dir_path, COMMIT_POINTS_FILE);
+    enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, file, text);
+    mem_free(path);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
 enum err commit_point_write(const struct commit_point *point, struct env_fs *fs,
                             struct env_file *file, struct err_text *text)
 {
@@ -103,14 +112,25 @@ enum err commit_points_append(const struct commit_points *points, struct env_fs 
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
-enum err commit_points_replace(const struct commit_points *points, struct env_fs *fs,
-                               const char *dir_path, struct err_text *text)
+enum err commit_points_replace(const struct commit_points *points, size_t log_count,
+                               struct env_fs *fs, const char *dir_path, struct err_text *text)
 {
     struct bytes content = {0};
     for (size_t i = 0; i < points->count * CELLS_PER_LOG; i++) {
         encode(&points->items[i / CELLS_PER_LOG], bytes_extend(&content, CELL_BYTES));
     }
+    size_t spare_bytes = (log_count + SPARE_LOGS) * CELLS_PER_LOG * CELL_BYTES - content.size;
+    memset(bytes_extend(&content, spare_bytes), 0, spare_bytes);
     enum err e = file_replace_in(fs, dir_path, COMMIT_POINTS_FILE, &content, text);
+    if (e == ERR_NO_SPACE) { /* The caller assigns the cells anew, so the points must move. */
+        struct env_file *file = NULL;
+        e = commit_points_open(fs, dir_path, &file, text);
+        const struct env_iov iov = {content.data, content.size - spare_bytes};
+        if (file != NULL && iov.size > 0) {
+            e = env_fs_write(fs, file, &iov, 1, 0, text);
+        }
+        env_file_unref(file);
+    }
     bytes_free(&content);
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }

@@ -42,15 +42,19 @@ struct commit_point commit_point_of(const char *partition, uint32_t marker, int6
  * Returns the offset below which `epochs` is then right, or 0 if the point does not confirm it. */
 int64_t commit_point_confirm_epochs(const struct commit_point *point, struct epochs *epochs);
 
+/* Opens or creates the file. *file stays NULL if the disk is full. */
+enum err commit_points_open(struct env_fs *fs, const char *dir_path, struct env_file **file,
+                            struct err_text *text);
 /* Writes the point to its cell, without a sync. Does nothing if point->marker is 0. */
 enum err commit_point_write(const struct commit_point *point, struct env_fs *fs,
                             struct env_file *file, struct err_text *text);
 /* Adds the points durably in new cells at the end of the file. */
 enum err commit_points_append(const struct commit_points *points, struct env_fs *fs,
                               const char *dir_path, struct err_text *text);
-/* Replaces the file durably with one that has the cells of one log for each point. */
-enum err commit_points_replace(const struct commit_points *points, struct env_fs *fs,
-                               const char *dir_path, struct err_text *text);
+/* Replaces the file durably with one that has the cells of one log for each point. It has room for
+ * `log_count` logs and some more, so that a full disk does not keep their points from it. */
+enum err commit_points_replace(const struct commit_points *points, size_t log_count,
+                               struct env_fs *fs, const char *dir_path, struct err_text *text);
 /* Reads the intact cells into the zeroed `out`. A missing or unreadable file has none. */
 void commit_points_read(struct commit_points *out, struct env_fs *fs, const char *dir_path);
 /* Merges the points from commit_points_read that still apply to a partition into *out. */

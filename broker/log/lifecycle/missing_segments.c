@@ -65,8 +65,9 @@ enum err load_replace_missing_start(struct load *load, struct env_fs *fs)
     int64_t start = expected_start(load);
     int64_t end = load->base_count > 0 ? load->bases[0] : load_checkpointed_end(load);
     start = start > load->start_offset ? start : load->start_offset;
-    if (load->is_metadata_log || start >= end || end - start > INT32_MAX ||
-        end > load_checkpointed_end(load)) {
+    /* A log that restarted at a higher offset may have older checkpoints, but no commit point. */
+    bool was_synced = end <= load_checkpointed_end(load) || load->commit.end_offset > start;
+    if (load->is_metadata_log || start >= end || end - start > INT32_MAX || !was_synced) {
         return ERR_NONE;
     }
     /* A repair needs the leader epochs, and must fit in one segment. */

@@ -139,14 +139,14 @@ static void add_restored_batch(struct patch *patch, const struct damage_entry *e
 }
 
 enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
-                         const struct segment_reader *reader, struct env_fs *fs,
-                         const char *log_path, struct err_text *text)
+                         const struct segment_reader *reader, struct env_file *open_file,
+                         struct env_fs *fs, const char *log_path, struct err_text *text)
 {
     const struct log_damage *range = &entry->range;
-    struct env_file *file = NULL;
+    struct env_file *file = open_file != NULL ? env_file_ref(open_file) : NULL;
     patch->first_offset = range->first_offset;
-    if (segment_open_file(fs, log_path, range->segment_base_offset, ".log", ENV_OPEN_READ, &file,
-                          text) != ERR_NONE) {
+    if (file == NULL && segment_open_file(fs, log_path, range->segment_base_offset, ".log",
+                                          ENV_OPEN_READ, &file, text) != ERR_NONE) {
         return ERR_CORRUPT;
     }
     struct segment_checker checker;

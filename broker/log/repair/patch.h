@@ -19,10 +19,10 @@ enum err patch_from_records(struct patch *patch, const struct damage_entry *entr
                             const struct epochs *epochs, int64_t offset, const uint8_t *records,
                             size_t size, struct err_text *text);
 /* Fills an empty patch from the range's own bytes, as log_repair_locally describes. `reader` must
- * be prepared. Worker threads only. */
+ * be prepared. `open_file` is NULL, or is read instead of the named file. Worker threads only. */
 enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
-                         const struct segment_reader *reader, struct env_fs *fs,
-                         const char *log_path, struct err_text *text);
+                         const struct segment_reader *reader, struct env_file *open_file,
+                         struct env_fs *fs, const char *log_path, struct err_text *text);
 /* Adds batches without records after the last batch, as compaction leaves them: one where each
  * leader epoch begins, and one at the patch's last offset. */
 void patch_add_empty_batches(struct patch *patch, const struct epochs *epochs);
@@ -52,6 +52,14 @@ struct placement patch_place(const struct patch *patch, const struct damage_entr
 enum err patch_write(const struct patch *patch, const struct damage_entry *entry,
                      const struct placement *placement, const struct segment_reader *reader,
                      struct env_fs *fs, const char *log_path, struct err_text *text);
+/* Returns true if the segment's name no longer refers to `open_file`, because another program has
+ * removed the file. Worker threads only. */
+bool patch_file_is_unlinked(const struct segment_reader *reader, struct env_file *open_file,
+                            struct env_fs *fs);
+/* Restores such a file from `open_file`, which may be its last copy. The errors are those of
+ * patch_write. Worker threads only. */
+enum err patch_restore_file(const struct segment_reader *reader, struct env_file *open_file,
+                            struct env_fs *fs, struct err_text *text);
 /* Copies the damaged bytes to FIRST_OFFSET.skipped, and syncs that file. Worker threads only. */
 enum err patch_save_damaged_bytes(const struct damage_entry *entry,
                                   const struct segment_reader *reader, struct env_fs *fs,

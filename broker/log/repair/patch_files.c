@@ -97,6 +97,34 @@ enum err patch_save_damaged_bytes(const struct damage_entry *entry,
     return e == ERR_NONE ? env_fs_sync_dir(fs, log_path, text) : e;
 }
 
+/* The open file may be growing, so its size is read first. */
+bool patch_file_is_unlinked(const struct segment_reader *reader, struct env_file *open_file,
+                            struct env_fs *fs)
+{
+    struct source named = {.fs = fs, .reader = reader};
+    int64_t open_size = 0;
+    int64_t named_size = -1;
+    enum err e = env_fs_size(fs, open_file, &open_size, NULL);
+    e = e == ERR_NONE ? open_source(&named, reader->log_path, NULL) : e;
+    e = named.file != NULL ? env_fs_size(fs, named.file, &named_size, NULL) : e;
+    env_file_unref(named.file);
+    return e == ERR_NONE && named_size < open_size;
+}
+
+enum err patch_restore_file(const struct segment_reader *reader, struct env_file *open_file,
+                            struct env_fs *fs, struct err_text *text)
+{
+    struct env_file *to = NULL;
+    enum err e = segment_open_file(fs, reader->log_path, reader->context.base_offset, ".log",
+                                   ENV_OPEN_WRITE | ENV_OPEN_CREATE, &to, text);
+    e = e == ERR_NONE
+            ? copy_bytes(&(struct source){fs, open_file, reader}, 0, to, 0, reader->size, text)
+            : e;
+    e = e == ERR_NONE ? segment_sync(fs, to, text) : e;
+    env_file_unref(to);
+    return e == ERR_NONE ? env_fs_sync_dir(fs, reader->log_path, text) : e;
+}
+
 /* The kernel has to read a page before it can change a part of it. An unreadable page at either end
  * of the patch is therefore overwritten as a whole first. Such a page lies within the range. */
 static enum err clear_if_unreadable(struct env_fs *fs, struct env_file *file, int64_t position,

@@ -31,6 +31,7 @@ struct repair_task {
     struct damage_entry entry;
     struct placement placement;
     struct segment_reader reader;
+    struct env_file *open_file; /* the log's descriptor of the segment, or NULL */
     bool reindexes;
     bool is_flushed;
     bool removes_snapshots;
@@ -45,6 +46,7 @@ static void repair_release(struct task *task)
     bytes_free(&t->patch.batches);
     segment_reader_free(&t->reader);
     index_free(&t->summary.index);
+    env_file_unref(t->open_file);
 }
 
 static bool pass_damage(void *ctx, struct segment_checker *checker, const struct err_text *cause)
@@ -86,7 +88,14 @@ static void repair_run(struct task *task, struct env_fs *fs)
     struct repair_task *t = CONTAINER_OF(task, struct repair_task, task);
     const struct log_damage *range = &t->entry.range;
     enum err e = ERR_NONE;
-    if (t->source == SOURCE_SKIP) {
+    if (t->open_file != NULL && patch_file_is_unlinked(&t->reader, t->open_file, fs)) {
+        t->entry.unlinked = true;
+        err_set(&task->text, "the segment file has been removed and is being restored; try again");
+        e = t->access == ACCESS_REWRITE
+                ? patch_restore_file(&t->reader, t->open_file, fs, &task->text)
+                : ERR_BUSY;
+    }
+    if (e == ERR_NONE && t->source == SOURCE_SKIP) {
         e = patch_save_damaged_bytes(&t->entry, &t->reader, fs, task->path, &task->text);
     }
     if (e == ERR_NONE && t->removes_snapshots) {
@@ -175,7 +184,7 @@ static void apply_patch(struct log *log, struct repair_task *t, struct segment *
     if (log->generation == t->generation) {
         damage_list_adopt(log, &t->reader.findings);
     }
-    if (t->entry.unlinked) { /* The new file lacks what was appended after the range. */
+    if (t->entry.unlinked) { /* The new file may lack what was appended after the range. */
         log_check_segment(log, t->offset);
     }
     report_result(log, t);
@@ -187,6 +196,10 @@ static void repair_finished(struct task *task)
     struct log *log = task->log;
     if (t->source == SOURCE_SKIP) {
         set_aside_on_added(log);
+    }
+    struct damage_entry *listed = damage_list_find(log, t->offset);
+    if (listed != NULL) {
+        listed->unlinked |= t->entry.unlinked;
     }
     if (t->written) {
         apply_patch(log, t, segment_of(log, &t->entry.range));
@@ -251,6 +264,7 @@ static void submit(struct log *log, struct repair_task *t, struct segment *segme
     segment_reader_prepare(&t->reader, log, segment);
     t->index_interval_bytes = log->config->index_interval_bytes;
     t->is_flushed = segment->flushed;
+    t->open_file = segment->file != NULL ? env_file_ref(segment->file) : NULL;
     log->entry->clean = false;
     if (t->reindexes) {
         position_cache_drop_before(&log->positions, segment->end_offset);
@@ -361,18 +375,26 @@ static struct repair_task *start(struct log *log, enum repair_source source, int
     return t;
 }
 
+static struct repair_task *start_from_records(struct log *log, int64_t offset,
+                                              const uint8_t *records, size_t size,
+                                              log_repair_done *done, void *ctx,
+                                              const struct damage_entry **entry)
+{
+    struct repair_task *t = start(log, SOURCE_REPLICA, offset, done, ctx, entry);
+    if (t != NULL) {
+        t->task.error = patch_from_records(&t->patch, *entry, &log->epochs, offset, records, size,
+                                           &t->task.text);
+    }
+    return t != NULL && t->task.error == ERR_NONE ? t : NULL;
+}
+
 void log_repair(struct log *log, int64_t offset, const uint8_t *records, size_t size,
                 log_repair_done *done, void *ctx)
 {
     const struct damage_entry *entry = NULL;
-    struct repair_task *t = start(log, SOURCE_REPLICA, offset, done, ctx, &entry);
-    if (t == NULL) {
-        return;
-    }
-    t->task.error =
-        patch_from_records(&t->patch, entry, &log->epochs, offset, records, size, &t->task.text);
+    struct repair_task *t = start_from_records(log, offset, records, size, done, ctx, &entry);
     /* After a restart, a file's last batch is the only record of where the segment ends. */
-    if (t->task.error == ERR_NONE &&
+    if (t != NULL &&
         entry->range.position + entry->range.size == segment_of(log, &entry->range)->size) {
         patch_add_empty_batches(&t->patch, &log->epochs);
     }
@@ -382,17 +404,15 @@ void log_repair_exactly(struct log *log, int64_t offset, const uint8_t *records,
                         log_repair_done *done, void *ctx)
 {
     const struct damage_entry *entry = NULL;
-    struct repair_task *t = start(log, SOURCE_REPLICA, offset, done, ctx, &entry);
+    struct repair_task *t = start_from_records(log, offset, records, size, done, ctx, &entry);
     if (t == NULL) {
         return;
     }
-    t->task.error =
-        patch_from_records(&t->patch, entry, &log->epochs, offset, records, size, &t->task.text);
     bool fills_range = t->patch.first_offset == entry->range.first_offset &&
                        t->patch.next_offset == entry->range.next_offset &&
                        (int64_t)t->patch.batches.size == entry->range.size &&
                        !entry->partly_repaired;
-    if (t->task.error == ERR_NONE && !fills_range) {
+    if (!fills_range) {
         err_set(&t->task.text,
                 "it has missed a compaction, so its batches could restore deleted records");
         t->task.error = ERR_CORRUPT;
@@ -406,6 +426,7 @@ struct local_task {
     int64_t offset;
     struct damage_entry entry;
     struct segment_reader reader;
+    struct env_file *open_file;
     struct patch patch;
     log_repair_done *done;
     void *ctx;
@@ -414,7 +435,8 @@ struct local_task {
 static void local_run(struct task *task, struct env_fs *fs)
 {
     struct local_task *t = CONTAINER_OF(task, struct local_task, task);
-    task->error = patch_from_file(&t->patch, &t->entry, &t->reader, fs, task->path, &task->text);
+    task->error = patch_from_file(&t->patch, &t->entry, &t->reader, t->open_file, fs, task->path,
+                                  &task->text);
 }
 
 static void local_finished(struct task *task)
@@ -442,6 +464,7 @@ static void local_release(struct task *task)
     struct local_task *t = CONTAINER_OF(task, struct local_task, task);
     bytes_free(&t->patch.batches);
     segment_reader_free(&t->reader);
+    env_file_unref(t->open_file);
 }
 
 void log_repair_locally(struct log *log, int64_t offset, log_repair_done *done, void *ctx)
@@ -457,9 +480,10 @@ void log_repair_locally(struct log *log, int64_t offset, log_repair_done *done, 
         return;
     }
     t->entry = *entry;
-    segment_reader_prepare(&t->reader, log, segment_of(log, &entry->range));
-    arbiter_submit(&t->task, ACCESS_READ, segment_of(log, &entry->range),
-                   log_queue(log, LOG_QUEUE_READ));
+    struct segment *segment = segment_of(log, &entry->range);
+    t->open_file = segment->file != NULL ? env_file_ref(segment->file) : NULL;
+    segment_reader_prepare(&t->reader, log, segment);
+    arbiter_submit(&t->task, ACCESS_READ, segment, log_queue(log, LOG_QUEUE_READ));
 }
 
 void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,

@@ -890,6 +890,75 @@ static void test_first_segment_and_epochs_are_missing(void **state)
     fixture_free(fx);
 }
 
+/* The log's descriptor is the last copy of a removed file, and the log still appends through it. */
+static void test_open_segment_is_removed(void **state)
+{
+    (void)state;
+    for (int has_flip = 0; has_flip < 2; has_flip++) {
+        struct log_fixture *fx = open_filled_log(20);
+        commit_batches(fx, 3);
+        assert_true(fixture_run(fx, 5000));
+        if (has_flip) {
+            flip(fx, BATCHES + 1, IN_RECORDS, 0);
+            assert_int_equal(read_batch(fx, (BATCHES + 1) * RECORDS), ERR_BUSY);
+        }
+        sim_disk_remove(fx->node, segment_of_batch(BATCHES).text);
+        log_check_segment(fx->log, BATCHES * RECORDS);
+        assert_true(fixture_run(fx, 100));
+        commit_batches(fx, 1);
+        if (has_flip) {
+            assert_int_equal(repair_with(fx, BATCHES + 1, BATCHES + 2), ERR_BUSY);
+            assert_int_equal(repair_with(fx, BATCHES + 1, BATCHES + 2), ERR_NONE);
+        } else {
+            log_repair_locally(fx->log, BATCHES * RECORDS, on_repaired, fx);
+            assert_int_equal(await_repair(fx), ERR_NONE);
+        }
+        check_restored(fx);
+    }
+}
+
+static void test_only_unsynced_segment_remains(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(1);
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    commit_batches(fx, 1);
+    fx->config.segment_bytes = (int32_t)(2 * batch_bytes(fx));
+    log_configure(fx->log, &fx->config);
+    log_set_has_followers(fx->log, true);
+    assert_true(fixture_run(fx, 200));
+    sim_disk_hang(fx->node, 1U << SIM_SYNC, ".log", 10000000);
+    append(fx, 20, 0);
+    append(fx, 20, 0);
+    assert_true(fixture_wait_written(fx));
+    fixture_crash(fx, SIM_KILL);
+    sim_disk_remove(fx->node, segment_of_batch(0).text);
+    start(fx, CRASH);
+    assert_int_equal(log_start(fx->log), 0);
+    assert_int_equal(repair_with(fx, 0, 1), ERR_NONE);
+    fixture_free(fx);
+}
+
+static void test_commit_points_after_start_on_full_disk(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    stop(fx, CLEAN_RESTART);
+    sim_disk_limit(fx->node, 1);
+    start(fx, CLEAN_RESTART);
+    sim_disk_limit(fx->node, INT64_C(1) << 40);
+    for (int i = 0; i < 2; i++) {
+        assert_true(fixture_run(fx, 1500));
+        commit_batches(fx, 1);
+    }
+    fixture_crash(fx, SIM_KILL);
+    zero_records(fx, BATCHES + 1);
+    start(fx, CRASH);
+    assert_int_equal(log_end(fx->log), (BATCHES + 2) * RECORDS);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -921,6 +990,9 @@ int main(void)
         cmocka_unit_test(test_damaged_abort_marker_and_index),
         cmocka_unit_test(test_damaged_commit_marker),
         cmocka_unit_test(test_damaged_last_batch_of_producer),
+        cmocka_unit_test(test_open_segment_is_removed),
+        cmocka_unit_test(test_only_unsynced_segment_remains),
+        cmocka_unit_test(test_commit_points_after_start_on_full_disk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
