@@ -293,10 +293,13 @@ static void apply_damage(const struct fetch *fetch, struct fetch_part *part)
     const struct log_read *read = &fetch->read.log;
     if (fetch_is_repair(fetch->poll.request) && read->damage_end_offset >= 0) {
         fetch_error(part, KAFKA_CORRUPT_MESSAGE);
-        part->out.damage_end_offset = read->damage_end_offset;
     } else if (read->error != ERR_BUSY) {
         fetch_error(part,
                     read->error == ERR_CORRUPT ? KAFKA_CORRUPT_MESSAGE : KAFKA_KAFKA_STORAGE_ERROR);
+    }
+    if (read->damage_end_offset >= 0 &&
+        (fetch_is_repair(fetch->poll.request) || fetch_replica_id(fetch->poll.request) >= 0)) {
+        part->out.damage_end_offset = read->damage_end_offset;
     }
 }
 

@@ -238,12 +238,12 @@ void compaction_on_fetch(struct replica *replica, struct follower *follower,
 
 void compaction_describe(const struct log *log, struct fetch_response_partition *part)
 {
+    size_t ranges = log_damage_count(log);
+    part->damage_end_offset = ranges > 0 ? log_damage_at(log, ranges - 1)->next_offset : -1;
     if (log_configuration(log)->compacted || log_removed_offset(log) > 0) {
         struct replica_clean_offsets lowest = log_replica_clean_offsets(log);
         part->clean_offset = log_clean_offset(log);
         part->removed_offset = log_removed_offset(log);
-        part->damage_end_offset =
-            log_damage_count(log) > 0 ? log_damage_at(log, 0)->next_offset : -1;
         part->lowest_clean_offset = lowest.all;
         part->lowest_in_sync_clean_offset = lowest.in_sync;
     }

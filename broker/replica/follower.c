@@ -16,6 +16,7 @@
 #include "broker/replica/follower.h"
 
 #include "broker/log/repair/damage.h"
+#include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
@@ -433,6 +434,9 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
         following->probe == NULL && following->last_sent.offset == log_assigned_end(replica->log);
     if (!current || log_failed(replica->log) || tiered_follower_intercept(replica, part)) {
         return false;
+    }
+    if (replica->recovery != NULL && part->damage_end_offset >= 0) {
+        replica->recovery->damage_end = part->damage_end_offset;
     }
     if (part->error_code != KAFKA_NONE) {
         handle_error(replica, part->error_code);

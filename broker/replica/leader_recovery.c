@@ -17,6 +17,8 @@
  * replica keeps its committed records and reports them (follower.c).
  * - The source fails during the copy. The leader asks again, and waits without a timeout if it has
  *   learned that committed records are missing.
+ * - The source is damaged. The leader waits until the range is repaired or skipped, because the
+ *   source would otherwise have to truncate the intact records after it.
  * - The logs have diverged. See should_copy_from().
  * - An unclean election accepts the loss of records, so its leader does not recover. */
 #include "broker/replica/leader_recovery.h"
@@ -152,6 +154,12 @@ static bool lacks_committed_records(const struct leader_recovery *recovery)
     return log_end(replica->log) < recovery->committed_end && !replica->settings->unclean_election;
 }
 
+static bool awaits_repair(const struct leader_recovery *recovery)
+{
+    const struct replica *replica = recovery->replica;
+    return log_end(replica->log) < recovery->damage_end && !replica->settings->unclean_election;
+}
+
 /* Ends the copy once it is complete or has stalled. The replicas that are still ahead are then
  * asked again, because their answers referred to the leader's earlier log. */
 static void check_copy(struct leader_recovery *recovery, int64_t now)
@@ -171,7 +179,11 @@ static void check_copy(struct leader_recovery *recovery, int64_t now)
     follower_stop(replica);
     recovery->source = NULL;
     bool gives_up = !complete && now >= recovery->deadline_ms && is_unfenced(replica, source->id) &&
-                    !lacks_committed_records(recovery);
+                    !lacks_committed_records(recovery) && !awaits_repair(recovery);
+    if (awaits_repair(recovery)) {
+        recovery->deadline_ms = now + COPY_STALL_MS + timeout_ms(replica);
+    }
+    recovery->damage_end = 0;
     if (gives_up) {
         replica_log_line(replica, LOGGER_WARN,
                          "%s-%d: cannot copy offsets %lld to %lld from broker %d; they are not "
@@ -238,7 +250,13 @@ static void report_delay(const struct leader_recovery *recovery, int32_t peer_id
         !logger_limit_is_first(&replica->manager->recoveries.report, now, REPORT_INTERVAL_MS)) {
         return;
     }
-    if (lacks_committed_records(recovery)) {
+    if (awaits_repair(recovery)) {
+        replica_log_line(
+            replica, LOGGER_WARN,
+            "%s-%d is unavailable because its leader must copy the offsets from %lld on, and "
+            "broker %d has a damaged range there; see \"barnabas partition list-damage\"",
+            replica->topic, replica->key.partition, (long long)log_end(replica->log), peer_id);
+    } else if (lacks_committed_records(recovery)) {
         replica_log_line(
             replica, LOGGER_WARN,
             "%s-%d is unavailable until its leader has copied the committed offsets "

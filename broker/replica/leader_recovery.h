@@ -32,6 +32,7 @@ struct leader_recovery {
     int64_t deadline_ms;   /* The leader waits for other replicas until this time. */
     int64_t committed_end; /* The highest high watermark of a replica that was chosen as source. */
     struct recovery_peer *source; /* The replica that the leader copies from, or NULL. */
+    int64_t damage_end;           /* The source has reported damage up to this offset, or 0. */
     int64_t copied_end;           /* The local log end offset at the last check of the copy. */
     int64_t copied_ms;            /* When `copied_end` last changed. */
 };

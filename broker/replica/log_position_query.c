@@ -6,6 +6,7 @@
  * Failure modes: a failed request is repeated for as long as a recovery needs it. Apache Kafka
  * ignores the field and returns NOT_LEADER_OR_FOLLOWER, which counts as an empty log. A response is
  * ignored if the leader epoch or the leader's log has changed since the request. */
+#include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -25,9 +26,29 @@ struct position_query {
     int64_t retry_at_ms;
 };
 
+static int32_t epoch_before(const struct log *log, int64_t offset)
+{
+    return offset > log_start(log) ? log_epoch_at(log, offset - 1) : -1;
+}
+
 int32_t log_position_last_epoch(const struct log *log)
 {
-    return log_end(log) > log_start(log) ? log_epoch_at(log, log_end(log) - 1) : -1;
+    return epoch_before(log, log_end(log));
+}
+
+/* Unrepairable damage at the end of a log is of no use to a leader, unless it is known to hold
+ * committed offsets, which must not be assigned again. */
+static int64_t usable_end(const struct replica *replica)
+{
+    int64_t end = log_end(replica->log);
+    for (size_t i = log_damage_count(replica->log); i > 0; i--) {
+        const struct log_damage *range = log_damage_at(replica->log, i - 1);
+        if (range->next_offset == end && range->state != LOG_DAMAGE_REPAIRING &&
+            range->first_offset >= replica->high_watermark) {
+            end = range->first_offset;
+        }
+    }
+    return end;
 }
 
 int16_t replica_log_position(const struct replica *replica, int32_t current_leader_epoch,
@@ -45,8 +66,8 @@ int16_t replica_log_position(const struct replica *replica, int32_t current_lead
                                                  : KAFKA_KAFKA_STORAGE_ERROR;
     }
     const struct log *log = replica->log;
-    position->last_epoch = log_position_last_epoch(log);
-    position->end_offset = log_end(log);
+    position->end_offset = usable_end(replica);
+    position->last_epoch = epoch_before(log, position->end_offset);
     position->high_watermark = replica->high_watermark;
     log_end_of_epoch(log, last_epoch < position->last_epoch ? last_epoch : position->last_epoch,
                      &position->shared_epoch, &position->shared_end_offset);

@@ -696,29 +696,37 @@ static void copy_to_node(void *node, const char *path, const uint8_t *data, size
     sim_disk_put(node, path, data, size);
 }
 
-/* The leader is restored without its last records, while the replica that has them is down. */
+/* Restores the leader, broker 1, with only its first record, while broker 2 is down. */
+static struct three_brokers *restore_leader(void (*stop_follower)(struct three_brokers *t,
+                                                                  int32_t id))
+{
+    const char *const settings[] = {"replica.high.watermark.checkpoint.interval.ms=600000",
+                                    "log.journal.bytes=0", NULL};
+    struct three_brokers *t = three_brokers_new_with(2, THREE_BROKERS, settings);
+    int32_t ids[] = {1, 2};
+    brokers_create_topic(t, "t");
+    brokers_reassign(t, "t", ids, 2);
+    brokers_run(t, 1000);
+    brokers_produce(t, "t", 1);
+    sim_disk_mkdir(t->client, "/data/b");
+    sim_disk_mkdir(t->client, "/data/b/t-0");
+    sim_disk_walk(brokers_get(t, 1)->node, "/data/b", copy_to_node, t->client);
+    brokers_produce(t, "t", RECORDS - 1);
+    stop_follower(t, 2);
+    brokers_run(t, 3000);
+    brokers_kill(t, 1);
+    sim_disk_walk(t->client, "/data/b", copy_to_node, brokers_get(t, 1)->node);
+    brokers_start(t, 1);
+    brokers_await_isr(t, 1, "t", 1);
+    return t;
+}
+
 static void test_reassignment_waits_for_recovering_leader(void **state)
 {
     (void)state;
     for (int returns = 0; returns < 2; returns++) {
-        const char *const settings[] = {"replica.high.watermark.checkpoint.interval.ms=600000",
-                                        "log.journal.bytes=0", NULL};
-        struct three_brokers *t = three_brokers_new_with(2, THREE_BROKERS, settings);
-        int32_t ids[] = {1, 2};
-        brokers_create_topic(t, "t");
-        brokers_reassign(t, "t", ids, 2);
-        brokers_run(t, 1000);
-        brokers_produce(t, "t", 1);
-        sim_disk_mkdir(t->client, "/data/b");
-        sim_disk_mkdir(t->client, "/data/b/t-0");
-        sim_disk_walk(brokers_get(t, 1)->node, "/data/b", copy_to_node, t->client);
-        brokers_produce(t, "t", RECORDS - 1);
-        brokers_stop(t, 2);
-        brokers_kill(t, 1);
-        sim_disk_walk(t->client, "/data/b", copy_to_node, brokers_get(t, 1)->node);
-        brokers_start(t, 1);
-        brokers_await_isr(t, 1, "t", 1);
-        brokers_reassign(t, "t", ids, 1);
+        struct three_brokers *t = restore_leader(brokers_stop);
+        brokers_reassign(t, "t", (int32_t[]){1}, 1);
         if (returns) {
             brokers_start(t, 2);
         }
@@ -892,6 +900,30 @@ static void test_follower_restarts_during_copy(void **state)
     three_brokers_free(t);
 }
 
+/* The source has crashed, so it does not know that its records were committed. */
+static void test_recovering_leader_meets_damaged_source(void **state)
+{
+    (void)state;
+    for (int64_t offset = RECORDS - 2; offset < RECORDS; offset++) {
+        struct three_brokers *t = restore_leader(brokers_kill);
+        flip_segment_bit(t, 2, "t",
+                         offset * log_bytes(replica_log(brokers_replica(t, 1, "t"))) + IN_BODY);
+        brokers_start(t, 2);
+        brokers_run(t, 60000);
+        if (offset < RECORDS - 1) { /* An intact record follows the damage. */
+            enum err result = ERR_TIMEOUT;
+            assert_int_equal(brokers_read(t, 1, "t", 0), -KAFKA_NOT_LEADER_OR_FOLLOWER);
+            log_skip_damage(replica_log(brokers_replica(t, 2, "t")), offset, offset + 1, on_skipped,
+                            &result);
+            brokers_run(t, 6000);
+            assert_int_equal(result, ERR_NONE);
+        }
+        assert_int_equal(brokers_read(t, 1, "t", 0), RECORDS - 1);
+        brokers_await_isr(t, 1, "t", 2);
+        three_brokers_free(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -921,6 +953,7 @@ int main(void)
         cmocka_unit_test(test_damaged_leader_causes_no_truncation),
         cmocka_unit_test(test_missing_segment_is_not_deleted_elsewhere),
         cmocka_unit_test(test_follower_restarts_during_copy),
+        cmocka_unit_test(test_recovering_leader_meets_damaged_source),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

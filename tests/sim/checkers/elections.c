@@ -16,6 +16,7 @@
 #include "broker/metrics/counters.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
 enum { POLL_US = 20000, RECOVERY_TIMEOUT_MS = 180000 };
@@ -63,14 +64,25 @@ static const struct log *candidate_log(const struct election_checker *self, cons
     return is_candidate ? replica->log : NULL;
 }
 
+/* Returns the offset after the last readable record below `end`. */
+static int64_t intact_end(const struct log *log, int64_t end)
+{
+    for (const struct log_damage *range = log_damage_from(log, end - 1);
+         range != NULL && range->first_offset < end; range = log_damage_from(log, end - 1)) {
+        end = range->first_offset;
+    }
+    return end;
+}
+
 static void check_winner(struct election_checker *self, const char *topic,
                          const struct image_partition *before, const struct image_partition *after)
 {
     const struct log *winner = candidate_log(self, topic, before, after->leader);
     for (int32_t i = 0; winner != NULL && i < after->replicas.count; i++) {
         const struct log *other = candidate_log(self, topic, before, after->replicas.ids[i]);
-        if (other != NULL && log_end(other) > log_end(winner) &&
-            log_position_last_epoch(other) >= log_position_last_epoch(winner)) {
+        int64_t end = other != NULL ? intact_end(other, log_end(other)) : 0;
+        if (end > log_end(winner) && (end > log_start(other) ? log_epoch_at(other, end - 1) : -1) >=
+                                         log_position_last_epoch(winner)) {
             report_violation(&self->status,
                              "server %d won the unclean election of %s-%d with the end offset "
                              "%lld, but server %d has %lld",
@@ -195,7 +207,7 @@ static void note_replica(void *ctx, struct replica *replica)
         committed->leader_epoch = replica->leader_epoch;
     }
     committed->held[replica->manager->config.broker_id - 1] =
-        log != NULL ? held_end(committed, log) : 0;
+        log != NULL ? intact_end(log, held_end(committed, log)) : 0;
 }
 
 static void visit_replicas(struct election_checker *self,
@@ -269,6 +281,9 @@ static void check_recovered(void *ctx, struct replica *replica)
         replica->leader_id < 0 ? NULL
                                : server_find_replica(&self->run->servers[replica->leader_id - 1],
                                                      replica->topic, replica->key.partition);
+    if (lost_records_block_leader(self->run, leader)) {
+        return;
+    }
     if (leader == NULL || !leader->leading ||
         (!isr_has(leader, id) && replica_statistics(replica).conflict_offset < 0 &&
          log_damage_count(leader->log) == 0)) {

@@ -140,8 +140,10 @@ void fencing_checker_step(struct simulation *run)
         struct fencing_state *state = &server->fencing;
         if (server->broker == NULL || server->broker->controller == NULL ||
             !controller_active(server->broker->controller)) {
-            *state = (struct fencing_state){.appended_offset = INT64_MIN, .now_ms = INT64_MAX};
-            memset(state->unfenced_epochs, -1, sizeof state->unfenced_epochs);
+            if (state->now_ms != INT64_MAX) {
+                *state = (struct fencing_state){.appended_offset = INT64_MIN, .now_ms = INT64_MAX};
+                memset(state->unfenced_epochs, -1, sizeof state->unfenced_epochs);
+            }
             continue;
         }
         int64_t now_ms = env_now_ms(server->broker->env);

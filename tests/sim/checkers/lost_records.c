@@ -28,7 +28,7 @@ struct loss_checker {
     bool is_listed[TRACKED_LOGS_MAX];
     struct log_damage missing_start[SERVERS_MAX][TRACKED_LOGS_MAX]; /* as of the previous event */
     bool has_ended;
-    bool has_damage;           /* A leader is damaged. */
+    bool has_damage;           /* A leader or its source is damaged. */
     struct err_text objection; /* Why the damage is not acceptable yet, or empty. */
     /* The partition whose restored leader lacks the committed offset `missing_offset`. */
     char *topic;
@@ -109,6 +109,18 @@ bool lost_records_are_listed(struct simulation *run, const char *topic, int32_t 
     return *is_listed;
 }
 
+bool lost_records_block_leader(const struct simulation *run, const struct replica *leader)
+{
+    if (leader == NULL || leader->recovery == NULL || leader->recovery->source == NULL) {
+        return false;
+    }
+    const struct replica *source = find_online(&run->servers[leader->recovery->source->id - 1],
+                                               leader->topic, leader->key.partition);
+    const struct log_damage *range =
+        source != NULL ? log_damage_from(source->log, log_end(leader->log)) : NULL;
+    return range != NULL && range->state != LOG_DAMAGE_REPAIRING;
+}
+
 static bool is_repair_overdue(const struct simulation *run)
 {
     return run->recovering && sim_now_us(run->sim) - run->flips_ended_us >= REPAIR_US;
@@ -134,6 +146,7 @@ static void check_partition(struct loss_checker *self, const char *topic,
         if (replica == NULL || !is_repair_overdue(run)) {
             continue;
         }
+        self->has_damage |= lost_records_block_leader(run, replica);
         if (faults_has_unlisted_damage(server, tracked, replica->log)) {
             err_set(&self->objection, "server %d has not found the damage in %s-%d", server->id,
                     topic, partition->partition);

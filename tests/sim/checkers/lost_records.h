@@ -15,4 +15,8 @@ bool lost_records_are_listed(struct simulation *run, const char *topic, int32_t 
 void lost_records_finish(struct simulation *run);
 void lost_records_free(struct simulation *run);
 
+/* Returns true if `leader`, which may be NULL, has to copy a range that its source reports as lost.
+ */
+bool lost_records_block_leader(const struct simulation *run, const struct replica *leader);
+
 #endif
