@@ -255,7 +255,12 @@ static void check_replica(void *ctx, struct replica *replica)
      * crash, a tiered log may have kept only its local start, and no leader epoch. */
     const struct log *log = replica_log(replica);
     int64_t first = log_last_epoch(log) < 0 ? log_local_start(log) : log_start(log);
-    cursor->high = high > first ? high : 0;
+    /* A follower that has lost the segment with its high watermark has no committed record left.
+     * Its log restarts if the remaining ones diverge. */
+    bool may_restart = high < log_local_start(log) &&
+                       replica_leader_id(replica) != visit->server->id &&
+                       faults_has_lost_segment(visit->server, at);
+    cursor->high = high > first && !may_restart ? high : 0;
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
     if (tracked->compacted) {
