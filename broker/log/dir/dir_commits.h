@@ -11,7 +11,7 @@ struct log_dir;
 
 /* A partition's cells form a slot. Slots are numbered from 1 (dir_entry.commit_slot). */
 struct dir_commits {
-    /* Constant once the directory is open, so jobs may use it. NULL if the disk was too full. */
+    /* Set only once, so jobs may use it. NULL until the disk has had room for the file. */
     struct env_file *_Atomic file;
     struct commit_points recovered; /* the content of the first slots at startup */
     uint32_t slot_count;

@@ -349,8 +349,10 @@ static enum err open_commit_points(struct open_task *t, struct env_fs *fs)
     mem_free(all.items);
     e = e == ERR_NONE ? commit_points_replace(kept, t->entry_count, fs, t->task.path, &t->task.text)
                       : e;
-    return e == ERR_NONE ? commit_points_open(fs, t->task.path, &t->commits.file, &t->task.text)
-                         : e;
+    struct env_file *file = NULL;
+    e = e == ERR_NONE ? commit_points_open(fs, t->task.path, &file, &t->task.text) : e;
+    t->commits.file = file;
+    return e;
 }
 
 static enum err lock_directory(struct open_task *t, struct env_fs *fs)
