@@ -338,6 +338,33 @@ static void corruption_that_one_replica_reads_is_replaced_or_reported(void **sta
     }
 }
 
+static void deleting_damaged_metadata_makes_the_leader_write_it_again(void **state)
+{
+    (void)state;
+    static const char topic[] = "__remote_log_metadata";
+    struct three_brokers *t = cluster_with_copies(
+        THREE_BROKERS, SCRUBBING, "rlmm.config.remote.log.metadata.topic.num.partitions=1");
+    int32_t follower = brokers_leader(t, "t") == 3 ? 2 : 3;
+    delete_local_segments(t, follower);
+    brokers_stop(t, follower);
+    sim_disk_remove(brokers_get(t, follower)->node, "/data/a/.barnabas-remote-metadata-0");
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        char path[128];
+        assert_true(brokers_segment(t, id, topic, path, sizeof path));
+        assert_true(sim_disk_flip(brokers_get(t, id)->node, path, 100, 1));
+    }
+    brokers_run(t, 5000);
+    brokers_start(t, follower);
+    brokers_run(t, 10000);
+    assert_false(
+        tiered_partition_status(replica_tiered(brokers_replica(t, follower, "t"))).is_known);
+    struct replica *metadata = brokers_replica(t, brokers_leader(t, topic), topic);
+    assert_int_equal(replica_delete_records(metadata, &(int64_t){1}), KAFKA_NONE);
+    brokers_run(t, 20000);
+    assert_int_equal(brokers_read(t, follower, "t", 0), RECORDS);
+    three_brokers_free(t);
+}
+
 /* The transaction begins at offset 0. */
 static struct txn_fixture *open_transaction(int brokers)
 {
@@ -546,6 +573,7 @@ int main(void)
         cmocka_unit_test(corruption_that_one_replica_reads_is_replaced_or_reported),
         cmocka_unit_test(lost_indexes_and_manifests_are_rebuilt_from_the_log_object),
         cmocka_unit_test(a_lost_first_segment_does_not_lower_the_last_stable_offset),
+        cmocka_unit_test(deleting_damaged_metadata_makes_the_leader_write_it_again),
         cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
         cmocka_unit_test(without_a_manifest_only_transactions_are_unreadable),
         cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),

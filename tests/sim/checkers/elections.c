@@ -17,6 +17,7 @@
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/lost_records.h"
+#include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
 enum { POLL_US = 20000, RECOVERY_TIMEOUT_MS = 180000 };
@@ -286,7 +287,8 @@ static void check_recovered(void *ctx, struct replica *replica)
     }
     if (leader == NULL || !leader->leading ||
         (!isr_has(leader, id) && replica_statistics(replica).conflict_offset < 0 &&
-         log_damage_count(leader->log) == 0)) {
+         log_damage_count(leader->log) == 0 &&
+         !remote_history_blocks_follower(self->run, replica, leader))) {
         err_set(&self->pending, "server %d is not in sync with the leader %d of %s-%d", id,
                 replica->leader_id, replica->topic, replica->key.partition);
     }

@@ -7,8 +7,9 @@
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/server/server_internal.h"
-#include "broker/tier/metadata/remote_metadata.h"
+#include "broker/tier/metadata/record.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/lost_records.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { RECORD_ADD = 0, RECORD_UPDATE = 1, RECORD_HEADER_BYTES = 3, BATCH_MAX_BYTES = 1 << 22 };
@@ -242,6 +243,27 @@ static bool is_up_to_date(const struct simulation *run)
         }
     }
     return true;
+}
+
+bool remote_history_blocks_follower(const struct simulation *run, const struct replica *follower,
+                                    const struct replica *leader)
+{
+    const struct image_topic *topic =
+        image_topic_by_name(checker_committed_image(run->checker), REMOTE_LOG_METADATA_TOPIC);
+    if (topic == NULL || replica_tiered(follower) == NULL ||
+        log_end(replica_log(follower)) >= log_local_start(replica_log(leader))) {
+        return false;
+    }
+    int32_t home = remote_record_partition(replica_topic_id(follower), replica_partition(follower),
+                                           topic->partition_count);
+    int32_t id = topic->partitions[home]->leader;
+    const struct replica *source =
+        id > 0 ? server_find_replica(&run->servers[id - 1], topic->name, home) : NULL;
+    const struct log_damage *range = source != NULL && replica_log(source) != NULL
+                                         ? log_damage_from(replica_log(source), 0)
+                                         : NULL;
+    return (range != NULL && range->state == LOG_DAMAGE_NO_COPY) ||
+           lost_records_block_leader(run, source);
 }
 
 static bool is_of_replica(const struct known_segment *segment, const struct replica *replica)
