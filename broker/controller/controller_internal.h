@@ -277,7 +277,8 @@ struct partition_change {
     /* Any change begins a new leader epoch. In the same epoch, a leader keeps waiting for a removed
      * follower that was recently caught up, for up to replica.lag.time.max.ms. */
     bool needs_new_epoch;
-    bool is_from_leader; /* The leader has requested the change with AlterPartition. */
+    bool is_from_leader;    /* The leader has requested the change with AlterPartition. */
+    bool elects_last_known; /* The election has fallen back to the last known leader. */
     /* The proposed new ISR. If it is empty and ELR is disabled, the partition keeps its current
      * ISR, but none of those replicas can win a clean election. */
     struct image_ids isr;

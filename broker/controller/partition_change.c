@@ -307,6 +307,7 @@ static void elect(struct partition_change *change, struct image_partition *after
             reset_isr_to_leader(change, after);
             after->elr.count = 0; /* The ELR members' logs may now diverge from the leader's. */
             after->recovery = IMAGE_RECOVERING;
+            change->elects_last_known = may_lead_as_last_known(change, after->leader);
         }
     }
     ASSERT(after->leader == NO_BROKER || partition_change_may_lead(change, after->leader));
@@ -389,8 +390,7 @@ static void put_record(const struct partition_change *change, const struct image
     PUT_IDS(record.adding_replicas, after->adding, before->adding)
     PUT_IDS(record.removing_replicas, after->removing, before->removing)
     /* Without this field, the record would look like an operator's unclean election. */
-    record.elects_last_known_leader =
-        before->elr.count > 0 && may_lead_as_last_known(change, after->leader);
+    record.elects_last_known_leader = before->elr.count > 0 && change->elects_last_known;
     if (after->recovery != before->recovery) {
         record.leader_recovery_state = (int8_t)after->recovery;
     }

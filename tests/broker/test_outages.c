@@ -93,11 +93,38 @@ static void test_paused_single_node_keeps_leading(void **state)
     three_brokers_free(t);
 }
 
+/* The last known leader compares its log with the others, unless the election accepts a loss. */
+static void test_last_known_leader_during_reassignment(void **state)
+{
+    (void)state;
+    for (int32_t leader = 1; leader <= 2; leader++) {
+        struct three_brokers *t = start_cluster(THREE_BROKERS);
+        brokers_set_topic_config(t, "t", "flush.messages", "1000");
+        brokers_set_min_isr(t, "t", "2");
+        brokers_reassign(t, "t", (int32_t[]){leader}, 1);
+        brokers_run(t, 2000);
+        brokers_reassign(t, "t", (int32_t[]){1, 2}, 2);
+        brokers_run(t, 2000);
+        brokers_kill(t, 1);
+        brokers_kill(t, 2);
+        brokers_start(t, leader);
+        brokers_run(t, 15000);
+        brokers_reassign(t, "t", (int32_t[]){3, 2, 1}, 3);
+        brokers_start(t, 3 - leader);
+        brokers_run(t, 5000);
+        assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), RECORDS);
+        assert_int_equal(brokers_partition(t, leader, "t")->clean_since_epoch, 0);
+        three_brokers_free(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_power_cut_and_lost_disk_need_no_operator),
         cmocka_unit_test(test_unclean_election_takes_longest_log),
-        cmocka_unit_test(test_paused_single_node_keeps_leading)};
+        cmocka_unit_test(test_paused_single_node_keeps_leading),
+        cmocka_unit_test(test_last_known_leader_during_reassignment),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
