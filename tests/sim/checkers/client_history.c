@@ -244,6 +244,22 @@ void history_read(struct client_history *history, int part, int64_t offset, cons
     record_offset(history, part, offset, head[0], number, "a read");
 }
 
+void history_lost(struct client_history *history, const char *name, int64_t first, int64_t next)
+{
+    for (int i = 0; i < history->part_count; i++) {
+        struct history_part *p = &history->parts[i];
+        int64_t end = strcmp(p->name, name) == 0 ? next : 0;
+        for (int64_t offset = first; offset < end && (size_t)offset < p->count; offset++) {
+            const struct history_entry *entry = &p->entries[offset];
+            struct history_record *n =
+                entry->writer >= 0 ? &p->streams[entry->writer].numbers[entry->number] : NULL;
+            if (n != NULL && !n->acked && n->offset == offset) {
+                n->offset = -1;
+            }
+        }
+    }
+}
+
 int64_t history_end_offset(const struct client_history *history, int part)
 {
     return history->parts[part].high;

@@ -51,6 +51,9 @@ void history_rejected(struct client_history *history, int writer, int part, int6
                       int32_t count);
 void history_read(struct client_history *history, int part, int64_t offset, const uint8_t *value,
                   int32_t size);
+/* Allows a retry to store the records at the offsets [first, next) of the partition `name` again,
+ * because no replica has them any more. */
+void history_lost(struct client_history *history, const char *name, int64_t first, int64_t next);
 /* Returns the offset after the highest one that was acknowledged or consumed. */
 int64_t history_end_offset(const struct client_history *history, int part);
 /* Checks that every acknowledged record was found. Call after the final read of all partitions. */

@@ -40,6 +40,8 @@ struct election_checker {
     int64_t unclean_counts[SERVERS_MAX];
     const struct server *controller; /* The one whose image is being checked. */
     int64_t next_poll_us;
+    uint64_t disk_failures[SERVERS_MAX];
+    int64_t watch_until_us; /* Until then, the logs are checked after every event. */
     int64_t next_recovery_check_us;
     bool has_loss;
     struct err_text pending; /* What has not recovered from the loss yet. */
@@ -247,8 +249,15 @@ void election_checker_step(struct simulation *run)
     struct election_checker *self = run->elections;
     for (int i = 0; i < run->server_count; i++) {
         check_controller(self, &run->servers[i]);
-        /* A stopping broker closes its logs before it exits. */
-        self->next_poll_us = run->servers[i].stopping ? 0 : self->next_poll_us;
+        /* A stopping broker closes its logs before it exits, and so does one whose disk fails. */
+        uint64_t failures = run->is_unsynced ? sim_disk_failed(run->servers[i].node) : 0;
+        if (failures != self->disk_failures[i]) {
+            self->disk_failures[i] = failures;
+            self->watch_until_us = sim_now_us(run->sim) + POLL_US;
+        }
+        if (run->servers[i].stopping || sim_now_us(run->sim) < self->watch_until_us) {
+            self->next_poll_us = 0;
+        }
     }
     if ((run->status.failed && !self->has_loss) || sim_now_us(run->sim) >= self->next_poll_us) {
         self->next_poll_us = sim_now_us(run->sim) + POLL_US;

@@ -309,6 +309,11 @@ static void watch_damaged_replica(struct loss_checker *self, const struct flippe
     for (size_t i = 0; replica != NULL && i < log_damage_count(replica->log); i++) {
         const struct log_damage *range = log_damage_at(replica->log, i);
         *start = range->first_offset <= log_local_start(replica->log) ? *range : *start;
+        if (range->state == LOG_DAMAGE_NO_COPY && replica->leading &&
+            log_assigned_end(replica->log) > replica->high_watermark) {
+            history_lost(self->run->history, tracked->name, range->first_offset,
+                         range->next_offset);
+        }
     }
 }
 
