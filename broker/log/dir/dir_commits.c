@@ -13,7 +13,8 @@ struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, 
                                         int64_t end_offset)
 {
     struct dir_commits *commits = &log->dir->commits;
-    if (commits->file == NULL || log->entry == NULL || log_is_truncating(log)) {
+    if (commits->file == NULL || log->entry == NULL ||
+        (log_is_truncating(log) && marker == log->journal_marker)) {
         return (struct commit_point){0};
     }
     if (log->entry->commit_slot == 0) {
@@ -21,7 +22,8 @@ struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, 
                                       ? commits->free_slots[--commits->free_count]
                                       : ++commits->slot_count;
     }
-    if (end_offset <= log->truncation->offset && end_offset > log->truncation->file_end_offset) {
+    if (!log_is_truncating(log) && end_offset <= log->truncation->offset &&
+        end_offset > log->truncation->file_end_offset) {
         end_offset = log->truncation->file_end_offset; /* The log was truncated inside a gap. */
     }
     struct commit_point point = commit_point_of(log->name, marker, end_offset, &log->epochs);

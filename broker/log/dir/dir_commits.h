@@ -22,7 +22,8 @@ struct dir_commits {
     bool sync_running;
 };
 
-/* Returns the point that a job writes once the log is durable up to `end_offset`. */
+/* Returns the point that a job writes once the log is durable up to `end_offset`. During a
+ * truncation, only a new marker gets a point. */
 struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t marker,
                                         int64_t end_offset);
 /* Syncs the file soon, in the background. */

@@ -53,7 +53,8 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
     enum err e = segment_writes_run(round, fs, text);
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
         if (round->items[i].journal_marker != 0) {
-            e = journal_create_marker(&round->items[i], fs, text);
+            e = journal_create_marker(fs, round->items[i].path, &round->items[i].journal_marker,
+                                      text);
         }
     }
     e = e == ERR_NONE ? sync_files(round, fs, text) : e;

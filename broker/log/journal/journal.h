@@ -106,8 +106,9 @@ void journal_add_item(struct log *log, struct sync_item *item);
 /* Called for a commit that syncs the segments. Sets item->journal_marker for a log without a
  * marker. A small commit starts creating the journal, so that later ones can use it. */
 void journal_prepare_log(struct log *log, struct sync_item *item);
-/* Creates the marker file of an item, in its job. On a full disk it clears item->journal_marker. */
-enum err journal_create_marker(struct sync_item *item, struct env_fs *fs, struct err_text *text);
+/* Creates a marker file, or clears *marker if the disk is full. Worker threads only. */
+enum err journal_create_marker(struct env_fs *fs, const char *log_path, uint32_t *marker,
+                               struct err_text *text);
 /* Removes a log's marker file, if `marker` is not 0. The caller syncs the directory. Worker threads
  * only. */
 enum err journal_remove_marker(struct env_fs *fs, const char *log_path, uint32_t marker,

@@ -135,7 +135,38 @@ static enum err init_directory(struct load *load, struct env_fs *fs)
     return e == ERR_NONE && !uuid_is_zero(&load->topic_id) ? write_metadata(load, fs) : e;
 }
 
-/* A partition without a usable partition.metadata adopts the expected topic ID. */
+/* Returns how many more characters of the topic id in a damaged file match `id` than differ. */
+static int compare_damaged_id(struct load *load, struct env_fs *fs, const char *name,
+                              const char *id)
+{
+    enum { LIMIT_BYTES = 4096 };
+    static const char key[] = "id: ";
+    struct bytes content = {0};
+    char *path = path_join(load->task.path, name);
+    bool is_readable =
+        env_fs_read_file(fs, path, LIMIT_BYTES, &content, NULL) == ERR_NONE && content.size > 0;
+    const uint8_t *at = is_readable ? memmem(content.data, content.size, key, strlen(key)) : NULL;
+    int balance = 0;
+    for (size_t i = at != NULL ? (size_t)(at - content.data) + strlen(key) : content.size;
+         i < content.size && content.data[i] != 0 && *id != '\0'; i++, id++) {
+        balance += content.data[i] == (uint8_t)*id ? 1 : -1;
+    }
+    bytes_free(&content);
+    mem_free(path);
+    return balance;
+}
+
+/* Topic ids are random, so a part of one shows that the records are those of a deleted topic. */
+static bool has_other_damaged_id(struct load *load, struct env_fs *fs)
+{
+    char id[UUID_TEXT_BYTES];
+    (void)uuid_format(&load->topic_id, id);
+    int balance = compare_damaged_id(load, fs, PARTITION_METADATA_FILE, id);
+    balance += compare_damaged_id(load, fs, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX, id);
+    return balance < -2 && !uuid_is_zero(&load->topic_id);
+}
+
+/* A partition without any trace of a topic id adopts the expected one, as in Kafka. */
 static enum err check_metadata(struct load *load, struct env_fs *fs)
 {
     bool used = load->base_count > 0 || load->snapshot_count > 0;
@@ -154,6 +185,10 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
         char expected[UUID_TEXT_BYTES];
         err_set(&load->task.text, "%s belongs to topic id %s, not to %s", load->task.path,
                 uuid_format(&found, actual), uuid_format(&load->topic_id, expected));
+        e = ERR_STALE;
+    } else if (e == ERR_NONE && !valid && used && has_other_damaged_id(load, fs)) {
+        err_set(&load->task.text, "the damaged %s of %s names another topic id",
+                PARTITION_METADATA_FILE, load->task.path);
         e = ERR_STALE;
     } else if (valid && used) {
         e = checked_file_repair(fs, load->task.path, PARTITION_METADATA_FILE, &content, state,

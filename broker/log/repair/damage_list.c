@@ -11,6 +11,8 @@
 #include "common/base/assert.h"
 
 enum { POLL_MS = 20, REBUILD_INTERVAL_MS = 1000, LOGGED_RANGES_MAX = 3 };
+/* The default delivery timeout of librdkafka. That of the Java producer is shorter. */
+enum { PRODUCER_RETRY_MS = 300000 };
 
 void damage_findings_add(struct damage_findings *findings, int64_t segment_base_offset,
                          const struct damaged_range *range, const struct err_text *cause)
@@ -122,12 +124,17 @@ bool damage_blocks_producers(const struct log *log)
             log->damage->producers_outdated || is_being_repaired_above(log, damage->first_offset));
 }
 
-bool damage_hides_sequences(const struct log *log)
+bool damage_hides_sequences(const struct log *log, int64_t producer_id, bool is_in_order)
 {
     const struct producers_damage *damage = &log->producers->damage;
     for (size_t i = index_from(log, damage->first_offset);
          damage->found && i < log_damage_count(log); i++) {
-        if (log_damage_at(log, i)->state == LOG_DAMAGE_SOURCE_UNAVAILABLE) {
+        const struct log_damage *range = log_damage_at(log, i);
+        const struct producer *known = producer_table_find(&log->producers->table, producer_id);
+        bool may_be_retry = env_wall_ms(log->env) - range->found_ms < PRODUCER_RETRY_MS &&
+                            (known == NULL || known->count == 0 ||
+                             known->batches[known->count - 1].last_offset < range->first_offset);
+        if (range->state == LOG_DAMAGE_SOURCE_UNAVAILABLE && (!is_in_order || may_be_retry)) {
             return true;
         }
     }

@@ -91,8 +91,9 @@ bool damage_blocks_producers(const struct log *log);
 /* Returns the `start_offset` for a producers_replay() that must include all of the log's segments.
  */
 int64_t log_replay_start(const struct log *log);
-/* Returns true while it lacks batches of which an unavailable replica may have a copy. */
-bool damage_hides_sequences(const struct log *log);
+/* Returns true if the producer state lacks batches of which an unavailable replica may have a copy,
+ * and the producer's new batch may follow one of them or, if it seems `is_in_order`, repeat one. */
+bool damage_hides_sequences(const struct log *log, int64_t producer_id, bool is_in_order);
 /* Saves the last stable offset for log_reported_stable_offset(), before damage lowers it. */
 void damage_save_stable_offset(struct log *log);
 /* Starts whatever is due: a repair, a check, or rebuilding the producer state. */

@@ -23,7 +23,9 @@ struct truncate_task {
     struct bytes epochs;  /* for a full truncation, the new leader-epoch-checkpoint */
     struct buf *snapshot; /* as in struct log_truncation */
     uint32_t generation;
-    uint32_t journal_marker;
+    uint32_t journal_marker;   /* the marker to remove, or 0 */
+    struct commit_point point; /* that of the remaining records, with the marker that replaces it */
+    bool has_replaced_marker;
     int32_t index_interval_bytes;
     int64_t *bases; /* base offsets of the segments to remove, ascending */
     size_t base_count;
@@ -115,7 +117,8 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
     return true;
 }
 
-static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
+/* Finds the new end of the last remaining segment. */
+static enum err scan_segment(struct truncate_task *t, struct env_fs *fs)
 {
     char *path = segment_path(t->task.path, t->summary.base_offset, ".log");
     int flags = ENV_OPEN_WRITE | (t->keep && t->reader.size == 0 ? 0 : ENV_OPEN_CREATE);
@@ -125,12 +128,8 @@ static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
         t->summary = segment_summary_empty(t->summary.base_offset);
         return ERR_NONE; /* The segment's file has not been created yet. */
     }
-    int64_t size = 0;
     if (e == ERR_NONE) {
         t->exists = true;
-        e = env_fs_size(fs, t->file, &size, &t->task.text);
-    }
-    if (e == ERR_NONE) {
         struct segment_scan_options options = {.context = t->reader.context,
                                                .index_interval_bytes = t->index_interval_bytes,
                                                .stops = true,
@@ -140,6 +139,13 @@ static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
         options.context.base_offset = t->summary.base_offset;
         e = segment_scan(fs, t->file, t->reader.size, &options, &t->summary, &t->task.text);
     }
+    return e;
+}
+
+static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
+{
+    int64_t size = 0;
+    enum err e = env_fs_size(fs, t->file, &size, &t->task.text);
     if (e == ERR_NONE && t->keep && t->set_aside != NULL && t->summary.size < t->reader.size) {
         t->set_aside[t->kept_count - 1].first_offset = t->summary.end_offset;
         e = keep_records(t, fs, t->kept_count - 1, t->summary.base_offset, t->summary.size, false);
@@ -273,13 +279,34 @@ static enum err write_initial_state(struct truncate_task *t, struct env_fs *fs)
                          : e;
 }
 
+/* A backup of the partition from before the truncation must not match later journal entries, and
+ * the commit point must not outlive its records. The remaining records get their point first. */
+static enum err replace_marker(struct truncate_task *t, struct env_fs *fs)
+{
+    struct task *task = &t->task;
+    enum err e = ERR_NONE;
+    if (t->point.end_offset > t->summary.end_offset) {
+        t->point.end_offset = t->summary.end_offset;
+        t->point.epoch_end = 0;
+    }
+    if (t->point.marker != 0) {
+        struct env_file *file = task->dir->commits.file;
+        e = journal_create_marker(fs, task->path, &t->point.marker, &task->text);
+        e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+        e = e == ERR_NONE ? commit_point_write(&t->point, fs, file, &task->text) : e;
+        e = e == ERR_NONE ? env_fs_sync_data(fs, file, &task->text) : e;
+        e = e == ERR_NO_SPACE ? ERR_NONE : e;
+    }
+    e = e == ERR_NONE ? journal_remove_marker(fs, task->path, t->journal_marker, &task->text) : e;
+    t->has_replaced_marker = e == ERR_NONE && (t->journal_marker != 0 || t->point.marker != 0);
+    return e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+}
+
 static void truncate_run(struct task *task, struct env_fs *fs)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
-    /* A backup of the partition from before the truncation must not match later entries, and
-     * the commit point must not outlive its records. */
-    enum err e = journal_remove_marker(fs, task->path, t->journal_marker, &task->text);
-    e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+    enum err e = t->keep ? scan_segment(t, fs) : ERR_NONE;
+    e = e == ERR_NONE ? replace_marker(t, fs) : e;
     /* Remove the producer snapshots before the segments. Otherwise a crash could leave a snapshot
      * that lists truncated batches, and a producer that resent them would have them dropped as
      * duplicates. The first segment keeps its snapshot for as long as it exists. */
@@ -295,7 +322,8 @@ static void truncate_run(struct task *task, struct env_fs *fs)
     if (e == ERR_NONE && t->keep && t->txns) {
         e = truncate_txn_index(t, fs);
     }
-    if (e == ERR_NONE) {
+    e = e == ERR_NONE && !t->keep ? scan_segment(t, fs) : e;
+    if (e == ERR_NONE && t->exists) {
         e = truncate_segment(t, fs);
     }
     if (e == ERR_NONE && t->rebuild_producers) {
@@ -380,6 +408,9 @@ static void truncate_finished(struct task *task)
     struct log *log = task->log;
     log_activate(log)->writer.busy = false;
     log_edit_truncation(log)->running = false;
+    if (t->has_replaced_marker) {
+        log->journal_marker = t->point.marker;
+    }
     if (t->set_aside != NULL) {
         report_set_aside(log, t);
     }
@@ -391,9 +422,6 @@ static void truncate_finished(struct task *task)
             disk_space_notify_blocked(log); /* The truncation stays pending and is retried. */
         }
         return;
-    }
-    if (t->journal_marker != 0) {
-        log->journal_marker = 0;
     }
     drop_segments_from(log, t->fully ? 0 : t->summary.base_offset);
     struct segment *segment = segment_from_summary(&t->summary, env_wall_ms(log->env));
@@ -436,7 +464,9 @@ static void truncate_finished(struct task *task)
     write_queue_add_deferred(log);
     epoch_checkpoint_schedule(log);
     group_commit_schedule(log);
-    group_commit_renew_point(log);
+    if (log->journal_marker == 0) {
+        group_commit_renew_point(log);
+    }
 }
 
 static struct set_aside_file *describe_discarded(const struct log *log)
@@ -501,6 +531,10 @@ static void truncate_submit(struct log *log)
     task->keeps_damage = log->owner.events->damaged != NULL;
     if (task->keep) {
         segment_reader_prepare(&task->reader, log, log->segments[task->kept_count - 1]);
+    }
+    if (task->keep && !keeps_records) { /* A running commit may still write the other cell. */
+        task->point = dir_commits_prepare(log, CELL_OF_JOURNAL, (uint32_t)env_random(log->env) | 1,
+                                          log->durable);
     }
     /* If no segment remains, the log ends at its start offset. */
     task->summary.base_offset =

@@ -43,7 +43,10 @@ static struct rejection check_producer(const struct log *log, const struct batch
     struct producer_append append = producer_append_of(batch, NULL);
     append.from_coordinator = origin.is_coordinator;
     int16_t error = producers_check(log->producers, &append, duplicate);
-    if (error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER && damage_hides_sequences(log)) {
+    bool is_next =
+        error == KAFKA_NONE && *duplicate == NULL && !append.control && !origin.is_coordinator;
+    if ((is_next || error == KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER) &&
+        damage_hides_sequences(log, append.id, is_next)) {
         return (struct rejection){KAFKA_KAFKA_STORAGE_ERROR,
                                   "the producer's last batch may be in a damaged range that awaits "
                                   "repair; retry the request"};

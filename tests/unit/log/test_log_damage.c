@@ -959,6 +959,62 @@ static void test_commit_points_after_start_on_full_disk(void **state)
     fixture_free(fx);
 }
 
+static void test_retry_of_damaged_batch_waits(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    stop(fx, CRASH);
+    flip(fx, BATCHES - 2, IN_RECORDS, 0);
+    start(fx, CRASH);
+    assert_true(fixture_run(fx, 1000));
+    log_damage_set_state(fx->log, (BATCHES - 2) * RECORDS, LOG_DAMAGE_SOURCE_UNAVAILABLE);
+    fx->next_sequence[0] -= RECORDS;
+    assert_int_equal(fixture_append(fx, RECORDS, 20, 0), KAFKA_KAFKA_STORAGE_ERROR);
+    assert_int_equal(fixture_append(fx, RECORDS, 20, 1), KAFKA_NONE);
+    assert_true(fixture_run(fx, 300000));
+    assert_int_equal(fixture_append(fx, RECORDS, 20, 2), KAFKA_NONE);
+    fixture_free(fx);
+}
+
+static void test_commit_point_survives_crash_during_truncation(void **state)
+{
+    (void)state;
+    bool has_crashed = true;
+    for (uint64_t k = 1; has_crashed; k++) {
+        struct log_fixture *fx = open_filled_log(20);
+        commit_batches(fx, 5);
+        assert_true(fixture_run(fx, 200));
+        fixture_crash_at(fx, k, SIM_POWER);
+        fixture_truncate(fx, (BATCHES + 3) * RECORDS);
+        has_crashed = !fixture_run(fx, 500);
+        if (has_crashed) {
+            zero_records(fx, BATCHES + 1);
+            start(fx, CRASH);
+            assert_true(log_end(fx->log) >= (BATCHES + 3) * RECORDS);
+        }
+        fixture_free(fx);
+    }
+}
+
+/* The topic may have been deleted and created again while the broker was down. */
+static void test_topic_id_and_its_copy_are_damaged(void **state)
+{
+    (void)state;
+    for (int is_recreated = 0; is_recreated < 2; is_recreated++) {
+        struct log_fixture *fx = open_filled_log(20);
+        stop(fx, CRASH);
+        assert_true(sim_disk_flip(fx->node, "/data/logs/topic-3/partition.metadata", 30, 1));
+        assert_true(sim_disk_flip(fx->node, "/data/logs/topic-3/partition.metadata.tmp", 60, 1));
+        for (size_t i = 0; is_recreated && i < sizeof fx->topic_id.bytes; i++) {
+            fx->topic_id.bytes[i] ^= 0x55;
+        }
+        fixture_restart(fx);
+        (void)fixture_open(fx);
+        assert_int_equal(fx->error, is_recreated ? ERR_STALE : ERR_NONE);
+        fixture_free(fx);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -993,6 +1049,9 @@ int main(void)
         cmocka_unit_test(test_open_segment_is_removed),
         cmocka_unit_test(test_only_unsynced_segment_remains),
         cmocka_unit_test(test_commit_points_after_start_on_full_disk),
+        cmocka_unit_test(test_retry_of_damaged_batch_waits),
+        cmocka_unit_test(test_commit_point_survives_crash_during_truncation),
+        cmocka_unit_test(test_topic_id_and_its_copy_are_damaged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
