@@ -9,6 +9,7 @@
 #include "broker/log/format/segment_checker.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
@@ -16,6 +17,7 @@
 enum {
     MAGIC_AT = 16,
     LAST_OFFSET_DELTA_AT = 23,
+    SECTOR_BYTES = 512,
     PAGE_BYTES = 4096,
     LOOKAHEAD_BATCHES = 8,
     CRC_BLOCK_BYTES = 64 << 10,
@@ -540,11 +542,36 @@ static int64_t first_batch_size(struct segment_checker *c)
     return 0;
 }
 
+/* Returns true if the bytes from `at` to the end of its sector, or to `end`, are zeros. */
+static bool is_blank(struct segment_checker *c, int64_t at, int64_t end)
+{
+    static const uint8_t zeros[SECTOR_BYTES];
+    uint8_t bytes[SECTOR_BYTES];
+    size_t count = (size_t)(SECTOR_BYTES - at % SECTOR_BYTES);
+    count = (int64_t)count < end - at ? count : (size_t)(end - at);
+    return read_at(c, at, bytes, count) && memcmp(bytes, zeros, count) == 0;
+}
+
+/* The bytes that a torn write lacks may have had only one bit set. And whatever a batch of 1 MiB
+ * lacks, one of its bits explains the CRC once in 500 times. */
+static bool may_be_torn(struct segment_checker *c, int64_t size, int64_t flipped_bit)
+{
+    int64_t start = c->damage.position;
+    int64_t end = start + size;
+    bool is_torn = is_blank(c, start + flipped_bit / 8, end);
+    for (int64_t at = end - end % SECTOR_BYTES - SECTOR_BYTES; !is_torn && at >= start;
+         at -= SECTOR_BYTES) {
+        is_torn = is_blank(c, at, end);
+    }
+    return is_torn;
+}
+
 bool segment_checker_found_bit_flip(struct segment_checker *c)
 {
     uint8_t field[sizeof(int32_t)];
     int64_t size = first_batch_size(c);
     int64_t flipped = size > 0 ? find_flipped_bit(c, size) : -1;
+    flipped = flipped > 0 && may_be_torn(c, size, flipped) ? -1 : flipped;
     if (flipped < 0 || (c->damage.single_batch && c->damage.position + size < c->scan.size)) {
         return flipped >= 0;
     }

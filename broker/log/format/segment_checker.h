@@ -91,7 +91,7 @@ enum err segment_checker_next(struct segment_checker *checker, struct scanned_ba
 enum err segment_checker_next_intact(struct segment_checker *checker, struct scanned_batch *found,
                                      struct err_text *text);
 /* Returns true if checker->damage begins with a completely written batch that changed later: its
- * records match the CRC, or would after changing one bit. An interrupted write looks different. If
+ * records match the CRC, or would after changing one bit, and no unwritten sector explains that. If
  * no intact batch follows it, also reduces the range to that batch by its header, or returns false.
  */
 bool segment_checker_found_bit_flip(struct segment_checker *checker);

@@ -1015,6 +1015,32 @@ static void test_topic_id_and_its_copy_are_damaged(void **state)
     }
 }
 
+/* The record ends with the bytes 1 and 0, which did not reach the disk. */
+static void test_torn_write_lacks_one_bit(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(1);
+    struct batch_builder builder;
+    struct bytes batch = {0};
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    commit_batches(fx, 1);
+    stop(fx, CRASH);
+    fixture_forget_commits(fx);
+    batch_builder_init(&builder);
+    batch_builder_add(&builder, 1000, (struct wire_bytes){NULL, -1},
+                      (struct wire_bytes){(const uint8_t *)"\1", 1}, NULL, 0);
+    assert_int_equal(batch_build(&builder, &batch, NULL), ERR_NONE);
+    batch.data[batch.size - 2] = 0;
+    sim_disk_put(fx->node, segment_of_batch(0).text, batch.data, batch.size);
+    start(fx, CRASH);
+    assert_int_equal(log_end(fx->log), 0);
+    assert_int_equal(log_damage_count(fx->log), 0);
+    bytes_free(&batch);
+    batch_builder_free(&builder);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1052,6 +1078,7 @@ int main(void)
         cmocka_unit_test(test_retry_of_damaged_batch_waits),
         cmocka_unit_test(test_commit_point_survives_crash_during_truncation),
         cmocka_unit_test(test_topic_id_and_its_copy_are_damaged),
+        cmocka_unit_test(test_torn_write_lacks_one_bit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
