@@ -146,6 +146,15 @@ static void log_state(const struct repair *repair, const struct log_damage *rang
         remedy);
 }
 
+/* The local part of a tiered log begins with a whole segment, which is the unit of an upload. */
+static bool may_start_after(const struct log *log, const struct log_damage *range)
+{
+    struct log_segment_info next;
+    return range->precedes_segment && (!log_configuration(log)->tiered ||
+                                       (log_describe_segment(log, range->next_offset, &next) &&
+                                        next.base_offset == range->next_offset));
+}
+
 /* If no replica has the first segments any more, retention or an operator has deleted them. The log
  * then starts after them, as Kafka's does. Followers adopt that offset, so none of them may have
  * the files. */
@@ -176,9 +185,10 @@ static void give_up(struct repair *repair, int64_t end_offset)
         compaction_request_copy(replica, repair->compacted_source);
     }
     const struct log_damage *range = log_damage_from(replica->log, repair->range_start);
-    if (range != NULL && range->missing && range->precedes_segment && state == LOG_DAMAGE_NO_COPY &&
-        !repair->is_stored_elsewhere && range->first_offset <= log_local_start(replica->log) &&
-        range->next_offset <= end_offset && range->next_offset < log_end(replica->log)) {
+    if (range != NULL && range->missing && may_start_after(replica->log, range) &&
+        state == LOG_DAMAGE_NO_COPY && !repair->is_stored_elsewhere &&
+        range->first_offset <= log_local_start(replica->log) && range->next_offset <= end_offset &&
+        range->next_offset < log_end(replica->log)) {
         start_after_missing_segments(replica, range);
         range = log_damage_from(replica->log, repair->range_start);
     }

@@ -1,6 +1,7 @@
 /* Damage to the objects and the local files of a tiered log. The expected results are the promises
  * of broker/docs/tiered-storage.md; Kafka neither checks nor repairs remote segments. */
 #include "broker/log/repair/damage.h"
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier_internal.h"
 #include "tests/broker/tiered_fixture.h"
@@ -539,6 +540,54 @@ static void a_lost_first_segment_that_is_not_remote_is_repaired(void **state)
     txn_fixture_free(f);
 }
 
+/* The leader loses two segments before their upload. The followers' logs start at `kept_from`. */
+static struct three_brokers *cluster_with_lost_start(int64_t kept_from)
+{
+    struct three_brokers *t = tiered_brokers_new(1, THREE_BROKERS, NULL);
+    tiered_create_topic(t, "t");
+    tiered_set_outage(t, true);
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, 3000);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        log_advance_local_start(log_of(t, id),
+                                id == brokers_leader(t, "t") ? 2 * SEGMENT : kept_from);
+    }
+    brokers_run(t, 3000);
+    /* As after a restart. */
+    brokers_replica(t, brokers_leader(t, "t"), "t")->tiered->start.has_checked_segments = false;
+    return t;
+}
+
+static void reads_wait_until_lost_first_segments_are_noticed(void **state)
+{
+    (void)state;
+    for (int is_noticed = 0; is_noticed < 2; is_noticed++) {
+        struct three_brokers *t = cluster_with_lost_start(0);
+        int32_t leader = brokers_leader(t, "t");
+        if (is_noticed) {
+            start_recovery_review(brokers_replica(t, leader, "t")->tiered);
+        }
+        assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS);
+        three_brokers_free(t);
+    }
+}
+
+static void a_partly_repaired_first_segment_stays_listed(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_lost_start(SEGMENT);
+    int32_t leader = brokers_leader(t, "t");
+    brokers_run(t, 2000);
+    assert_int_equal(log_damage_count(log_of(t, leader)), 1);
+    assert_string_equal(reported(t, leader), "0-5:2 ");
+    assert_int_equal(replica_delete_records(brokers_replica(t, leader, "t"), &(int64_t){SEGMENT}),
+                     KAFKA_NONE);
+    tiered_set_outage(t, false);
+    tiered_await_local_start(t, leader, "t", 3 * SEGMENT);
+    assert_int_equal(brokers_read(t, leader, "t", SEGMENT), RECORDS - SEGMENT);
+    three_brokers_free(t);
+}
+
 static void a_lost_first_segment_without_any_copy_is_reported(void **state)
 {
     (void)state;
@@ -577,6 +626,8 @@ int main(void)
         cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
         cmocka_unit_test(without_a_manifest_only_transactions_are_unreadable),
         cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),
+        cmocka_unit_test(reads_wait_until_lost_first_segments_are_noticed),
+        cmocka_unit_test(a_partly_repaired_first_segment_stays_listed),
         cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

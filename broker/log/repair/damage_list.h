@@ -43,6 +43,7 @@ struct damage_list {
     int64_t repaired_to;
     int64_t rebuild_after_ms; /* The producer state is not rebuilt again before this time. */
     int64_t stable_offset;    /* The last stable offset before damage lowered it. */
+    bool is_restoring_start;  /* log_restore_first_segments() is in progress. */
     struct list delayed_tasks;
     struct env_timer timer; /* armed while any of the above waits */
 };

@@ -108,6 +108,7 @@ static void placeholder_finished(struct task *task)
 {
     struct log *log = task->log;
     int64_t offset = CONTAINER_OF(task, struct restore_task, task)->offset;
+    log->damage->is_restoring_start = false;
     if (!check_result(task)) {
         return;
     }
@@ -146,6 +147,13 @@ bool log_restore_first_segments(struct log *log, int64_t offset)
     }
     struct restore_task *t = task_new(sizeof *t, log->dir, log, &ops);
     t->offset = log->local_start - offset > INT32_MAX ? log->local_start - INT32_MAX : offset;
-    return arbiter_submit(&t->task, ACCESS_SNAPSHOT, log->segments[0],
-                          log_queue(log, LOG_QUEUE_BULK));
+    bool has_started =
+        arbiter_submit(&t->task, ACCESS_SNAPSHOT, log->segments[0], log_queue(log, LOG_QUEUE_BULK));
+    damage_list_of(log)->is_restoring_start = has_started;
+    return has_started;
+}
+
+bool log_is_restoring_first_segments(const struct log *log)
+{
+    return log->damage != NULL && log->damage->is_restoring_start;
 }

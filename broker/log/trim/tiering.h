@@ -104,6 +104,7 @@ bool log_restore_first_snapshot(struct log *log, int64_t offset, const struct by
 /* Lowers the local log start offset to `offset`, because the segments from there on were lost and
  * are not remote. Their offsets are listed as damage. */
 bool log_restore_first_segments(struct log *log, int64_t offset);
+bool log_is_restoring_first_segments(const struct log *log);
 
 /* What a log needs in order to continue after a remote segment. */
 struct log_remote_state {

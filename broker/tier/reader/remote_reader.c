@@ -123,9 +123,13 @@ static enum err check_available(const struct remote_reader *reader,
     return remote_log_is_loaded(range->log) ? ERR_NONE : ERR_BUSY;
 }
 
-static enum err report_gap(struct remote_reader *reader, const struct remote_log *log,
+static enum err report_gap(struct remote_reader *reader, const struct remote_range *range,
                            int64_t offset, struct err_text *text)
 {
+    const struct remote_log *log = range->log;
+    if (range->waits_at_gap) {
+        return ERR_BUSY;
+    }
     err_set(
         text,
         "offset %lld of %s-%d is in no local segment, and __remote_log_metadata lists no remote "
@@ -214,7 +218,7 @@ static enum err find_aborted(struct stream *stream, const struct remote_range *r
                 : remote_log_find(range->log, range->lineage, segment->aborted_end_offset,
                                   &valid_end);
         if (source == NULL) {
-            return report_gap(segment->reader, range->log, segment->aborted_end_offset, text);
+            return report_gap(segment->reader, range, segment->aborted_end_offset, text);
         }
         if (segment->aborted_source != NULL) {
             if (segment->is_loading || uuid_equal(&source->id, &segment->aborted_source->id)) {
@@ -414,7 +418,7 @@ enum err remote_read(struct remote_reader *reader, const struct remote_requester
         if (metadata == NULL) {
             error = read->offset < expired_end(range)
                         ? ERR_OUT_OF_RANGE
-                        : report_gap(reader, range->log, read->offset, text);
+                        : report_gap(reader, range, read->offset, text);
             break;
         }
         struct cached_segment *segment = segment_cache_get(reader, range, metadata);
@@ -509,7 +513,7 @@ enum err remote_find(struct remote_reader *reader, const struct remote_requester
             struct cached_segment *segment = segment_cache_get(reader, range, metadata);
             error = search_segment(segment, requester, range, valid_end, search, text);
         } else if (search->from_offset < range->end_offset) {
-            error = report_gap(reader, range->log, search->from_offset, text);
+            error = report_gap(reader, range, search->from_offset, text);
         }
     }
     return end_call(reader, range, error);
