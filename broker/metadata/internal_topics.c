@@ -40,8 +40,8 @@ const struct internal_topic internal_topics[INTERNAL_TOPIC_COUNT] = {
                  {"retention.ms", .value = "-1"}}},
 };
 
-/* Unlike Kafka, this also keeps the cluster's defaults for retention.bytes and unclean elections
- * from removing records. */
+/* Unlike Kafka, this also keeps the cluster's defaults for retention.bytes, syncing and unclean
+ * elections from losing records. Replicas delete local segments because of those records. */
 const struct internal_topic remote_log_metadata_topic = {
     .name = REMOTE_LOG_METADATA_TOPIC,
     .keys = "tiered partitions",
@@ -53,6 +53,7 @@ const struct internal_topic remote_log_metadata_topic = {
         {"remote.storage.enable", .value = "false"},
         {"retention.ms", .setting = "rlmm.config.remote.log.metadata.topic.retention.ms"},
         {"retention.bytes", .value = "-1"},
+        {"flush.messages", .value = "1"},
         {"unclean.leader.election.enable", .value = "false"},
         {"min.insync.replicas", .setting = "rlmm.config.remote.log.metadata.topic.min.isr"}}};
 

@@ -7,7 +7,7 @@
 
 /* The values are the key types of FindCoordinator. */
 enum coordinator_type { COORDINATOR_GROUP, COORDINATOR_TRANSACTION, COORDINATOR_SHARE };
-enum { INTERNAL_TOPIC_COUNT = 3, INTERNAL_TOPIC_CONFIGS_MAX = 6 };
+enum { INTERNAL_TOPIC_COUNT = 3, INTERNAL_TOPIC_CONFIGS_MAX = 7 };
 
 /* A topic config with which the topic is created: a fixed value, or that of a broker setting. */
 struct internal_topic_config {

@@ -366,6 +366,19 @@ static void deleting_damaged_metadata_makes_the_leader_write_it_again(void **sta
     three_brokers_free(t);
 }
 
+static void a_power_cut_without_syncing_loses_no_remote_segment(void **state)
+{
+    (void)state;
+    struct three_brokers *t =
+        cluster_with_copies(ONE_BROKER, "log.flush.interval.messages=1000000", NULL);
+    delete_local_segments(t, 1);
+    brokers_run(t, 200);
+    brokers_cycle_power(t);
+    brokers_run(t, 3000);
+    assert_in_range(brokers_read(t, 1, "t", 0), 3 * SEGMENT, RECORDS);
+    three_brokers_free(t);
+}
+
 /* The transaction begins at offset 0. */
 static struct txn_fixture *open_transaction(int brokers)
 {
@@ -623,6 +636,7 @@ int main(void)
         cmocka_unit_test(lost_indexes_and_manifests_are_rebuilt_from_the_log_object),
         cmocka_unit_test(a_lost_first_segment_does_not_lower_the_last_stable_offset),
         cmocka_unit_test(deleting_damaged_metadata_makes_the_leader_write_it_again),
+        cmocka_unit_test(a_power_cut_without_syncing_loses_no_remote_segment),
         cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
         cmocka_unit_test(without_a_manifest_only_transactions_are_unreadable),
         cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),

@@ -6,6 +6,7 @@
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/replica/read.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
 #include "common/base/mem.h"
@@ -245,6 +246,18 @@ static bool is_up_to_date(const struct simulation *run)
     return true;
 }
 
+static bool reports_offset(const struct replica *replica, int64_t offset)
+{
+    const struct log_damage *ranges = NULL;
+    size_t count = tiered_partition_damage(replica_tiered(replica), &ranges);
+    for (size_t i = 0; i < count; i++) {
+        if (ranges[i].first_offset <= offset && offset < ranges[i].next_offset) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool remote_history_blocks_follower(const struct simulation *run, const struct replica *follower,
                                     const struct replica *leader)
 {
@@ -253,6 +266,11 @@ bool remote_history_blocks_follower(const struct simulation *run, const struct r
     if (topic == NULL || replica_tiered(follower) == NULL ||
         log_end(replica_log(follower)) >= log_local_start(replica_log(leader))) {
         return false;
+    }
+    int64_t last_remote = log_local_start(replica_log(leader)) - 1;
+    if (reports_offset(leader, last_remote) &&
+        replica_highest_remote_offset(leader) <= last_remote) {
+        return true;
     }
     int32_t home = remote_record_partition(replica_topic_id(follower), replica_partition(follower),
                                            topic->partition_count);
@@ -461,18 +479,6 @@ static void check_bad_upload(struct simulation *run, struct known_segment *segme
             "data loss: server %d has deleted offset %lld, although %s was never intact",
             segment->uploader->id, (long long)offset, segment_text(segment).text);
     }
-}
-
-static bool reports_offset(const struct replica *replica, int64_t offset)
-{
-    const struct log_damage *ranges = NULL;
-    size_t count = tiered_partition_damage(replica_tiered(replica), &ranges);
-    for (size_t i = 0; i < count; i++) {
-        if (ranges[i].first_offset <= offset && offset < ranges[i].next_offset) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static bool can_copy_again(const struct known_segment *segment, const struct replica *replica,
