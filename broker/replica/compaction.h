@@ -9,7 +9,8 @@
 struct follower;
 
 /* Fills in the private tags of a Fetch response for another replica. Call it before the read, and
- * take the removed offset again afterwards if the tags were set: a compaction may run meanwhile. */
+ * take the removed offset again afterwards if the tags were set: a compaction may run meanwhile.
+ * The end of the last damaged range is reported for any log. */
 void compaction_describe(const struct log *log, struct fetch_response_partition *part);
 
 /* Returns true if `offset` is only in the old log that an unfinished copy is replacing. */
