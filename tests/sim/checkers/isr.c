@@ -1,7 +1,8 @@
 /* ISR invariants: each partition's committed metadata is consistent, and every ISR member has
  * durably stored all committed records.
  *
- * A server that has lost a disk or unsynced writes is exempt until it has caught up. */
+ * A server that has lost a disk, a segment file or unsynced writes is exempt until it has caught
+ * up. */
 #include "tests/sim/checkers/replica_state_internal.h"
 
 static bool contains(struct image_ids ids, int32_t id)
@@ -82,6 +83,9 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
             /* elections.c checks the winner of an unclean election. */
             s->lost_data[at] |= lack && run->may_have_lost_records &&
                                 topic->partitions[logs[i].partition]->recovery == IMAGE_RECOVERING;
+            /* The last commits to a removed file leave no trace after a power loss. The other
+             * checkers demand that the server copies them before it leads. */
+            s->lost_data[at] |= lack && faults_has_lost_segment(&run->servers[at], i);
             if (lack && !is_exempt(s, run, at)) {
                 report_violation(&run->status,
                                  "server %d is in the ISR of %s, but its durable end offset %lld "
