@@ -9,14 +9,13 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/param.h>
-#include <uv.h>
 
-#include "common/base/assert.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/actions/action_executor.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
 #include "console/app/print_action.h"
+#include "console/cluster/session.h"
 #include "console/model/clock.h"
 
 struct runner {
@@ -24,16 +23,10 @@ struct runner {
     const struct options *options;
     struct action *action;
     struct action_spec *spec; /* NULL once the action has taken it. */
-    uv_loop_t loop;
-    uv_timer_t timeout; /* Ends the run if a poll of the cluster takes too long. */
-    uv_signal_t interrupt;
-    uv_signal_t terminate;
-    bool finished; /* The result is final, and nothing more is sent. */
-    struct poll *poll;
-    struct admin_client *client;
+    struct session session;   /* Its deadline ends the run if a poll takes too long. */
+    bool finished;            /* The result is final, and nothing more is sent. */
     struct executor executor;
     struct progress_printer progress;
-    const struct model *model; /* The cluster state from the latest poll. */
     char poll_error[TEXT_MAX];
     bool access_denied; /* The cluster rejected the console's connections. */
     bool planned;       /* The plan is complete. */
@@ -52,25 +45,25 @@ static void set_poll_scope(struct runner *p)
     } else {
         action_poll_scope(p->action, &scope);
     }
-    poll_set_scope(p->poll, &scope);
+    poll_set_scope(p->session.poll, &scope);
 }
 
 static void finish(struct runner *p)
 {
     p->finished = true;
     executor_stop(&p->executor);
-    /* uv_stop() lets the current loop iteration finish, so callbacks must check p->finished. */
-    uv_stop(&p->loop);
+    /* The current loop iteration finishes, so callbacks must check p->finished. */
+    session_stop(&p->session);
 }
 
-static void on_timeout(uv_timer_t *timer)
+static void on_timeout(void *ctx)
 {
-    finish(timer->data);
+    finish(ctx);
 }
 
-static void on_interrupt(uv_signal_t *signal, int number)
+static void on_interrupt(void *ctx, int number)
 {
-    struct runner *p = signal->data;
+    struct runner *p = ctx;
     (void)number;
     p->run->interrupted = true;
     finish(p);
@@ -83,9 +76,8 @@ static void on_response(void *ctx, const struct action_response *response)
     executor_advance(&p->executor);
     if (action_wants_snapshot(p->action, clock_ms())) {
         bool ended = p->action->state == ACTION_OUTCOME;
-        uv_timer_start(&p->timeout, on_timeout,
-                       ended ? ACTION_WATCH_MS : (uint64_t)p->options->timeout_ms, 0);
-        poll_now(p->poll);
+        session_set_deadline(&p->session, ended ? ACTION_WATCH_MS : p->options->timeout_ms);
+        poll_now(p->session.poll);
     } else if (p->action->state != ACTION_IN_FLIGHT) {
         finish(p);
     }
@@ -152,23 +144,23 @@ static void start(struct runner *p)
         fflush(p->run->plan_to);
         p->run->plan_printed = true;
     }
-    poll_now(p->poll);
+    poll_now(p->session.poll);
 }
 
-static bool open_action(struct runner *p)
+static bool open_action(struct runner *p, const struct model *m)
 {
-    struct target target = target_for_cluster(&p->options->target, p->model->cluster_id);
+    struct target target = target_for_cluster(&p->options->target, m->cluster_id);
     struct action_spec *spec = p->spec;
-    identify_contexts_remember(&target, p->model->cluster_id);
+    identify_contexts_remember(&target, m->cluster_id);
     if (target.read_only && !p->options->dry_run) {
         err_set(&p->start_error,
                 "this console is read-only, because read.only is set for cluster %.60s in "
                 "console.ini; use --dry-run to preview the action",
-                p->model->cluster_id);
+                m->cluster_id);
         return false;
     }
     p->spec = NULL;
-    if (action_open(p->action, p->model, p->options->target.bootstrap, spec, &p->start_error) !=
+    if (action_open(p->action, m, p->options->target.bootstrap, spec, &p->start_error) !=
         ERR_NONE) {
         return false;
     }
@@ -180,11 +172,11 @@ static bool open_action(struct runner *p)
 
 /* Plans the action from a complete poll. A plan may need several, until its data has arrived. The
  * duration of a copy also depends on the throttle. */
-static void plan(struct runner *p)
+static void plan(struct runner *p, const struct model *m)
 {
     if (p->spec == NULL) {
-        action_on_snapshot(p->action, p->model);
-    } else if (!open_action(p)) {
+        action_on_snapshot(p->action, m);
+    } else if (!open_action(p, m)) {
         finish(p);
         return;
     }
@@ -193,7 +185,7 @@ static void plan(struct runner *p)
         err_set(&p->start_error, "%s", p->action->headline);
         action_free(p->action);
         finish(p);
-    } else if (p->action->plan.pending || throttle_awaits_rates(p->action, p->model, 1)) {
+    } else if (p->action->plan.pending || throttle_awaits_rates(p->action, m, 1)) {
         executor_query(&p->executor);
     } else {
         start(p);
@@ -212,7 +204,7 @@ static void advance(struct runner *p)
     }
     if (a->state == ACTION_READY) {
         /* Stop the polling timeout; the admin request about to be sent has its own. */
-        uv_timer_stop(&p->timeout);
+        session_clear_deadline(&p->session);
     }
     executor_advance(&p->executor);
     /* A new preview means that the cluster changed after the plan was printed. */
@@ -228,13 +220,11 @@ static void on_snapshot(void *ctx, const struct model *m)
     if (p->finished || p->validating) {
         return;
     }
-    model_unref(p->model);
-    p->model = model_ref(m);
     if (p->planned && m->unreachable_ms == 0) {
         /* Restart the timeout after each successful poll, so that a long reassignment can
          * finish. */
         if (p->action->state == ACTION_VERIFYING) {
-            uv_timer_start(&p->timeout, on_timeout, (uint64_t)p->options->timeout_ms, 0);
+            session_set_deadline(&p->session, p->options->timeout_ms);
         }
         action_on_snapshot(p->action, m);
         advance(p);
@@ -248,19 +238,20 @@ static void on_poll_end(void *ctx, const char *why)
         return;
     }
     snprintf(p->poll_error, sizeof p->poll_error, "%s", why);
-    const struct model_part *cluster = p->model != NULL ? &p->model->parts[MODEL_CLUSTER] : NULL;
+    const struct model *m = p->session.model;
+    const struct model_part *cluster = m != NULL ? &m->parts[MODEL_CLUSTER] : NULL;
     if (why[0] == '\0' && cluster != NULL && cluster->read_ms == 0 && cluster->error != NULL) {
         /* The node responded but provided no metadata, as happens when the bootstrap address is a
          * controller. Retrying would not help. */
         snprintf(p->poll_error, sizeof p->poll_error, "%s", cluster->error);
         finish(p);
-    } else if (why[0] != '\0' && !p->planned && poll_auth_failed(p->poll)) {
+    } else if (why[0] != '\0' && !p->planned && poll_auth_failed(p->session.poll)) {
         p->access_denied = true;
         finish(p);
-    } else if (why[0] == '\0' && p->model != NULL && !p->planned) {
-        plan(p);
+    } else if (why[0] == '\0' && m != NULL && !p->planned) {
+        plan(p, m);
     } else if (p->planned && action_wants_snapshot(p->action, clock_ms())) {
-        poll_now(p->poll);
+        poll_now(p->session.poll);
     }
 }
 
@@ -335,49 +326,33 @@ static void explain_missing_plan(const struct runner *p, char out[TEXT_MAX])
 
 static void run_loop(struct runner *p)
 {
-    uv_timer_init(&p->loop, &p->timeout);
-    p->timeout.data = p;
-    int64_t extra_ms = p->spec->ops->extra_timeout_ms;
-    uv_timer_start(&p->timeout, on_timeout, (uint64_t)(p->options->timeout_ms + extra_ms), 0);
-    uv_signal_init(&p->loop, &p->interrupt);
-    p->interrupt.data = p;
-    uv_signal_start(&p->interrupt, on_interrupt, SIGINT);
-    uv_signal_init(&p->loop, &p->terminate);
-    p->terminate.data = p;
-    uv_signal_start(&p->terminate, on_interrupt, SIGTERM);
-    executor_init(&p->executor, p->run->journal, p->client, p->action, on_response, p);
+    session_set_deadline(&p->session, p->options->timeout_ms + p->spec->ops->extra_timeout_ms);
+    session_catch_signal(&p->session, SIGINT);
+    session_catch_signal(&p->session, SIGTERM);
+    executor_init(&p->executor, p->run->journal, p->session.client, p->action, on_response, p);
     p->executor.timeout_ms = p->options->timeout_ms;
-    poll_set_interval(p->poll, POLL_MIN_GAP_MS);
+    poll_set_interval(p->session.poll, POLL_MIN_GAP_MS);
     set_poll_scope(p);
-    uv_run(&p->loop, UV_RUN_DEFAULT);
-    poll_free(p->poll);
-    admin_client_free(p->client);
+    session_run(&p->session);
     executor_free(&p->executor);
-    uv_close((uv_handle_t *)&p->timeout, NULL);
-    uv_close((uv_handle_t *)&p->interrupt, NULL);
-    uv_close((uv_handle_t *)&p->terminate, NULL);
-    uv_run(&p->loop, UV_RUN_DEFAULT);
 }
 
 int action_runner_run(struct action_run *run, struct action_spec *spec)
 {
-    static const struct poll_events events = {on_snapshot, on_poll_end};
+    static const struct session_events events = {on_snapshot, on_poll_end, on_timeout,
+                                                 on_interrupt};
     const struct options *o = run->options;
     struct runner p = {.run = run, .options = o, .action = &run->action, .spec = spec};
     int status = RUN_ACTION_USAGE;
     memset(&run->action, 0, sizeof run->action);
     run->plan_printed = run->interrupted = false;
     run->message[0] = '\0';
-    uv_loop_init(&p.loop);
-    if (poll_new(&p.loop, o->target.bootstrap, o->target.connection,
-                 MAX(POLL_STAGE_MS, options_stage_ms(o)), o->timeout_ms, &events, &p, &p.poll,
-                 &p.start_error) == ERR_NONE) {
-        enum err e =
-            admin_client_new(&p.loop, o->target.bootstrap, o->target.connection, &p.client, NULL);
-        /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
-        ASSERT(e == ERR_NONE);
+    session_open(&p.session, &events, &p);
+    if (session_start_poller(&p.session, &o->target, MAX(POLL_STAGE_MS, options_stage_ms(o)),
+                             o->timeout_ms, &p.start_error) == ERR_NONE &&
+        session_connect(&p.session, &o->target, &p.start_error) == ERR_NONE) {
         if (o->target.read_only || o->dry_run) {
-            admin_client_set_read_only(p.client);
+            admin_client_set_read_only(p.session.client);
         }
         run_loop(&p);
         print_progress_end(&p.progress);
@@ -393,7 +368,6 @@ int action_runner_run(struct action_run *run, struct action_spec *spec)
     if (p.spec != NULL) {
         action_spec_free(p.spec);
     }
-    model_unref(p.model);
-    uv_loop_close(&p.loop);
+    session_close(&p.session);
     return status;
 }

@@ -9,17 +9,15 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/app/mute_group.h"
+#include "console/cluster/session.h"
 #include "console/model/clock.h"
 #include "console/actions/action_executor.h"
-#include "console/cluster/admin_client.h"
 #include "console/cluster/identify_contexts.h"
-#include "console/cluster/poller.h"
 #include "console/app/record_session.h"
 #include "console/ui/action_dialog.h"
 #include "console/app/recording_playback.h"
@@ -29,23 +27,18 @@
 #include "console/ui/ui.h"
 #include "console/app/poll_priorities.h"
 
-enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250, SIGNAL_COUNT = 6 };
+enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250 };
 
 struct app {
-    uv_loop_t loop;
+    struct session session;
     uv_poll_t keys;
     uv_timer_t clock;
     /* Redraws the screen later if the terminal was too slow to accept the last output. */
     uv_timer_t retry;
     uv_timer_t tick; /* With --replay, advances to the next recorded cluster snapshot. */
     uv_prepare_t prepare;
-    uv_signal_t signals[SIGNAL_COUNT];
     struct screen *screen;
-    struct poll *poll;
     struct ui ui;
-    /* A separate client for actions. A broker handles each connection's requests
-     * in order, so a slow request on the poller's connection would delay polling. */
-    struct admin_client *admin;
     struct executor executor; /* Executes the current action. */
     struct record_session records;
     /* Monitors all configured clusters; NULL until the user first opens the cluster list. */
@@ -68,14 +61,6 @@ struct app {
     int status;
 };
 
-static void close_handle(uv_handle_t *handle, void *unused)
-{
-    (void)unused;
-    if (!uv_is_closing(handle)) {
-        uv_close(handle, NULL);
-    }
-}
-
 static void begin_shutdown(struct app *app, int status)
 {
     if (app->shutting_down) {
@@ -84,7 +69,7 @@ static void begin_shutdown(struct app *app, int status)
     app->shutting_down = true;
     executor_stop(&app->executor);
     app->status = status;
-    uv_stop(&app->loop);
+    session_stop(&app->session);
 }
 
 static void process_ui_output(struct app *app);
@@ -93,7 +78,7 @@ static void update_poll_scope(struct app *app)
 {
     struct poll_scope scope = poll_scope_for_ui(&app->ui, screen_rows(app->screen));
     scope.standard_apis = app->records.target.standard_apis;
-    poll_set_scope(app->poll, &scope);
+    poll_set_scope(app->session.poll, &scope);
 }
 
 static void on_action_response(void *ctx, const struct action_response *response)
@@ -114,7 +99,7 @@ static void update_context_monitor(struct app *app)
 {
     bool visible = ui_view(&app->ui)->id == VIEW_CONTEXTS;
     if (visible && app->contexts == NULL) {
-        app->contexts = multi_cluster_monitor_new(&app->loop, on_read, app);
+        app->contexts = multi_cluster_monitor_new(&app->session.loop, on_read, app);
     }
     if (app->contexts != NULL) {
         multi_cluster_monitor_pause(app->contexts, !visible);
@@ -152,11 +137,11 @@ static void process_ui_output(struct app *app)
     if (ui_view(&app->ui)->ops->shows_changes) {
         view_read_changes(ui_view(&app->ui));
     }
-    poll_set_interval(app->poll, app->ui.interval_ms);
-    poll_set_paused(app->poll, app->ui.paused);
+    poll_set_interval(app->session.poll, app->ui.interval_ms);
+    poll_set_paused(app->session.poll, app->ui.paused);
     if (app->ui.refresh) {
         app->ui.refresh = false;
-        poll_now(app->poll);
+        poll_now(app->session.poll);
     }
 }
 
@@ -190,8 +175,8 @@ static void apply_restrictions(struct app *app, const char *cluster_id)
     app->ui.context = app->target.context;
     app->ui.read_only = app->target.read_only;
     app->ui.protected_name = app->target.is_protected ? app->target.context : NULL;
-    if (app->target.read_only && app->admin != NULL) {
-        admin_client_set_read_only(app->admin);
+    if (app->target.read_only && app->session.client != NULL) {
+        admin_client_set_read_only(app->session.client);
     }
 }
 
@@ -249,33 +234,31 @@ static void on_keys(uv_poll_t *handle, int status, int events)
     process_ui_output(app);
 }
 
-static void on_signal(uv_signal_t *handle, int number);
-
 /* Handles Ctrl+Z: restores the terminal and raises SIGTSTP with its default action. */
-static void suspend(struct app *app, uv_signal_t *handle)
+static void suspend(struct app *app)
 {
     if (app->driver->next_input != NULL) {
         return;
     }
     screen_suspend(app->screen);
-    uv_signal_stop(handle);
+    session_release_signal(&app->session, SIGTSTP);
     raise(SIGTSTP);
-    uv_signal_start(handle, on_signal, SIGTSTP);
+    session_catch_signal(&app->session, SIGTSTP);
     screen_resume(app->screen);
     app->title_set = false;
     app->dirty = true;
 }
 
-static void on_signal(uv_signal_t *handle, int number)
+static void on_signal(void *ctx, int number)
 {
-    struct app *app = handle->data;
+    struct app *app = ctx;
     switch (number) {
     case SIGWINCH:
         screen_resized(app->screen);
         app->dirty = true;
         break;
     case SIGTSTP:
-        suspend(app, handle);
+        suspend(app);
         break;
     case SIGCONT:
         app->ui.repaint = true;
@@ -339,8 +322,9 @@ static void update_title_and_bell(struct app *app)
 static bool is_idle(const struct app *app)
 {
     enum action_state state = app->ui.action.state;
-    return app->poll == NULL || (poll_is_idle(app->poll) && record_session_is_idle(&app->records) &&
-                                 (state < ACTION_CHECKING || state == ACTION_OUTCOME));
+    return app->session.poll == NULL ||
+           (poll_is_idle(app->session.poll) && record_session_is_idle(&app->records) &&
+            (state < ACTION_CHECKING || state == ACTION_OUTCOME));
 }
 
 static void read_driver_input(struct app *app)
@@ -380,16 +364,14 @@ static void on_prepare(uv_prepare_t *handle)
 
 static void start_handles(struct app *app)
 {
-    static const int numbers[SIGNAL_COUNT] = {SIGWINCH, SIGCONT, SIGINT, SIGHUP, SIGTERM, SIGTSTP};
-    for (int i = 0; i < SIGNAL_COUNT; i++) {
-        uv_signal_init(&app->loop, &app->signals[i]);
-        app->signals[i].data = app;
-        uv_signal_start(&app->signals[i], on_signal, numbers[i]);
+    static const int numbers[] = {SIGWINCH, SIGCONT, SIGINT, SIGHUP, SIGTERM, SIGTSTP};
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+        session_catch_signal(&app->session, numbers[i]);
     }
-    uv_timer_init(&app->loop, &app->clock);
-    uv_timer_init(&app->loop, &app->retry);
-    uv_timer_init(&app->loop, &app->tick);
-    uv_prepare_init(&app->loop, &app->prepare);
+    uv_timer_init(&app->session.loop, &app->clock);
+    uv_timer_init(&app->session.loop, &app->retry);
+    uv_timer_init(&app->session.loop, &app->tick);
+    uv_prepare_init(&app->session.loop, &app->prepare);
     app->clock.data = app;
     app->retry.data = app;
     app->tick.data = app;
@@ -399,7 +381,7 @@ static void start_handles(struct app *app)
     if (app->driver->next_input != NULL) {
         return;
     }
-    uv_poll_init(&app->loop, &app->keys, screen_fd(app->screen));
+    uv_poll_init(&app->session.loop, &app->keys, screen_fd(app->screen));
     app->keys.data = app;
     uv_poll_start(&app->keys, UV_READABLE | UV_DISCONNECT, on_keys);
 }
@@ -413,33 +395,31 @@ static enum theme_palette palette(void)
 /* Creates the poller and the admin client, unless --replay makes them unnecessary. */
 static enum err open_cluster(struct app *app, const struct options *o, struct err_text *text)
 {
-    static const struct poll_events events = {on_snapshot, on_poll_ended};
-    struct connection_options *connection = o->target.connection;
     app->bootstrap = o->target.bootstrap;
     if (o->replay != NULL) {
         return ERR_NONE;
     }
     int64_t timeout_ms = app->driver->timeout_ms;
-    enum err e = poll_new(
-        &app->loop, app->bootstrap, connection, timeout_ms > 0 ? timeout_ms : POLL_STAGE_MS,
-        timeout_ms > 0 ? timeout_ms : POLL_REQUEST_MS, &events, app, &app->poll, text);
+    enum err e =
+        session_start_poller(&app->session, &o->target, timeout_ms > 0 ? timeout_ms : POLL_STAGE_MS,
+                             timeout_ms > 0 ? timeout_ms : POLL_REQUEST_MS, text);
     if (e == ERR_NONE) {
         if (app->driver->polls_on_demand) {
-            poll_on_demand(app->poll);
+            poll_on_demand(app->session.poll);
         }
-        e = admin_client_new(&app->loop, app->bootstrap, connection, &app->admin, text);
-        /* This cannot fail, because poll_new() accepted the same bootstrap addresses. */
+        e = session_connect(&app->session, &o->target, text);
+        /* This cannot fail, because the poller accepted the same bootstrap addresses. */
         ASSERT(e == ERR_NONE);
         app->journal = journal_new();
-        executor_init(&app->executor, app->journal, app->admin, &app->ui.action, on_action_response,
-                      app);
+        executor_init(&app->executor, app->journal, app->session.client, &app->ui.action,
+                      on_action_response, app);
         app->records =
             (struct record_session){.ui = &app->ui,
                                     .target = o->target,
                                     .timeout_ms = timeout_ms > 0 ? timeout_ms : o->timeout_ms,
                                     .changed = on_read,
                                     .ctx = app};
-        record_session_start(&app->records, &app->loop);
+        record_session_start(&app->records, &app->session.loop);
         if (app->playback.folder != NULL && !o->no_history) {
             app->recorder = recorder_new(app->playback.folder, o->redact);
         }
@@ -450,9 +430,7 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
 static void close_cluster(struct app *app)
 {
     recorder_free(app->recorder);
-    if (app->poll != NULL) {
-        poll_free(app->poll);
-        admin_client_free(app->admin);
+    if (app->session.poll != NULL) {
         executor_free(&app->executor);
         record_session_stop(&app->records);
         journal_free(app->journal);
@@ -487,11 +465,11 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
                        notice[0] != '\0' ? notice : o->target.notice);
         start_handles(app);
         process_ui_output(app);
-        uv_run(&app->loop, UV_RUN_DEFAULT);
+        session_run(&app->session);
         if (app->driver->next_input == NULL) {
             uv_close((uv_handle_t *)&app->keys, NULL);
         }
-        uv_run(&app->loop, UV_RUN_NOWAIT);
+        uv_run(&app->session.loop, UV_RUN_NOWAIT);
         /* Save the final poll result, which the periodic timer may not have saved yet. */
         record_snapshot(app);
     }
@@ -523,17 +501,18 @@ int app_run(struct options *o, char next[APP_NEXT_BYTES])
 int app_run_with_driver(struct options *o, const struct app_driver *driver,
                         char next[APP_NEXT_BYTES])
 {
+    static const struct session_events events = {on_snapshot, on_poll_ended, .signal = on_signal};
     struct app app;
     struct err_text notice;
     struct err_text text;
     memset(&app, 0, sizeof app);
     app.driver = driver;
-    uv_loop_init(&app.loop);
+    session_open(&app.session, &events, &app);
     char *folder = playback_folder();
     playback_init(&app.playback, folder);
     mem_free(folder);
     if (options_load_display(o, &text) != ERR_NONE ||
-        (driver->start != NULL && driver->start(&app.loop, o, &text) != ERR_NONE) ||
+        (driver->start != NULL && driver->start(&app.session.loop, o, &text) != ERR_NONE) ||
         open_cluster(&app, o, &text) != ERR_NONE || open_screen(&app, &notice, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
         app.status = 2;
@@ -546,9 +525,7 @@ int app_run_with_driver(struct options *o, const struct app_driver *driver,
     close_cluster(&app);
     multi_cluster_monitor_stop(app.contexts);
     playback_free(&app.playback);
-    uv_walk(&app.loop, close_handle, NULL);
-    uv_run(&app.loop, UV_RUN_DEFAULT);
-    uv_loop_close(&app.loop);
+    session_close(&app.session);
     multi_cluster_monitor_free(app.contexts);
     return app.status;
 }

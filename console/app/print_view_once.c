@@ -4,12 +4,12 @@
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/app/multi_cluster_monitor.h"
+#include "console/cluster/session.h"
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
 #include "console/app/recording_playback.h"
@@ -29,12 +29,8 @@ struct once {
     once_duration *duration_ms;
     uint64_t began_ms;
     bool announced; /* The user has been told about the wait. */
-    uv_loop_t loop;
-    uv_timer_t timer;
-    struct poll *poll;
-    const struct model *model; /* The cluster state from the latest poll. */
-    bool rejected;             /* True if authentication failed, so retrying is pointless. */
-    char why[512];             /* The error of the last poll, or "". */
+    struct session session;
+    bool rejected; /* True if authentication failed, so retrying is pointless. */
 };
 
 static void print_csv(const struct model *m, const struct view_target *target, FILE *out)
@@ -163,19 +159,6 @@ static void print_model(const struct model *m, const struct view_target *target,
     }
 }
 
-static void on_snapshot(void *ctx, const struct model *m)
-{
-    struct once *o = ctx;
-    model_unref(o->model);
-    o->model = model_ref(m);
-}
-
-static void on_timeout(uv_timer_t *timer)
-{
-    struct once *o = timer->data;
-    uv_stop(&o->loop);
-}
-
 /* Returns true if more samples would give the group a status or, with `rates`, a consume rate. */
 static bool needs_samples(const struct model *m, const struct model_group *g, bool rates)
 {
@@ -294,11 +277,11 @@ static int64_t view_duration_ms(const struct options *o, const struct model *m)
 static void continue_or_stop(struct once *o)
 {
     enum { ANNOUNCE_AFTER_MS = 1000 };
-    int64_t elapsed_ms = (int64_t)(uv_now(&o->loop) - o->began_ms);
+    int64_t elapsed_ms = (int64_t)(uv_now(&o->session.loop) - o->began_ms);
     int64_t left_ms =
-        o->duration_ms == NULL ? 0 : o->duration_ms(o->options, o->model) - elapsed_ms;
+        o->duration_ms == NULL ? 0 : o->duration_ms(o->options, o->session.model) - elapsed_ms;
     if (left_ms <= 0) {
-        uv_stop(&o->loop);
+        session_stop(&o->session);
         return;
     }
     if (!o->announced && elapsed_ms >= ANNOUNCE_AFTER_MS && left_ms >= ANNOUNCE_AFTER_MS &&
@@ -309,22 +292,21 @@ static void continue_or_stop(struct once *o)
             "barnabas: observing the cluster for up to %lld s more (see --sample and --timeout)\n",
             (long long)(left_ms / 1000));
     }
-    uv_timer_start(&o->timer, on_timeout, (uint64_t)(left_ms + POLL_REQUEST_MS), 0);
+    session_set_deadline(&o->session, left_ms + POLL_REQUEST_MS);
     if (o->options->check_broker != MODEL_NO_BROKER) {
-        poll_now(o->poll);
+        poll_now(o->session.poll);
     }
 }
 
 static void on_poll_ended(void *ctx, const char *why)
 {
     struct once *o = ctx;
-    snprintf(o->why, sizeof o->why, "%s", why);
-    if (why[0] == '\0' && o->model != NULL) {
+    if (why[0] == '\0' && o->session.model != NULL) {
         continue_or_stop(o);
     }
-    if (why[0] != '\0' && poll_auth_failed(o->poll)) {
+    if (why[0] != '\0' && poll_auth_failed(o->session.poll)) {
         o->rejected = true;
-        uv_stop(&o->loop);
+        session_stop(&o->session);
     }
 }
 
@@ -334,49 +316,44 @@ static void format_poll_error(const struct once *o, const struct options *option
     char none[600];
     char safe[TEXT_MAX];
     if (o->rejected) {
-        snprintf(why, ONCE_ERROR_BYTES, "%s", text_sanitize(o->why, safe));
+        snprintf(why, ONCE_ERROR_BYTES, "%s", text_sanitize(o->session.poll_error, safe));
         return;
     }
     snprintf(none, sizeof none, "no response from any broker at %s", options->target.bootstrap);
     snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s", (double)options->timeout_ms / 1000.0,
-             text_sanitize(o->why[0] == '\0' ? none : o->why, safe));
+             text_sanitize(o->session.poll_error[0] == '\0' ? none : o->session.poll_error, safe));
 }
 
 int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
                        once_duration *duration_ms, const struct model **m,
                        char why[ONCE_ERROR_BYTES])
 {
-    static const struct poll_events events = {on_snapshot, on_poll_ended};
+    static const struct session_events events = {.poll_ended = on_poll_ended};
     struct once o = {.options = options, .duration_ms = duration_ms};
     struct err_text text;
-    uv_loop_init(&o.loop);
+    session_open(&o.session, &events, &o);
     /* A slow broker is what a report of health is about, so it must not delay one. */
     bool reports_health =
         options->check || (options->command != NULL && options->command->view == &view_overview);
     int64_t stage_ms = options_stage_ms(options);
-    if (poll_new(&o.loop, options->target.bootstrap, options->target.connection,
-                 reports_health ? MIN(stage_ms, POLL_STAGE_MS) : stage_ms, options->timeout_ms,
-                 &events, &o, &o.poll, &text) != ERR_NONE) {
+    if (session_start_poller(&o.session, &options->target,
+                             reports_health ? MIN(stage_ms, POLL_STAGE_MS) : stage_ms,
+                             options->timeout_ms, &text) != ERR_NONE) {
         fprintf(stderr, "barnabas: %s\n", text.text);
         poll_scope_free(scope);
-        uv_loop_close(&o.loop);
+        session_close(&o.session);
         return 2;
     }
-    o.began_ms = uv_now(&o.loop);
-    uv_timer_init(&o.loop, &o.timer);
-    o.timer.data = &o;
-    uv_timer_start(&o.timer, on_timeout, (uint64_t)options->timeout_ms, 0);
-    poll_set_interval(o.poll, POLL_MIN_GAP_MS);
+    o.began_ms = uv_now(&o.session.loop);
+    session_set_deadline(&o.session, options->timeout_ms);
+    poll_set_interval(o.session.poll, POLL_MIN_GAP_MS);
     scope->standard_apis = options->target.standard_apis;
-    poll_set_scope(o.poll, scope);
-    uv_run(&o.loop, UV_RUN_DEFAULT);
-    poll_free(o.poll);
-    uv_close((uv_handle_t *)&o.timer, NULL);
-    uv_run(&o.loop, UV_RUN_DEFAULT);
-    uv_loop_close(&o.loop);
+    poll_set_scope(o.session.poll, scope);
+    session_run(&o.session);
     format_poll_error(&o, options, why);
-    identify_contexts_remember(&options->target, o.model == NULL ? NULL : o.model->cluster_id);
-    *m = o.model;
+    *m = o.session.model == NULL ? NULL : model_ref(o.session.model);
+    session_close(&o.session);
+    identify_contexts_remember(&options->target, *m == NULL ? NULL : (*m)->cluster_id);
     return 0;
 }
 
@@ -455,8 +432,7 @@ static int print_snapshot(const struct options *o, const struct model *m,
 }
 
 struct context_poll {
-    uv_loop_t loop;
-    uv_timer_t timer;
+    struct session session;
     struct multi_cluster_monitor *contexts;
 };
 
@@ -464,25 +440,17 @@ static void on_contexts(void *ctx)
 {
     struct context_poll *r = ctx;
     if (multi_cluster_monitor_all_reported(r->contexts)) {
-        uv_stop(&r->loop);
+        session_stop(&r->session);
     }
-}
-
-static void on_contexts_timeout(uv_timer_t *timer)
-{
-    struct context_poll *r = timer->data;
-    uv_stop(&r->loop);
 }
 
 int print_contexts_run(const struct options *o)
 {
     struct context_poll r;
-    uv_loop_init(&r.loop);
-    uv_timer_init(&r.loop, &r.timer);
-    r.timer.data = &r;
-    uv_timer_start(&r.timer, on_contexts_timeout, (uint64_t)o->timeout_ms, 0);
-    r.contexts = multi_cluster_monitor_new(&r.loop, on_contexts, &r);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
+    session_open(&r.session, NULL, NULL);
+    session_set_deadline(&r.session, o->timeout_ms);
+    r.contexts = multi_cluster_monitor_new(&r.session.loop, on_contexts, &r);
+    session_run(&r.session);
     if (o->format == FORMAT_JSON) {
         json_print_contexts(multi_cluster_monitor_rows(r.contexts), stdout);
     } else {
@@ -497,9 +465,7 @@ int print_contexts_run(const struct options *o)
         view_free(v);
     }
     multi_cluster_monitor_stop(r.contexts);
-    uv_close((uv_handle_t *)&r.timer, NULL);
-    uv_run(&r.loop, UV_RUN_DEFAULT);
-    uv_loop_close(&r.loop);
+    session_close(&r.session);
     multi_cluster_monitor_free(r.contexts);
     return fflush(stdout) == 0 ? 0 : 1;
 }

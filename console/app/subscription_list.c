@@ -1,20 +1,16 @@
 #include "console/app/subscription_list.h"
 
-#include <uv.h>
-
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
-#include "console/cluster/admin_client.h"
+#include "console/cluster/session.h"
 #include "console/model/json_strings.h"
 #include "console/model/text_format.h"
 
 enum { REFUSED = 1, USAGE = 2, UNREACHABLE = 3 };
 
 struct listing {
-    const struct options *options;
-    uv_loop_t loop;
-    struct admin_client *client;
     struct arena arena;
+    struct describe_configs_request describe; /* It names the listed subscriptions. */
     json_t *subscriptions;
     int status;
     struct err_text error;
@@ -30,7 +26,6 @@ static void on_configs(void *ctx, const struct client_result *result)
 {
     struct listing *l = ctx;
     const struct describe_configs_response *response = result->response;
-    uv_stop(&l->loop);
     if (response == NULL) {
         fail(l, UNREACHABLE, result->error_message);
         return;
@@ -64,10 +59,9 @@ static void on_names(void *ctx, const struct client_result *result)
         fail(l, REFUSED, kafka_error_name(response->error_code));
     }
     if (response == NULL || l->status != 0 || response->config_resources.count <= 0) {
-        uv_stop(&l->loop);
         return;
     }
-    struct describe_configs_request *body = arena_alloc(&l->arena, sizeof *body);
+    struct describe_configs_request *body = &l->describe;
     body->resources.count = response->config_resources.count;
     body->resources.items =
         arena_array(&l->arena, (size_t)body->resources.count, sizeof *body->resources.items);
@@ -77,9 +71,6 @@ static void on_names(void *ctx, const struct client_result *result)
             wire_str(wire_str_dup(&l->arena, response->config_resources.items[i].resource_name)),
             .configuration_keys.count = -1};
     }
-    struct client_request request =
-        client_request_of(WIRE_DESCRIBE_CONFIGS, body, l->options->timeout_ms, on_configs, l);
-    admin_client_send(l->client, cluster_any(), &request);
 }
 
 static void print_text(const json_t *subscriptions)
@@ -105,21 +96,23 @@ static void print_text(const json_t *subscriptions)
 
 int subscription_list_run(const struct options *o)
 {
-    struct listing l = {o, .subscriptions = json_array(), .status = USAGE};
-    uv_loop_init(&l.loop);
-    if (admin_client_new(&l.loop, o->target.bootstrap, o->target.connection, &l.client, &l.error) ==
-        ERR_NONE) {
+    struct listing l = {.subscriptions = json_array(), .status = USAGE};
+    struct session session;
+    session_open(&session, NULL, NULL);
+    if (session_connect(&session, &o->target, &l.error) == ERR_NONE) {
         struct list_config_resources_request body = {0};
         struct client_request request =
             client_request_of(WIRE_LIST_CONFIG_RESOURCES, &body, o->timeout_ms, on_names, &l);
         request.max_version = 0; /* This version lists only subscriptions. */
         l.status = 0;
-        admin_client_send(l.client, cluster_any(), &request);
-        uv_run(&l.loop, UV_RUN_DEFAULT);
-        admin_client_free(l.client);
-        uv_run(&l.loop, UV_RUN_DEFAULT);
+        session_call(&session, cluster_any(), request);
     }
-    uv_loop_close(&l.loop);
+    if (l.describe.resources.count > 0) {
+        session_call(
+            &session, cluster_any(),
+            client_request_of(WIRE_DESCRIBE_CONFIGS, &l.describe, o->timeout_ms, on_configs, &l));
+    }
+    session_close(&session);
     char safe[TEXT_MAX];
     if (l.status != 0) {
         fprintf(stderr, "barnabas: %s\n", text_sanitize(l.error.text, safe));

@@ -1,12 +1,11 @@
 #include "console/app/token_export.h"
 
 #include <string.h>
-#include <uv.h>
 
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
-#include "console/cluster/admin_client.h"
 #include "console/cluster/responses/tokens.h"
+#include "console/cluster/session.h"
 #include "console/model/json_strings.h"
 
 /* The characters of Kafka's token ids, which need no quoting in a JAAS value. */
@@ -14,7 +13,6 @@
 
 struct lookup {
     const char *id;
-    bool is_done;
     struct bytes password; /* Empty after a failure. */
     struct err_text why;
 };
@@ -23,7 +21,6 @@ static void on_response(void *ctx, const struct client_result *result)
 {
     struct lookup *lookup = ctx;
     const struct describe_delegation_token_response *response = result->response;
-    lookup->is_done = true;
     if (result->error != ERR_NONE) {
         err_set(&lookup->why, "%s", result->error_message);
         return;
@@ -53,25 +50,18 @@ static void print_login(const struct options *o, const char *id, const char *pas
 
 int token_export_run(const struct options *o)
 {
-    uv_loop_t loop;
-    struct admin_client *client = NULL;
+    struct session session;
     struct lookup lookup = {.id = o->words[0]};
-    uv_loop_init(&loop);
+    session_open(&session, NULL, NULL);
     if (lookup.id[strspn(lookup.id, ID_CHARACTERS)] != '\0') {
         tokens_describe_absence(KAFKA_NONE, lookup.id, &lookup.why);
-    } else if (admin_client_new(&loop, o->target.bootstrap, o->target.connection, &client,
-                                &lookup.why) == ERR_NONE) {
+    } else if (session_connect(&session, &o->target, &lookup.why) == ERR_NONE) {
         struct client_request request =
             client_request_of(WIRE_DESCRIBE_DELEGATION_TOKEN, &tokens_request_all, o->timeout_ms,
                               on_response, &lookup);
-        admin_client_send(client, cluster_any(), &request);
-        while (!lookup.is_done) {
-            uv_run(&loop, UV_RUN_ONCE);
-        }
-        admin_client_free(client);
+        session_call(&session, cluster_any(), request);
     }
-    uv_run(&loop, UV_RUN_DEFAULT);
-    uv_loop_close(&loop);
+    session_close(&session);
     if (lookup.password.size == 0) {
         char safe[TEXT_MAX];
         fprintf(stderr, "barnabas: %s\n", text_sanitize(lookup.why.text, safe));

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "console/app/record_output.h"
+#include "console/cluster/session.h"
 #include "console/model/clock.h"
 #include "console/model/meter.h"
 #include "console/records/scanner.h"
@@ -21,8 +21,7 @@ enum { TOPIC_MAX_BYTES = 249 };
 struct consume {
     const struct options *options;
     struct query query;
-    uv_loop_t loop;
-    uv_signal_t signals[2];
+    struct session session;
     struct scanner *scanner;
     struct scan_report report;
     struct record_output output;
@@ -114,7 +113,7 @@ static void erase_progress(struct consume *c)
 static void stop(struct consume *c)
 {
     scanner_set_paused(c->scanner, true);
-    uv_stop(&c->loop);
+    session_stop(&c->session);
 }
 
 /* "topic tail TOPIC -5" promises five rows. */
@@ -156,14 +155,14 @@ static void on_progress(void *ctx, const struct scan_report *report)
     c->write_errno = fflush(stdout) != 0 ? errno : c->write_errno;
     if (report->finished || c->write_errno != 0) {
         stop(c);
-    } else if (uv_now(&c->loop) < c->next_notice_ms) {
+    } else if (uv_now(&c->session.loop) < c->next_notice_ms) {
         return;
     } else if (c->query.follow) {
         const char *problem = first_problem(report);
         if (strcmp(problem, c->warned) != 0) {
             print_notice(problem[0] == '\0' ? "all partitions are being read again" : problem);
             snprintf(c->warned, sizeof c->warned, "%s", problem);
-            c->next_notice_ms = uv_now(&c->loop) + WARNING_MS;
+            c->next_notice_ms = uv_now(&c->session.loop) + WARNING_MS;
         }
     } else if (report->partitions > 0 && isatty(STDERR_FILENO)) {
         meter_with_percent(report->offsets_read, MAX(report->offsets_total, 1), 20, meter);
@@ -173,14 +172,8 @@ static void on_progress(void *ctx, const struct scan_report *report)
         erase_progress(c);
         fputs(meter, stderr);
         c->progress_cells = text_cells(meter);
-        c->next_notice_ms = uv_now(&c->loop) + PROGRESS_MS;
+        c->next_notice_ms = uv_now(&c->session.loop) + PROGRESS_MS;
     }
-}
-
-static void on_signal(uv_signal_t *handle, int number)
-{
-    (void)number;
-    stop(handle->data);
 }
 
 static void print_gaps(const struct consume *c)
@@ -247,16 +240,12 @@ static int scan(struct consume *c)
     mallopt(M_MMAP_THRESHOLD, 8 << 20);
     mallopt(M_TRIM_THRESHOLD, 24 << 20);
 #endif
-    for (int i = 0; i < 2; i++) {
-        uv_signal_init(&c->loop, &c->signals[i]);
-        c->signals[i].data = c;
-        /* A second signal ends the process even while it is blocked on a pipe. */
-        uv_signal_start_oneshot(&c->signals[i], on_signal, i == 0 ? SIGINT : SIGTERM);
-    }
-    c->next_notice_ms = uv_now(&c->loop) + PROGRESS_MS;
-    uv_run(&c->loop, UV_RUN_DEFAULT);
-    uv_close((uv_handle_t *)&c->signals[0], NULL);
-    uv_close((uv_handle_t *)&c->signals[1], NULL);
+    session_catch_signal(&c->session, SIGINT);
+    session_catch_signal(&c->session, SIGTERM);
+    c->next_notice_ms = uv_now(&c->session.loop) + PROGRESS_MS;
+    session_run(&c->session);
+    session_release_signal(&c->session, SIGINT);
+    session_release_signal(&c->session, SIGTERM);
     erase_progress(c);
     if (c->report.partitions == 0) {
         print_notice(c->report.problem_count > 0 ? c->report.problem
@@ -285,9 +274,10 @@ int topic_consume_run(const struct options *o)
                                    .is_terminal = isatty(STDOUT_FILENO)}};
     struct err_text error;
     int status = 2;
-    uv_loop_init(&c.loop);
+    session_open(&c.session, NULL, NULL);
     if (build_query(o, &c.query, &error)) {
-        c.scanner = scanner_new(&c.loop, &o->target, &c.query, o->timeout_ms, &events, &c, &error);
+        c.scanner =
+            scanner_new(&c.session.loop, &o->target, &c.query, o->timeout_ms, &events, &c, &error);
     }
     if (c.scanner == NULL) {
         print_notice(error.text);
@@ -295,8 +285,7 @@ int topic_consume_run(const struct options *o)
         status = scan(&c);
     }
     scanner_free(c.scanner);
-    uv_run(&c.loop, UV_RUN_DEFAULT);
-    uv_loop_close(&c.loop);
+    session_close(&c.session);
     query_free(&c.query);
     return status;
 }

@@ -5,12 +5,12 @@
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "common/base/mem.h"
 #include "console/actions/record_producer.h"
 #include "console/app/run_action.h"
 #include "console/app/topic_consume.h"
+#include "console/cluster/session.h"
 #include "console/model/json_strings.h"
 
 enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
@@ -18,7 +18,7 @@ enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
 struct produce {
     const struct options *options;
     struct query destination;
-    uv_loop_t loop;
+    struct session session;
     struct record_producer *producer;
     struct record_header headers[QUERY_MAX_TERMS];
     struct message *pending; /* The records point into the arguments or the input buffer. */
@@ -35,9 +35,9 @@ static void on_signal(int number)
     interrupted = number;
 }
 
-static void on_done(void *loop)
+static void on_done(void *session)
 {
-    uv_stop(loop);
+    session_stop(session);
 }
 
 static bool has_failed(const struct produce *p)
@@ -48,8 +48,8 @@ static bool has_failed(const struct produce *p)
 
 static void flush(struct produce *p)
 {
-    record_producer_send(p->producer, p->pending, p->pending_count, on_done, &p->loop);
-    uv_run(&p->loop, UV_RUN_DEFAULT);
+    record_producer_send(p->producer, p->pending, p->pending_count, on_done, &p->session);
+    session_run(&p->session);
     for (size_t i = 0; i < p->pending_count && p->pending[i].offset >= 0; i++) {
         p->completed++;
     }
@@ -230,12 +230,12 @@ int topic_produce_run(const struct options *o)
 {
     struct produce p = {.options = o};
     struct err_text error;
-    uv_loop_init(&p.loop);
+    session_open(&p.session, NULL, NULL);
     int status = topic_parse_operand(o, &p.destination, &error) ? check_options(o, &error)
                                                                 : RUN_ACTION_USAGE;
     if (status == RUN_ACTION_DONE) {
-        p.producer =
-            record_producer_new(&p.loop, &o->target, p.destination.topic, o->timeout_ms, &error);
+        p.producer = record_producer_new(&p.session.loop, &o->target, p.destination.topic,
+                                         o->timeout_ms, &error);
         status = RUN_ACTION_USAGE;
     }
     if (p.producer == NULL) {
@@ -245,8 +245,7 @@ int topic_produce_run(const struct options *o)
         status = report(&p);
     }
     record_producer_free(p.producer);
-    uv_run(&p.loop, UV_RUN_DEFAULT);
-    uv_loop_close(&p.loop);
+    session_close(&p.session);
     mem_free(p.pending);
     query_free(&p.destination);
     return status;

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <string.h>
-#include <uv.h>
 
 #include "common/base/mem.h"
 #include "console/app/topic_consume.h"
+#include "console/cluster/session.h"
 #include "console/records/scanner.h"
 #include "console/records/schema_text.h"
 
@@ -14,7 +14,7 @@
 enum { LAST_RECORDS = 20 };
 
 struct search {
-    uv_loop_t loop;
+    struct session session;
     struct scan_report report;
     struct message *newest;
 };
@@ -41,7 +41,7 @@ static void on_progress(void *ctx, const struct scan_report *report)
     struct search *s = ctx;
     s->report = *report;
     if (report->finished) {
-        uv_stop(&s->loop);
+        session_stop(&s->session);
     }
 }
 
@@ -120,15 +120,19 @@ int topic_schema_run(const struct options *o)
     struct scanner *scanner = NULL;
     struct query query;
     struct err_text error;
-    uv_loop_init(&s.loop);
+    session_open(&s.session, NULL, NULL);
     if (build_query(o, &query, &error)) {
-        scanner = scanner_new(&s.loop, &o->target, &query, o->timeout_ms, &events, &s, &error);
+        scanner =
+            scanner_new(&s.session.loop, &o->target, &query, o->timeout_ms, &events, &s, &error);
     }
+    bool has_started = scanner != NULL;
+    if (has_started) {
+        session_run(&s.session);
+    }
+    scanner_free(scanner);
+    session_close(&s.session);
     int status = 2;
-    if (scanner != NULL) {
-        uv_run(&s.loop, UV_RUN_DEFAULT);
-        scanner_free(scanner);
-        uv_run(&s.loop, UV_RUN_DEFAULT);
+    if (has_started) {
         status = s.newest != NULL ? print_schemas(o, query.topic, s.newest) : 1;
         if (s.report.problem_count > 0) {
             status = s.report.partitions == 0 ? 3 : 1;
@@ -146,7 +150,6 @@ int topic_schema_run(const struct options *o)
         fprintf(stderr, "barnabas: %s\n", text_sanitize(error.text, safe));
     }
     mem_free(s.newest);
-    uv_loop_close(&s.loop);
     query_free(&query);
     return status;
 }

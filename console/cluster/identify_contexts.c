@@ -5,14 +5,13 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "common/base/config.h"
 #include "common/base/mem.h"
 #include "common/wire/messages.h"
-#include "console/cluster/admin_client.h"
 #include "console/cluster/config/connection_options.h"
 #include "common/secrets/read_file.h"
+#include "console/cluster/session.h"
 #include "console/model/state_directory.h"
 
 struct lookup {
@@ -21,7 +20,7 @@ struct lookup {
     struct admin_client *client;
     struct metadata_request request; /* It names no topics. */
     struct err_text error;
-    uv_loop_t *loop;
+    struct session *session;
     int *pending;
 };
 
@@ -88,7 +87,7 @@ static void on_metadata(void *ctx, const struct client_result *result)
     err_set(&l->error, "%s",
             result->error == ERR_NONE ? "it reports no id" : result->error_message);
     if (--*l->pending == 0) {
-        uv_stop(l->loop);
+        session_stop(l->session);
     }
 }
 
@@ -103,8 +102,8 @@ static void start_lookup(struct lookup *l)
         e = connection_options_new(l->context.settings, &l->target.connection, &l->error);
     }
     if (e == ERR_NONE) {
-        e = admin_client_new(l->loop, l->target.bootstrap, l->target.connection, &l->client,
-                             &l->error);
+        e = admin_client_new(&l->session->loop, l->target.bootstrap, l->target.connection,
+                             &l->client, &l->error);
     }
     if (e == ERR_NONE) {
         struct client_request request =
@@ -151,23 +150,23 @@ static void assume_identity(struct target *t, struct context *c, bool is_recogni
 
 void identify_contexts(struct target *t, struct context *c)
 {
-    uv_loop_t loop;
+    struct session session;
     int pending = 0;
     bool is_recognized = t->context_is_inferred && t->context != NULL;
     if (c->restriction_count == 0) {
         return;
     }
     struct lookup *lookups = mem_array((size_t)c->restriction_count, sizeof *lookups);
-    uv_loop_init(&loop);
+    session_open(&session, NULL, NULL);
     for (int i = 0; i < c->restriction_count; i++) {
         lookups[i] = (struct lookup){
-            .target.context = c->restrictions[i].context, .loop = &loop, .pending = &pending};
+            .target.context = c->restrictions[i].context, .session = &session, .pending = &pending};
         if (c->restrictions[i].cluster_id == NULL) {
             start_lookup(&lookups[i]);
         }
     }
     if (pending > 0) {
-        uv_run(&loop, UV_RUN_DEFAULT);
+        session_run(&session);
     }
     for (int i = 0; i < c->restriction_count; i++) {
         struct context_restriction *r = &c->restrictions[i];
@@ -176,8 +175,7 @@ void identify_contexts(struct target *t, struct context *c)
             assume_identity(t, c, is_recognized, r, &lookups[i]);
         }
     }
-    uv_run(&loop, UV_RUN_DEFAULT);
-    uv_loop_close(&loop);
+    session_close(&session);
     for (int i = 0; i < c->restriction_count; i++) {
         connection_options_free(lookups[i].target.connection);
         context_free(&lookups[i].context);

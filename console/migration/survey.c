@@ -8,7 +8,6 @@
 #include <arpa/inet.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uv.h>
 
 #include "common/acl/acl.h"
 #include "common/base/version.h"
@@ -16,16 +15,20 @@
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, QUOTA_MATCH_ANY = 2 };
 
-static bool open_client(struct survey *s, const char *object, const char *addresses)
+/* Opens s->session, which the caller closes if this succeeds. */
+static bool open_session(const struct survey *s, const char *object, const char *addresses)
 {
     struct err_text text;
-    if (admin_client_new(s->loop, addresses, s->connection, &s->client, &text) != ERR_NONE) {
+    struct target target = {.bootstrap = addresses, .connection = s->connection};
+    session_open(s->session, NULL, NULL);
+    if (session_connect(s->session, &target, &text) != ERR_NONE) {
         migration_report_add(s->report, MIGRATION_UNCHECKED, object,
                              "Give the address with -b HOST:PORT.", "Cannot connect: %s.",
                              text.text);
+        session_close(s->session);
         return false;
     }
-    admin_client_set_read_only(s->client);
+    admin_client_set_read_only(s->session->client);
     return true;
 }
 
@@ -133,13 +136,15 @@ static void check_controllers(const struct survey *s,
         FOR_EACH_ITEM(broker, cluster->brokers) {
             is_broker |= broker->broker_id == id;
         }
+        struct session session;
         struct survey direct = *s;
+        direct.session = &session;
         direct.remedy = "Repeat the check with -b set to a controller, and with the "
                         "--command-config that its listener needs.";
-        if (!is_broker && open_client(&direct, survey_node_name(s, id),
-                                      voter_address(s, &response, static_voters, id))) {
+        if (!is_broker && open_session(&direct, survey_node_name(s, id),
+                                       voter_address(s, &response, static_voters, id))) {
             check_node(&direct, id);
-            admin_client_free(direct.client);
+            session_close(&session);
         }
     }
 }
@@ -275,18 +280,15 @@ void migration_survey(const char *bootstrap, struct connection_options *connecti
                       int64_t timeout_ms, void (*progress)(const char *object),
                       struct migration_report *report)
 {
-    uv_loop_t loop;
-    uv_loop_init(&loop);
-    struct survey s = {.loop = &loop,
+    struct session session;
+    struct survey s = {.session = &session,
                        .connection = connection,
                        .timeout_ms = timeout_ms,
                        .progress = progress,
                        .report = report,
                        .arena = &report->arena};
-    if (open_client(&s, "cluster", bootstrap)) {
+    if (open_session(&s, "cluster", bootstrap)) {
         check_cluster(&s);
-        admin_client_free(s.client);
+        session_close(&session);
     }
-    uv_run(&loop, UV_RUN_DEFAULT);
-    uv_loop_close(&loop);
 }

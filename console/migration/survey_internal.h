@@ -3,7 +3,7 @@
 #define CONSOLE_MIGRATION_SURVEY_INTERNAL_H
 
 #include "common/wire/kafka_error.h"
-#include "console/cluster/admin_client.h"
+#include "console/cluster/session.h"
 #include "console/migration/rules.h"
 
 #define FOR_EACH_ITEM(item, array)                                                                 \
@@ -11,8 +11,7 @@
          (array).count > 0 && (item) < (array).items + (array).count; (item)++)
 
 struct survey {
-    struct uv_loop_s *loop;
-    struct admin_client *client;
+    struct session *session;
     struct connection_options *connection;
     int64_t timeout_ms;
     void (*progress)(const char *object);

@@ -1,5 +1,3 @@
-#include <uv.h>
-
 #include "console/migration/survey_internal.h"
 
 enum { CONFIGS_PER_REQUEST = 200 };
@@ -8,7 +6,6 @@ struct pending {
     const struct survey *survey;
     const struct survey_request *request;
     void *response;
-    bool done;
     bool succeeded;
 };
 
@@ -44,8 +41,6 @@ static void on_response(void *ctx, const struct client_result *result)
                          result->response == NULL ? result->error_message
                                                   : "the response is malformed");
     }
-    p->done = true;
-    uv_stop(p->survey->loop);
 }
 
 bool survey_call(const struct survey *s, const struct survey_request *request, void *response)
@@ -57,12 +52,8 @@ bool survey_call(const struct survey *s, const struct survey_request *request, v
         call.max_version = request->max_version;
     }
     s->progress(request->object);
-    uv_update_time(s->loop);
-    admin_client_send(s->client, request->node < 0 ? cluster_any() : cluster_broker(request->node),
-                      &call);
-    while (!pending.done) {
-        uv_run(s->loop, UV_RUN_ONCE);
-    }
+    session_call(s->session, request->node < 0 ? cluster_any() : cluster_broker(request->node),
+                 call);
     return pending.succeeded;
 }
 

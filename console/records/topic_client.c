@@ -1,10 +1,10 @@
 #include "console/records/topic_client.h"
 
 #include <stdio.h>
-#include <uv.h>
 
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "console/cluster/session.h"
 
 enum err topic_client_init(struct topic_client *c, struct uv_loop_s *loop,
                            const struct target *target, const char *topic, int64_t timeout_ms,
@@ -87,7 +87,7 @@ enum err topic_client_update(struct topic_client *c, const struct client_result 
 }
 
 struct lookup {
-    uv_loop_t loop;
+    struct session session;
     struct topic_client client;
     enum err result;
 };
@@ -97,20 +97,20 @@ static void on_lookup(void *ctx, const struct client_result *result)
     struct lookup *l = ctx;
     struct err_text error;
     l->result = topic_client_update(&l->client, result, &error);
-    uv_stop(&l->loop);
+    session_stop(&l->session);
 }
 
 enum err topic_client_look_up(const struct target *target, const char *topic, int64_t timeout_ms)
 {
     struct lookup l = {.result = ERR_INVALID};
     struct err_text error;
-    uv_loop_init(&l.loop);
-    if (topic_client_init(&l.client, &l.loop, target, topic, timeout_ms, &error) == ERR_NONE) {
+    session_open(&l.session, NULL, NULL);
+    if (topic_client_init(&l.client, &l.session.loop, target, topic, timeout_ms, &error) ==
+        ERR_NONE) {
         topic_client_refresh(&l.client, on_lookup, &l);
-        uv_run(&l.loop, UV_RUN_DEFAULT);
+        session_run(&l.session);
         topic_client_free(&l.client);
     }
-    uv_run(&l.loop, UV_RUN_DEFAULT);
-    uv_loop_close(&l.loop);
+    session_close(&l.session);
     return l.result;
 }

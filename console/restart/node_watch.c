@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <sys/param.h>
-#include <uv.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -10,18 +9,14 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 #include "common/wire/statistics.h"
-#include "console/cluster/admin_client.h"
-#include "console/cluster/poller.h"
+#include "console/cluster/session.h"
 #include "console/model/outage.h"
 
 enum { PROBE_EVERY_MS = 200, MAX_VERSION_BYTES = 64 };
 
 struct node_watch {
-    uv_loop_t loop;
+    struct session session; /* It stops after each poll. */
     uv_timer_t timer;
-    struct poll *poll;
-    bool poll_ended;
-    const struct model *model; /* The latest snapshot, or NULL. */
     const struct target *target;
     const struct restart_node *node;
     int64_t request_ms;
@@ -32,7 +27,6 @@ struct node_watch {
     struct api_versions_request versions;
     struct describe_statistics_request statistics;
     struct node_observation seen;
-    char poll_error[TEXT_MAX];
     char node_error[TEXT_MAX];
     char version[MAX_VERSION_BYTES + 1];
 };
@@ -95,12 +89,13 @@ static void on_versions(void *ctx, const struct client_result *result)
 static void connect_to_node(struct node_watch *w)
 {
     const struct model_broker *b =
-        w->model == NULL ? NULL : model_find_broker(w->model, w->node->id);
+        w->session.model == NULL ? NULL : model_find_broker(w->session.model, w->node->id);
     bool is_listed = b != NULL && b->host != NULL; /* A restart may change the address. */
     const char *host = is_listed ? b->host : w->node->host;
-    w->client = host == NULL ? NULL
-                             : admin_client_new_for_address(&w->loop, w->target->connection, host,
-                                                            is_listed ? b->port : w->node->port);
+    w->client = host == NULL
+                    ? NULL
+                    : admin_client_new_for_address(&w->session.loop, w->target->connection, host,
+                                                   is_listed ? b->port : w->node->port);
     if (w->client == NULL) {
         w->seen.is_probed = true;
         snprintf(w->node_error, sizeof w->node_error, "the cluster reports no valid address");
@@ -127,30 +122,14 @@ static void on_timer(uv_timer_t *timer)
     }
 }
 
-static void on_snapshot(void *ctx, const struct model *m)
-{
-    struct node_watch *w = ctx;
-    model_unref(w->model);
-    w->model = model_ref(m);
-}
-
-static void on_poll_ended(void *ctx, const char *why)
-{
-    struct node_watch *w = ctx;
-    snprintf(w->poll_error, sizeof w->poll_error, "%s", why);
-    w->poll_ended = true;
-}
-
 enum err node_watch_new(const struct target *target, const struct restart_node *node,
                         int64_t request_ms, struct node_watch **out, struct err_text *text)
 {
-    static const struct poll_events events = {on_snapshot, on_poll_ended};
     struct node_watch *w = mem_zalloc(sizeof *w);
-    uv_loop_init(&w->loop);
-    enum err e = poll_new(&w->loop, target->bootstrap, target->connection, POLL_STAGE_MS,
-                          request_ms, &events, w, &w->poll, text);
+    session_open(&w->session, NULL, NULL);
+    enum err e = session_start_poller(&w->session, target, POLL_STAGE_MS, request_ms, text);
     if (e != ERR_NONE) {
-        uv_loop_close(&w->loop);
+        session_close(&w->session);
         mem_free(w);
         return e;
     }
@@ -158,13 +137,13 @@ enum err node_watch_new(const struct target *target, const struct restart_node *
     w->node = node;
     w->request_ms = MIN(request_ms, POLL_REQUEST_MS);
     w->seen = (struct node_observation){
-        .poll_error = w->poll_error, .node_error = w->node_error, .version = w->version};
+        .poll_error = w->session.poll_error, .node_error = w->node_error, .version = w->version};
     wire_defaults(&wire_api_versions_request, &w->versions);
     w->versions.client_software_name = wire_str("barnabas");
     w->versions.client_software_version = wire_str(version_release());
     wire_defaults(&wire_describe_statistics_request, &w->statistics);
     w->statistics.sections = STATISTICS_BROKER;
-    uv_timer_init(&w->loop, &w->timer);
+    uv_timer_init(&w->session.loop, &w->timer);
     w->timer.data = w;
     if (node != NULL) {
         uv_timer_start(&w->timer, on_timer, 0, PROBE_EVERY_MS);
@@ -174,34 +153,27 @@ enum err node_watch_new(const struct target *target, const struct restart_node *
                                .restart_safety = true,
                                .standard_apis = true,
                                .ignore_certificates = true};
-    poll_set_paused(w->poll, true);
-    poll_set_scope(w->poll, &scope);
+    poll_set_paused(w->session.poll, true);
+    poll_set_scope(w->session.poll, &scope);
     *out = w;
     return ERR_NONE;
 }
 
 void node_watch_free(struct node_watch *w)
 {
-    poll_free(w->poll);
     if (w->client != NULL) {
         admin_client_free(w->client);
     }
-    uv_close((uv_handle_t *)&w->timer, NULL);
-    uv_run(&w->loop, UV_RUN_DEFAULT);
-    uv_loop_close(&w->loop);
-    model_unref(w->model);
+    session_close(&w->session);
     mem_free(w);
 }
 
 const struct node_observation *node_watch_next(struct node_watch *w)
 {
-    w->poll_ended = false;
-    poll_now(w->poll);
-    while (!w->poll_ended) {
-        uv_run(&w->loop, UV_RUN_ONCE);
-    }
-    w->seen.model = w->poll_error[0] == '\0' ? w->model : NULL;
-    w->seen.is_denied = w->seen.model == NULL && poll_auth_failed(w->poll);
+    poll_now(w->session.poll);
+    session_run(&w->session);
+    w->seen.model = w->session.poll_error[0] == '\0' ? w->session.model : NULL;
+    w->seen.is_denied = w->seen.model == NULL && poll_auth_failed(w->session.poll);
     return &w->seen;
 }
 
