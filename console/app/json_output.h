@@ -25,12 +25,4 @@ void json_print_check(const struct model *m, enum model_health health, const cha
  * 3). `ending` is the message to print if the action did not run to an outcome, as in a dry run. */
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to);
 
-/* The part of json_document() for the views of the Security tab. */
-struct json_t *json_security_document(const struct model *m, const struct view_target *target);
-/* The same for the clients, one client, and the clients of one partition. */
-struct json_t *json_clients_document(const struct model *m, const struct view_target *target);
-/* Adds the fields of share and streams groups to the object of group `g`. */
-void json_add_group_details(struct json_t *object, const struct model *m,
-                            const struct model_group *g);
-
 #endif

@@ -24,7 +24,7 @@ static const char *field_text(struct record_output *out, const struct message_fi
                                : line_of(out, message_field_content(field), RECORD_FORMAT_AUTO);
 }
 
-static const char *value_text(struct record_output *out, const struct message *m)
+static const char *format_value(struct record_output *out, const struct message *m)
 {
     return m->projection.size > 0 ? line_of(out, m->projection, RECORD_FORMAT_TEXT)
                                   : field_text(out, &m->value);
@@ -109,7 +109,7 @@ static void print_csv(struct record_output *out, const struct message *m)
     fprintf(out->to, "%" PRId64 ",%" PRId64 ",", m->offset, m->timestamp_ms);
     table_print_csv_field(out->to, m->is_marker ? "" : field_text(out, &m->key));
     fputc(',', out->to);
-    table_print_csv_field(out->to, m->is_marker ? "" : value_text(out, m));
+    table_print_csv_field(out->to, m->is_marker ? "" : format_value(out, m));
     fputc(',', out->to);
     table_print_csv_field(out->to, headers_text(out, m));
     fputc(',', out->to);
@@ -139,7 +139,7 @@ static void print_row(struct record_output *out, const struct message *m)
     if (m->is_marker) {
         fprintf(out->to, "(%s)", message_marker_name(m));
     } else {
-        fputs(value_text(out, m), out->to);
+        fputs(format_value(out, m), out->to);
     }
     fprintf(out->to, "%s%s\n", m->header_count > 0 ? "  headers: " : "", headers_text(out, m));
 }

@@ -408,3 +408,30 @@ struct model_counts model_count(const struct model *m)
     }
     return c;
 }
+
+enum model_fault model_worst_fault(const struct model_topic *t, int *faulty)
+{
+    enum model_fault worst = MODEL_HEALTHY;
+    *faulty = 0;
+    for (int i = 0; i < t->partition_count; i++) {
+        enum model_fault fault = model_partition_fault(&t->partitions[i]);
+        worst = fault > worst ? fault : worst;
+        *faulty += fault != MODEL_HEALTHY;
+    }
+    return worst;
+}
+
+const char *model_fault_name(enum model_fault fault)
+{
+    switch (fault) {
+    case MODEL_UNDER_REPLICATED:
+        return "under-replicated";
+    case MODEL_UNDER_MIN_ISR:
+        return "under-min-isr";
+    case MODEL_OFFLINE:
+        return "offline";
+    case MODEL_HEALTHY:
+        break;
+    }
+    return "ok";
+}

@@ -41,8 +41,13 @@ void field_set_number(const struct field *f, void *at, int64_t value)
 static void prepare(struct field_table *t)
 {
     for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
-        ASSERT(t->row_count < 64);
-        t->deep_rows |= (uint64_t)(f->kind >= FIELD_LOCAL) << t->row_count++;
+        if (f->kind == FIELD_DERIVED) {
+            continue;
+        }
+        ASSERT(f - t->rows < FIELD_MAX_ROWS && f->tag < FIELD_MAX_ROWS);
+        t->by_tag[f->tag] = f->tag != 0 ? f : NULL;
+        t->max_tag = f->tag > t->max_tag ? f->tag : t->max_tag;
+        t->deep_rows |= (uint64_t)(f->kind >= FIELD_LOCAL) << (f - t->rows);
         const void *child = f->of == NULL ? NULL : fields_initial(f->of);
         for (int i = 0; i < f->length; i++) {
             void *at = (char *)t->initial + f->offset + i * f->size;

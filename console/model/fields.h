@@ -1,5 +1,6 @@
-/* Describes every field of a snapshot in one table row (field_tables.c). The rows drive initial
- * values, model_copy(), recordings and redaction. tests/lint reports a field that has no row. */
+/* Describes every field of a snapshot in one table row (see fields/rows.h). The rows drive initial
+ * values, model_copy(), recordings, redaction, columns, CSV, JSON and docs/json.md. tests/lint
+ * reports a member that has no row. */
 #ifndef CONSOLE_MODEL_FIELDS_H
 #define CONSOLE_MODEL_FIELDS_H
 
@@ -15,6 +16,7 @@ enum field_kind {
     FIELD_TIME_OR_SENTINEL,
     FIELD_SAMPLE_TIME, /* A time that a partition, replica or offset shares with its neighbours. */
     FIELD_BYTES,       /* A value without pointers of its own, such as a UUID. */
+    FIELD_DERIVED,     /* Only for output: the row has no storage of its own. */
     /* A copy needs more than the bytes of the kinds below. */
     FIELD_LOCAL,    /* Belongs to one snapshot. A copy has the initial value. */
     FIELD_TEXT,     /* A string, or NULL. */
@@ -35,6 +37,38 @@ enum field_redaction {
     REDACT_NOTHING
 };
 
+/* How a value appears in a cell and in JSON. */
+enum field_unit {
+    UNIT_TEXT,
+    UNIT_TEXT_OR_NONE, /* NULL means that there is none, not that it is unknown. */
+    UNIT_PRINCIPAL,    /* A cell omits "User:". */
+    UNIT_UUID,
+    UNIT_DECIMAL, /* A text that JSON has as a number. */
+    UNIT_FLAG,    /* The units above are texts. */
+    UNIT_COUNT,
+    UNIT_ID,     /* A cell has no separators. */
+    UNIT_BROKER, /* An id, of which MODEL_NO_BROKER is unknown. */
+    UNIT_BYTES,
+    UNIT_BYTE_RATE,       /* Per second. */
+    UNIT_RECORD_RATE,     /* Thousandths of a record per second, in JSON too. */
+    UNIT_MILLI,           /* Thousandths, which JSON has as a fraction. */
+    UNIT_MILLI_BYTE_RATE, /* Likewise. A cell dims zero. */
+    UNIT_MICROSECONDS,
+    UNIT_DURATION,  /* In ms. */
+    UNIT_ESTIMATE,  /* An estimated duration. */
+    UNIT_TIME,      /* Unix time in ms. */
+    UNIT_TIME_OR_0, /* JSON has null for 0. */
+    UNIT_VALUES,    /* An array of struct field_entry. */
+    UNIT_MAP,       /* The same, with names. */
+    UNIT_LIST,      /* Structs of the table `of`. A cell has their count. */
+    UNIT_OBJECT,    /* One such struct. */
+    UNIT_SECTION    /* The same, but only the rows whose keys are "THIS_KEY.name". */
+};
+
+enum { FIELD_MAX_ROWS = 64 };
+
+struct field_source; /* See field_value.h. */
+
 struct field {
     /* Identifies the field within its struct in a recording, or 0 if it is not recorded. Never
      * reuse a tag or change its row's kind or initial value. Tags up to 31 take one byte. */
@@ -49,21 +83,34 @@ struct field {
     const char *prefix;
     struct field_table *of; /* The fields of a STRUCT, OPTIONAL or LIST. */
     uint16_t count_offset;
+
+    const char
+        *key; /* Names the field in JSON and in views, or is NULL. A JSON key never changes. */
+    enum field_unit unit;
+    const char *heading;     /* Of its column, or NULL. */
+    const char *description; /* For docs/json.md. JSON has the field only if this is set. */
+    struct field_value (*get)(const struct field_source *at); /* If NULL, the member is read. */
 };
 
 struct field_table {
     size_t size;
-    void *initial;            /* Read it with fields_initial(). */
-    const struct field *rows; /* In the order of a recording. The last is FIELD_END. */
-    bool is_prepared;         /* fields_initial() has set the next two. */
-    size_t row_count;
+    void *initial;                              /* Read it with fields_initial(). */
+    const struct field *rows;                   /* In the order of JSON. The last is FIELD_END. */
+    bool is_prepared;                           /* fields_initial() has set the rest. */
+    const struct field *by_tag[FIELD_MAX_ROWS]; /* NULL for an unused tag. */
+    int max_tag;
     uint64_t deep_rows; /* One bit for each row from FIELD_LOCAL on. */
 };
 
-extern struct field_table model_fields, broker_fields, broker_status_fields, integrity_fields,
-    conflict_fields, damaged_range_fields, topic_fields, partition_fields, replica_fields,
-    progress_fields, tiering_fields, group_fields, offset_fields, backlog_fields,
-    client_list_fields, transaction_list_fields, security_entry_fields;
+extern struct field_table backlog_fields, broker_fields, broker_status_fields, certificate_fields,
+    client_fields, client_list_fields, client_partition_fields, conflict_fields,
+    damaged_range_fields, dir_fields, dir_replica_fields, event_fields, failure_fields,
+    feature_fields, group_fields, integrity_fields, member_fields, model_fields, offset_fields,
+    partition_fields, progress_fields, quorum_fields, quota_fields, rate_fields,
+    reassignment_fields, replica_fields, rule_fields, security_entry_fields, security_fields,
+    setting_fields, setting_list_fields, subtopology_fields, task_fields, tiering_fields,
+    token_fields, topic_fields, topology_topic_fields, transaction_fields, transaction_list_fields,
+    transaction_partition_fields, user_fields, voter_fields;
 
 /* Returns a shared struct in which every field has its initial value. Event-loop thread only. */
 const void *fields_initial(struct field_table *t);
@@ -76,7 +123,13 @@ void fields_copy(struct arena *arena, struct field_table *t, void *object);
 char *field_items(const struct field *f, void *object, int *count);
 /* Sets an OPTIONAL or LIST field. */
 void field_set_items(const struct field *f, void *object, void *items, int count);
-/* Stores an integer or a flag of f->size bytes. */
+/* These load and store an integer or a flag of f->size bytes. */
+static inline int64_t field_get_number(const struct field *f, const void *at)
+{
+    return f->size == sizeof(int64_t)   ? *(const int64_t *)at
+           : f->size == sizeof(int32_t) ? *(const int32_t *)at
+                                        : *(const uint8_t *)at;
+}
 void field_set_number(const struct field *f, void *at, int64_t value);
 
 #endif

@@ -9,7 +9,7 @@
  * Ordering: brokers are sorted by id, topics by name (internal topics last), groups by name and
  * partitions by index. Replicas are in assignment order, so the first is the preferred leader.
  *
- * Every field needs a row in field_tables.c. */
+ * Every field needs a row in one of the tables in fields/. */
 #ifndef CONSOLE_MODEL_MODEL_H
 #define CONSOLE_MODEL_MODEL_H
 
@@ -706,6 +706,9 @@ enum model_fault {
     MODEL_OFFLINE           /* The partition has no leader. */
 };
 enum model_fault model_partition_fault(const struct model_partition *p);
+/* Returns the worst fault among the topic's partitions, and counts the faulty partitions. */
+enum model_fault model_worst_fault(const struct model_topic *t, int *faulty);
+const char *model_fault_name(enum model_fault fault);
 int model_in_sync_count(const struct model_partition *p);
 /* Returns true if the replica is outside the ISR and no reassignment explains that. */
 bool model_replica_is_missing(const struct model_replica *r);
@@ -774,6 +777,12 @@ int64_t model_now_ms(const struct model *m);
 enum {
     MODEL_HEALTH_PARTS =
         1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_QUORUM | 1u << MODEL_LOG_DIRS
+};
+/* Those that the overview and `cluster describe` summarize. */
+enum {
+    MODEL_OVERVIEW_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_GROUPS |
+                           1u << MODEL_QUORUM | 1u << MODEL_OFFSETS | 1u << MODEL_MEMBERS |
+                           1u << MODEL_LOG_DIRS
 };
 /* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
  * data that could reveal one is missing. */

@@ -13,11 +13,18 @@ enum { WHEEL_ROWS = 3 };
 
 void table_init(struct table *t, const struct column *columns, int column_count)
 {
+    *t = (struct table){.sort_column = -1};
+    table_set_columns(t, columns, column_count);
+}
+
+void table_set_columns(struct table *t, const struct column *columns, int column_count)
+{
     ASSERT(column_count > 0 && column_count <= TABLE_MAX_COLUMNS);
-    memset(t, 0, sizeof *t);
-    t->columns = columns;
+    t->declared = columns;
     t->column_count = column_count;
-    t->sort_column = -1;
+    for (int i = 0; i < column_count; i++) {
+        t->columns[i] = column_bind(columns[i]);
+    }
 }
 
 static void clear_search(struct table *t)
@@ -49,7 +56,7 @@ void table_get_cell(const struct table *t, int column, const struct row *row, st
     cell->meter_total = 0;
     cell->brief_bytes = 0;
     cell->style = STYLE_NORMAL;
-    t->columns[column].value(row, cell);
+    column_fill(&t->columns[column], t->model, row, cell);
 }
 
 /* Returns true if the filter matches the end of a row's "NAME-NUMBER" or "NAME:NUMBER", the forms

@@ -13,6 +13,7 @@
 #include "common/base/err.h"
 #include "console/term/key_bindings.h"
 #include "console/term/row_selection.h"
+#include "console/model/field_value.h"
 #include "console/model/text_format.h"
 #include "console/term/screen.h"
 
@@ -54,8 +55,32 @@ struct column {
      * hidden. A rank of 7 or more goes before names lose their prefix, and of 4 or more before any
      * text is cut. */
     int rank;
+    /* Fills the cell or, if the column has a field, styles or rewords the filled cell. */
     void (*value)(const struct row *row, struct cell *cell);
+    /* Returns the struct that has the field, if that is not row->item. row->owner is its parent. */
+    const void *(*item)(const struct row *row);
+    const struct field_table *of;
+    const char *key;           /* Such as "size_bytes" or "tiering.remote_bytes", or NULL. */
+    const struct field *outer; /* column_bind() sets these two from the parts of the key. */
+    const struct field *field;
 };
+
+/* These start a column that shows a field, as in {FIELD(dir, "size_bytes"), 9, 0, TEXT_RIGHT}. */
+#define FIELD(table, name)             FIELD_AS(NULL, table, name)
+#define FIELD_AS(heading, table, name) .of = &table##_fields, .key = (name), .title = (heading)
+/* Ends a column that shows a member of a struct that has no field table. */
+#define SHOW(type, member, unit_)                                                                  \
+    .field = &(const struct field)                                                                 \
+    {                                                                                              \
+        .offset = offsetof(struct type, member), .size = sizeof(((struct type *)NULL)->member),    \
+        .unit = UNIT_##unit_                                                                       \
+    }
+
+/* Looks up the column's field and heading. */
+struct column column_bind(struct column column);
+/* Fills an empty cell of a bound column. `m` is the snapshot of the row. */
+void column_fill(const struct column *column, const struct model *m, const struct row *row,
+                 struct cell *c);
 
 enum { TABLE_MAX_COLUMNS = 24, TABLE_FILTER_BYTES = 201 };
 
@@ -76,7 +101,9 @@ struct column_content {
 };
 
 struct table {
-    const struct column *columns;
+    const struct model *model;     /* The snapshot of the rows, for their fields. Borrowed. */
+    const struct column *declared; /* As given to table_set_columns(). */
+    struct column columns[TABLE_MAX_COLUMNS]; /* Bound copies, which a view may adjust. */
     int column_count;
     struct row *rows;
     size_t row_count;
@@ -117,6 +144,7 @@ struct table {
 };
 
 void table_init(struct table *t, const struct column *columns, int column_count);
+void table_set_columns(struct table *t, const struct column *columns, int column_count);
 void table_free(struct table *t);
 
 /* To load rows, call table_begin, table_add for each row, then table_end. The objects that rows
@@ -173,6 +201,7 @@ void table_print_csv_field(FILE *to, const char *text);
 void table_get_cell(const struct table *t, int column, const struct row *row, struct cell *cell);
 
 /* Helpers with which a column's value function fills its cell. */
+void cell_value(struct cell *c, enum field_unit unit, struct field_value value);
 void cell_text(struct cell *c, const char *text); /* NULL is shown as unknown. */
 void cell_number(struct cell *c, int64_t number);
 void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */

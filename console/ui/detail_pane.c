@@ -118,7 +118,7 @@ static int draw_full_value(const struct table *t, struct screen *s, struct area 
     enum { ROWS = 5 };
     const struct row *row = table_selected(t);
     struct cell value = {0};
-    t->columns[1].value(row, &value);
+    table_get_cell(t, 1, row, &value);
     if (t->widths[1] == 0 || text_cells(value.text) <= t->widths[1] ||
         body.rows < ROWS + MIN_TABLE_ROWS) {
         return 0;

@@ -4,7 +4,7 @@ import re
 
 from source_tree import Finding
 
-TABLES = "console/model/field_tables.c"
+TABLES = "console/model/fields/"
 HEADERS = ("console/model/", "common/acl/")
 ROW = re.compile(r"\s*\{(\d+), (AT|ARRAY|LIST)\((\w+)(?:, (\w+))?\)(?:, FIELD_(\w+))?")
 MEMBER = re.compile(r"(.*?)(\w+)(\[.*\])?", re.DOTALL)
@@ -35,32 +35,36 @@ def kinds_for(c_type):
     return {"NUMBER", "BOUNDED", "BYTES", "LOCAL"}
 
 
-def check_rows(tree):
-    if TABLES not in tree.files:
-        return
-    declared = structs(tree)
+def check_table_file(tree, path, declared):
     owner, missing, tags = None, {}, set()
-    for number, line in tree.code_lines(TABLES):
-        if match := re.match(r"#define OWNER struct (\w+)", line):
-            owner, missing, tags = match.group(1), dict(declared[match.group(1)]), set()
-        elif line.startswith("#undef OWNER"):
+    for number, line in tree.code_lines(path):
+        if match := re.match(r"#define OWNER (?:struct )?(\w+)", line):
+            owner, missing, tags = match.group(1), dict(declared.get(match.group(1), {})), set()
+        elif line.startswith("#undef OWNER") and tags:  # A table without stored rows is only for output.
             for member in missing:
-                yield Finding("field", TABLES, number, f"{owner}.{member} has no row", "add one; see fields.h")
+                yield Finding("field", path, number, f"{owner}.{member} has no row", "add one; see fields.h")
         elif match := re.search(r"= OPAQUE\(struct (\w+)\)", line):
             if any("*" in c_type for c_type, _ in declared[match.group(1)].values()):
-                yield Finding("field", TABLES, number, f"{match.group(1)} has a pointer", "give it a TABLE")
+                yield Finding("field", path, number, f"{match.group(1)} has a pointer", "give it a TABLE")
         elif match := ROW.match(line):
             tag, macro, member, count, kind = match.groups()
             c_type, is_array = missing.pop(member, (None, False))
             missing.pop(count, None)
             if c_type is None or (tag != "0" and tag in tags):
-                yield Finding("field", TABLES, number, f"{owner}.{member} repeats a member or a tag", "use the next free tag")
+                yield Finding("field", path, number, f"{owner}.{member} repeats a member or a tag", "use the next free tag")
             elif (kind or macro) not in kinds_for(c_type) or (kind != "LOCAL" and is_array != (macro == "ARRAY")):
-                yield Finding("field", TABLES, number, f"the row does not suit the type of {owner}.{member}",
+                yield Finding("field", path, number, f"the row does not suit the type of {owner}.{member}",
                               "use " + "ARRAY with " * is_array + " or ".join(sorted(kinds_for(c_type))))
             elif tag != "0" and is_array and kind in ("FLAG", "TEXT", "NAME", "BYTES", "OPTIONAL"):
-                yield Finding("field", TABLES, number, f"the array {owner}.{member} cannot be recorded", "use a list of structs")
+                yield Finding("field", path, number, f"the array {owner}.{member} cannot be recorded", "use a list of structs")
             tags.add(tag)
+
+
+def check_rows(tree):
+    declared = structs(tree)
+    for path in tree.c_files():
+        if path.startswith(TABLES):
+            yield from check_table_file(tree, path, declared)
 
 
 CHECKS = [check_rows]

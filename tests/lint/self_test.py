@@ -97,7 +97,7 @@ class LintTest(unittest.TestCase):
         self.expect(("setting", "broker/config/settings_x.c", 3))
 
     def test_snapshot_fields(self):
-        tables = "console/model/field_tables.c"
+        tables = "console/model/fields/a_fields.c"
         self.write("console/model/model.h", "struct a {\n    int id; /* b; */\n    const char *name;\n};\n")
         for row, lines in (("{2, AT(name), FIELD_TEXT},", []), ("", [4]), ("{1, AT(name), FIELD_TEXT},", [3]),
                            ("{2, AT(name), FIELD_NUMBER},", [3])):

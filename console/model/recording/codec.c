@@ -118,11 +118,8 @@ static void put_bytes(struct codec *c, const void *data, size_t size)
 static void put_numbers(struct codec *c, const struct field_table *t, const struct field *f,
                         void *object)
 {
-    const void *at = (char *)object + f->offset;
     for (int i = 0; i < f->length; i++) {
-        int64_t value = f->size == sizeof(int64_t)   ? ((const int64_t *)at)[i]
-                        : f->size == sizeof(int32_t) ? ((const int32_t *)at)[i]
-                                                     : ((const uint8_t *)at)[i];
+        int64_t value = field_get_number(f, (char *)object + f->offset + i * f->size);
         value = f->kind == FIELD_NUMBER ? value : clamp(f, value);
         if (f->length == 1 && value == f->initial) {
             return;
@@ -144,11 +141,12 @@ static void put_numbers(struct codec *c, const struct field_table *t, const stru
 static void put_struct(struct codec *c, const struct field_table *t, void *object)
 {
     c->partition = t == &partition_fields ? object : c->partition;
-    for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
-        const void *at = (char *)object + f->offset;
-        if (f->tag == 0) {
+    for (int tag = 1; tag <= t->max_tag; tag++) {
+        const struct field *f = t->by_tag[tag];
+        if (f == NULL) {
             continue;
         }
+        const void *at = (char *)object + f->offset;
         if (f->kind == FIELD_FLAG) {
             if (*(const bool *)at) {
                 put_key(c, f, WIRE_TRUE);
@@ -326,19 +324,9 @@ static void get_value(struct codec *c, const struct field_table *t, const struct
     }
 }
 
-/* Returns the FIELD_END row if the tag is unknown. Most tables list their tags in order. */
-static const struct field *find_row(const struct field_table *t, uint64_t tag)
-{
-    const struct field *f = &t->rows[tag - 1 < t->row_count ? tag - 1 : 0];
-    for (f = f->tag == tag ? f : t->rows; f->kind != FIELD_END && f->tag != tag; f++) {
-    }
-    return f;
-}
-
 /* Skips the struct if `t` is NULL. */
 static void get_struct(struct codec *c, const struct field_table *t, void *object)
 {
-    static const struct field end = {.kind = FIELD_END};
     uint64_t previous = 0;
     uint64_t key = 0;
     int index = 0;
@@ -346,14 +334,15 @@ static void get_struct(struct codec *c, const struct field_table *t, void *objec
     c->partition = t == &partition_fields ? object : c->partition;
     while ((key = get_varint(c, UINT32_MAX)) != 0) {
         enum wire_type type = (enum wire_type)(key % WIRE_TYPES);
-        const struct field *f = t == NULL ? &end : find_row(t, key / WIRE_TYPES);
-        if (key < WIRE_TYPES || (f->kind != FIELD_END && wire_type_of(f) != type)) {
+        uint64_t tag = key / WIRE_TYPES;
+        const struct field *f = t != NULL && tag < FIELD_MAX_ROWS ? t->by_tag[tag] : NULL;
+        if (tag == 0 || (f != NULL && wire_type_of(f) != type)) {
             c->failed = true;
             break;
         }
         index = key == previous ? index + 1 : 0;
         previous = key;
-        get_value(c, t, index < f->length ? f : NULL, object, index, type);
+        get_value(c, t, f != NULL && index < f->length ? f : NULL, object, index, type);
     }
     c->failed = c->failed || !is_consistent(t, object);
     c->depth--;

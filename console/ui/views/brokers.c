@@ -5,12 +5,6 @@
 #include "console/model/freshness.h"
 #include "console/model/outage.h"
 
-static void id_value(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->item;
-    cell_id(c, b->id);
-}
-
 static void address_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
@@ -33,17 +27,10 @@ static void state_value(const struct row *row, struct cell *c)
                                                  : STYLE_CRITICAL;
 }
 
-static void rack_value(const struct row *row, struct cell *c)
+static void style_rack(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
-    cell_text(c, b->rack == NULL ? glyph(GLYPH_NONE) : b->rack);
     c->style = b->rack == NULL ? STYLE_DIM : STYLE_NORMAL;
-}
-
-static void leaders_value(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->item;
-    cell_number(c, b->leaders);
 }
 
 /* Shows how far the broker's leader count is from an even share, such as "+50%". */
@@ -88,30 +75,9 @@ static void dirs_value(const struct row *row, struct cell *c)
     }
 }
 
-static void replicas_value(const struct row *row, struct cell *c)
+static void add_age(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
-    cell_number(c, b->replicas);
-}
-
-static void out_value(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->item;
-    cell_number(c, b->out_of_sync);
-    c->style = b->out_of_sync > 0 ? STYLE_WARNING : STYLE_NORMAL;
-}
-
-static void size_value(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->item;
-    cell_size(c, b->size_bytes);
-    view_add_age(c, b->dirs_read_ms, row->owner);
-}
-
-static void free_value(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->item;
-    cell_size(c, b->usable_bytes);
     view_add_age(c, b->dirs_read_ms, row->owner);
 }
 
@@ -145,85 +111,30 @@ static void restart_value(const struct row *row, struct cell *c)
     }
 }
 
-/* Returns the status, or one with unknown values if the broker's last report is out of date. */
-static const struct broker_status *current_status(const struct row *row)
+static void style_response(const struct row *row, struct cell *c)
 {
-    const struct model_broker *b = row->item;
-    return broker_status_of(model_broker_responds(row->owner, b->id) ? b
-                                                                     : &(struct model_broker){0});
-}
-
-static void traffic_value(const struct row *row, struct cell *c, enum broker_traffic kind)
-{
-    const struct broker_status *s = current_status(row);
-    char size[TEXT_MAX];
-    cell_size(c, s->bytes_per_s[kind]);
-    if (model_known(c->number)) {
-        c->text[0] = '\0';
-        text_add(c->text, "%s%s/s", s->read_ms == 0 && c->number > 0 ? "~" : "",
-                 text_size(c->number, size));
-    }
-}
-
-static void bytes_in_value(const struct row *row, struct cell *c)
-{
-    traffic_value(row, c, TRAFFIC_IN);
-}
-
-static void bytes_out_value(const struct row *row, struct cell *c)
-{
-    traffic_value(row, c, TRAFFIC_OUT);
-}
-
-static void response_value(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->item;
-    int64_t response_us =
-        model_broker_responds(row->owner, b->id) ? broker_response_us(b) : MODEL_UNKNOWN;
-    cell_rate(c, response_us); /* CSV output is in milliseconds. */
-    broker_latency_text(response_us, c->text);
-    c->style = broker_is_slow(b, SLOW_RESPONSES) ? STYLE_WARNING : c->style;
-}
-
-static void version_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, broker_status_of(row->item)->version);
-}
-
-static void uptime_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, model_age_ms(row->owner, current_status(row)->started_ms));
-    if (model_known(c->number)) {
-        text_age(c->number, c->text);
-    }
-}
-
-/* Counts the settings that await a restart. */
-static void pending_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, current_status(row)->restart_count);
-    c->style = c->number > 0 ? STYLE_WARNING : c->style;
+    c->style = broker_is_slow(row->item, SLOW_RESPONSES) ? STYLE_WARNING : c->style;
 }
 
 static const struct column columns[] = {
-    {"broker", 6, 0, TEXT_RIGHT, 0, id_value},
-    {"address", 14, 0, TEXT_LEFT, 7, address_value},
-    {"state", 9, 0, TEXT_LEFT, 0, state_value},
-    {"rack", 4, 16, TEXT_LEFT, 8, rack_value},
-    {"leaders", 7, 0, TEXT_RIGHT, 0, leaders_value},
-    {"skew", 5, 0, TEXT_RIGHT, 9, skew_value},
-    {"replicas", 8, 0, TEXT_RIGHT, 8, replicas_value},
-    {"out of sync", 11, 0, TEXT_RIGHT, 1, out_value},
-    {"restart?", 16, 0, TEXT_LEFT, 0, restart_value},
-    {"bytes in", 8, 0, TEXT_RIGHT, 2, bytes_in_value},
-    {"bytes out", 9, 0, TEXT_RIGHT, 3, bytes_out_value},
-    {"response", 8, 0, TEXT_RIGHT, 1, response_value},
-    {"size", 9, 0, TEXT_RIGHT, 9, size_value},
-    {"disk free", 9, 0, TEXT_RIGHT, 8, free_value},
-    {"disks used", 10, 40, TEXT_LEFT, 5, dirs_value},
-    {"version", 7, 24, TEXT_LEFT, 5, version_value},
-    {"uptime", 6, 0, TEXT_RIGHT, 6, uptime_value},
-    {"pending", 7, 0, TEXT_RIGHT, 6, pending_value},
+    {FIELD(broker, "broker"), 6, 0, TEXT_RIGHT, 0},
+    {"address", 14, 0, TEXT_LEFT, 7, .value = address_value},
+    {FIELD(broker, "state"), 9, 0, TEXT_LEFT, 0, state_value},
+    {FIELD(broker, "rack"), 4, 16, TEXT_LEFT, 8, style_rack},
+    {FIELD(broker, "leaders"), 7, 0, TEXT_RIGHT, 0},
+    {"skew", 5, 0, TEXT_RIGHT, 9, .value = skew_value},
+    {FIELD(broker, "replicas"), 8, 0, TEXT_RIGHT, 8},
+    {FIELD(broker, "out_of_sync"), 11, 0, TEXT_RIGHT, 1, view_warn_if_positive},
+    {"restart?", 16, 0, TEXT_LEFT, 0, .value = restart_value},
+    {FIELD(broker, "bytes_in_per_second"), 8, 0, TEXT_RIGHT, 2},
+    {FIELD(broker, "bytes_out_per_second"), 9, 0, TEXT_RIGHT, 3},
+    {FIELD(broker, "response_us"), 8, 0, TEXT_RIGHT, 1, style_response},
+    {FIELD(broker, "size_bytes"), 9, 0, TEXT_RIGHT, 9, add_age},
+    {FIELD(broker, "disk_usable_bytes"), 9, 0, TEXT_RIGHT, 8, add_age},
+    {"disks used", 10, 40, TEXT_LEFT, 5, .value = dirs_value},
+    {FIELD(broker, "version"), 7, 24, TEXT_LEFT, 5},
+    {FIELD(broker, "uptime_ms"), 6, 0, TEXT_RIGHT, 6},
+    {FIELD(broker, "restart_count"), 7, 0, TEXT_RIGHT, 6, view_warn_if_positive},
 };
 
 static void load(struct view *v)
@@ -260,8 +171,8 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
 
 const struct view_ops view_brokers = {
     .name = "brokers",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    .fields = &broker_fields,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_LOG_DIRS | 1u << MODEL_QUORUM,
     .elects = VIEW_ELECTS_BROKER,
     .has_settings = true,

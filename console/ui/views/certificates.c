@@ -1,5 +1,4 @@
 /* The certificates view: when the TLS certificates of the brokers and of the console expire. */
-#include "console/model/time_format.h"
 #include "console/ui/views/view.h"
 
 static void holder_value(const struct row *row, struct cell *c)
@@ -11,24 +10,10 @@ static void holder_value(const struct row *row, struct cell *c)
     }
 }
 
-static void subject_value(const struct row *row, struct cell *c)
+static void mark_issuer(const struct row *row, struct cell *c)
 {
     const struct model_certificate *certificate = row->item;
-    text_add(c->text, "%s%s", certificate->subject, certificate->is_issuer ? " (its CA)" : "");
-}
-
-static void expiry_value(const struct row *row, struct cell *c)
-{
-    const struct model_certificate *certificate = row->item;
-    char time[TEXT_MAX];
-    text_add(c->text, "%.16s", time_format_utc(certificate->expires_ms, time));
-}
-
-static void left_value(const struct row *row, struct cell *c)
-{
-    const struct model_certificate *certificate = row->item;
-    cell_number(c, certificate->expires_ms - model_now_ms(row->owner));
-    text_age(c->number > 0 ? c->number : 0, c->text);
+    text_add(c->text, "%s", certificate->is_issuer ? " (its CA)" : "");
 }
 
 static void state_value(const struct row *row, struct cell *c)
@@ -40,11 +25,11 @@ static void state_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"used by", 12, 0, TEXT_LEFT, 0, holder_value},
-    {"issued to", 20, 64, TEXT_LEFT, 0, subject_value},
-    {"expires (UTC)", 16, 0, TEXT_LEFT, 1, expiry_value},
-    {"left", 5, 0, TEXT_RIGHT, 0, left_value},
-    {"state", 8, 0, TEXT_LEFT, 0, state_value},
+    {"used by", 12, 0, TEXT_LEFT, 0, .value = holder_value},
+    {FIELD(certificate, "subject"), 20, 64, TEXT_LEFT, 0, mark_issuer},
+    {FIELD(certificate, "expires_ms"), 16, 0, TEXT_LEFT, 1},
+    {FIELD(certificate, "left_ms"), 5, 0, TEXT_RIGHT, 0},
+    {"state", 8, 0, TEXT_LEFT, 0, .value = state_value},
 };
 
 static void load(struct view *v)
@@ -63,8 +48,8 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_certificates = {
     .name = "certificates",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    .fields = &certificate_fields,
+    VIEW_COLUMNS(columns),
     /* Polling the log directories connects to every broker. */
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
     .load = load,

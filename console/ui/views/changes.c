@@ -43,11 +43,6 @@ static void undo_value(const struct row *row, struct cell *c)
     c->style = possible ? STYLE_NORMAL : STYLE_DIM;
 }
 
-static void objects_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, ((const struct change *)row->item)->object_count);
-}
-
 static void user_value(const struct row *row, struct cell *c)
 {
     cell_text(c, entry_of(row)->user);
@@ -59,10 +54,13 @@ static void id_value(const struct row *row, struct cell *c)
 }
 
 static const struct column list_columns[] = {
-    {"started", 16, 16, TEXT_LEFT, 0, time_value},   {"change", 20, 0, TEXT_LEFT, 0, title_value},
-    {"status", 11, 0, TEXT_LEFT, 0, status_value},   {"undo", 4, 0, TEXT_LEFT, 1, undo_value},
-    {"objects", 7, 0, TEXT_RIGHT, 4, objects_value}, {"user", 6, 20, TEXT_LEFT, 5, user_value},
-    {"id", 18, 18, TEXT_LEFT, 6, id_value},
+    {"started", 16, 16, TEXT_LEFT, 0, .value = time_value},
+    {"change", 20, 0, TEXT_LEFT, 0, .value = title_value},
+    {"status", 11, 0, TEXT_LEFT, 0, .value = status_value},
+    {"undo", 4, 0, TEXT_LEFT, 1, .value = undo_value},
+    {"objects", 7, 0, TEXT_RIGHT, 4, SHOW(change, object_count, COUNT)},
+    {"user", 6, 20, TEXT_LEFT, 5, .value = user_value},
+    {"id", 18, 18, TEXT_LEFT, 6, .value = id_value},
 };
 
 static void load_list(struct view *v)
@@ -109,8 +107,7 @@ static bool list_head(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_changes = {
     .name = "changes",
-    .columns = list_columns,
-    .column_count = sizeof list_columns / sizeof *list_columns,
+    VIEW_COLUMNS(list_columns),
     .shows_changes = true,
     .load = load_list,
     .has_problem = has_problem,
@@ -182,10 +179,10 @@ static void note_value(const struct row *row, struct cell *c)
 }
 
 static const struct column detail_columns[] = {
-    {"object", 12, 60, TEXT_NAME, 0, object_value},
-    {"before", 8, 60, TEXT_LEFT, 0, before_value},
-    {"planned", 8, 60, TEXT_LEFT, 0, after_value},
-    {"note", 4, 0, TEXT_LEFT, 0, note_value},
+    {"object", 12, 60, TEXT_NAME, 0, .value = object_value},
+    {"before", 8, 60, TEXT_LEFT, 0, .value = before_value},
+    {"planned", 8, 60, TEXT_LEFT, 0, .value = after_value},
+    {"note", 4, 0, TEXT_LEFT, 0, .value = note_value},
 };
 
 static void load_details(struct view *v)
@@ -241,8 +238,7 @@ static bool details_head(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_change = {
     .name = "change",
-    .columns = detail_columns,
-    .column_count = sizeof detail_columns / sizeof *detail_columns,
+    VIEW_COLUMNS(detail_columns),
     .shows_changes = true,
     .load = load_details,
     .has_problem = is_not_applied,

@@ -8,19 +8,6 @@
 #include "console/model/client_groups.h"
 #include "console/model/freshness.h"
 
-void client_byte_rate(struct cell *c, int64_t rate_milli)
-{
-    cell_size(c, model_known(rate_milli) ? rate_milli / 1000 : rate_milli);
-    text_add(c->text, "%s", model_known(rate_milli) ? "/s" : "");
-    c->style = rate_milli == 0 ? STYLE_DIM : c->style;
-}
-
-void client_count_rate(struct cell *c, int64_t rate_milli)
-{
-    cell_rate(c, rate_milli);
-    c->style = rate_milli == 0 ? STYLE_DIM : c->style;
-}
-
 static int64_t rate_of(const struct row *row, enum client_measure measure)
 {
     return ((const struct model_client *)row->item)->rates.milli[measure];
@@ -36,76 +23,15 @@ static void id_value(const struct row *row, struct cell *c)
                                                       : STYLE_NORMAL;
 }
 
-static void kind_value(const struct row *row, struct cell *c)
+static void style_kind(const struct row *row, struct cell *c)
 {
     const struct model_client *client = row->item;
-    cell_text(c, client_kind_name(client->kind));
     c->style = client->kind != CLIENT_APPLICATION ? STYLE_DIM : STYLE_NORMAL;
-}
-
-static void user_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, ((const struct model_client *)row->item)->user);
-}
-
-static void host_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, ((const struct model_client *)row->item)->host);
-}
-
-static void bytes_in_value(const struct row *row, struct cell *c)
-{
-    client_byte_rate(c, rate_of(row, CLIENT_BYTES_IN));
-}
-
-static void bytes_out_value(const struct row *row, struct cell *c)
-{
-    client_byte_rate(c, rate_of(row, CLIENT_BYTES_OUT));
-}
-
-static void records_in_value(const struct row *row, struct cell *c)
-{
-    client_count_rate(c, rate_of(row, CLIENT_RECORDS_IN));
-}
-
-static void records_out_value(const struct row *row, struct cell *c)
-{
-    client_count_rate(c, rate_of(row, CLIENT_RECORDS_OUT));
-}
-
-static void requests_value(const struct row *row, struct cell *c)
-{
-    client_count_rate(c, rate_of(row, CLIENT_REQUESTS));
-}
-
-static void errors_value(const struct row *row, struct cell *c)
-{
-    client_count_rate(c, rate_of(row, CLIENT_ERRORS));
 }
 
 static int64_t reported_of(const struct model_client *client, enum client_reported measure)
 {
     return client->reported_ms == 0 ? MODEL_UNKNOWN : client->reported_milli[measure];
-}
-
-static void latency_value(const struct row *row, struct cell *c)
-{
-    cell_rate(c, reported_of(row->item, CLIENT_REPORTED_LATENCY_AVG_MS));
-}
-
-static void retries_value(const struct row *row, struct cell *c)
-{
-    client_count_rate(c, reported_of(row->item, CLIENT_REPORTED_RETRY_RATE));
-}
-
-static void connections_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, ((const struct model_client *)row->item)->connections);
-}
-
-static void software_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, ((const struct model_client *)row->item)->software);
 }
 
 static void partition_name_value(const struct row *row, struct cell *c)
@@ -157,40 +83,34 @@ static void state_value(const struct row *row, struct cell *c)
 }
 
 static const struct column list_columns[] = {
-    {"client id", 14, 48, TEXT_NAME, 0, id_value},
-    {"kind", 4, 0, TEXT_LEFT, 8, kind_value},
-    {"user", 6, 24, TEXT_NAME, 3, user_value},
-    {"host", 9, 39, TEXT_LEFT, 6, host_value},
-    {"bytes in", 10, 0, TEXT_RIGHT, 0, bytes_in_value},
-    {"bytes out", 10, 0, TEXT_RIGHT, 0, bytes_out_value},
-    {"rec/s in", 8, 0, TEXT_RIGHT, 7, records_in_value},
-    {"rec/s out", 9, 0, TEXT_RIGHT, 7, records_out_value},
-    {"req/s", 5, 0, TEXT_RIGHT, 1, requests_value},
-    {"err/s", 5, 0, TEXT_RIGHT, 11, errors_value},
-    {"conns", 5, 0, TEXT_RIGHT, 9, connections_value},
-    {"library", 7, 32, TEXT_LEFT, 10, software_value},
-    {"top partition", 13, 0, TEXT_NAME, 12, partition_name_value},
-    {"state", 9, 28, TEXT_LEFT, 2, state_value},
+    {FIELD(client, "client_id"), 14, 48, TEXT_NAME, 0, id_value},
+    {FIELD(client, "kind"), 4, 0, TEXT_LEFT, 8, style_kind},
+    {FIELD(client, "user"), 6, 24, TEXT_NAME, 3},
+    {FIELD(client, "host"), 9, 39, TEXT_LEFT, 6},
+    {FIELD(client, "per_second.bytes_in"), 10, 0, TEXT_RIGHT, 0},
+    {FIELD(client, "per_second.bytes_out"), 10, 0, TEXT_RIGHT, 0},
+    {FIELD(client, "per_second.records_in"), 8, 0, TEXT_RIGHT, 7, view_dim_zero},
+    {FIELD(client, "per_second.records_out"), 9, 0, TEXT_RIGHT, 7, view_dim_zero},
+    {FIELD(client, "per_second.requests"), 5, 0, TEXT_RIGHT, 1, view_dim_zero},
+    {FIELD(client, "per_second.errors"), 5, 0, TEXT_RIGHT, 11, view_dim_zero},
+    {FIELD(client, "connections"), 5, 0, TEXT_RIGHT, 9},
+    {FIELD(client, "library"), 7, 32, TEXT_LEFT, 10},
+    {"top partition", 13, 0, TEXT_NAME, 12, .value = partition_name_value},
+    {"state", 9, 28, TEXT_LEFT, 2, .value = state_value},
     /* These two are shown only if a client has reported its own metrics. */
-    {"latency ms", 10, 0, TEXT_RIGHT, 4, latency_value},
-    {"retry/s", 7, 0, TEXT_RIGHT, 8, retries_value},
+    {FIELD(client, "reported.latency_avg_ms"), 10, 0, TEXT_RIGHT, 4},
+    {FIELD(client, "reported.retries_per_second"), 7, 0, TEXT_RIGHT, 8, view_dim_zero},
 };
 
 enum { LIST_COLUMNS = sizeof list_columns / sizeof *list_columns, REPORTED_COLUMNS = 2 };
 
-/* Returns the same columns, but those that a group member can fill are hidden last. */
-static const struct column *member_columns(void)
+/* The columns that a group member can fill are hidden last. */
+static int rank_for_members(const struct column *c)
 {
-    static struct column columns[LIST_COLUMNS];
-    for (int i = 0; i < LIST_COLUMNS; i++) {
-        struct column c = list_columns[i];
-        c.rank = c.value == id_value || c.value == records_out_value ? 0
-                 : c.value == host_value                             ? 1
-                 : c.value == partition_name_value                   ? 4
-                                                                     : 9;
-        columns[i] = c;
-    }
-    return columns;
+    return c->value == id_value || c->field == field_find(&rate_fields, "records_out") ? 0
+           : c->field == field_find(&client_fields, "host")                            ? 1
+           : c->value == partition_name_value                                          ? 4
+                                                                                       : 9;
 }
 
 /* Replication and monitoring would often be on top, so they follow the applications. Any client can
@@ -198,7 +118,10 @@ static const struct column *member_columns(void)
 static void load_list(struct view *v)
 {
     const struct model_clients *all = clients_or_members(&v->arena, v->model);
-    v->table.columns = all->brokers > 0 ? list_columns : member_columns();
+    for (int i = 0; i < LIST_COLUMNS; i++) {
+        struct column *c = &v->table.columns[i];
+        c->rank = all->brokers > 0 ? list_columns[i].rank : rank_for_members(c);
+    }
     bool is_sorted_by_report = v->table.sort_column >= LIST_COLUMNS - REPORTED_COLUMNS;
     v->table.column_count = LIST_COLUMNS - (is_sorted_by_report ? 0 : REPORTED_COLUMNS);
     for (int i = 0; i < all->count; i++) {
@@ -220,8 +143,8 @@ static void add_traffic(const struct client_rates *rates, char out[TEXT_MAX])
     struct cell in = {0};
     struct cell to = {0};
     char requests[TEXT_MAX];
-    client_byte_rate(&in, rates->milli[CLIENT_BYTES_IN]);
-    client_byte_rate(&to, rates->milli[CLIENT_BYTES_OUT]);
+    cell_value(&in, UNIT_MILLI_BYTE_RATE, value_number(rates->milli[CLIENT_BYTES_IN]));
+    cell_value(&to, UNIT_MILLI_BYTE_RATE, value_number(rates->milli[CLIENT_BYTES_OUT]));
     text_add(out, "%s in, %s out, %s requests/s", in.text, to.text,
              text_group_digits(text_rate(rates->milli[CLIENT_REQUESTS], requests)));
 }
@@ -302,14 +225,8 @@ struct client_detail {
     const struct model_client *client; /* NULL if it is no longer listed. */
 };
 
-static const struct client_partition *partition_of(const struct row *row)
+static void style_topic(const struct row *row, struct cell *c)
 {
-    return row->item;
-}
-
-static void topic_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, partition_of(row)->topic);
     c->style = row->id.number == WHOLE_TOPIC ? STYLE_EMPHASIS
                : row->id.number == UNLISTED  ? STYLE_DIM
                                              : STYLE_NORMAL;
@@ -324,26 +241,6 @@ static void number_value(const struct row *row, struct cell *c)
     }
 }
 
-static void written_value(const struct row *row, struct cell *c)
-{
-    client_byte_rate(c, partition_of(row)->rates.milli[CLIENT_BYTES_IN]);
-}
-
-static void read_value(const struct row *row, struct cell *c)
-{
-    client_byte_rate(c, partition_of(row)->rates.milli[CLIENT_BYTES_OUT]);
-}
-
-static void written_records_value(const struct row *row, struct cell *c)
-{
-    client_count_rate(c, partition_of(row)->rates.milli[CLIENT_RECORDS_IN]);
-}
-
-static void read_records_value(const struct row *row, struct cell *c)
-{
-    client_count_rate(c, partition_of(row)->rates.milli[CLIENT_RECORDS_OUT]);
-}
-
 static void leader_value(const struct row *row, struct cell *c)
 {
     const struct model_partition *p =
@@ -354,13 +251,13 @@ static void leader_value(const struct row *row, struct cell *c)
 }
 
 static const struct column detail_columns[] = {
-    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
-    {"part", 4, 0, TEXT_RIGHT, 0, number_value},
-    {"leader", 6, 0, TEXT_RIGHT, 8, leader_value},
-    {"bytes in", 10, 0, TEXT_RIGHT, 0, written_value},
-    {"bytes out", 10, 0, TEXT_RIGHT, 0, read_value},
-    {"rec/s in", 8, 0, TEXT_RIGHT, 4, written_records_value},
-    {"rec/s out", 9, 0, TEXT_RIGHT, 4, read_records_value},
+    {FIELD(client_partition, "topic"), 12, 0, TEXT_NAME, 0, style_topic},
+    {"part", 4, 0, TEXT_RIGHT, 0, .value = number_value},
+    {"leader", 6, 0, TEXT_RIGHT, 8, .value = leader_value},
+    {FIELD(client_partition, "per_second.bytes_in"), 10, 0, TEXT_RIGHT, 0},
+    {FIELD(client_partition, "per_second.bytes_out"), 10, 0, TEXT_RIGHT, 0},
+    {FIELD(client_partition, "per_second.records_in"), 8, 0, TEXT_RIGHT, 4, view_dim_zero},
+    {FIELD(client_partition, "per_second.records_out"), 9, 0, TEXT_RIGHT, 4, view_dim_zero},
 };
 
 /* A client's partitions of one topic. */
@@ -547,8 +444,7 @@ static struct view_quota detail_quota(const struct view *v, const struct row *ro
 
 const struct view_ops view_client = {
     .name = "client",
-    .columns = detail_columns,
-    .column_count = sizeof detail_columns / sizeof *detail_columns,
+    VIEW_COLUMNS(detail_columns),
     .parts = PARTS,
     .load = load_detail,
     .open = open_partition,

@@ -1,12 +1,8 @@
-/* What the views of clients and of one partition share with each other and with the detail pane. */
+/* What the views of clients and of one partition share with the detail pane. */
 #ifndef CONSOLE_UI_VIEWS_CLIENTS_H
 #define CONSOLE_UI_VIEWS_CLIENTS_H
 
 #include "console/ui/views/view.h"
-
-/* These fill a cell with a value of struct client_rates. */
-void client_byte_rate(struct cell *c, int64_t rate_milli);
-void client_count_rate(struct cell *c, int64_t rate_milli);
 
 /* Draws the keys and the replicas of VIEW_PARTITION at the bottom of `body`. Returns the number of
  * rows used. */

@@ -2,12 +2,6 @@
  * console.ini. Pressing Enter connects to the selected cluster. */
 #include "console/ui/views/view.h"
 
-static void name_value(const struct row *row, struct cell *c)
-{
-    const struct view_context *x = row->item;
-    cell_text(c, x->name);
-}
-
 static void health_value(const struct row *row, struct cell *c)
 {
     const struct view_context *x = row->item;
@@ -18,33 +12,12 @@ static void health_value(const struct row *row, struct cell *c)
                               : STYLE_DIM;
 }
 
-static void age_value(const struct row *row, struct cell *c)
-{
-    const struct view_context *x = row->item;
-    cell_number(c, x->age_ms);
-    if (model_known(x->age_ms)) {
-        text_age(x->age_ms, c->text);
-    }
-}
-
-static void bootstrap_value(const struct row *row, struct cell *c)
-{
-    const struct view_context *x = row->item;
-    cell_text(c, x->bootstrap);
-}
-
-static void problem_value(const struct row *row, struct cell *c)
-{
-    const struct view_context *x = row->item;
-    cell_text(c, x->problem);
-}
-
 static const struct column columns[] = {
-    {"context", 12, 0, TEXT_LEFT, 0, name_value},
-    {"health", 9, 0, TEXT_LEFT, 0, health_value},
-    {"data age", 8, 0, TEXT_RIGHT, 0, age_value},
-    {"problem", 20, 0, TEXT_LEFT, 1, problem_value},
-    {"bootstrap", 14, 0, TEXT_LEFT, 5, bootstrap_value},
+    {"context", 12, 0, TEXT_LEFT, 0, SHOW(view_context, name, TEXT)},
+    {"health", 9, 0, TEXT_LEFT, 0, .value = health_value},
+    {"data age", 8, 0, TEXT_RIGHT, 0, SHOW(view_context, age_ms, DURATION)},
+    {"problem", 20, 0, TEXT_LEFT, 1, SHOW(view_context, problem, TEXT)},
+    {"bootstrap", 14, 0, TEXT_LEFT, 5, SHOW(view_context, bootstrap, TEXT)},
 };
 
 static void load(struct view *v)
@@ -76,8 +49,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_contexts = {
     .name = "contexts",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = 0,
     .load = load,
     .has_problem = has_problem,

@@ -15,12 +15,6 @@ struct line {
     char values[TEXT_MAX]; /* Each broker's value, shown if they differ. */
 };
 
-static void name_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_text(c, l->setting->name);
-}
-
 /* Returns `value`, or its readable form in `buffer` if it is a duration or a size. */
 static const char *readable(const char *name, const char *value, char buffer[TEXT_MAX])
 {
@@ -64,10 +58,9 @@ static void fallback_value(const struct row *row, struct cell *c)
     c->style = STYLE_DIM;
 }
 
-static void source_value(const struct row *row, struct cell *c)
+static void style_source(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
-    cell_text(c, l->setting->source);
     c->style = l->setting->set ? STYLE_NORMAL : STYLE_DIM;
 }
 
@@ -78,10 +71,17 @@ static void change_value(const struct row *row, struct cell *c)
     c->style = STYLE_DIM;
 }
 
+static const void *setting_of(const struct row *row)
+{
+    return ((const struct line *)row->item)->setting;
+}
+
 static const struct column columns[] = {
-    {"setting", 42, 60, TEXT_LEFT, 0, name_value},     {"value", 16, 60, TEXT_LEFT, 0, value_value},
-    {"if unset", 8, 32, TEXT_LEFT, 2, fallback_value}, {"source", 7, 0, TEXT_LEFT, 1, source_value},
-    {"change", 7, 0, TEXT_LEFT, 5, change_value},
+    {FIELD(setting, "name"), 42, 60, TEXT_LEFT, 0, .item = setting_of},
+    {"value", 16, 60, TEXT_LEFT, 0, .value = value_value},
+    {"if unset", 8, 32, TEXT_LEFT, 2, .value = fallback_value},
+    {FIELD(setting, "source"), 7, 0, TEXT_LEFT, 1, style_source, .item = setting_of},
+    {"change", 7, 0, TEXT_LEFT, 5, .value = change_value},
 };
 
 /* Collects each broker's value of a setting and notes whether the values differ. */
@@ -178,8 +178,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_configs = {
     .name = "configs",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,
     .load = load,
     .has_problem = has_problem,
@@ -187,14 +186,13 @@ const struct view_ops view_configs = {
 };
 
 static const struct column logger_columns[] = {
-    {"logger", 20, 100, TEXT_LEFT, 0, name_value},
-    {"level", 5, 0, TEXT_LEFT, 0, value_value},
+    {FIELD_AS("logger", setting, "name"), 20, 100, TEXT_LEFT, 0, .item = setting_of},
+    {"level", 5, 0, TEXT_LEFT, 0, .value = value_value},
 };
 
 const struct view_ops view_loggers = {
     .name = "loggers",
-    .columns = logger_columns,
-    .column_count = sizeof logger_columns / sizeof *logger_columns,
+    VIEW_COLUMNS(logger_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_SETTINGS,
     .load = load,
     .head = header_line,

@@ -11,39 +11,8 @@ static const struct damaged_range *range_of(const struct row *row)
     return row->item;
 }
 
-static void topic_value(const struct row *row, struct cell *c)
+static void style_state(const struct row *row, struct cell *c)
 {
-    cell_text(c, range_of(row)->topic);
-}
-
-static void partition_value(const struct row *row, struct cell *c)
-{
-    cell_id(c, range_of(row)->partition);
-}
-
-static void broker_value(const struct row *row, struct cell *c)
-{
-    cell_id(c, range_of(row)->broker);
-}
-
-static void first_value(const struct row *row, struct cell *c)
-{
-    cell_id(c, range_of(row)->first_offset);
-}
-
-static void count_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, range_of(row)->next_offset - range_of(row)->first_offset);
-}
-
-static void size_value(const struct row *row, struct cell *c)
-{
-    cell_size(c, range_of(row)->size_bytes);
-}
-
-static void state_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, damage_state_name(range_of(row)->state));
     c->style = range_of(row)->state == DAMAGE_REPAIRING ? STYLE_WARNING : STYLE_CRITICAL;
 }
 
@@ -58,14 +27,14 @@ static void file_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"topic", 12, 60, TEXT_NAME, 0, topic_value},
-    {"partition", 9, 0, TEXT_RIGHT, 0, partition_value},
-    {"broker", 6, 0, TEXT_RIGHT, 0, broker_value},
-    {"from", 4, 0, TEXT_RIGHT, 0, first_value},
-    {"offsets", 7, 0, TEXT_RIGHT, 1, count_value},
-    {"size", 9, 0, TEXT_RIGHT, 2, size_value},
-    {"state", 18, 18, TEXT_LEFT, 0, state_value},
-    {"file", 24, 60, TEXT_NAME, 3, file_value},
+    {FIELD(damaged_range, "topic"), 12, 60, TEXT_NAME, 0},
+    {FIELD(damaged_range, "partition"), 9, 0, TEXT_RIGHT, 0},
+    {FIELD(damaged_range, "broker"), 6, 0, TEXT_RIGHT, 0},
+    {FIELD(damaged_range, "first_offset"), 4, 0, TEXT_RIGHT, 0},
+    {FIELD(damaged_range, "offsets"), 7, 0, TEXT_RIGHT, 1},
+    {FIELD(damaged_range, "size_bytes"), 9, 0, TEXT_RIGHT, 2},
+    {FIELD(damaged_range, "state"), 18, 18, TEXT_LEFT, 0, style_state},
+    {"file", 24, 60, TEXT_NAME, 3, .value = file_value},
 };
 
 static void load(struct view *v)
@@ -125,8 +94,8 @@ static bool is_unrepairable(const struct row *row)
 
 const struct view_ops view_damage = {
     .name = "damage",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    .fields = &damaged_range_fields,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_LOG_DIRS,
     .load = load,

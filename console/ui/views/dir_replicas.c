@@ -10,21 +10,6 @@ static struct replica_location locate(const struct row *row)
     return dir_contents_locate(row->owner, row->id.name, (int32_t)row->id.number);
 }
 
-static void topic_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, row->id.name);
-}
-
-static void partition_value(const struct row *row, struct cell *c)
-{
-    cell_id(c, (int32_t)row->id.number);
-}
-
-static void size_value(const struct row *row, struct cell *c)
-{
-    cell_size(c, ((const struct model_dir_replica *)row->item)->size_bytes);
-}
-
 static void copied_value(const struct row *row, struct cell *c)
 {
     struct replica_location at = locate(row);
@@ -54,12 +39,12 @@ static void moving_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"topic", 12, 60, TEXT_NAME, 0, topic_value},
-    {"partition", 9, 0, TEXT_RIGHT, 0, partition_value},
-    {"size", 9, 0, TEXT_RIGHT, 0, size_value},
-    {"copied", 6, 0, TEXT_RIGHT, 1, copied_value},
-    {"copy lag", 8, 0, TEXT_RIGHT, 2, lag_value},
-    {"moving", 12, 60, TEXT_NAME, 0, moving_value},
+    {FIELD(dir_replica, "topic"), 12, 60, TEXT_NAME, 0},
+    {FIELD(dir_replica, "partition"), 9, 0, TEXT_RIGHT, 0},
+    {FIELD(dir_replica, "size_bytes"), 9, 0, TEXT_RIGHT, 0},
+    {"copied", 6, 0, TEXT_RIGHT, 1, .value = copied_value},
+    {"copy lag", 8, 0, TEXT_RIGHT, 2, .value = lag_value},
+    {"moving", 12, 60, TEXT_NAME, 0, .value = moving_value},
 };
 
 static void load(struct view *v)
@@ -88,8 +73,8 @@ static bool is_moving(const struct row *row)
 
 const struct view_ops view_dir_replicas = {
     .name = "replicas",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    .fields = &dir_replica_fields,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_LOG_DIRS,
     .load = load,

@@ -15,24 +15,9 @@ static void time_value(const struct row *row, struct cell *c)
     c->numeric = true;
 }
 
-static void age_value(const struct row *row, struct cell *c)
+static void style_event(const struct row *row, struct cell *c)
 {
     const struct model_event *e = row->item;
-    const struct model *m = row->owner;
-    cell_number(c, model_now_ms(m) - e->at_ms);
-    text_age(model_now_ms(m) - e->at_ms, c->text);
-}
-
-static void object_value(const struct row *row, struct cell *c)
-{
-    const struct model_event *e = row->item;
-    cell_text(c, e->object);
-}
-
-static void what_value(const struct row *row, struct cell *c)
-{
-    const struct model_event *e = row->item;
-    cell_text(c, e->what);
     if (e->severity != MODEL_HEALTH_OK) {
         /* A group's problem has the colour that it has in the other views. */
         c->style =
@@ -41,10 +26,10 @@ static void what_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"time", 8, 0, TEXT_LEFT, 0, time_value},
-    {"ago", 4, 0, TEXT_RIGHT, 0, age_value},
-    {"object", 16, 60, TEXT_NAME, 0, object_value},
-    {"event", 10, 0, TEXT_LEFT, 0, what_value},
+    {"time", 8, 0, TEXT_LEFT, 0, .value = time_value},
+    {FIELD(event, "age_ms"), 4, 0, TEXT_RIGHT, 0},
+    {FIELD(event, "object"), 16, 60, TEXT_NAME, 0},
+    {FIELD(event, "description"), 10, 0, TEXT_LEFT, 0, style_event},
 };
 
 static void load(struct view *v)
@@ -79,8 +64,8 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_events = {
     .name = "events",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    .fields = &event_fields,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_QUORUM,
     .load = load,
     .has_problem = has_problem,

@@ -16,52 +16,25 @@ struct line {
     bool stale;       /* The group's offsets are too old to have a status. */
 };
 
-static void topic_value(const struct row *row, struct cell *c)
+static const void *offset_of(const struct row *row)
+{
+    return ((const struct line *)row->item)->offset;
+}
+
+static void style_topic(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
-    cell_text(c, l->offset == NULL ? glyph(GLYPH_NONE) : l->offset->topic);
     c->style = l->offset == NULL ? STYLE_DIM : STYLE_NORMAL;
 }
 
-static void partition_value(const struct row *row, struct cell *c)
+static void mark_measured(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
-    cell_id(c, l->offset == NULL ? MODEL_NONE : l->offset->partition);
-}
-
-static void committed_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_number(c, l->offset == NULL ? MODEL_NONE : l->offset->committed);
-}
-
-static void end_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_number(c, l->offset == NULL ? MODEL_NONE : l->offset->end_offset);
-}
-
-static void lag_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_number(c, l->offset == NULL ? MODEL_NONE : l->offset->lag);
-}
-
-static void behind_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_estimate(c, l->offset == NULL ? MODEL_NONE : l->offset->lag_ms);
     /* If the time lag was measured from a record's timestamp, display it without the "~" prefix
      * that marks estimates. */
     if (l->offset != NULL && l->offset->lag_read) {
         text_age(l->offset->lag_ms, c->text);
     }
-}
-
-static void rate_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_rate(c, l->offset == NULL ? MODEL_NONE : l->offset->rate_milli);
 }
 
 /* Shows the group's progress on the partition, or the condition that blocks it. */
@@ -126,30 +99,30 @@ static void member_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
-    {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
-    {"committed", 9, 0, TEXT_RIGHT, 0, committed_value},
-    {"end", 9, 0, TEXT_RIGHT, 4, end_value},
-    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
-    {"behind", 6, 0, TEXT_RIGHT, 2, behind_value},
-    {"rec/s", 5, 0, TEXT_RIGHT, 4, rate_value},
-    {"status", 12, 48, TEXT_LEFT, 0, status_value},
-    {"client", 12, 32, TEXT_NAME, 1, client_value},
-    {"host", 15, 32, TEXT_LEFT, 2, host_value},
-    {"member", 8, 64, TEXT_NAME, 9, member_value},
+    {FIELD(offset, "topic"), 12, 0, TEXT_NAME, 0, style_topic, .item = offset_of},
+    {FIELD(offset, "partition"), 4, 0, TEXT_RIGHT, 0, .item = offset_of},
+    {FIELD(offset, "committed"), 9, 0, TEXT_RIGHT, 0, .item = offset_of},
+    {FIELD(offset, "end_offset"), 9, 0, TEXT_RIGHT, 4, .item = offset_of},
+    {FIELD(offset, "consumable_lag"), 6, 0, TEXT_RIGHT, 0, .item = offset_of},
+    {FIELD(offset, "lag_ms"), 6, 0, TEXT_RIGHT, 2, mark_measured, .item = offset_of},
+    {FIELD(offset, "rate_milli"), 5, 0, TEXT_RIGHT, 4, .item = offset_of},
+    {"status", 12, 48, TEXT_LEFT, 0, .value = status_value},
+    {"client", 12, 32, TEXT_NAME, 1, .value = client_value},
+    {"host", 15, 32, TEXT_LEFT, 2, .value = host_value},
+    {"member", 8, 64, TEXT_NAME, 9, .value = member_value},
 };
 
 static const struct column share_columns[] = {
-    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
-    {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
-    {"start", 9, 0, TEXT_RIGHT, 0, committed_value},
-    {"end", 9, 0, TEXT_RIGHT, 4, end_value},
-    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
-    {"behind", 6, 0, TEXT_RIGHT, 2, behind_value},
-    {"rec/s", 5, 0, TEXT_RIGHT, 4, rate_value},
-    {"status", 12, 48, TEXT_LEFT, 0, status_value},
-    {"members", 7, 0, TEXT_RIGHT, 1, member_count_value},
-    {"client", 12, 32, TEXT_NAME, 3, client_value},
+    {FIELD(offset, "topic"), 12, 0, TEXT_NAME, 0, style_topic, .item = offset_of},
+    {FIELD(offset, "partition"), 4, 0, TEXT_RIGHT, 0, .item = offset_of},
+    {FIELD_AS("start", offset, "committed"), 9, 0, TEXT_RIGHT, 0, .item = offset_of},
+    {FIELD(offset, "end_offset"), 9, 0, TEXT_RIGHT, 4, .item = offset_of},
+    {FIELD(offset, "consumable_lag"), 6, 0, TEXT_RIGHT, 0, .item = offset_of},
+    {FIELD(offset, "lag_ms"), 6, 0, TEXT_RIGHT, 2, mark_measured, .item = offset_of},
+    {FIELD(offset, "rate_milli"), 5, 0, TEXT_RIGHT, 4, .item = offset_of},
+    {"status", 12, 48, TEXT_LEFT, 0, .value = status_value},
+    {"members", 7, 0, TEXT_RIGHT, 1, .value = member_count_value},
+    {"client", 12, 32, TEXT_NAME, 3, .value = client_value},
 };
 
 const struct model_group *group_detail_selected(const struct view *v)
@@ -161,9 +134,8 @@ const struct model_group *group_detail_selected(const struct view *v)
 
 void group_detail_set_columns(struct view *v, const struct column *of_type, int count)
 {
-    if (v->table.columns != of_type) {
-        v->table.columns = of_type;
-        v->table.column_count = count;
+    if (v->table.declared != of_type) {
+        table_set_columns(&v->table, of_type, count);
         v->table.sort_column = -1;
     }
 }
@@ -342,8 +314,7 @@ static const struct model_offset *group_offset(const struct view *v, const struc
 
 const struct view_ops view_group = {
     .name = "group",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,
     .has_settings = true,

@@ -11,7 +11,7 @@ struct line {
     int tasks[TASK_ROLE_COUNT];
 };
 
-static const struct model_member *member_of(const struct row *row)
+static const void *member_of(const struct row *row)
 {
     return ((const struct line *)row->item)->member;
 }
@@ -21,56 +21,10 @@ static void client_value(const struct row *row, struct cell *c)
     group_detail_client(c, row->owner, member_of(row));
 }
 
-static void host_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, member_of(row)->host);
-}
-
-static void process_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, member_of(row)->process_id);
-}
-
-static void endpoint_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, member_of(row)->endpoint != NULL ? member_of(row)->endpoint : glyph(GLYPH_NONE));
-}
-
-static void epoch_value(const struct row *row, struct cell *c)
-{
-    cell_id(c, group_type_of(row->owner)->has_epochs ? member_of(row)->epoch : MODEL_NONE);
-}
-
-static void id_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, member_of(row)->member_id);
-}
-
-static void instance_value(const struct row *row, struct cell *c)
-{
-    const char *id = member_of(row)->instance_id;
-    cell_text(c, id != NULL ? id : glyph(GLYPH_NONE));
-}
-
-static void lag_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, ((const struct line *)row->item)->lag);
-}
-
-static void active_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, ((const struct line *)row->item)->tasks[TASK_ACTIVE]);
-}
-
 static void standby_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     cell_number(c, l->tasks[TASK_STANDBY] + l->tasks[TASK_WARMUP]);
-}
-
-static void partition_count_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, member_of(row)->partition_count);
 }
 
 static bool follows(const struct model_assigned *a, const struct model_assigned *previous)
@@ -105,27 +59,27 @@ static void assignment_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"client", 12, 48, TEXT_NAME, 0, client_value},
-    {"host", 10, 32, TEXT_LEFT, 1, host_value},
-    {"epoch", 5, 0, TEXT_RIGHT, 5, epoch_value},
-    {"parts", 5, 0, TEXT_RIGHT, 0, partition_count_value},
-    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
-    {"assignment", 12, 60, TEXT_NAME, 2, assignment_value},
-    {"instance", 8, 32, TEXT_NAME, 8, instance_value},
-    {"member", 8, 64, TEXT_NAME, 9, id_value},
+    {"client", 12, 48, TEXT_NAME, 0, .value = client_value},
+    {FIELD(member, "host"), 10, 32, TEXT_LEFT, 1, .item = member_of},
+    {FIELD(member, "epoch"), 5, 0, TEXT_RIGHT, 5, .item = member_of},
+    {FIELD(member, "partitions"), 5, 0, TEXT_RIGHT, 0, .item = member_of},
+    {"lag", 6, 0, TEXT_RIGHT, 0, SHOW(line, lag, COUNT)},
+    {"assignment", 12, 60, TEXT_NAME, 2, .value = assignment_value},
+    {FIELD(member, "instance_id"), 8, 32, TEXT_NAME, 8, .item = member_of},
+    {FIELD(member, "member_id"), 8, 64, TEXT_NAME, 9, .item = member_of},
 };
 
 static const struct column streams_columns[] = {
-    {"client", 12, 48, TEXT_NAME, 0, client_value},
-    {"host", 10, 32, TEXT_LEFT, 2, host_value},
-    {"process", 9, 36, TEXT_NAME, 1, process_value},
-    {"epoch", 5, 0, TEXT_RIGHT, 5, epoch_value},
-    {"active", 6, 0, TEXT_RIGHT, 0, active_value},
-    {"standby", 7, 0, TEXT_RIGHT, 0, standby_value},
-    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
-    {"endpoint", 8, 40, TEXT_NAME, 7, endpoint_value},
-    {"instance", 8, 32, TEXT_NAME, 8, instance_value},
-    {"member", 8, 64, TEXT_NAME, 9, id_value},
+    {"client", 12, 48, TEXT_NAME, 0, .value = client_value},
+    {FIELD(member, "host"), 10, 32, TEXT_LEFT, 2, .item = member_of},
+    {FIELD(member, "process_id"), 9, 36, TEXT_NAME, 1, .item = member_of},
+    {FIELD(member, "epoch"), 5, 0, TEXT_RIGHT, 5, .item = member_of},
+    {"active", 6, 0, TEXT_RIGHT, 0, SHOW(line, tasks[TASK_ACTIVE], COUNT)},
+    {"standby", 7, 0, TEXT_RIGHT, 0, .value = standby_value},
+    {"lag", 6, 0, TEXT_RIGHT, 0, SHOW(line, lag, COUNT)},
+    {FIELD(member, "endpoint"), 8, 40, TEXT_NAME, 7, .item = member_of},
+    {FIELD(member, "instance_id"), 8, 32, TEXT_NAME, 8, .item = member_of},
+    {FIELD(member, "member_id"), 8, 64, TEXT_NAME, 9, .item = member_of},
 };
 
 static int64_t lag_of(const struct model_group *g, const struct model_member *m)
@@ -169,13 +123,13 @@ static void load(struct view *v)
 
 static bool is_reconciling(const struct row *row)
 {
-    return member_of(row)->reconciling;
+    const struct model_member *member = member_of(row);
+    return member->reconciling;
 }
 
 const struct view_ops view_group_members = {
     .name = "members of group",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,
     .has_settings = true,

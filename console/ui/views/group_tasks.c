@@ -2,7 +2,7 @@
 #include "console/model/topology.h"
 #include "console/ui/views/group_detail.h"
 
-static const struct model_member *member_of(const struct row *row)
+static const void *member_of(const struct row *row)
 {
     const struct model_group *g = row->owner;
     return &g->members[((const struct model_task *)row->item)->member];
@@ -13,36 +13,15 @@ static void task_value(const struct row *row, struct cell *c)
     cell_text(c, row->id.name);
 }
 
-static void role_value(const struct row *row, struct cell *c)
+static void style_role(const struct row *row, struct cell *c)
 {
     const struct model_task *task = row->item;
-    cell_text(c, topology_task_role_name(task->role));
     c->style = task->role == TASK_ACTIVE ? STYLE_NORMAL : STYLE_DIM;
-}
-
-static void lag_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, topology_task_lag(row->owner, row->item));
-}
-
-static void changelog_lag_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, topology_changelog_lag(row->item));
 }
 
 static void client_value(const struct row *row, struct cell *c)
 {
     group_detail_client(c, row->owner, member_of(row));
-}
-
-static void host_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, member_of(row)->host);
-}
-
-static void process_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, member_of(row)->process_id);
 }
 
 static void input_value(const struct row *row, struct cell *c)
@@ -57,14 +36,14 @@ static void input_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"task", 5, 24, TEXT_NAME, 0, task_value},
-    {"role", 7, 0, TEXT_LEFT, 0, role_value},
-    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
-    {"state lag", 9, 0, TEXT_RIGHT, 1, changelog_lag_value},
-    {"client", 12, 48, TEXT_NAME, 0, client_value},
-    {"host", 10, 32, TEXT_LEFT, 2, host_value},
-    {"process", 9, 36, TEXT_NAME, 7, process_value},
-    {"input", 12, 60, TEXT_NAME, 3, input_value},
+    {"task", 5, 24, TEXT_NAME, 0, .value = task_value},
+    {FIELD(task, "role"), 7, 0, TEXT_LEFT, 0, style_role},
+    {FIELD(task, "lag"), 6, 0, TEXT_RIGHT, 0},
+    {FIELD(task, "state_lag"), 9, 0, TEXT_RIGHT, 1},
+    {"client", 12, 48, TEXT_NAME, 0, .value = client_value},
+    {FIELD(member, "host"), 10, 32, TEXT_LEFT, 2, .item = member_of},
+    {FIELD(member, "process_id"), 9, 36, TEXT_NAME, 7, .item = member_of},
+    {"input", 12, 60, TEXT_NAME, 3, .value = input_value},
 };
 
 static void load(struct view *v)
@@ -91,8 +70,7 @@ static bool has_lag(const struct row *row)
 
 const struct view_ops view_group_tasks = {
     .name = "tasks of group",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,
     .has_settings = true,

@@ -7,29 +7,6 @@ struct line {
     int32_t partitions; /* 0 if the topic does not exist. */
 };
 
-static void subtopology_value(const struct row *row, struct cell *c)
-{
-    const struct subtopology *s = row->owner;
-    cell_text(c, s->id);
-}
-
-static void topic_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, row->id.name);
-}
-
-static void role_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_text(c, topology_topic_role_name(l->topic->role));
-}
-
-static void partitions_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_number(c, l->partitions > 0 ? l->partitions : MODEL_NONE);
-}
-
 static bool has_problem(const struct row *row)
 {
     const struct line *l = row->item;
@@ -47,12 +24,17 @@ static void status_value(const struct row *row, struct cell *c)
     c->style = is_wrong ? STYLE_NOTICE : STYLE_GOOD;
 }
 
+static const void *topic_of(const struct row *row)
+{
+    return ((const struct line *)row->item)->topic;
+}
+
 static const struct column columns[] = {
-    {"sub", 3, 24, TEXT_NAME, 0, subtopology_value},
-    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
-    {"role", 9, 0, TEXT_LEFT, 0, role_value},
-    {"parts", 5, 0, TEXT_RIGHT, 0, partitions_value},
-    {"status", 7, 0, TEXT_LEFT, 0, status_value},
+    {FIELD(subtopology, "id"), 3, 24, TEXT_NAME, 0, .item = view_row_owner},
+    {FIELD(topology_topic, "topic"), 12, 0, TEXT_NAME, 0, .item = topic_of},
+    {FIELD(topology_topic, "role"), 9, 0, TEXT_LEFT, 0, .item = topic_of},
+    {FIELD(topology_topic, "partitions"), 5, 0, TEXT_RIGHT, 0, .item = topic_of},
+    {"status", 7, 0, TEXT_LEFT, 0, .value = status_value},
 };
 
 static void load(struct view *v)
@@ -73,8 +55,7 @@ static void load(struct view *v)
 
 const struct view_ops view_group_topology = {
     .name = "topology of group",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = GROUP_DETAIL_PARTS,
     .rows_from = MODEL_GROUPS,
     .has_settings = true,

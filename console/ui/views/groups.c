@@ -4,42 +4,10 @@
 #include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"
 
-static void name_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_text(c, g->group);
-}
-
-static void state_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_text(c, g->state);
-}
-
-static void type_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_text(c, g->type);
-}
-
 static void protocol_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
     cell_text(c, g->protocol != NULL && g->protocol[0] == '\0' ? glyph(GLYPH_NONE) : g->protocol);
-}
-
-static void coordinator_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_id(c, g->coordinator == MODEL_NO_BROKER ? MODEL_UNKNOWN : g->coordinator);
-}
-
-static void members_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_number(c, g->members_state == MODEL_READ           ? g->member_count
-                   : g->members_state == MODEL_UNAUTHORIZED ? MODEL_DENIED
-                                                            : MODEL_UNKNOWN);
 }
 
 static void lag_value(const struct row *row, struct cell *c)
@@ -56,30 +24,6 @@ static void lag_value(const struct row *row, struct cell *c)
     if (model_known(c->number)) {
         view_add_age(c, g->offsets_read_ms, row->owner);
     }
-}
-
-static int64_t if_current(const struct row *row, int64_t value)
-{
-    const struct model_group *g = row->item;
-    return model_sample_is_stale(row->owner, g->offsets_read_ms) ? MODEL_UNKNOWN : value;
-}
-
-static void rate_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_rate(c, if_current(row, g->rate_milli));
-}
-
-static void behind_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_estimate(c, if_current(row, g->lag_ms));
-}
-
-static void eta_value(const struct row *row, struct cell *c)
-{
-    const struct model_group *g = row->item;
-    cell_estimate(c, if_current(row, g->eta_ms));
 }
 
 static void progress_value(const struct row *row, struct cell *c)
@@ -107,29 +51,32 @@ static void progress_value(const struct row *row, struct cell *c)
     }
 }
 
-#define COLUMNS(type_rank)                                                                         \
-    {"group", 16, 0, TEXT_NAME, 0, name_value}, {"state", 8, 0, TEXT_LEFT, 0, state_value},        \
-        {"type", 7, 0, TEXT_LEFT, type_rank, type_value},                                          \
-        {"protocol", 8, 24, TEXT_LEFT, 8, protocol_value},                                         \
-        {"coordinator", 11, 0, TEXT_RIGHT, 6, coordinator_value},                                  \
-        {"members", 7, 0, TEXT_RIGHT, 0, members_value}, {"lag", 8, 0, TEXT_RIGHT, 0, lag_value},  \
-        {"behind", 6, 0, TEXT_RIGHT, 2, behind_value}, {"rec/s", 5, 0, TEXT_RIGHT, 5, rate_value}, \
-        {"ETA", 4, 0, TEXT_RIGHT, 5, eta_value}, {"status", 12, 48, TEXT_LEFT, 1, progress_value},
-
-static const struct column columns[] = {COLUMNS(7)};
-/* The type of a share or streams group explains its row, so it stays on a narrow screen. */
-static const struct column columns_with_type[] = {COLUMNS(2)};
+static const struct column columns[] = {
+    {FIELD(group, "group"), 16, 0, TEXT_NAME, 0},
+    {FIELD(group, "state"), 8, 0, TEXT_LEFT, 0},
+    {FIELD(group, "type"), 7, 0, TEXT_LEFT, 7},
+    {FIELD(group, "protocol"), 8, 24, TEXT_LEFT, 8, protocol_value},
+    {FIELD(group, "coordinator"), 11, 0, TEXT_RIGHT, 6},
+    {FIELD(group, "members"), 7, 0, TEXT_RIGHT, 0},
+    {"lag", 8, 0, TEXT_RIGHT, 0, .value = lag_value},
+    {FIELD(group, "lag_ms"), 6, 0, TEXT_RIGHT, 2},
+    {FIELD(group, "rate_milli"), 5, 0, TEXT_RIGHT, 5},
+    {FIELD(group, "eta_ms"), 4, 0, TEXT_RIGHT, 5},
+    {"status", 12, 48, TEXT_LEFT, 1, .value = progress_value},
+};
+enum { TYPE_COLUMN = 2 };
 
 static void load(struct view *v)
 {
-    v->table.columns = columns;
+    v->table.columns[TYPE_COLUMN].rank = columns[TYPE_COLUMN].rank;
     for (int i = 0; i < v->model->group_count; i++) {
         const struct model_group *g = &v->model->groups[i];
         if (model_reason_of_group(v->scope.reason, g)) {
             table_add(&v->table, (struct row){{g->group, 0}, g, v->model});
         }
         if (group_type_of(g)->has_share_state || group_type_of(g)->has_topology) {
-            v->table.columns = columns_with_type;
+            /* The type explains such a row, so it stays on a narrow screen. */
+            v->table.columns[TYPE_COLUMN].rank = 2;
         }
     }
 }
@@ -169,8 +116,8 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_groups = {
     .name = "groups",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    .fields = &group_fields,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS | 1u << MODEL_OFFSETS,
     .rows_from = MODEL_GROUPS,
     .row_groups = true,

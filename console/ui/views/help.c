@@ -60,8 +60,8 @@ static void help_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"key", 14, 0, TEXT_LEFT, 0, keys_value},
-    {"what it does", 20, 0, TEXT_LEFT, 0, help_value},
+    {"key", 14, 0, TEXT_LEFT, 0, .value = keys_value},
+    {"what it does", 20, 0, TEXT_LEFT, 0, .value = help_value},
 };
 
 static void add_heading(struct table *t, const char *title)
@@ -161,8 +161,7 @@ static void load(struct view *v)
 
 const struct view_ops view_help = {
     .name = "help",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = 0,
     .load = load,
 };

@@ -6,42 +6,6 @@
 #include "console/model/meter.h"
 #include "console/ui/views/view.h"
 
-static void broker_value(const struct row *row, struct cell *c)
-{
-    const struct model_broker *b = row->owner;
-    cell_id(c, b->id);
-}
-
-static void path_value(const struct row *row, struct cell *c)
-{
-    const struct model_dir *d = row->item;
-    cell_text(c, d->path);
-}
-
-static void replicas_value(const struct row *row, struct cell *c)
-{
-    const struct model_dir *d = row->item;
-    cell_number(c, d->replicas);
-}
-
-static void future_value(const struct row *row, struct cell *c)
-{
-    const struct model_dir *d = row->item;
-    cell_number(c, d->future);
-}
-
-static void size_value(const struct row *row, struct cell *c)
-{
-    const struct model_dir *d = row->item;
-    cell_size(c, d->size_bytes);
-}
-
-static void free_value(const struct row *row, struct cell *c)
-{
-    const struct model_dir *d = row->item;
-    cell_size(c, d->usable_bytes);
-}
-
 static void used_value(const struct row *row, struct cell *c)
 {
     const struct model_dir *d = row->item;
@@ -118,18 +82,18 @@ static void state_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"broker", 6, 0, TEXT_RIGHT, 0, broker_value},
-    {"directory", 16, 60, TEXT_NAME, 0, path_value},
-    {"replicas", 8, 0, TEXT_RIGHT, 0, replicas_value},
-    {"moving in", 9, 0, TEXT_RIGHT, 5, future_value},
-    {"size", 9, 0, TEXT_RIGHT, 0, size_value},
-    {"disk free", 9, 0, TEXT_RIGHT, 1, free_value},
-    {"used", 5, 0, TEXT_RIGHT, 2, used_value},
-    {"scrubbed", 8, 0, TEXT_RIGHT, 3, scrubbed_value},
-    {"last scrub", 10, 0, TEXT_RIGHT, 7, last_scrub_value},
-    {"damaged", 7, 0, TEXT_RIGHT, 6, damaged_value},
-    {"repaired", 8, 0, TEXT_RIGHT, 4, repaired_value},
-    {"state", 7, 24, TEXT_LEFT, 0, state_value},
+    {FIELD(dir, "broker"), 6, 0, TEXT_RIGHT, 0},
+    {FIELD(dir, "directory"), 16, 60, TEXT_NAME, 0},
+    {FIELD(dir, "replicas"), 8, 0, TEXT_RIGHT, 0},
+    {FIELD(dir, "moving_in"), 9, 0, TEXT_RIGHT, 5},
+    {FIELD(dir, "size_bytes"), 9, 0, TEXT_RIGHT, 0},
+    {FIELD(dir, "disk_usable_bytes"), 9, 0, TEXT_RIGHT, 1},
+    {"used", 5, 0, TEXT_RIGHT, 2, .value = used_value},
+    {"scrubbed", 8, 0, TEXT_RIGHT, 3, .value = scrubbed_value},
+    {"last scrub", 10, 0, TEXT_RIGHT, 7, .value = last_scrub_value},
+    {"damaged", 7, 0, TEXT_RIGHT, 6, .value = damaged_value},
+    {"repaired", 8, 0, TEXT_RIGHT, 4, .value = repaired_value},
+    {"state", 7, 24, TEXT_LEFT, 0, .value = state_value},
 };
 
 static void load(struct view *v)
@@ -163,8 +127,8 @@ static bool open_replicas(const struct view *v, const struct row *row, struct vi
 
 const struct view_ops view_log_dirs = {
     .name = "log-dirs",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    .fields = &dir_fields,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_LOG_DIRS,
     .load = load,

@@ -97,7 +97,7 @@ static void line_value(const struct row *row, struct cell *c)
     c->style = line->style;
 }
 
-static const struct column column = {"", 20, 0, TEXT_LEFT, 0, line_value};
+static const struct column column = {"", 20, 0, TEXT_LEFT, 0, .value = line_value};
 
 static void add_rows(struct view *v, const struct message_lines *lines)
 {

@@ -5,18 +5,6 @@
 
 enum { CELL_INPUT_BYTES = 240, METER_CELLS = 20 };
 
-static void partition_value(const struct row *row, struct cell *c)
-{
-    const struct message *m = row->item;
-    cell_id(c, m->partition);
-}
-
-static void offset_value(const struct row *row, struct cell *c)
-{
-    const struct message *m = row->item;
-    cell_id(c, m->offset);
-}
-
 static void time_value(const struct row *row, struct cell *c)
 {
     const struct message *m = row->item;
@@ -78,10 +66,13 @@ static void size_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"part", 4, 0, TEXT_RIGHT, 0, partition_value}, {"offset", 6, 0, TEXT_RIGHT, 0, offset_value},
-    {"time", 19, 19, TEXT_LEFT, 1, time_value},     {"key", 6, 24, TEXT_LEFT, 0, key_value},
-    {"value", 20, 80, TEXT_LEFT, 0, value_value},   {"headers", 8, 40, TEXT_LEFT, 6, headers_value},
-    {"size", 8, 0, TEXT_RIGHT, 7, size_value},
+    {"part", 4, 0, TEXT_RIGHT, 0, SHOW(message, partition, ID)},
+    {"offset", 6, 0, TEXT_RIGHT, 0, SHOW(message, offset, ID)},
+    {"time", 19, 19, TEXT_LEFT, 1, .value = time_value},
+    {"key", 6, 24, TEXT_LEFT, 0, .value = key_value},
+    {"value", 20, 80, TEXT_LEFT, 0, .value = value_value},
+    {"headers", 8, 40, TEXT_LEFT, 6, .value = headers_value},
+    {"size", 8, 0, TEXT_RIGHT, 7, .value = size_value},
 };
 
 static void load(struct view *v)
@@ -180,8 +171,7 @@ static bool head(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_messages = {
     .name = "messages",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER,
     .shows_records = true,
     .load = load,

@@ -52,10 +52,10 @@ static void remedy_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"severity", 8, 0, TEXT_LEFT, 0, severity_value},
-    {"description", 20, 0, TEXT_LEFT, 0, what_value},
-    {"since", 5, 0, TEXT_RIGHT, 0, overview_since_value},
-    {"what to do", 10, 0, TEXT_LEFT, 0, remedy_value},
+    {"severity", 8, 0, TEXT_LEFT, 0, .value = severity_value},
+    {"description", 20, 0, TEXT_LEFT, 0, .value = what_value},
+    {"since", 5, 0, TEXT_RIGHT, 0, .value = overview_since_value},
+    {"what to do", 10, 0, TEXT_LEFT, 0, .value = remedy_value},
 };
 
 static void describe_quorum(const struct model *m, char out[TEXT_MAX])
@@ -199,10 +199,8 @@ static const struct model_offset *group_offset(const struct view *v, const struc
 
 const struct view_ops view_overview = {
     .name = "overview",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
-    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_GROUPS | 1u << MODEL_QUORUM |
-             1u << MODEL_OFFSETS | 1u << MODEL_MEMBERS | 1u << MODEL_LOG_DIRS,
+    VIEW_COLUMNS(columns),
+    .parts = MODEL_OVERVIEW_PARTS,
     .elects = VIEW_ELECTS_ALL,
     .load = load,
     .group_offset = group_offset,

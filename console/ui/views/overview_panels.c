@@ -40,6 +40,7 @@ static void draw_list(const struct view *v, const struct list *list, struct scre
         return;
     }
     table_init(&t, list->columns, list->column_count);
+    t.model = v->model;
     t.stale = v->table.stale;
     /* Rows that do not fit still tell the table which prefix the names share. */
     for (int i = 0; i < list->ranking->count; i++) {
@@ -81,7 +82,8 @@ static void labelled_leaders_value(const struct row *row, struct cell *c)
 
 static void traffic_value(const struct row *row, struct cell *c)
 {
-    view_column(&view_brokers, "bytes in", 0).value(row, c);
+    struct column column = view_column(&view_brokers, "bytes in", 0);
+    column_fill(&column, row->owner, row, c);
 }
 
 static void labelled_traffic_value(const struct row *row, struct cell *c)
@@ -132,26 +134,26 @@ void overview_draw_brokers(const struct view *v, struct screen *s, struct area a
     const struct overview *o = v->extra;
     int meter_cells = MAX((area.columns - 90) / 3, 8);
     const struct column titled[] = {
-        {"id", 8, 0, TEXT_LEFT, 0, broker_value},
+        {"id", 8, 0, TEXT_LEFT, 0, .value = broker_value},
         view_column(&view_brokers, "state", 0),
         view_column(&view_brokers, "rack", 9),
-        {"leads", 5, 0, TEXT_RIGHT, 1, leaders_value},
+        {"leads", 5, 0, TEXT_RIGHT, 1, .value = leaders_value},
         view_column(&view_brokers, "bytes in", 0),
-        {"", 5, meter_cells, TEXT_LEFT, 4, traffic_meter},
+        {"", 5, meter_cells, TEXT_LEFT, 4, .value = traffic_meter},
         view_column(&view_brokers, "bytes out", 3),
         view_column(&view_brokers, "response", 2),
-        {"disk", 4, 0, TEXT_RIGHT, 0, disk_value},
-        {"", 5, meter_cells, TEXT_LEFT, 5, disk_meter},
+        {"disk", 4, 0, TEXT_RIGHT, 0, .value = disk_value},
+        {"", 5, meter_cells, TEXT_LEFT, 5, .value = disk_meter},
         view_column(&view_brokers, "restart?", 8),
     };
     const struct column labelled[] = {
-        {"id", 8, 0, TEXT_LEFT, 0, broker_value},
-        {"state", 9, 0, TEXT_LEFT, 0, view_column(&view_brokers, "state", 0).value},
-        {"leads", 9, 0, TEXT_RIGHT, 2, labelled_leaders_value},
-        {"in", 9, 0, TEXT_RIGHT, 1, labelled_traffic_value},
-        {"", 5, meter_cells, TEXT_LEFT, 4, traffic_meter},
-        {"disk", 8, 0, TEXT_RIGHT, 0, labelled_disk_value},
-        {"", 5, meter_cells, TEXT_LEFT, 5, disk_meter},
+        {"id", 8, 0, TEXT_LEFT, 0, .value = broker_value},
+        {FIELD(broker, "state"), 9, 0, TEXT_LEFT, 0, view_column(&view_brokers, "state", 0).value},
+        {"leads", 9, 0, TEXT_RIGHT, 2, .value = labelled_leaders_value},
+        {"in", 9, 0, TEXT_RIGHT, 1, .value = labelled_traffic_value},
+        {"", 5, meter_cells, TEXT_LEFT, 4, .value = traffic_meter},
+        {"disk", 8, 0, TEXT_RIGHT, 0, .value = labelled_disk_value},
+        {"", 5, meter_cells, TEXT_LEFT, 5, .value = disk_meter},
     };
     int64_t most = 0;
     for (int i = 0; i < o->brokers.count; i++) {
@@ -185,7 +187,8 @@ static void draw_rate(const struct view *v, struct screen *s, struct area area, 
                           .unit = bytes ? 1024 : 1000,
                           .format = bytes ? text_size : text_rate,
                           .style = bytes ? STYLE_SECOND_GRAPH : STYLE_METER};
-    (bytes ? view_byte_rate : view_record_rate)(&now, o->throughput);
+    cell_value(&now, bytes ? UNIT_BYTE_RATE : UNIT_RECORD_RATE,
+               bytes ? value_bytes_in(o->throughput) : value_record_rate(o->throughput));
     cell_group_digits(&now);
     bool current = m->unreachable_ms == 0 && model_known(now.number);
     char title[TEXT_MAX] = "";
@@ -226,7 +229,7 @@ void overview_draw_topics(const struct view *v, struct screen *s, struct area ar
     const struct column columns[] = {
         view_column(&view_topics, "topic", 0),
         view_column(&view_topics, "rec/s", 0),
-        {"", 5, MAX(area.columns - 56, 14), TEXT_LEFT, 0, topic_meter},
+        {"", 5, MAX(area.columns - 56, 14), TEXT_LEFT, 0, .value = topic_meter},
         view_column(&view_topics, "bytes/s", 7),
         view_column(&view_topics, "size", 8),
     };
@@ -253,7 +256,8 @@ static void group_meter(const struct row *row, struct cell *c)
 /* The health panel names the transaction that blocks a group. */
 static void group_status(const struct row *row, struct cell *c)
 {
-    view_column(&view_groups, "status", 0).value(row, c);
+    struct column column = view_column(&view_groups, "status", 0);
+    column_fill(&column, row->owner, row, c);
     char *details = strstr(c->text, " by txn");
     if (details != NULL) {
         *details = '\0';
@@ -267,9 +271,9 @@ void overview_draw_groups(const struct view *v, struct screen *s, struct area ar
     const struct column columns[] = {
         view_column(&view_groups, "group", 0),
         view_column(&view_groups, "lag", 0),
-        {"", 4, MAX(area.columns - 50, 14), TEXT_LEFT, 6, group_meter},
+        {"", 4, MAX(area.columns - 50, 14), TEXT_LEFT, 6, .value = group_meter},
         view_column(&view_groups, "behind", 5),
-        {"status", 8, 0, TEXT_LEFT, 2, group_status},
+        {"status", 8, 0, TEXT_LEFT, 2, .value = group_status},
     };
     struct list list = {"Consumer lag",
                         "No groups",

@@ -45,28 +45,6 @@ static void name_value(const struct row *row, struct cell *c)
         p->client != NULL && p->client->kind != CLIENT_APPLICATION ? STYLE_DIM : STYLE_NORMAL;
 }
 
-static void user_value(const struct row *row, struct cell *c)
-{
-    const struct participant *p = row->item;
-    cell_text(c, p->client == NULL ? NULL : p->client->user);
-}
-
-static void host_value(const struct row *row, struct cell *c)
-{
-    const struct participant *p = row->item;
-    cell_text(c, p->client == NULL ? NULL : p->client->host);
-}
-
-static void bytes_value(const struct row *row, struct cell *c)
-{
-    client_byte_rate(c, participant_of(row)->bytes_milli);
-}
-
-static void records_value(const struct row *row, struct cell *c)
-{
-    client_count_rate(c, participant_of(row)->records_milli);
-}
-
 static void group_value(const struct row *row, struct cell *c)
 {
     if (participant_of(row)->group != NULL) {
@@ -81,22 +59,21 @@ static void lag_value(const struct row *row, struct cell *c)
     }
 }
 
-static void software_value(const struct row *row, struct cell *c)
+static const void *client_of(const struct row *row)
 {
-    const struct participant *p = row->item;
-    cell_text(c, p->client == NULL ? NULL : p->client->software);
+    return participant_of(row)->client;
 }
 
 static const struct column columns[] = {
-    {"role", 6, 0, TEXT_LEFT, 0, role_value},
-    {"client id", 14, 48, TEXT_NAME, 0, name_value},
-    {"user", 6, 24, TEXT_NAME, 3, user_value},
-    {"host", 9, 39, TEXT_LEFT, 4, host_value},
-    {"bytes", 10, 0, TEXT_RIGHT, 1, bytes_value},
-    {"rec/s", 5, 0, TEXT_RIGHT, 0, records_value},
-    {"group", 8, 0, TEXT_NAME, 7, group_value},
-    {"lag", 3, 0, TEXT_RIGHT, 8, lag_value},
-    {"library", 7, 32, TEXT_LEFT, 9, software_value},
+    {"role", 6, 0, TEXT_LEFT, 0, .value = role_value},
+    {"client id", 14, 48, TEXT_NAME, 0, .value = name_value},
+    {FIELD(client, "user"), 6, 24, TEXT_NAME, 3, .item = client_of},
+    {FIELD(client, "host"), 9, 39, TEXT_LEFT, 4, .item = client_of},
+    {"bytes", 10, 0, TEXT_RIGHT, 1, SHOW(participant, bytes_milli, MILLI_BYTE_RATE)},
+    {"rec/s", 5, 0, TEXT_RIGHT, 0, view_dim_zero, SHOW(participant, records_milli, MILLI)},
+    {"group", 8, 0, TEXT_NAME, 7, .value = group_value},
+    {"lag", 3, 0, TEXT_RIGHT, 8, .value = lag_value},
+    {FIELD(client, "library"), 7, 32, TEXT_LEFT, 9, .item = client_of},
 };
 
 static const struct model_partition *partition_of(const struct view *v)
@@ -285,8 +262,7 @@ static struct view_quota quota_of(const struct view *v, const struct row *row)
 
 const struct view_ops view_partition = {
     .name = "partition",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS |
              1u << MODEL_MEMBERS,
     .load = load,
@@ -300,16 +276,6 @@ static void key_value(const struct row *row, struct cell *c)
     const struct key_count *key = row->item;
     cell_text(c, key->is_null ? "(no key)" : key->label[0] == '\0' ? "(empty)" : key->label);
     c->style = key->is_null || key->label[0] == '\0' ? STYLE_DIM : STYLE_NORMAL;
-}
-
-static void key_records_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, ((const struct key_count *)row->item)->records);
-}
-
-static void key_size_value(const struct row *row, struct cell *c)
-{
-    cell_size(c, ((const struct key_count *)row->item)->bytes);
 }
 
 static void key_share_value(const struct row *row, struct cell *c)
@@ -326,11 +292,11 @@ static void key_meter_value(const struct row *row, struct cell *c)
 }
 
 static const struct column key_columns[] = {
-    {"key", 12, 0, TEXT_LEFT, 0, key_value},
-    {"records", 7, 0, TEXT_RIGHT, 0, key_records_value},
-    {"size", 9, 0, TEXT_RIGHT, 8, key_size_value},
-    {"share", 6, 0, TEXT_RIGHT, 0, key_share_value},
-    {"", 8, 30, TEXT_LEFT, 9, key_meter_value},
+    {"key", 12, 0, TEXT_LEFT, 0, .value = key_value},
+    {"records", 7, 0, TEXT_RIGHT, 0, SHOW(key_count, records, COUNT)},
+    {"size", 9, 0, TEXT_RIGHT, 8, SHOW(key_count, bytes, BYTES)},
+    {"share", 6, 0, TEXT_RIGHT, 0, .value = key_share_value},
+    {"", 8, 30, TEXT_LEFT, 9, .value = key_meter_value},
 };
 
 static void draw_keys(const struct view *v, struct screen *s, struct area area, bool boxed)

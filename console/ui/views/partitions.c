@@ -1,4 +1,3 @@
-#include <stdio.h>
 #include <string.h>
 
 #include "console/model/causes.h"
@@ -6,23 +5,15 @@
 #include "console/model/tiering.h"
 #include "console/ui/views/replicas.h"
 
-static void topic_value(const struct row *row, struct cell *c)
+static void style_topic(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
-    cell_text(c, p->topic->name);
     c->style = p->topic->internal ? STYLE_DIM : STYLE_NORMAL;
 }
 
-static void partition_value(const struct row *row, struct cell *c)
+static void mark_leader(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
-    cell_id(c, p->partition);
-}
-
-static void leader_value(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    cell_id(c, p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader);
     if (p->leader == MODEL_NO_BROKER) {
         c->style = STYLE_CRITICAL;
     } else if (!model_leader_is_preferred(p)) {
@@ -32,12 +23,6 @@ static void leader_value(const struct row *row, struct cell *c)
         }
         c->style = STYLE_WARNING;
     }
-}
-
-static void epoch_value(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    cell_number(c, p->leader_epoch);
 }
 
 static void replicas_value(const struct row *row, struct cell *c)
@@ -82,44 +67,11 @@ static void lag_value(const struct row *row, struct cell *c)
     replicas_summarize_lag(row->owner, row->item, c);
 }
 
-/* Estimates the largest follower lag in bytes from the average record size. */
-static void bytes_value(const struct row *row, struct cell *c)
+static void style_stable(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
-    int64_t lag = model_worst_lag(p);
-    bool is_estimate = model_known(lag) && lag != 0;
-    cell_size(c, is_estimate ? tiering_bytes_of_offsets(p, lag) : lag);
-    if (is_estimate && model_known(c->number)) {
-        char size[TEXT_MAX];
-        snprintf(size, sizeof size, "%s", c->text);
-        snprintf(c->text, sizeof c->text, "~%.40s", size);
-    }
-}
-
-static void stable_value(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    cell_number(c, p->stable_offset);
     c->style = model_known(p->stable_offset) && p->stable_offset < p->high_watermark ? STYLE_WARNING
                                                                                      : c->style;
-}
-
-static void start_value(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    cell_number(c, p->log_start_offset);
-}
-
-static void end_value(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    cell_number(c, p->high_watermark);
-}
-
-static void rate_value(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    cell_rate(c, p->rate_milli);
 }
 
 static void size_value(const struct row *row, struct cell *c)
@@ -129,49 +81,13 @@ static void size_value(const struct row *row, struct cell *c)
     cell_size(c, leader == NULL ? MODEL_UNKNOWN : leader->size_bytes);
 }
 
-static void remote_size_value(const struct row *row, struct cell *c)
-{
-    cell_size(c, tiering_applies(row->item) ? tiering_of(row->item)->remote_bytes : MODEL_NONE);
-}
-
-static void copy_lag_value(const struct row *row, struct cell *c)
-{
-    cell_size(c, tiering_applies(row->item) ? tiering_of(row->item)->copy_lag_bytes : MODEL_NONE);
-}
-
-static void local_start_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, tiering_local_start(row->item));
-}
-
-static void bytes_in_value(const struct row *row, struct cell *c)
-{
-    view_byte_rate(c, model_partition_throughput(row->item));
-}
-
-static void bytes_out_value(const struct row *row, struct cell *c)
-{
-    view_byte_rate_out(c, model_partition_throughput(row->item));
-}
-
-static void age_value(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    const struct model *m = row->owner;
-    int64_t age_ms = p->sampled_ms == 0 ? MODEL_UNKNOWN : model_now_ms(m) - p->sampled_ms;
-    cell_number(c, age_ms);
-    if (model_known(age_ms)) {
-        text_age(age_ms, c->text);
-    }
-}
-
 static void state_value(const struct row *row, struct cell *c)
 {
     const struct model_partition *p = row->item;
     enum model_fault fault = model_partition_fault(p);
     bool silent =
         fault < MODEL_UNDER_MIN_ISR && model_leader_is_unresponsive(row->owner, row->item);
-    cell_text(c, silent ? "leader silent" : view_fault_name(fault));
+    cell_text(c, silent ? "leader silent" : model_fault_name(fault));
     c->number = (int64_t)fault;
     c->numeric = true;
     c->style = silent ? STYLE_WARNING : view_fault_style(fault);
@@ -196,29 +112,29 @@ static void state_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
-    {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
-    {"leader", 6, 0, TEXT_LEFT, 0, leader_value},
-    {"epoch", 5, 0, TEXT_RIGHT, 9, epoch_value},
-    {"replicas", 8, 24, TEXT_LEFT, 6, replicas_value},
-    {"ISR", 5, 24, TEXT_LEFT, 1, isr_value},
-    {"follower lag", 12, 48, TEXT_LEFT, 0, lag_value},
-    {"lag bytes", 9, 0, TEXT_RIGHT, 10, bytes_value},
-    {"log start", 9, 0, TEXT_RIGHT, 9, start_value},
-    {"LSO", 9, 0, TEXT_RIGHT, 11, stable_value},
-    {"HW", 6, 0, TEXT_RIGHT, 5, end_value},
-    {"rec/s", 5, 0, TEXT_RIGHT, 5, rate_value},
-    {"bytes in", 8, 0, TEXT_RIGHT, 6, bytes_in_value},
-    {"bytes out", 9, 0, TEXT_RIGHT, 8, bytes_out_value},
-    {"size", 9, 0, TEXT_RIGHT, 6, size_value},
-    {"age", 3, 0, TEXT_RIGHT, 10, age_value},
-    {"state", 16, 16, TEXT_LEFT, 3, state_value},
+    {FIELD(partition, "topic"), 12, 0, TEXT_NAME, 0, style_topic},
+    {FIELD(partition, "partition"), 4, 0, TEXT_RIGHT, 0},
+    {FIELD(partition, "leader"), 6, 0, TEXT_LEFT, 0, mark_leader},
+    {FIELD(partition, "leader_epoch"), 5, 0, TEXT_RIGHT, 9},
+    {"replicas", 8, 24, TEXT_LEFT, 6, .value = replicas_value},
+    {"ISR", 5, 24, TEXT_LEFT, 1, .value = isr_value},
+    {"follower lag", 12, 48, TEXT_LEFT, 0, .value = lag_value},
+    {FIELD(partition, "lag_bytes"), 9, 0, TEXT_RIGHT, 10},
+    {FIELD(partition, "log_start_offset"), 9, 0, TEXT_RIGHT, 9},
+    {FIELD(partition, "last_stable_offset"), 9, 0, TEXT_RIGHT, 11, style_stable},
+    {FIELD(partition, "high_watermark"), 6, 0, TEXT_RIGHT, 5},
+    {FIELD(partition, "rate_milli"), 5, 0, TEXT_RIGHT, 5},
+    {FIELD(partition, "traffic_in"), 8, 0, TEXT_RIGHT, 6},
+    {FIELD(partition, "traffic_out"), 9, 0, TEXT_RIGHT, 8},
+    {"size", 9, 0, TEXT_RIGHT, 6, .value = size_value},
+    {FIELD(partition, "age_ms"), 3, 0, TEXT_RIGHT, 10},
+    {"state", 16, 16, TEXT_LEFT, 3, .value = state_value},
 };
 
 static const struct column tiering_columns[] = {
-    {"remote", 9, 0, TEXT_RIGHT, 6, remote_size_value},
-    {"copy lag", 8, 0, TEXT_RIGHT, 6, copy_lag_value},
-    {"local start", 11, 0, TEXT_RIGHT, 9, local_start_value},
+    {FIELD(partition, "tiering.remote_bytes"), 9, 0, TEXT_RIGHT, 6},
+    {FIELD(partition, "tiering.copy_lag_bytes"), 8, 0, TEXT_RIGHT, 6},
+    {FIELD(partition, "local_start"), 11, 0, TEXT_RIGHT, 9},
 };
 
 static bool in_scope(const struct view *v, const struct model_partition *p)
@@ -275,8 +191,8 @@ static const struct model_offset *group_offset(const struct view *v, const struc
 
 const struct view_ops view_partitions = {
     .name = "partitions",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    .fields = &partition_fields,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS,
     .row_partitions = true,
     .elects = VIEW_ELECTS_PARTITION,

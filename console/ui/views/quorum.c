@@ -3,12 +3,6 @@
 #include "console/ui/views/view.h"
 #include "console/model/freshness.h"
 
-static void node_value(const struct row *row, struct cell *c)
-{
-    const struct model_voter *n = row->item;
-    cell_id(c, n->node);
-}
-
 static void role_value(const struct row *row, struct cell *c)
 {
     const struct model_voter *n = row->item;
@@ -22,22 +16,10 @@ static void role_value(const struct row *row, struct cell *c)
     }
 }
 
-static void end_value(const struct row *row, struct cell *c)
-{
-    const struct model_voter *n = row->item;
-    cell_number(c, n->end_offset);
-}
-
-static void lag_value(const struct row *row, struct cell *c)
-{
-    const struct model_voter *n = row->item;
-    cell_number(c, n->lag);
-}
-
-static void ago(const struct row *row, int64_t when_ms, struct cell *c)
+static void show_as_age(const struct row *row, struct cell *c)
 {
     const struct model *m = row->owner;
-    int64_t age_ms = model_known(when_ms) ? model_now_ms(m) - when_ms : when_ms;
+    int64_t age_ms = model_known(c->number) ? model_now_ms(m) - c->number : c->number;
     cell_number(c, age_ms);
     if (model_known(age_ms)) {
         text_age(age_ms, c->text);
@@ -45,25 +27,13 @@ static void ago(const struct row *row, int64_t when_ms, struct cell *c)
     }
 }
 
-static void fetch_value(const struct row *row, struct cell *c)
-{
-    const struct model_voter *n = row->item;
-    ago(row, n->last_fetch_ms, c);
-}
-
-static void caught_value(const struct row *row, struct cell *c)
-{
-    const struct model_voter *n = row->item;
-    ago(row, n->last_caught_ms, c);
-}
-
 static const struct column columns[] = {
-    {"node", 5, 0, TEXT_RIGHT, 0, node_value},
-    {"role", 8, 0, TEXT_LEFT, 0, role_value},
-    {"log end", 9, 0, TEXT_RIGHT, 0, end_value},
-    {"lag", 6, 0, TEXT_RIGHT, 0, lag_value},
-    {"last fetch", 10, 0, TEXT_RIGHT, 1, fetch_value},
-    {"last caught up", 14, 0, TEXT_RIGHT, 2, caught_value},
+    {FIELD(voter, "node"), 5, 0, TEXT_RIGHT, 0},
+    {"role", 8, 0, TEXT_LEFT, 0, .value = role_value},
+    {FIELD(voter, "log_end_offset"), 9, 0, TEXT_RIGHT, 0},
+    {FIELD(voter, "lag"), 6, 0, TEXT_RIGHT, 0},
+    {FIELD(voter, "last_fetch_ms"), 10, 0, TEXT_RIGHT, 1, show_as_age},
+    {FIELD(voter, "last_caught_up_ms"), 14, 0, TEXT_RIGHT, 2, show_as_age},
 };
 
 static void load(struct view *v)
@@ -110,8 +80,7 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_quorum = {
     .name = "quorum",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_QUORUM,
     .rows_from = MODEL_QUORUM,
     .load = load,

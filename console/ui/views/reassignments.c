@@ -8,44 +8,7 @@
 
 enum { METER_CELLS = 10 };
 
-static void topic_value(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    cell_text(c, p->topic->name);
-}
-
-static void partition_value(const struct row *row, struct cell *c)
-{
-    const struct model_partition *p = row->item;
-    cell_id(c, p->partition);
-}
-
-static void list_replicas(const struct model_partition *p, bool adding, struct cell *c)
-{
-    const char *comma = "";
-    for (int i = 0; i < p->replica_count; i++) {
-        if (adding ? p->replicas[i].adding : p->replicas[i].removing) {
-            text_add(c->text, "%s%d", comma, (int)p->replicas[i].broker);
-            comma = ",";
-        }
-    }
-    if (comma[0] == '\0') {
-        cell_text(c, glyph(GLYPH_NONE));
-        c->style = STYLE_DIM;
-    }
-}
-
-static void adding_value(const struct row *row, struct cell *c)
-{
-    list_replicas(row->item, true, c);
-}
-
-static void removing_value(const struct row *row, struct cell *c)
-{
-    list_replicas(row->item, false, c);
-}
-
-/* Combined progress of the replicas being added, relative to the leader. */
+/* Combined progress of the replicas being added, relative to the leader. It owns their row. */
 struct progress {
     int64_t copied_bytes;
     int64_t total_bytes;
@@ -66,9 +29,8 @@ static int64_t total_bytes_of(const struct model *m, const struct model_partitio
                              : tiering_bytes_to_copy(m, p, r->broker);
 }
 
-static struct progress progress_of(const struct row *row)
+static struct progress progress_of(const struct model *m, const struct model_partition *p)
 {
-    const struct model_partition *p = row->item;
     struct progress sum = {MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN,
                            MODEL_UNKNOWN};
     for (int i = 0; i < p->replica_count; i++) {
@@ -80,7 +42,7 @@ static struct progress progress_of(const struct row *row)
         const struct model_replica_progress *pace = model_replica_progress_of(r);
         sum.rate = model_sum(sum.rate, pace->size_rate);
         sum.lag_ms = pace->lag_ms > sum.lag_ms ? pace->lag_ms : sum.lag_ms;
-        int64_t total_bytes = total_bytes_of(row->owner, p, r);
+        int64_t total_bytes = total_bytes_of(m, p, r);
         if (model_known(total_bytes)) {
             sum.total_bytes = model_sum(sum.total_bytes, total_bytes);
             sum.copied_bytes = model_sum(sum.copied_bytes, r->size_bytes);
@@ -91,61 +53,35 @@ static struct progress progress_of(const struct row *row)
 
 static void meter_value(const struct row *row, struct cell *c)
 {
-    struct progress p = progress_of(row);
-    meter_with_percent(p.copied_bytes, p.total_bytes, METER_CELLS, c->text);
-}
-
-static void copied_value(const struct row *row, struct cell *c)
-{
-    cell_size(c, progress_of(row).copied_bytes);
-}
-
-static void total_value(const struct row *row, struct cell *c)
-{
-    cell_size(c, progress_of(row).total_bytes);
-}
-
-static void rate_value(const struct row *row, struct cell *c)
-{
-    int64_t rate = progress_of(row).rate;
-    cell_size(c, rate);
-    text_add(c->text, "%s", model_known(rate) ? "/s" : "");
+    const struct progress *p = row->owner;
+    meter_with_percent(p->copied_bytes, p->total_bytes, METER_CELLS, c->text);
 }
 
 static void eta_value(const struct row *row, struct cell *c)
 {
-    struct progress p = progress_of(row);
-    bool known = model_known(p.total_bytes) && model_known(p.copied_bytes) && model_known(p.rate);
-    int64_t left = known ? p.total_bytes - p.copied_bytes : 0;
-    if (known && left > 0 && p.rate > 0) {
-        cell_estimate(c, model_from_double((double)left / (double)p.rate * 1000));
+    const struct progress *p = row->owner;
+    bool known =
+        model_known(p->total_bytes) && model_known(p->copied_bytes) && model_known(p->rate);
+    int64_t left = known ? p->total_bytes - p->copied_bytes : 0;
+    if (known && left > 0 && p->rate > 0) {
+        cell_estimate(c, model_from_double((double)left / (double)p->rate * 1000));
     } else {
         cell_estimate(c, known && left <= 0 ? 0 : MODEL_UNKNOWN);
     }
 }
 
-static void left_value(const struct row *row, struct cell *c)
-{
-    cell_number(c, progress_of(row).lag);
-}
-
-static void behind_value(const struct row *row, struct cell *c)
-{
-    cell_estimate(c, progress_of(row).lag_ms);
-}
-
 static const struct column columns[] = {
-    {"topic", 12, 0, TEXT_NAME, 0, topic_value},
-    {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
-    {"adding", 6, 16, TEXT_LEFT, 0, adding_value},
-    {"removing", 8, 16, TEXT_LEFT, 0, removing_value},
-    {"progress", METER_CELLS + 5, 0, TEXT_LEFT, 1, meter_value},
-    {"copied", 9, 0, TEXT_RIGHT, 4, copied_value},
-    {"size", 9, 0, TEXT_RIGHT, 2, total_value},
-    {"rate", 9, 0, TEXT_RIGHT, 3, rate_value},
-    {"ETA", 5, 0, TEXT_RIGHT, 0, eta_value},
-    {"records left", 12, 0, TEXT_RIGHT, 5, left_value},
-    {"behind", 6, 0, TEXT_RIGHT, 6, behind_value},
+    {FIELD(reassignment, "topic"), 12, 0, TEXT_NAME, 0},
+    {FIELD(reassignment, "partition"), 4, 0, TEXT_RIGHT, 0},
+    {FIELD(reassignment, "adding"), 6, 16, TEXT_LEFT, 0},
+    {FIELD(reassignment, "removing"), 8, 16, TEXT_LEFT, 0},
+    {"progress", METER_CELLS + 5, 0, TEXT_LEFT, 1, .value = meter_value},
+    {"copied", 9, 0, TEXT_RIGHT, 4, .item = view_row_owner, SHOW(progress, copied_bytes, BYTES)},
+    {"size", 9, 0, TEXT_RIGHT, 2, .item = view_row_owner, SHOW(progress, total_bytes, BYTES)},
+    {"rate", 9, 0, TEXT_RIGHT, 3, .item = view_row_owner, SHOW(progress, rate, BYTE_RATE)},
+    {"ETA", 5, 0, TEXT_RIGHT, 0, .value = eta_value},
+    {"records left", 12, 0, TEXT_RIGHT, 5, .item = view_row_owner, SHOW(progress, lag, COUNT)},
+    {"behind", 6, 0, TEXT_RIGHT, 6, .item = view_row_owner, SHOW(progress, lag_ms, ESTIMATE)},
 };
 
 static void load(struct view *v)
@@ -153,10 +89,11 @@ static void load(struct view *v)
     for (int i = 0; i < v->model->topic_count; i++) {
         const struct model_topic *t = &v->model->topics[i];
         for (int j = 0; j < t->partition_count; j++) {
-            if (model_is_reassigning(&t->partitions[j])) {
-                struct row row = {
-                    {t->name, t->partitions[j].partition}, &t->partitions[j], v->model};
-                table_add(&v->table, row);
+            const struct model_partition *p = &t->partitions[j];
+            if (model_is_reassigning(p)) {
+                struct progress *progress = arena_alloc(&v->arena, sizeof *progress);
+                *progress = progress_of(v->model, p);
+                table_add(&v->table, (struct row){{t->name, p->partition}, p, progress});
             }
         }
     }
@@ -212,8 +149,8 @@ static bool header_line(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_reassignments = {
     .name = "reassignments",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    .fields = &reassignment_fields,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS | 1u << MODEL_LOG_DIRS |
              1u << MODEL_CONFIGS | 1u << MODEL_SETTINGS | 1u << MODEL_REASSIGNMENTS,
     .rows_from = MODEL_REASSIGNMENTS,

@@ -126,11 +126,6 @@ static void key_value(const struct row *row, struct cell *c)
     }
 }
 
-static void broker_value(const struct row *row, struct cell *c)
-{
-    cell_id(c, row->id.number);
-}
-
 static void rack_value(const struct row *row, struct cell *c)
 {
     const struct subject *of = row->owner;
@@ -217,10 +212,8 @@ static void trend_value(const struct row *row, struct cell *c)
     }
 }
 
-static void size_value(const struct row *row, struct cell *c)
+static void dim_if_stale(const struct row *row, struct cell *c)
 {
-    const struct model_replica *r = row->item;
-    cell_size(c, r->size_bytes);
     c->style = is_current(row) ? c->style : STYLE_DIM;
 }
 
@@ -233,17 +226,17 @@ static void leaders_value(const struct row *row, struct cell *c)
 
 /* The first column appears only in the leader picker. */
 static const struct column columns[] = {
-    {"key", 3, 0, TEXT_LEFT, 0, key_value},
-    {"broker", 6, 0, TEXT_RIGHT, 0, broker_value},
-    {"rack", 4, 16, TEXT_LEFT, 8, rack_value},
-    {"role", 8, 0, TEXT_LEFT, 0, role_value},
-    {"in sync", 7, 0, TEXT_LEFT, 0, in_sync_value},
-    {"end offset", 10, 0, TEXT_RIGHT, 5, end_value},
-    {"lag", 9, 0, TEXT_RIGHT, 0, lag_value},
-    {"time lag", 8, 0, TEXT_RIGHT, 7, behind_value},
-    {"trend", 14, 0, TEXT_LEFT, 0, trend_value},
-    {"size", 9, 0, TEXT_RIGHT, 6, size_value},
-    {"leaders on broker", 7, 0, TEXT_RIGHT, 9, leaders_value},
+    {"key", 3, 0, TEXT_LEFT, 0, .value = key_value},
+    {FIELD(replica, "broker"), 6, 0, TEXT_RIGHT, 0},
+    {"rack", 4, 16, TEXT_LEFT, 8, .value = rack_value},
+    {"role", 8, 0, TEXT_LEFT, 0, .value = role_value},
+    {"in sync", 7, 0, TEXT_LEFT, 0, .value = in_sync_value},
+    {"end offset", 10, 0, TEXT_RIGHT, 5, .value = end_value},
+    {"lag", 9, 0, TEXT_RIGHT, 0, .value = lag_value},
+    {"time lag", 8, 0, TEXT_RIGHT, 7, .value = behind_value},
+    {"trend", 14, 0, TEXT_LEFT, 0, .value = trend_value},
+    {FIELD(replica, "size_bytes"), 9, 0, TEXT_RIGHT, 6, dim_if_stale},
+    {"leaders on broker", 7, 0, TEXT_RIGHT, 9, .value = leaders_value},
 };
 
 void replicas_draw(const struct model *m, const struct model_partition *p, int32_t picked,

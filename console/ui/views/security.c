@@ -137,12 +137,12 @@ static void quotas_value(const struct row *row, struct cell *c)
 }
 
 static const struct column user_columns[] = {
-    {"user", 12, 48, TEXT_NAME, 0, user_value},
-    {"SCRAM", 12, 0, TEXT_LEFT, 0, scram_value},
-    {"iterations", 10, 0, TEXT_RIGHT, 3, iterations_value},
-    {"ACLs", 15, 0, TEXT_LEFT, 0, rules_value},
-    {"quotas", 30, 56, TEXT_LEFT, 1, quotas_value},
-    {"allowed resources", 24, 70, TEXT_LEFT, 2, resources_value},
+    {"user", 12, 48, TEXT_NAME, 0, .value = user_value},
+    {"SCRAM", 12, 0, TEXT_LEFT, 0, .value = scram_value},
+    {"iterations", 10, 0, TEXT_RIGHT, 3, .value = iterations_value},
+    {"ACLs", 15, 0, TEXT_LEFT, 0, .value = rules_value},
+    {"quotas", 30, 56, TEXT_LEFT, 1, .value = quotas_value},
+    {"allowed resources", 24, 70, TEXT_LEFT, 2, .value = resources_value},
 };
 
 static const struct security_entry *entry_of(const struct row *row)
@@ -155,23 +155,10 @@ static void principal_value(const struct row *row, struct cell *c)
     show_principal(c, entry_of(row)->principal);
 }
 
-static void permission_value(const struct row *row, struct cell *c)
+static void style_permission(const struct row *row, struct cell *c)
 {
     bool allows = entry_of(row)->acl.permission_type == ACL_ALLOW;
-    cell_text(c, allows ? "allow" : "deny");
     c->style = allows ? STYLE_GOOD : STYLE_WARNING;
-}
-
-static void operation_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, acl_operation_name(entry_of(row)->acl.operation));
-}
-
-static void resource_value(const struct row *row, struct cell *c)
-{
-    struct arena arena = {0};
-    cell_text(c, security_resource_word(&arena, &entry_of(row)->acl));
-    arena_free(&arena);
 }
 
 static void host_value(const struct row *row, struct cell *c)
@@ -192,12 +179,12 @@ static void effect_value(const struct row *row, struct cell *c)
 
 /* Only the explain view has the last column. */
 static const struct column acl_columns[] = {
-    {"user", 8, 48, TEXT_NAME, 0, principal_value},
-    {"rule", 5, 0, TEXT_LEFT, 0, permission_value},
-    {"operation", 9, 0, TEXT_LEFT, 0, operation_value},
-    {"resource", 14, 70, TEXT_NAME, 0, resource_value},
-    {"host", 6, 43, TEXT_LEFT, 0, host_value},
-    {"effect", 10, 0, TEXT_LEFT, 0, effect_value},
+    {"user", 8, 48, TEXT_NAME, 0, .value = principal_value},
+    {FIELD(rule, "permission"), 5, 0, TEXT_LEFT, 0, style_permission},
+    {FIELD(rule, "operation"), 9, 0, TEXT_LEFT, 0},
+    {FIELD(rule, "resource_word"), 14, 70, TEXT_NAME, 0},
+    {"host", 6, 43, TEXT_LEFT, 0, .value = host_value},
+    {"effect", 10, 0, TEXT_LEFT, 0, .value = effect_value},
 };
 
 static void entity_value(const struct row *row, struct cell *c)
@@ -227,9 +214,9 @@ static void limit_value(const struct row *row, struct cell *c)
     c->style = STYLE_EMPHASIS;
 }
 
-static void key_value(const struct row *row, struct cell *c)
+static void dim_cell(const struct row *row, struct cell *c)
 {
-    cell_text(c, entry_of(row)->quota);
+    (void)row;
     c->style = STYLE_DIM;
 }
 
@@ -241,11 +228,11 @@ static void meaning_value(const struct row *row, struct cell *c)
 }
 
 static const struct column quota_columns[] = {
-    {"applies to", 26, 70, TEXT_NAME, 0, entity_value},
-    {"quota", 11, 0, TEXT_LEFT, 0, alias_value},
-    {"limit", 11, 0, TEXT_RIGHT, 0, limit_value},
-    {"Kafka name", 24, 0, TEXT_LEFT, 1, key_value},
-    {"meaning", 38, 0, TEXT_LEFT, 2, meaning_value},
+    {"applies to", 26, 70, TEXT_NAME, 0, .value = entity_value},
+    {"quota", 11, 0, TEXT_LEFT, 0, .value = alias_value},
+    {"limit", 11, 0, TEXT_RIGHT, 0, .value = limit_value},
+    {FIELD(quota, "quota"), 24, 0, TEXT_LEFT, 1, dim_cell},
+    {"meaning", 38, 0, TEXT_LEFT, 2, .value = meaning_value},
 };
 
 static void load_users(struct view *v)
@@ -347,8 +334,8 @@ static bool unavailable_line(const struct view *v, int index, struct cell *line)
 
 const struct view_ops view_users = {
     .name = "users",
-    .columns = user_columns,
-    .column_count = sizeof user_columns / sizeof *user_columns,
+    .fields = &user_fields,
+    VIEW_COLUMNS(user_columns),
     .parts = 1u << MODEL_CLUSTER | SECURITY_ENTRY_PARTS,
     .rows_from = MODEL_USERS,
     .deletes = true,
@@ -360,6 +347,7 @@ const struct view_ops view_users = {
 
 const struct view_ops view_acls = {
     .name = "acls",
+    .fields = &rule_fields,
     .columns = acl_columns,
     .column_count = sizeof acl_columns / sizeof *acl_columns - 1,
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_ACLS,
@@ -372,8 +360,8 @@ const struct view_ops view_acls = {
 
 const struct view_ops view_quotas = {
     .name = "quotas",
-    .columns = quota_columns,
-    .column_count = sizeof quota_columns / sizeof *quota_columns,
+    .fields = &quota_fields,
+    VIEW_COLUMNS(quota_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_QUOTAS,
     .rows_from = MODEL_QUOTAS,
     .deletes = true,
@@ -384,8 +372,8 @@ const struct view_ops view_quotas = {
 
 const struct view_ops view_explain = {
     .name = "explain",
-    .columns = acl_columns,
-    .column_count = sizeof acl_columns / sizeof *acl_columns,
+    .fields = &rule_fields,
+    VIEW_COLUMNS(acl_columns),
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_ACLS,
     .rows_from = MODEL_ACLS,
     .deletes = true,

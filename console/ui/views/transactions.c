@@ -4,19 +4,10 @@
 #include "console/model/freshness.h"
 #include "console/ui/views/view.h"
 
-static void cell_duration(struct cell *c, int64_t time_ms)
-{
-    cell_estimate(c, model_or_unknown(time_ms));
-    if (model_known(time_ms)) {
-        text_age(time_ms, c->text);
-    }
-}
-
 static void cell_status(struct cell *c, enum transaction_status status)
 {
     static const enum style styles[] = {STYLE_DIM, STYLE_GOOD, STYLE_WARNING, STYLE_WARNING,
                                         STYLE_CRITICAL};
-    cell_text(c, transaction_status_name(status));
     c->number = status;
     c->numeric = true;
     c->style = styles[status];
@@ -44,37 +35,18 @@ static bool is_overdue(const struct model *m, const struct model_transaction *t)
            transaction_age_ms(m, t) > t->timeout_ms;
 }
 
-static void name_value(const struct row *row, struct cell *c)
-{
-    const struct model_transaction *t = row->item;
-    cell_text(c, t->name);
-}
-
 static void status_value(const struct row *row, struct cell *c)
 {
     const struct model_transaction *t = row->item;
     cell_status(c, t->status);
 }
 
-static void state_value(const struct row *row, struct cell *c)
+static void style_age(const struct row *row, struct cell *c)
 {
     const struct model_transaction *t = row->item;
-    cell_text(c, t->state);
-}
-
-static void age_value(const struct row *row, struct cell *c)
-{
-    const struct model_transaction *t = row->item;
-    cell_duration(c, transaction_age_ms(row->owner, t));
     if (is_overdue(row->owner, t)) {
         c->style = STYLE_WARNING;
     }
-}
-
-static void timeout_value(const struct row *row, struct cell *c)
-{
-    const struct model_transaction *t = row->item;
-    cell_duration(c, t->timeout_ms);
 }
 
 static void elapsed_value(const struct row *row, struct cell *c)
@@ -85,30 +57,6 @@ static void elapsed_value(const struct row *row, struct cell *c)
         cell_meter(c, age_ms * 100 / t->timeout_ms, 100);
         text_add(c->text, "%lld%%", (long long)c->number); /* Printed tables have no meters. */
     }
-}
-
-static void coordinator_value(const struct row *row, struct cell *c)
-{
-    const struct model_transaction *t = row->item;
-    cell_id(c, t->coordinator == MODEL_NO_BROKER ? MODEL_UNKNOWN : t->coordinator);
-}
-
-static void producer_value(const struct row *row, struct cell *c)
-{
-    const struct model_transaction *t = row->item;
-    cell_id(c, t->producer_id);
-}
-
-static void epoch_value(const struct row *row, struct cell *c)
-{
-    const struct model_transaction *t = row->item;
-    cell_id(c, t->producer_epoch);
-}
-
-static void count_value(const struct row *row, struct cell *c)
-{
-    const struct model_transaction *t = row->item;
-    cell_number(c, t->partition_count);
 }
 
 static void partitions_value(const struct row *row, struct cell *c)
@@ -124,18 +72,18 @@ static void groups_value(const struct row *row, struct cell *c)
 }
 
 static const struct column list_columns[] = {
-    {"transaction", 20, 0, TEXT_NAME, 0, name_value},
-    {"status", 7, 0, TEXT_LEFT, 0, status_value},
-    {"state", 7, 0, TEXT_LEFT, 1, state_value},
-    {"age", 3, 0, TEXT_RIGHT, 0, age_value},
-    {"timeout", 7, 0, TEXT_RIGHT, 2, timeout_value},
-    {"timeout used", 12, 12, TEXT_LEFT, 8, elapsed_value},
-    {"coord", 5, 0, TEXT_RIGHT, 3, coordinator_value},
-    {"producer", 8, 0, TEXT_RIGHT, 4, producer_value},
-    {"epoch", 5, 0, TEXT_RIGHT, 7, epoch_value},
-    {"parts", 5, 0, TEXT_RIGHT, 1, count_value},
-    {"partitions", 14, 48, TEXT_LEFT, 6, partitions_value},
-    {"waiting groups", 14, 32, TEXT_NAME, 5, groups_value},
+    {FIELD(transaction, "name"), 20, 0, TEXT_NAME, 0},
+    {FIELD(transaction, "status"), 7, 0, TEXT_LEFT, 0, status_value},
+    {FIELD(transaction, "state"), 7, 0, TEXT_LEFT, 1},
+    {FIELD(transaction, "age_ms"), 3, 0, TEXT_RIGHT, 0, style_age},
+    {FIELD(transaction, "timeout_ms"), 7, 0, TEXT_RIGHT, 2},
+    {"timeout used", 12, 12, TEXT_LEFT, 8, .value = elapsed_value},
+    {FIELD(transaction, "coordinator"), 5, 0, TEXT_RIGHT, 3},
+    {FIELD(transaction, "producer_id"), 8, 0, TEXT_RIGHT, 4},
+    {FIELD(transaction, "producer_epoch"), 5, 0, TEXT_RIGHT, 7},
+    {FIELD(transaction, "partitions"), 5, 0, TEXT_RIGHT, 1},
+    {"partitions", 14, 48, TEXT_LEFT, 6, .value = partitions_value},
+    {"waiting groups", 14, 32, TEXT_NAME, 5, .value = groups_value},
 };
 
 static void load_list(struct view *v)
@@ -213,22 +161,11 @@ static void partition_leader_value(const struct row *row, struct cell *c)
     cell_id(c, part == NULL || part->leader == MODEL_NO_BROKER ? MODEL_NONE : part->leader);
 }
 
-static void partition_offset_value(const struct row *row, struct cell *c)
-{
-    const struct transaction_partition *p = row->item;
-    cell_number(c, p->first_offset);
-}
-
-static void partition_epoch_value(const struct row *row, struct cell *c)
-{
-    const struct transaction_partition *p = row->item;
-    cell_id(c, model_known(p->first_offset) ? p->producer_epoch : MODEL_UNKNOWN);
-}
-
 static void partition_record_value(const struct row *row, struct cell *c)
 {
     const struct transaction_partition *p = row->item;
-    cell_duration(c, model_age_ms(row->owner, p->last_record_ms > 0 ? p->last_record_ms : 0));
+    int64_t age_ms = model_age_ms(row->owner, p->last_record_ms > 0 ? p->last_record_ms : 0);
+    cell_value(c, UNIT_DURATION, value_number(age_ms));
     text_add(c->text, "%s", model_known(c->number) ? " ago" : "");
 }
 
@@ -239,13 +176,13 @@ static void partition_groups_value(const struct row *row, struct cell *c)
 }
 
 static const struct column partition_columns[] = {
-    {"partition", 14, 0, TEXT_NAME, 0, partition_name_value},
-    {"status", 7, 0, TEXT_LEFT, 0, partition_status_value},
-    {"leader", 6, 0, TEXT_RIGHT, 3, partition_leader_value},
-    {"first offset", 12, 0, TEXT_RIGHT, 0, partition_offset_value},
-    {"epoch", 5, 0, TEXT_RIGHT, 4, partition_epoch_value},
-    {"last record", 11, 0, TEXT_RIGHT, 2, partition_record_value},
-    {"waiting groups", 14, 64, TEXT_NAME, 1, partition_groups_value},
+    {"partition", 14, 0, TEXT_NAME, 0, .value = partition_name_value},
+    {FIELD(transaction_partition, "status"), 7, 0, TEXT_LEFT, 0, partition_status_value},
+    {"leader", 6, 0, TEXT_RIGHT, 3, .value = partition_leader_value},
+    {FIELD(transaction_partition, "first_offset"), 12, 0, TEXT_RIGHT, 0},
+    {FIELD(transaction_partition, "producer_epoch"), 5, 0, TEXT_RIGHT, 4},
+    {"last record", 11, 0, TEXT_RIGHT, 2, .value = partition_record_value},
+    {"waiting groups", 14, 64, TEXT_NAME, 1, .value = partition_groups_value},
 };
 
 static void load_partitions(struct view *v)
@@ -322,8 +259,8 @@ enum {
 
 const struct view_ops view_transactions = {
     .name = "transactions",
-    .columns = list_columns,
-    .column_count = sizeof list_columns / sizeof *list_columns,
+    .fields = &transaction_fields,
+    VIEW_COLUMNS(list_columns),
     .parts = PARTS,
     .rows_from = MODEL_TRANSACTIONS,
     .load = load_list,
@@ -334,8 +271,7 @@ const struct view_ops view_transactions = {
 
 const struct view_ops view_transaction = {
     .name = "transaction",
-    .columns = partition_columns,
-    .column_count = sizeof partition_columns / sizeof *partition_columns,
+    VIEW_COLUMNS(partition_columns),
     .parts = PARTS,
     .rows_from = MODEL_TRANSACTIONS,
     .load = load_partitions,

@@ -228,7 +228,6 @@ void view_free(struct view *v)
     table_free(&v->table);
     model_unref(v->model);
     free_row_data(v);
-    mem_free(v->columns);
     mem_free(v->keys);
     if (v->history != NULL) {
         change_history_free(v->history);
@@ -252,6 +251,7 @@ void view_free(struct view *v)
 void view_reload(struct view *v)
 {
     table_begin(&v->table);
+    v->table.model = v->model;
     v->table.keep = v->problems_only ? v->ops->has_problem : NULL;
     free_row_data(v);
     if (v->model != NULL || v->ops->parts == 0) {
@@ -284,7 +284,7 @@ void view_release_snapshot(struct view *v)
     table_release_rows(&v->table);
     free_row_data(v);
     model_unref(v->model);
-    v->model = NULL;
+    v->table.model = v->model = NULL;
 }
 
 const struct model_transaction *view_blocking_transaction(const struct view *v)
@@ -357,51 +357,27 @@ bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)
     return stale;
 }
 
-static void add_prefix(struct cell *c, const char *prefix)
+void view_warn_if_positive(const struct row *row, struct cell *c)
 {
-    char text[TEXT_MAX] = "";
-    text_add(text, "%s%s", prefix, c->text);
-    memcpy(c->text, text, sizeof text);
+    (void)row;
+    c->style = c->number > 0 ? STYLE_WARNING : c->style;
 }
 
-void view_mark_lower_bound(struct cell *c)
+void view_dim_zero(const struct row *row, struct cell *c)
 {
-    if (model_known(c->number)) {
-        add_prefix(c, ">=");
-        c->plain = false;
-    }
+    (void)row;
+    c->style = c->number == 0 ? STYLE_DIM : c->style;
 }
 
-void view_record_rate(struct cell *c, struct model_throughput throughput)
+const void *view_row_owner(const struct row *row)
 {
-    cell_rate(c, throughput.rate_milli);
-    if (!throughput.complete) {
-        view_mark_lower_bound(c);
-    }
-}
-
-void view_byte_rate(struct cell *c, struct model_throughput throughput)
-{
-    cell_size(c, throughput.bytes_per_s);
-    text_add(c->text, "%s", model_known(c->number) ? "/s" : "");
-    if (!throughput.complete) {
-        view_mark_lower_bound(c);
-    } else if (c->number > 0 && !throughput.exact) {
-        add_prefix(c, "~");
-    }
-}
-
-void view_byte_rate_out(struct cell *c, struct model_throughput throughput)
-{
-    throughput.bytes_per_s = throughput.bytes_out_per_s;
-    throughput.exact = true;
-    view_byte_rate(c, throughput);
+    return row->owner;
 }
 
 struct column view_column(const struct view_ops *ops, const char *title, int rank)
 {
     for (int i = 0; i < ops->column_count; i++) {
-        struct column column = ops->columns[i];
+        struct column column = column_bind(ops->columns[i]);
         if (strcmp(column.title, title) == 0) {
             int limit = column.align == TEXT_LEFT ? 8 : 12;
             column.min_cells = column.min_cells < limit ? column.min_cells : limit;
@@ -416,21 +392,20 @@ void view_insert_columns(struct view *v, const char *after, const struct column 
 {
     struct table *t = &v->table;
     int at = 0;
-    if (v->columns != NULL) {
+    if (t->column_count > v->ops->column_count) {
         return;
     }
     ASSERT(t->column_count + count <= TABLE_MAX_COLUMNS);
-    v->columns = mem_array(TABLE_MAX_COLUMNS, sizeof *v->columns);
-    for (int i = 0; i < t->column_count; i++) {
-        v->columns[at++] = t->columns[i];
-        if (strcmp(t->columns[i].title, after) == 0) {
-            memcpy(&v->columns[at], added, (size_t)count * sizeof *added);
-            t->sort_column += t->sort_column >= at ? count : 0;
-            at += count;
-        }
+    while (strcmp(t->columns[at++].title, after) != 0) {
+        ASSERT(at < t->column_count);
     }
-    t->columns = v->columns;
-    t->column_count = at;
+    memmove(&t->columns[at + count], &t->columns[at],
+            (size_t)(t->column_count - at) * sizeof *added);
+    for (int i = 0; i < count; i++) {
+        t->columns[at + i] = column_bind(added[i]);
+    }
+    t->sort_column += t->sort_column >= at ? count : 0;
+    t->column_count += count;
     memset(t->content, 0, sizeof t->content);
 }
 
@@ -466,21 +441,6 @@ enum style view_severity_style(enum model_health severity)
 enum style view_cause_style(enum model_health severity)
 {
     return severity == MODEL_HEALTH_OK ? STYLE_NOTICE : view_severity_style(severity);
-}
-
-const char *view_fault_name(enum model_fault fault)
-{
-    switch (fault) {
-    case MODEL_UNDER_REPLICATED:
-        return "under-replicated";
-    case MODEL_UNDER_MIN_ISR:
-        return "under-min-isr";
-    case MODEL_OFFLINE:
-        return "offline";
-    case MODEL_HEALTHY:
-        break;
-    }
-    return "ok";
 }
 
 enum style view_fault_style(enum model_fault fault)

@@ -96,7 +96,6 @@ struct view {
     const struct view_ops *ops;
     struct view_scope scope;
     struct table table;
-    struct column *columns; /* Owned. NULL unless view_insert_columns() has extended the table. */
     /* The cluster state that the view displays (reference-counted), or NULL. */
     const struct model *model;
     bool hide_internal;
@@ -169,6 +168,8 @@ struct view_ops {
     const char *name;
     const struct column *columns;
     int column_count;
+    /* The table of the rows' items if the view's JSON is an array of them, or NULL. */
+    const struct field_table *fields;
     /* The kinds of cluster data to poll for this view, with one bit per enum model_part_id
      * value. */
     unsigned parts;
@@ -208,6 +209,8 @@ struct view_ops {
     /* Draws the view in `area`, in place of the header lines and the table. May be NULL. */
     void (*draw)(struct view *v, struct screen *s, struct area area);
 };
+
+#define VIEW_COLUMNS(array) .columns = (array), .column_count = sizeof(array) / sizeof *(array)
 
 /* A view with at least this many rows has space for borders on all sides of its panels. */
 enum { VIEW_BOXED_ROWS = 32 };
@@ -290,12 +293,10 @@ char *view_title(const struct view *v, char out[TEXT_MAX]);
 /* Appends the age of a stale value, such as " (53s ago)", to its table cell and returns true. A
  * value is stale if it was fetched (at `read_ms`) more than MODEL_UNRESPONSIVE_MS ago. */
 bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m);
-/* Formatting helpers shared by several views. */
-/* Prefixes a cell's known value with ">=", because some of the data behind it is missing. */
-void view_mark_lower_bound(struct cell *c);
-void view_record_rate(struct cell *c, struct model_throughput throughput);
-void view_byte_rate(struct cell *c, struct model_throughput throughput);
-void view_byte_rate_out(struct cell *c, struct model_throughput throughput);
+/* Functions for the columns of several views. */
+void view_warn_if_positive(const struct row *row, struct cell *c);
+void view_dim_zero(const struct row *row, struct cell *c);
+const void *view_row_owner(const struct row *row);
 /* Returns a compact copy of a view's column with another rank, so that a panel shows a value
  * exactly as that view does. The column must exist. */
 struct column view_column(const struct view_ops *ops, const char *title, int rank);
@@ -308,7 +309,6 @@ enum style view_progress_style(enum model_progress progress);
 enum style view_severity_style(enum model_health severity);
 /* Like view_severity_style, for a cause, whose severity OK means a notice. */
 enum style view_cause_style(enum model_health severity);
-const char *view_fault_name(enum model_fault fault);
 enum style view_fault_style(enum model_fault fault);
 /* Handles Enter on a table row that names a topic, by opening the list of that topic's
  * partitions. */

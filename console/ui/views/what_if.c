@@ -77,12 +77,12 @@ static void remedy_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"type", 9, 0, TEXT_LEFT, 2, type_value},
-    {"name", 12, 60, TEXT_NAME, 0, name_value},
-    {"effect", 13, 56, TEXT_LEFT, 0, effect_value},
-    {"replicas", 8, 24, TEXT_LEFT, 4, replicas_value},
-    {"ISR left", 10, 0, TEXT_LEFT, 5, in_sync_value},
-    {"remedy", 17, 56, TEXT_LEFT, 0, remedy_value},
+    {"type", 9, 0, TEXT_LEFT, 2, .value = type_value},
+    {"name", 12, 60, TEXT_NAME, 0, .value = name_value},
+    {"effect", 13, 56, TEXT_LEFT, 0, .value = effect_value},
+    {"replicas", 8, 24, TEXT_LEFT, 4, .value = replicas_value},
+    {"ISR left", 10, 0, TEXT_LEFT, 5, .value = in_sync_value},
+    {"remedy", 17, 56, TEXT_LEFT, 0, .value = remedy_value},
 };
 
 static void load(struct view *v)
@@ -170,8 +170,7 @@ static bool suggest_move(const struct row *row, char out[TEXT_MAX])
 
 const struct view_ops view_what_if = {
     .name = "what-if",
-    .columns = columns,
-    .column_count = sizeof columns / sizeof *columns,
+    VIEW_COLUMNS(columns),
     .parts = OUTAGE_REPORT_PARTS,
     .load = load,
     .head = head,

@@ -144,3 +144,9 @@ unit_test(test_console_tiering
   SOURCES test_console_tiering.c action_fixture.c command_fixture.c
   USES console_app console_kinds console_ui console_views console_responses console_recording console_model wire base
   LINKS ${FAKE_ADMIN_CLIENT})
+
+unit_test(test_console_fields
+  SOURCES test_console_fields.c
+  USES console_app console_views console_term console_model secrets base)
+set_source_files_properties(test_console_fields.c PROPERTIES
+  COMPILE_DEFINITIONS JSON_REFERENCE="${PROJECT_SOURCE_DIR}/console/docs/json.md")

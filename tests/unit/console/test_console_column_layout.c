@@ -8,9 +8,9 @@
 #include "console/term/column_layout.h"
 
 static const struct column columns[] = {
-    {"name", 8, 0, TEXT_LEFT, 0, NULL},
-    {"size", 4, 0, TEXT_RIGHT, 5, NULL},
-    {"why", 6, 12, TEXT_LEFT, 0, NULL},
+    {"name", 8, 0, TEXT_LEFT, 0, .value = NULL},
+    {"size", 4, 0, TEXT_RIGHT, 5, .value = NULL},
+    {"why", 6, 12, TEXT_LEFT, 0, .value = NULL},
 };
 
 /* Lays out a three-column table on a screen that is `cells` characters wide, given the content

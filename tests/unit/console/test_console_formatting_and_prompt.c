@@ -285,8 +285,8 @@ static void test_output_cannot_run_formulas_or_control_a_terminal(void **state)
 static void test_csv_quoting(void **state)
 {
     (void)state;
-    static const struct column columns[] = {{"name", 4, 0, TEXT_LEFT, 0, csv_value},
-                                            {"a, b", 4, 0, TEXT_LEFT, 0, csv_value}};
+    static const struct column columns[] = {{"name", 4, 0, TEXT_LEFT, 0, .value = csv_value},
+                                            {"a, b", 4, 0, TEXT_LEFT, 0, .value = csv_value}};
     struct table t;
     char *text = NULL;
     size_t size = 0;
@@ -324,9 +324,9 @@ static void about_value(const struct row *row, struct cell *c)
 static void test_csv_holds_numbers_in_full(void **state)
 {
     (void)state;
-    static const struct column columns[] = {{"size", 4, 0, TEXT_LEFT, 0, size_value},
-                                            {"rec/s", 4, 0, TEXT_LEFT, 0, rate_value},
-                                            {"ETA", 4, 0, TEXT_LEFT, 0, about_value}};
+    static const struct column columns[] = {{"size", 4, 0, TEXT_LEFT, 0, .value = size_value},
+                                            {"rec/s", 4, 0, TEXT_LEFT, 0, .value = rate_value},
+                                            {"ETA", 4, 0, TEXT_LEFT, 0, .value = about_value}};
     struct table t;
     char *text = NULL;
     size_t size = 0;

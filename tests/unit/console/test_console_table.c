@@ -163,10 +163,10 @@ static void meter_value(const struct row *row, struct cell *c)
 
 static int start(void **state)
 {
-    static const struct column columns[] = {{"topic", 8, 0, TEXT_NAME, 0, name_value},
-                                            {"part", 4, 0, TEXT_RIGHT, 0, partition_value},
-                                            {"lag", 3, 0, TEXT_RIGHT, 0, lag_value},
-                                            {"", 5, 30, TEXT_LEFT, 0, meter_value}};
+    static const struct column columns[] = {{"topic", 8, 0, TEXT_NAME, 0, .value = name_value},
+                                            {"part", 4, 0, TEXT_RIGHT, 0, .value = partition_value},
+                                            {"lag", 3, 0, TEXT_RIGHT, 0, .value = lag_value},
+                                            {"", 5, 30, TEXT_LEFT, 0, .value = meter_value}};
     static const char *const topics[] = {"prod.eu-west-1.shop.orders", "prod.eu-west-1.shop.carts"};
     (void)state;
     lag = 0;

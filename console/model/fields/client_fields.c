@@ -1,0 +1,129 @@
+/* The fields of clients. See rows.h for the notation. */
+#include "console/model/clients.h"
+#include "console/model/fields/rows.h"
+
+/* A total has the key of its rate. rate_fields starts with those, in the order of the measures. */
+static struct field_value list_totals(const struct field_source *at)
+{
+    const struct model_client *client = at->item;
+    struct field_value totals = {0};
+    for (int i = 0; i < CLIENT_MEASURES; i++) {
+        struct field_entry *entry = value_append(at->arena, &totals);
+        entry->name = rate_fields.rows[i].key;
+        entry->number = client->totals[i];
+    }
+    return totals;
+}
+
+/* clang-format off */
+#define OWNER struct client_rates
+struct field_table rate_fields = TABLE(
+    {MEMBER(milli[CLIENT_REQUESTS]), OUTPUT("requests", MILLI, "req/s", "Requests")},
+    {MEMBER(milli[CLIENT_BYTES_IN]),
+        OUTPUT("bytes_in", MILLI_BYTE_RATE, "bytes in", "Whole requests")},
+    {MEMBER(milli[CLIENT_BYTES_OUT]),
+        OUTPUT("bytes_out", MILLI_BYTE_RATE, "bytes out", "Whole responses")},
+    {MEMBER(milli[CLIENT_RECORDS_IN]), OUTPUT("records_in", MILLI, "rec/s in", "Records written")},
+    {MEMBER(milli[CLIENT_RECORDS_OUT]), OUTPUT("records_out", MILLI, "rec/s out", "Records read")},
+    {MEMBER(milli[CLIENT_ERRORS]), OUTPUT("errors", MILLI, "err/s", "Responses with an error")},
+    {MEMBER(milli[CLIENT_THROTTLE_MS]), JSON("throttle_ms", MILLI, "Throttle time")},
+    {MEMBER(milli[CLIENT_CONNECTIONS_OPENED]),
+        JSON("connections_opened", MILLI, "New connections")},
+    {1, ARRAY(milli), FIELD_NUMBER},
+);
+#undef OWNER
+
+#define OWNER struct client_partition
+GETTER(get_partition_per_second, value_object(it))
+struct field_table client_partition_fields = TABLE(
+    {1, AT(topic), FIELD_NAME, TOPIC, OUTPUT("topic", TEXT, "topic", "The topic")},
+    {2, AT(partition), FIELD_BOUNDED, .max = INT32_MAX, JSON("partition", ID, "The partition")},
+    {DERIVED(get_partition_per_second), .of = &client_partition_fields,
+        JSON("per_second", SECTION, "The client's rates on this partition")},
+    {MEMBER(rates.milli[CLIENT_BYTES_IN]),
+        OUTPUT("per_second.bytes_in", MILLI_BYTE_RATE, "bytes in", "Record batches written")},
+    {MEMBER(rates.milli[CLIENT_BYTES_OUT]),
+        OUTPUT("per_second.bytes_out", MILLI_BYTE_RATE, "bytes out", "Record batches read")},
+    {MEMBER(rates.milli[CLIENT_RECORDS_IN]),
+        OUTPUT("per_second.records_in", MILLI, "rec/s in", "Records written")},
+    {MEMBER(rates.milli[CLIENT_RECORDS_OUT]),
+        OUTPUT("per_second.records_out", MILLI, "rec/s out", "Records read")},
+    {3, AT(rates), FIELD_STRUCT, .of = &rate_fields},
+    {4, AT(has_written), FIELD_FLAG},
+    {5, AT(has_read), FIELD_FLAG},
+);
+#undef OWNER
+
+#define OWNER struct model_client
+GETTER(get_kind, client_kind_name(it->kind))
+GETTER(get_flooding, client_is_flooding(m, it))
+GETTER(get_last_error, value_object(it->error != NULL ? it : NULL))
+GETTER(get_reported, it->reported_ms != 0 ? value_object(it) : value_number(MODEL_UNKNOWN))
+struct field_table client_fields = TABLE(
+    {3, AT(client_id), FIELD_TEXT, HASHED("client"), OUTPUT("client_id", TEXT, "client id",
+        "`null` stands for the user's and host's clients that are not counted separately")},
+    {1, AT(user), FIELD_NAME, HASHED("user"), OUTPUT("user", TEXT, "user", "The client's user")},
+    {2, AT(host), FIELD_NAME, HASHED("host"), OUTPUT("host", TEXT, "host", "Its host")},
+    {5, AT(kind), FIELD_BOUNDED, .max = CLIENT_KINDS - 1, .get = get_kind,
+        OUTPUT("kind", TEXT, "kind", "`app`, `console` or `broker`")},
+    {4, AT(software), FIELD_TEXT, HASHED("library"), OUTPUT("library", TEXT, "library",
+        "The library's name and version, as the client states them")},
+    {0, AT(group), FIELD_TEXT,
+        JSON("group", TEXT, "The group, only for a member that is listed in place of a client")},
+    {6, AT(is_truncated), FIELD_FLAG,
+        JSON("truncated", FLAG, "The user or the client id was cut to 255 bytes")},
+    {DERIVED(get_flooding),
+        JSON("flooding", FLAG, "The client [floods](guide.md#clients) a broker")},
+    {7, AT(connections), FIELD_NUMBER,
+        OUTPUT("connections", COUNT, "conns", "Open connections to all brokers")},
+    {8, AT(active_ms), FIELD_TIME, JSON("active_ms", TIME_OR_0, "The last activity")},
+    {12, AT(rates), FIELD_STRUCT, .of = &rate_fields, JSON("per_second", OBJECT, "Its rates")},
+    {13, ARRAY(totals), FIELD_NUMBER, .get = list_totals,
+        JSON("totals", MAP, "The same measures since each broker began to count the client")},
+    {DERIVED(get_last_error), .of = &client_fields,
+        JSON("last_error", SECTION, "The latest error, or `null`")},
+    {9, AT(error), FIELD_TEXT, PUBLIC, JSON("last_error.error", TEXT, "Kafka's error name")},
+    {10, AT(error_api), FIELD_NAME, PUBLIC, JSON("last_error.api", TEXT, "The request's API")},
+    {11, AT(error_ms), FIELD_TIME, JSON("last_error.at_ms", TIME, "The error's time")},
+    {DERIVED(get_reported), .of = &client_fields, JSON("reported", SECTION,
+        "`null`, or what the client has [measured "
+        "itself](../../broker/docs/monitoring.md#client-telemetry)")},
+    {16, AT(reported_ms), FIELD_TIME, JSON("reported.at_ms", TIME, "The report's time")},
+    {MEMBER(reported_milli[CLIENT_REPORTED_LATENCY_AVG_MS]),
+        OUTPUT("reported.latency_avg_ms", MILLI, "latency ms", "Mean request latency")},
+    {MEMBER(reported_milli[CLIENT_REPORTED_LATENCY_MAX_MS]),
+        JSON("reported.latency_max_ms", MILLI, "Largest request latency")},
+    {MEMBER(reported_milli[CLIENT_REPORTED_RETRY_RATE]),
+        OUTPUT("reported.retries_per_second", MILLI, "retry/s", "Retried sends")},
+    {MEMBER(reported_milli[CLIENT_REPORTED_ERROR_RATE]),
+        JSON("reported.errors_per_second", MILLI, "Failed sends")},
+    {14, LIST(partitions, partition_count), .of = &client_partition_fields,
+        JSON("partitions", LIST, "Its traffic by partition")},
+    {15, ARRAY(reported_milli), FIELD_NUMBER},
+    {0, AT(key), FIELD_TEXT},
+);
+#undef OWNER
+
+#define OWNER struct client_flood
+static struct field_table flood_fields = TABLE(
+    {1, AT(broker), FIELD_NUMBER},
+    {2, AT(user), FIELD_NAME, HASHED("user")},
+    {3, AT(host), FIELD_NAME, HASHED("host")},
+    {4, AT(client_id), FIELD_TEXT, HASHED("client")},
+    {5, AT(measure), FIELD_BOUNDED, .max = CLIENT_BYTES_OUT},
+    {6, AT(rate_milli), FIELD_NUMBER},
+    {7, AT(percent), FIELD_BOUNDED, .max = 100},
+);
+#undef OWNER
+
+#define OWNER struct model_clients
+struct field_table client_list_fields = TABLE(
+    {1, LIST(items, count), .of = &client_fields},
+    {2, AT(brokers), FIELD_BOUNDED, .max = INT32_MAX},
+    {3, AT(denied), FIELD_FLAG},
+    {4, AT(omitted), FIELD_STRUCT, .of = &rate_fields},
+    {5, AT(omitted_count), FIELD_NUMBER},
+    {6, LIST(floods, flood_count), .of = &flood_fields},
+);
+#undef OWNER
+/* clang-format on */

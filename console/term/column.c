@@ -1,0 +1,149 @@
+/* Fills the cells of a column from its field. */
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "console/model/broker_status.h"
+#include "console/model/security.h"
+#include "console/model/time_format.h"
+#include "console/term/table.h"
+
+struct column column_bind(struct column column)
+{
+    if (column.key == NULL) {
+        return column;
+    }
+    const char *dot = strchr(column.key, '.');
+    if (dot == NULL) {
+        column.field = field_find(column.of, column.key);
+    } else {
+        char outer_key[TEXT_MAX] = "";
+        text_add(outer_key, "%.*s", (int)(dot - column.key), column.key);
+        column.outer = field_find(column.of, outer_key);
+        column.field =
+            field_find(column.outer->of, column.outer->unit == UNIT_SECTION ? column.key : dot + 1);
+    }
+    column.title = column.title != NULL ? column.title : column.field->heading;
+    ASSERT(column.title != NULL);
+    return column;
+}
+
+static struct field_value read_field(const struct column *column, struct field_source at)
+{
+    if (column->outer != NULL) {
+        struct field_value object = field_read(column->outer, &at);
+        if (!model_known(object.number)) {
+            return object;
+        }
+        at.parent = at.item;
+        at.item = object.items;
+    }
+    return field_read(column->field, &at);
+}
+
+void column_fill(const struct column *column, const struct model *m, const struct row *row,
+                 struct cell *c)
+{
+    if (column->field != NULL) {
+        struct arena arena = {0};
+        const void *item = column->item != NULL ? column->item(row) : row->item;
+        struct field_source at = {m, row->owner, item, &arena};
+        cell_value(c, column->field->unit, read_field(column, at));
+        arena_free(&arena);
+    }
+    if (column->value != NULL) {
+        column->value(row, c);
+    }
+}
+
+/* Shows a list as "1,2", and a map as "cleanup.policy=compact, retention.ms=3600000". */
+static void show_entries(struct cell *c, bool is_map, struct field_value value)
+{
+    char number[TEXT_MAX];
+    if (!model_known(value.number) || (value.number == 0 && !is_map)) {
+        cell_text(c, value.number == 0 ? glyph(GLYPH_NONE) : NULL);
+        c->style = STYLE_DIM;
+        return;
+    }
+    for (int64_t i = 0; i < value.number; i++) {
+        const struct field_entry *e = &value.entries[i];
+        const char *text = e->text != NULL          ? e->text
+                           : model_known(e->number) ? text_number(e->number, number)
+                                                    : "";
+        if (is_map) {
+            text_add(c->text, "%s%s=%s", i == 0 ? "" : ", ", e->name, text);
+        } else {
+            text_add(c->text, "%s%s", i == 0 ? "" : ",", text);
+        }
+    }
+    c->number = value.number;
+    c->numeric = is_map;
+}
+
+static void show_number(struct cell *c, enum field_unit unit, int64_t number)
+{
+    bool is_known = model_known(number);
+    switch (unit) {
+    case UNIT_FLAG:
+        cell_text(c, !is_known ? NULL : number != 0 ? "yes" : "no");
+        break;
+    case UNIT_ID:
+    case UNIT_BROKER:
+        cell_id(c, number);
+        break;
+    case UNIT_BYTES:
+        cell_size(c, number);
+        break;
+    case UNIT_BYTE_RATE:
+    case UNIT_MILLI_BYTE_RATE:
+        cell_size(c, is_known && unit == UNIT_MILLI_BYTE_RATE ? number / 1000 : number);
+        text_add(c->text, "%s", is_known ? "/s" : "");
+        c->style = unit == UNIT_MILLI_BYTE_RATE && number == 0 ? STYLE_DIM : c->style;
+        break;
+    case UNIT_RECORD_RATE:
+    case UNIT_MILLI:
+        cell_rate(c, number);
+        break;
+    case UNIT_MICROSECONDS:
+        cell_rate(c, number); /* CSV output is in milliseconds. */
+        broker_latency_text(number, c->text);
+        break;
+    case UNIT_DURATION:
+        cell_number(c, number);
+        if (is_known) {
+            text_age(number, c->text);
+        }
+        break;
+    case UNIT_ESTIMATE:
+        cell_estimate(c, number);
+        break;
+    case UNIT_TIME:
+    case UNIT_TIME_OR_0:
+        c->number = number;
+        time_format_utc(number, c->text);
+        c->text[strlen("YYYY-MM-DD hh:mm")] = '\0';
+        break;
+    default:
+        cell_number(c, number);
+    }
+}
+
+void cell_value(struct cell *c, enum field_unit unit, struct field_value value)
+{
+    if (unit == UNIT_TEXT_OR_NONE && value.text == NULL) {
+        cell_text(c, glyph(GLYPH_NONE));
+    } else if (unit == UNIT_PRINCIPAL && value.text != NULL) {
+        cell_text(c, security_user_name(value.text));
+    } else if (unit < UNIT_FLAG) {
+        cell_text(c, value.text);
+    } else if (unit == UNIT_VALUES || unit == UNIT_MAP) {
+        show_entries(c, unit == UNIT_MAP, value);
+    } else {
+        show_number(c, unit, value.number);
+    }
+    if (model_known(value.number) && (value.is_lower_bound || value.is_estimate)) {
+        char text[TEXT_MAX] = "";
+        text_add(text, "%s%s", value.is_lower_bound ? ">=" : "~", c->text);
+        memcpy(c->text, text, sizeof text);
+        c->plain = c->plain && !value.is_lower_bound;
+    }
+}
