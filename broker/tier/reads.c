@@ -65,7 +65,6 @@ struct remote_range tiered_partition_range(const struct tiered_partition *partit
     return (struct remote_range){.log = partition->remote,
                                  .lineage = tier_lineage(partition),
                                  .end_offset = log_local_start(log),
-                                 .waits_at_gap = !partition->start.has_checked_segments ||
-                                                 log_is_restoring_first_segments(log),
+                                 .waits_at_gap = start_recovery_is_pending(partition),
                                  .max_message_bytes = log_configuration(log)->max_message_bytes};
 }

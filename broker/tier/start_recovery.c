@@ -68,6 +68,12 @@ static bool check_first_segments(struct tiered_partition *partition)
            log_restore_first_segments(log, offset);
 }
 
+bool start_recovery_is_pending(const struct tiered_partition *partition)
+{
+    return !partition->start.has_checked_segments ||
+           log_is_restoring_first_segments(partition->log);
+}
+
 void start_recovery_review(struct tiered_partition *partition)
 {
     struct start_recovery *state = &partition->start;

@@ -421,6 +421,8 @@ void tier_recover_epochs(struct tiered_partition *partition);
 /* Starts restoring the first segments or the first producer snapshot of a synced replica, if they
  * are lost. */
 void start_recovery_review(struct tiered_partition *partition);
+/* Returns true until the replica's lost first segments, if any, are listed as damage. */
+bool start_recovery_is_pending(const struct tiered_partition *partition);
 
 /* image_sync.c */
 void image_sync_wait(struct tier *tier, struct image_wait *wait);

@@ -1,5 +1,6 @@
 /* Damage to the objects and the local files of a tiered log. The expected results are the promises
  * of broker/docs/tiered-storage.md; Kafka neither checks nor repairs remote segments. */
+#include "broker/log/files/arbiter.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
@@ -585,6 +586,22 @@ static void reads_wait_until_lost_first_segments_are_noticed(void **state)
     }
 }
 
+/* The claim is that of a move between log directories, which delays the repair. */
+static void local_retention_waits_until_lost_first_segments_are_noticed(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_lost_start(0);
+    int32_t leader = brokers_leader(t, "t");
+    struct log_claim move = {0};
+    arbiter_claim(log_of(t, leader), &move, ACCESS_MOVE, NULL);
+    tiered_set_outage(t, false);
+    tiered_await_objects(t, OBJECTS);
+    brokers_run(t, 1500);
+    arbiter_release(log_of(t, leader), &move);
+    assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS);
+    three_brokers_free(t);
+}
+
 static void a_partly_repaired_first_segment_stays_listed(void **state)
 {
     (void)state;
@@ -641,6 +658,7 @@ int main(void)
         cmocka_unit_test(without_a_manifest_only_transactions_are_unreadable),
         cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),
         cmocka_unit_test(reads_wait_until_lost_first_segments_are_noticed),
+        cmocka_unit_test(local_retention_waits_until_lost_first_segments_are_noticed),
         cmocka_unit_test(a_partly_repaired_first_segment_stays_listed),
         cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
     };

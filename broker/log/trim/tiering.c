@@ -32,6 +32,11 @@ const struct epochs *log_leader_epochs(const struct log *log)
     return &log->epochs;
 }
 
+bool log_disk_is_full(const struct log *log)
+{
+    return log_dir_full(log->dir);
+}
+
 bool log_prepend_epoch(struct log *log, int32_t epoch, int64_t start_offset)
 {
     if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
