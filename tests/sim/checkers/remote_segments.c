@@ -40,6 +40,7 @@ struct remote_history {
     struct known_segment *segments;
     size_t count;
     size_t capacity;
+    int64_t disturbed_us; /* The last time at which faults were active, or a broker was down. */
 };
 
 struct remote_history *remote_history_new(void)
@@ -383,7 +384,7 @@ static void check_coverage(void *ctx, struct replica *replica)
     int64_t offset = remote_history_missing_offset(run, replica);
     if (offset >= 0 && log_epoch_at(log, offset) < 0 &&
         (run->fault_kinds & (1U << FAULT_DERIVED_FILE)) &&
-        (!run->recovering || sim_now_us(run->sim) - run->flips_ended_us < EPOCH_RECOVERY_US)) {
+        sim_now_us(run->sim) - run->tiering->remote->disturbed_us < EPOCH_RECOVERY_US) {
         return; /* The replica has yet to recover its lost leader epochs from the remote metadata.
                  */
     }
@@ -528,7 +529,12 @@ enum remote_loss remote_history_loss(struct simulation *run, const char *key)
 
 void remote_history_check(struct simulation *run)
 {
-    const struct remote_history *history = run->tiering->remote;
+    struct remote_history *history = run->tiering->remote;
+    for (int i = 0; i < run->broker_count; i++) {
+        if (!run->recovering || !run->servers[i].ready) {
+            history->disturbed_us = sim_now_us(run->sim);
+        }
+    }
     if (!is_up_to_date(run)) {
         return;
     }
