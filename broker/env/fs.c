@@ -73,6 +73,12 @@ enum err env_fs_modified(struct env_fs *fs, struct env_file *file, int64_t *wall
     return fs->ops->modified(fs, file, wall_ms, text);
 }
 
+enum err env_fs_relink(struct env_fs *fs, struct env_file *file, bool *was_removed,
+                       struct err_text *text)
+{
+    return fs->ops->relink(fs, file, was_removed, text);
+}
+
 enum err env_fs_rename(struct env_fs *fs, const char *from, const char *to, struct err_text *text)
 {
     disk_stall_note_operation(fs, DISK_RENAME);

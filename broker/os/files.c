@@ -12,10 +12,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
@@ -108,10 +111,12 @@ static void close_done(struct env_job *job)
     mem_free(f);
 }
 
+/* Since Linux 6.13, asking for the timestamps would make the next write update the inode. */
 static bool is_deleted(const struct os_file *f)
 {
-    struct stat st;
-    return fstat(f->fd, &st) == 0 && st.st_nlink == 0;
+    struct statx st;
+    return statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &st) == 0 &&
+           (st.stx_mask & STATX_NLINK) != 0 && st.stx_nlink == 0;
 }
 
 static void file_close(struct env_file *file)
@@ -399,6 +404,40 @@ static enum err fs_rename(struct env_fs *fs, const char *from, const char *to,
     return ERR_NONE;
 }
 
+/* Linux cannot give a removed file a name again, so its content is copied. */
+static enum err fs_relink(struct env_fs *fs, struct env_file *file, bool *was_removed,
+                          struct err_text *text)
+{
+    const struct os_file *f = os_file(file);
+    if (!is_deleted(f)) {
+        return ERR_NONE;
+    }
+    char path[PATH_MAX];
+    struct env_file *copy = NULL;
+    snprintf(path, sizeof path, "%s.tmp", f->path);
+    enum err e =
+        env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &copy, text);
+    struct os_page_loads *loads = os_page_load_assume(file);
+    off_t at = 0;
+    for (ssize_t n = -1; e == ERR_NONE && n != 0;) {
+        n = sendfile(os_file_fd(copy), f->fd, &at, INT_MAX);
+        e = n >= 0 || errno == EINTR ? ERR_NONE : errno_error(text, "restore", f->path);
+    }
+    os_page_load_end(loads);
+    e = e == ERR_NONE ? env_fs_sync_data(fs, copy, text) : e;
+    e = e == ERR_NONE ? fs_rename(fs, path, f->path, text) : e;
+    if (e != ERR_NONE) {
+        (void)unlink(path);
+    }
+    e = e == ERR_NONE ? env_fs_sync_dir(fs, dirname(path), text) : e;
+    if (e == ERR_NONE && dup3(os_file_fd(copy), f->fd, O_CLOEXEC) < 0) {
+        e = errno_error(text, "reopen", f->path);
+    }
+    env_file_unref(copy);
+    *was_removed = e == ERR_NONE;
+    return e;
+}
+
 static enum err fs_unlink(struct env_fs *fs, const char *path, struct err_text *text)
 {
     (void)fs;
@@ -546,6 +585,7 @@ const struct env_fs_ops os_fs_ops = {
     .truncate = fs_truncate,
     .size = fs_size,
     .modified = fs_modified,
+    .relink = fs_relink,
     .rename = fs_rename,
     .unlink = fs_unlink,
     .mkdir = fs_mkdir,

@@ -537,6 +537,7 @@ void sim_disk_remove(struct sim_node *node, const char *path)
     struct sim_inode *dir = sim_disk_parent(&node->disk, path, name, sizeof name);
     struct sim_inode *inode = dir != NULL ? sim_dir_find(&dir->now, name) : NULL;
     if (inode != NULL) {
+        inode->is_removed = true;
         sim_disk_move(&node->disk, dir, name, NULL, NULL, inode);
         sim_disk_sync_dir(&node->disk, dir);
     }

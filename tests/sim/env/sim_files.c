@@ -379,6 +379,28 @@ static enum err fs_modified(struct env_fs *fs, struct env_file *base, int64_t *w
     return ERR_NONE;
 }
 
+static enum err fs_relink(struct env_fs *fs, struct env_file *base, bool *was_removed,
+                          struct err_text *text)
+{
+    const struct sim_file *file = file_of(base);
+    struct sim_inode *inode = inode_of(fs, file);
+    enum err e = inode->is_removed ? sim_sync_data(fs, base, text) : ERR_NONE;
+    if (!inode->is_removed || e != ERR_NONE) {
+        return e;
+    }
+    char name[256];
+    struct sim_inode *dir = sim_disk_parent(disk_of(fs), file->path, name, sizeof name);
+    if (dir == NULL) {
+        err_set(text, "the directory of %s has been removed", file->path);
+        return ERR_NOT_FOUND;
+    }
+    sim_disk_move(disk_of(fs), NULL, NULL, dir, name, inode);
+    sim_disk_sync_dir(disk_of(fs), dir);
+    inode->is_removed = false;
+    *was_removed = true;
+    return ERR_NONE;
+}
+
 static enum err fs_rename(struct env_fs *fs, const char *from, const char *to,
                           struct err_text *text)
 {
@@ -440,6 +462,7 @@ static enum err remove_entry(struct env_fs *fs, enum sim_op op, const char *path
     if (!is_empty(inode)) {
         return fail(op, path, ENOTEMPTY, text);
     }
+    inode->is_removed = true;
     sim_disk_move(disk, dir, name, NULL, NULL, inode);
     return ERR_NONE;
 }
@@ -558,6 +581,7 @@ const struct env_fs_ops sim_fs_ops = {
     .truncate = fs_truncate,
     .size = fs_size,
     .modified = fs_modified,
+    .relink = fs_relink,
     .rename = fs_rename,
     .unlink = fs_unlink,
     .mkdir = fs_mkdir,

@@ -91,6 +91,7 @@ struct sim_inode {
     int64_t loaded_ms;   /* The node's time when it last read evicted bytes of the file. */
     int64_t unreadable_at;
     int64_t unreadable_end;  /* 0 if the whole file is readable. */
+    bool is_removed;         /* The file has lost its name. */
     bool in_syncfs;          /* The syncfs call in progress covers this inode. */
     bool has_atomic_sectors; /* A power failure tears no write that fits in a sector. */
     bool dropped; /* A write-back failed, so some cached data will never reach the disk. */
