@@ -280,6 +280,26 @@ static const struct fetch_response_partition *find_partition(const struct fetch_
                : NULL;
 }
 
+/* Returns the size of the leading batches that may belong to this log. Above its high watermark, a
+ * follower may have the records of a failed leader epoch, which it has yet to truncate (KIP-279).
+ */
+static size_t size_before_divergence(const struct repair *repair,
+                                     const struct fetch_response_partition *part)
+{
+    size_t size = (size_t)part->records.size;
+    struct batch batch;
+    for (size_t at = 0; batch_parse(part->records.data + at, size - at, &batch, NULL) == ERR_NONE;
+         at += batch.size) {
+        if (repair->call.broker_id != repair->replica->leader_id &&
+            batch.base_offset >= part->high_watermark &&
+            log_damage_refutes_epoch(repair->replica->log, batch.base_offset,
+                                     batch.partition_leader_epoch)) {
+            return at;
+        }
+    }
+    return size;
+}
+
 static void on_response(struct rpc_call *call, const struct client_result *result)
 {
     struct repair *repair = CONTAINER_OF(call, struct repair, call);
@@ -304,7 +324,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
             repair->unanswered = true; /* Its batches may fit once it has compacted them. */
             repair->has_outdated_source = true;
             log_repair_exactly(repair->replica->log, repair->offset, part->records.data,
-                               (size_t)part->records.size, on_repaired, repair);
+                               size_before_divergence(repair, part), on_repaired, repair);
             return;
         }
         if (is_behind &&
@@ -316,7 +336,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
                     "deleted records");
     } else if (part->error_code == KAFKA_NONE && part->records.size > 0) {
         log_repair(repair->replica->log, repair->offset, part->records.data,
-                   (size_t)part->records.size, on_repaired, repair);
+                   size_before_divergence(repair, part), on_repaired, repair);
         return;
     } else if (part->error_code == KAFKA_CORRUPT_MESSAGE ||
                part->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {

@@ -113,6 +113,8 @@ static enum err write_batches(struct segment_write *write, struct env_fs *fs, st
         }
         e = env_fs_write(fs, write->file, iov, count, position, text);
     }
+    /* Records in a removed file would be acknowledged, and would vanish with the process. */
+    e = e == ERR_NONE ? env_fs_relink(fs, write->file, &write->was_relinked, text) : e;
     if (e == ERR_NO_SPACE) {
         /* Leave the space of the partial write to the metadata log. An error is harmless, because
          * the retry overwrites the same bytes. */
@@ -181,6 +183,12 @@ static void advance_log_end(struct log *log, const struct segment_write *write)
 bool segment_write_finish(struct log *log, struct sync_item *item, bool synced)
 {
     struct segment_write *write = &item->write;
+    if (write->was_relinked) {
+        log_report(log, LOGGER_WARN,
+                   "restored %s/%020lld.log, which another program removed while it was open; use "
+                   "retention or DeleteRecords to remove records",
+                   log->path, (long long)write->base_offset);
+    }
     struct segment *segment = write->segment;
     log_activate(log)->writer.busy = false;
     file_cache_unreserve(log);

@@ -19,6 +19,7 @@ struct segment_write {
     int64_t bytes;
     int64_t preallocate_bytes; /* counted from `position`; usually 0 */
     int64_t end_offset;
+    bool was_relinked; /* The job has restored a file that another program removed. */
     bool has_gaps;
     bool create;
     bool succeeded;

@@ -101,6 +101,9 @@ bool load_has_lost_tail(const struct load *load, size_t i);
  * itself, and has to be loaded again. */
 enum err load_replace_missing_start(struct load *load, struct env_fs *fs);
 enum err load_replace_missing_after(struct load *load, struct env_fs *fs, size_t i);
+/* Makes the load replay the producer state across `offset`, where segments may be missing together
+ * with their .txnindex files. */
+enum err load_remove_snapshots_above(struct load *load, struct env_fs *fs, int64_t offset);
 /* Removes the indexes that have no segment, so that a later gap is not taken for a lost segment. */
 enum err load_remove_orphaned_indexes(struct load *load, struct env_fs *fs);
 /* Removes the indexes that a crash has left of deleted segments before the first one. */

@@ -6,19 +6,22 @@
 
 #include "broker/log/lifecycle/load.h"
 
-/* The transactions of the lost records may be missing from the .txnindex files, so the producer
- * state is replayed from here. */
+enum err load_remove_snapshots_above(struct load *load, struct env_fs *fs, int64_t offset)
+{
+    while (load->snapshot_count > 0 && load->snapshots[load->snapshot_count - 1] > offset) {
+        load->snapshot_count--;
+    }
+    return producers_remove_snapshots_above(fs, load->task.path, offset, &load->task.text);
+}
+
 static enum err write_placeholder(struct load *load, struct env_fs *fs, int64_t base)
 {
     static const uint8_t zeros[BATCH_HEADER_BYTES];
     char *path = segment_path(load->task.path, base, ".log");
-    enum err e = producers_remove_snapshots_above(fs, load->task.path, base, &load->task.text);
+    enum err e = load_remove_snapshots_above(load, fs, base);
     e = e == ERR_NONE ? segment_remove_indexes(fs, load->task.path, base, &load->task.text) : e;
     e = e == ERR_NONE ? file_put(fs, path, zeros, sizeof zeros, true, &load->task.text) : e;
     mem_free(path);
-    while (load->snapshot_count > 0 && load->snapshots[load->snapshot_count - 1] > base) {
-        load->snapshot_count--;
-    }
     return e == ERR_NONE ? env_fs_sync_dir(fs, load->task.path, &load->task.text) : e;
 }
 

@@ -65,6 +65,7 @@ struct recovery_scan {
     bool rebuilds_epochs; /* If false, only the indexes are missing. */
     bool read_failed;
     bool found_torn_write; /* The last damaged range ends with one. */
+    bool may_hide_segments;
 };
 
 static void on_batch(void *ctx, const struct batch *batch)
@@ -73,6 +74,25 @@ static void on_batch(void *ctx, const struct batch *batch)
     if (scan->rebuilds_epochs) {
         epochs_assign(&scan->load->epochs, batch->partition_leader_epoch, batch->base_offset);
     }
+}
+
+/* Reads the header of a range that consists of one batch. */
+static bool peek_damaged_batch(struct segment_checker *checker, struct batch *batch)
+{
+    int64_t at = checker->scan.at;
+    checker->scan.at = checker->damage.position;
+    bool found = checker->damage.single_batch && segment_checker_peek(checker, batch);
+    checker->scan.at = at;
+    return found;
+}
+
+/* Damage at the end of a file extends to the next file, across any that are missing. */
+static bool may_hide_segments(struct segment_checker *checker)
+{
+    struct batch own;
+    return checker->scan.at >= checker->scan.size &&
+           !(peek_damaged_batch(checker, &own) &&
+             batch_next_offset(&own) == checker->damage.next_offset);
 }
 
 /* Keeps the leader epochs that begin inside the damaged range, as far as they are known. Otherwise
@@ -97,15 +117,15 @@ static void assign_damaged_epochs(struct load *load, struct segment_checker *che
     }
     /* If only the checksummed bytes of one batch are wrong, its own epoch is right. */
     struct batch own;
-    int64_t at = checker->scan.at;
-    checker->scan.at = damage->position;
-    if (damage->single_batch && !damage->header_only && segment_checker_peek(checker, &own) &&
+    if (!damage->header_only && peek_damaged_batch(checker, &own) &&
         own.base_offset == damage->first_offset &&
         own.partition_leader_epoch > epochs_last(&load->epochs) &&
         (load->epoch_limit == 0 || own.partition_leader_epoch < load->epoch_limit)) {
         epochs_assign(&load->epochs, own.partition_leader_epoch, own.base_offset);
     }
-    checker->scan.at = at;
+    load->damage.may_lack_epochs |=
+        load->saved_epochs.count == 0 ||
+        (damage->next_offset > load->saved_epochs_end && !next_confirms_file);
 }
 
 /* Returns true if the range continues into a torn write, which no replica may be able to repair. */
@@ -147,6 +167,8 @@ static bool on_damage(void *ctx, struct segment_checker *checker, const struct e
     if (scan->rebuilds_epochs) {
         assign_damaged_epochs(load, checker);
     }
+    scan->may_hide_segments =
+        damage->next_offset > load->start_offset && may_hide_segments(checker);
     damage_findings_add(&load->damage, checker->context.base_offset, damage, cause);
     return true;
 }
@@ -157,7 +179,7 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
                               bool *intact)
 {
     struct err_text reason = {{0}};
-    struct recovery_scan scan = {load, rebuild_epochs, false, false};
+    struct recovery_scan scan = {.load = load, .rebuilds_epochs = rebuild_epochs};
     struct segment_scan_options options = {.context =
                                                load_segment_context(load, summary->base_offset),
                                            .index_interval_bytes = load->index_interval_bytes,
@@ -190,7 +212,9 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
         return ERR_NONE;
     }
     load->task.text = e == ERR_NONE ? load->task.text : reason;
-    return e;
+    return e == ERR_NONE && scan.may_hide_segments
+               ? load_remove_snapshots_above(load, fs, summary->base_offset)
+               : e;
 }
 
 /* Rewrites the file in place. After a failed writeback the kernel marks the pages clean, so a sync

@@ -46,6 +46,8 @@ const struct log_damage *log_damage_from(const struct log *log, int64_t offset);
 /* Returns true if the leader epoch that seems to end at `end_offset` may end earlier, because the
  * epochs were rebuilt while the batches before that offset were damaged. */
 bool log_damage_hides_epochs(const struct log *log, int64_t end_offset);
+/* Returns true if the log has confirmed that the damaged `offset` has an epoch below `epoch`. */
+bool log_damage_refutes_epoch(const struct log *log, int64_t offset, int32_t epoch);
 /* Sets the state of the range that contains `offset`, if there is one. */
 void log_damage_set_state(struct log *log, int64_t offset, enum log_damage_state state);
 

@@ -87,6 +87,12 @@ bool log_damage_hides_epochs(const struct log *log, int64_t end_offset)
     return entry != NULL && entry->unindexed;
 }
 
+bool log_damage_refutes_epoch(const struct log *log, int64_t offset, int32_t epoch)
+{
+    int32_t cached = epochs_at(&log->epochs, offset);
+    return log->damage != NULL && !log->damage->may_lack_epochs && cached >= 0 && epoch > cached;
+}
+
 struct log_damage_stats log_dir_damage_stats(const struct log_dir *dir)
 {
     return dir->damage_stats;
@@ -352,6 +358,7 @@ void damage_list_adopt(struct log *log, const struct damage_findings *findings)
              k < log_damage_count(log) && log_damage_at(log, k)->first_offset < found->next_offset;
              k++) {
             log->damage->entries[k].unindexed = true;
+            log->damage->may_lack_epochs |= findings->may_lack_epochs;
         }
     }
     const struct producers_damage *replayed = &log->producers->damage;

@@ -24,6 +24,7 @@ struct damage_findings {
     size_t count;
     size_t capacity;
     struct err_text *cause; /* what is wrong with the first range; NULL if there is none */
+    bool may_lack_epochs;   /* Recovery could not confirm the leader epochs of some range. */
 };
 
 /* A log allocates this when it first needs it. */
@@ -32,6 +33,7 @@ struct damage_list {
     struct damage_entry *entries; /* sorted by offset, without overlaps */
     size_t count;
     size_t capacity;
+    bool may_lack_epochs;   /* as in struct damage_findings */
     int64_t *check_offsets; /* an offset in each segment that is waiting for a check */
     size_t check_count;
     size_t check_capacity;

@@ -890,7 +890,7 @@ static void test_first_segment_and_epochs_are_missing(void **state)
     fixture_free(fx);
 }
 
-/* The log's descriptor is the last copy of a removed file, and the log still appends through it. */
+/* The log's descriptor is the last copy of a removed file. */
 static void test_open_segment_is_removed(void **state)
 {
     (void)state;
@@ -905,7 +905,6 @@ static void test_open_segment_is_removed(void **state)
         sim_disk_remove(fx->node, segment_of_batch(BATCHES).text);
         log_check_segment(fx->log, BATCHES * RECORDS);
         assert_true(fixture_run(fx, 100));
-        commit_batches(fx, 1);
         if (has_flip) {
             assert_int_equal(repair_with(fx, BATCHES + 1, BATCHES + 2), ERR_BUSY);
             assert_int_equal(repair_with(fx, BATCHES + 1, BATCHES + 2), ERR_NONE);
@@ -1041,6 +1040,50 @@ static void test_torn_write_lacks_one_bit(void **state)
     fixture_free(fx);
 }
 
+static void test_append_restores_removed_segment(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    commit_batches(fx, 2);
+    sim_disk_remove(fx->node, segment_of_batch(BATCHES).text);
+    commit_batches(fx, 1);
+    stop(fx, CRASH);
+    start(fx, CRASH);
+    check_restored(fx);
+}
+
+/* The cut segment's damage extends across the next one, whose .txnindex is gone too. */
+static void test_cut_segment_hides_missing_one(void **state)
+{
+    (void)state;
+    static const char *const suffixes[] = {".log", ".txnindex", ".txnsum"};
+    struct log_fixture *fx = fixture_new(1);
+    struct bytes contents[2] = {0};
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    for (int64_t i = 0; i < 2; i++) {
+        assert_int_equal(txn_append(fx->log, 7, i ? TXN_ABORT : TXN_DATA, env_wall_ms(fx->env)),
+                         ERR_NONE);
+        log_roll(fx->log);
+        assert_true(fixture_run(fx, 1000));
+        assert_true(sim_disk_get(fx->node, file_of(i, ".log").text, &contents[i]));
+    }
+    stop(fx, CLEAN_RESTART);
+    sim_disk_put(fx->node, file_of(0, ".log").text, contents[0].data, 30);
+    for (size_t i = 0; i < 3; i++) {
+        sim_disk_remove(fx->node, file_of(1, suffixes[i]).text);
+    }
+    start(fx, CLEAN_RESTART);
+    for (int64_t i = 0; i < 2; i++) {
+        log_repair(fx->log, i, contents[i].data, contents[i].size, on_repaired, fx);
+        assert_int_equal(await_repair(fx), ERR_NONE);
+        bytes_free(&contents[i]);
+    }
+    assert_true(fixture_run(fx, 2000));
+    assert_int_equal(log_each_aborted_txn(fx->log, 0, 2, NULL, NULL), 1);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1079,6 +1122,8 @@ int main(void)
         cmocka_unit_test(test_commit_point_survives_crash_during_truncation),
         cmocka_unit_test(test_topic_id_and_its_copy_are_damaged),
         cmocka_unit_test(test_torn_write_lacks_one_bit),
+        cmocka_unit_test(test_append_restores_removed_segment),
+        cmocka_unit_test(test_cut_segment_hides_missing_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 /* Leader recovery, and the follower's refusal to truncate committed records. The test acts as the
  * controller and as brokers 2 and 3. */
+#include "broker/log/repair/damage_list.h"
 #include "broker/log/log_internal.h"
 #include "broker/replica/log_position.h"
 #include "broker/replica/statistics.h"
@@ -379,6 +380,33 @@ static void test_repair_asks_each_replica_although_their_order_changes(void **st
     fixture_free(s.f);
 }
 
+/* Epoch 1 never committed a record, and broker 2 has not truncated its batch yet (KIP-279). */
+static void test_repair_rejects_diverged_follower(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin(&s, LOCAL_END, 2);
+    struct log *log = replica_log(s.replica);
+    log_begin_epoch(log, 2);
+    char *path = segment_path(log->path, 0, ".log");
+    assert_true(sim_disk_flip_bit(s.f->node, path, log_bytes(log) - 2, 3, true));
+    mem_free(path);
+    log_check_segment(log, 0);
+    fixture_run(s.f, 100);
+    damage_list_find(log, LOCAL_END - 1)->unindexed = true; /* as if recovery had found it */
+    for (int32_t broker = 2; broker <= 3; broker++) {
+        struct buf *batch = fixture_batch(-1, -1, "a value");
+        batch_set_base_offset(batch->data, LOCAL_END - 1);
+        batch_set_leader_epoch(batch->data, broker == 2);
+        respond_to_fetch(&s, broker,
+                         &(struct fetch_response_partition){
+                             .records = {.data = batch->data, .size = (int32_t)batch->size}});
+        buf_unref(batch);
+        assert_int_equal(log_damage_count(log), broker == 2);
+    }
+    fixture_free(s.f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -394,6 +422,7 @@ int main(void)
         cmocka_unit_test(test_follower_keeps_committed_records),
         cmocka_unit_test(test_follower_truncates_after_an_unclean_election),
         cmocka_unit_test(test_restarted_follower_sets_its_records_aside),
+        cmocka_unit_test(test_repair_rejects_diverged_follower),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
