@@ -264,7 +264,11 @@ static void check_late_replicas(struct loss_checker *self)
         }
         const struct replica *leader =
             find_online(&run->servers[replica->leader_id - 1], self->topic, self->partition);
-        if (leader != NULL && epoch_of_missing(self, leader) != self->missing_epochs[i] &&
+        /* A new copy of a compacted log has no epoch for the offsets before its first batch. */
+        bool is_compacted = leader != NULL && leader->epoch_start > self->missing_offset &&
+                            epoch_of_missing(self, leader) < 0;
+        if (leader != NULL && !is_compacted &&
+            epoch_of_missing(self, leader) != self->missing_epochs[i] &&
             replica_statistics(replica).conflict_offset < 0) {
             err_set(&self->objection, "server %d reports no conflict", i + 1);
         }
