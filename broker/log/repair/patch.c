@@ -145,6 +145,7 @@ enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
     const struct log_damage *range = &entry->range;
     struct env_file *file = open_file != NULL ? env_file_ref(open_file) : NULL;
     patch->first_offset = range->first_offset;
+    patch->next_offset = range->first_offset;
     if (file == NULL && segment_open_file(fs, log_path, range->segment_base_offset, ".log",
                                           ENV_OPEN_READ, &file, text) != ERR_NONE) {
         return ERR_CORRUPT;
@@ -167,9 +168,13 @@ enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
     if (entry->header_only) {
         add_restored_batch(patch, entry, &checker);
     }
+    /* The offsets after the file's last batch were either compacted or cut off. */
+    int64_t continuation = gap_reader_skip(&checker.gaps, patch->next_offset);
+    bool is_cut = range->position + range->size == reader->size &&
+                  (continuation >= 0 ? continuation < range->next_offset : context.is_uncompacted);
     segment_checker_free(&checker);
     env_file_unref(file);
-    if ((int64_t)patch->batches.size == range->size) {
+    if ((int64_t)patch->batches.size == range->size && !is_cut) {
         patch->next_offset = range->next_offset;
     }
     return patch->batches.size > 0 ? ERR_NONE : ERR_CORRUPT;

@@ -1084,6 +1084,25 @@ static void test_cut_segment_hides_missing_one(void **state)
     fixture_free(fx);
 }
 
+static void test_local_repair_of_last_batch_before_cut(void **state)
+{
+    (void)state;
+    enum { IN_LENGTH = 9 };
+    struct log_fixture *fx = open_filled_log(20);
+    struct bytes content = {0};
+    stop(fx, CRASH);
+    flip(fx, 2, IN_LENGTH, 6);
+    assert_true(sim_disk_get(fx->node, segment_of_batch(0).text, &content));
+    sim_disk_put(fx->node, segment_of_batch(0).text, content.data, (size_t)(3 * batch_bytes(fx)));
+    bytes_free(&content);
+    start(fx, CRASH);
+    log_repair_locally(fx->log, 2 * RECORDS, on_repaired, fx);
+    assert_int_equal(await_repair(fx), ERR_NONE);
+    check_damaged(fx, 3, PER_SEGMENT);
+    repair_all(fx);
+    check_restored(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1124,6 +1143,7 @@ int main(void)
         cmocka_unit_test(test_torn_write_lacks_one_bit),
         cmocka_unit_test(test_append_restores_removed_segment),
         cmocka_unit_test(test_cut_segment_hides_missing_one),
+        cmocka_unit_test(test_local_repair_of_last_batch_before_cut),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
