@@ -202,8 +202,9 @@ enum err env_fs_size(struct env_fs *fs, struct env_file *file, int64_t *size,
 /* Gets the file's modification time, in Unix milliseconds. */
 enum err env_fs_modified(struct env_fs *fs, struct env_file *file, int64_t *wall_ms,
                          struct err_text *text);
-/* If the open file has been removed, durably creates a copy under the path by which it was opened,
- * makes `file` refer to that copy, and sets *was_removed. No other thread may be writing to it. */
+/* If the open file was removed before its last write, durably creates a copy under the path by
+ * which it was opened, makes `file` refer to that copy, and sets *was_removed. No other thread may
+ * be writing to it. */
 enum err env_fs_relink(struct env_fs *fs, struct env_file *file, bool *was_removed,
                        struct err_text *text);
 enum err env_fs_rename(struct env_fs *fs, const char *from, const char *to, struct err_text *text);

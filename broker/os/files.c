@@ -45,6 +45,7 @@ struct os_file {
     struct os_page_loads *loads;
     _Atomic int64_t written_end; /* The end and the monotonic start time of the latest write. */
     _Atomic int64_t written_us;
+    atomic_bool is_removed;          /* as of the latest write */
     struct os_direct_reader *direct; /* NULL without ENV_OPEN_DIRECT */
     char path[];
 };
@@ -111,12 +112,17 @@ static void close_done(struct env_job *job)
     mem_free(f);
 }
 
-/* Since Linux 6.13, asking for the timestamps would make the next write update the inode. */
-static bool is_deleted(const struct os_file *f)
+/* Returns the size and the number of names. Since Linux 6.13, asking for the timestamps too would
+ * make the next write update the inode. */
+static struct statx stat_briefly(const struct os_file *f)
 {
     struct statx st;
-    return statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK, &st) == 0 &&
-           (st.stx_mask & STATX_NLINK) != 0 && st.stx_nlink == 0;
+    const unsigned mask = STATX_NLINK | STATX_SIZE;
+    if (statx(f->fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, mask, &st) != 0 ||
+        (st.stx_mask & mask) != mask) {
+        st = (struct statx){.stx_nlink = 1}; /* The file's pages are then distrusted. */
+    }
+    return st;
 }
 
 static void file_close(struct env_file *file)
@@ -124,7 +130,8 @@ static void file_close(struct env_file *file)
     struct os_file *f = os_file(file);
     struct os *os = f->os;
     f->close = (struct env_job){.run = close_run, .done = close_done};
-    if (os_on_event_loop(os) && !os->drained && (f->written_us != 0 || is_deleted(f))) {
+    if (os_on_event_loop(os) && !os->drained &&
+        (f->written_us != 0 || stat_briefly(f).stx_nlink == 0)) {
         os_file_job_submit(os, file, &f->close);
         return;
     }
@@ -199,6 +206,7 @@ static enum err fs_open(struct env_fs *fs, const char *path, int flags, struct e
     f->loads = &os->page_loads[st.st_ino % OS_PAGE_LOAD_SLOTS];
     atomic_init(&f->written_end, 0);
     atomic_init(&f->written_us, 0);
+    atomic_init(&f->is_removed, false);
     f->direct = flags & ENV_OPEN_DIRECT ? os_direct_reader_new(fd) : NULL;
     memcpy(f->path, path, size);
     *out = &f->file;
@@ -299,7 +307,9 @@ static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct 
     int64_t now_us = os_monotonic_us();
     bool is_cached = at == 0 || (at == f->written_end && now_us - f->written_us < JUST_WRITTEN_US);
     struct os_page_loads *loads = is_cached ? NULL : os_page_load_begin(file, at - 1, 1);
-    if (loads == NULL && at > 0 && lseek(f->fd, 0, SEEK_END) < at) {
+    struct statx st = stat_briefly(f);
+    atomic_store_explicit(&f->is_removed, st.stx_nlink == 0, memory_order_relaxed);
+    if (loads == NULL && (int64_t)st.stx_size < at) {
         /* If another program has cut the file, this write puts zeros in place of validated bytes.
          */
         loads = os_page_load_assume(file);
@@ -408,8 +418,8 @@ static enum err fs_rename(struct env_fs *fs, const char *from, const char *to,
 static enum err fs_relink(struct env_fs *fs, struct env_file *file, bool *was_removed,
                           struct err_text *text)
 {
-    const struct os_file *f = os_file(file);
-    if (!is_deleted(f)) {
+    struct os_file *f = os_file(file);
+    if (!f->is_removed) {
         return ERR_NONE;
     }
     char path[PATH_MAX];
@@ -434,6 +444,7 @@ static enum err fs_relink(struct env_fs *fs, struct env_file *file, bool *was_re
         e = errno_error(text, "reopen", f->path);
     }
     env_file_unref(copy);
+    f->is_removed = e != ERR_NONE;
     *was_removed = e == ERR_NONE;
     return e;
 }

@@ -115,8 +115,9 @@ static void reading_and_writing(struct suite_job *j, struct env_fs *fs)
     bool was_removed = false;
     JOB_CHECK(j, env_fs_relink(fs, file, &was_removed, &text) == ERR_NONE && !was_removed);
     JOB_CHECK(j, env_fs_unlink(fs, suite_path(j, "file"), &text) == ERR_NONE);
+    JOB_CHECK(j, put(fs, file, "Y", 3) == ERR_NONE);
     JOB_CHECK(j, env_fs_relink(fs, file, &was_removed, &text) == ERR_NONE && was_removed);
-    JOB_CHECK(j, put(fs, file, "YZ", 3) == ERR_NONE);
+    JOB_CHECK(j, put(fs, file, "Z", 4) == ERR_NONE);
     env_file_unref(file);
     JOB_CHECK(j, env_fs_open(fs, suite_path(j, "file"), ENV_OPEN_READ, &file, &text) == ERR_NONE);
     JOB_CHECK(j, holds(fs, file, "abXYZ", 5));
