@@ -123,6 +123,14 @@ static void assign_damaged_epochs(struct load *load, struct segment_checker *che
         (load->epoch_limit == 0 || own.partition_leader_epoch < load->epoch_limit)) {
         epochs_assign(&load->epochs, own.partition_leader_epoch, own.base_offset);
     }
+    /* A follower without any epoch would truncate to its high watermark, and stay eligible. */
+    const struct commit_point *commit = &load->commit;
+    if (commit->epoch_end > 0 && commit->epoch > epochs_last(&load->epochs) &&
+        commit->epoch_start < damage->next_offset && commit->epoch_end > damage->first_offset) {
+        epochs_assign(&load->epochs, commit->epoch,
+                      commit->epoch_start > damage->first_offset ? commit->epoch_start
+                                                                 : damage->first_offset);
+    }
     load->damage.may_lack_epochs |=
         load->saved_epochs.count == 0 ||
         (damage->next_offset > load->saved_epochs_end && !next_confirms_file);

@@ -1103,6 +1103,25 @@ static void test_local_repair_of_last_batch_before_cut(void **state)
     check_restored(fx);
 }
 
+static void test_commit_point_supplies_last_epoch(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(1);
+    fx->repairs_damage = true;
+    assert_true(fixture_open(fx));
+    commit_batches(fx, 1);
+    fx->epoch++;
+    commit_batches(fx, 1);
+    fixture_crash(fx, SIM_KILL);
+    sim_disk_put(fx->node, segment_of_batch(0).text, "", 0);
+    sim_disk_remove(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint");
+    sim_disk_remove(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint.tmp");
+    start(fx, CRASH);
+    assert_int_equal(log_last_epoch(fx->log), fx->epoch);
+    assert_int_equal(repair_with(fx, 0, 2), ERR_NONE);
+    check_restored(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1144,6 +1163,7 @@ int main(void)
         cmocka_unit_test(test_append_restores_removed_segment),
         cmocka_unit_test(test_cut_segment_hides_missing_one),
         cmocka_unit_test(test_local_repair_of_last_batch_before_cut),
+        cmocka_unit_test(test_commit_point_supplies_last_epoch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
