@@ -848,6 +848,7 @@ static void test_damaged_leader_causes_no_truncation(void **state)
     bytes_free(&content);
     sim_disk_remove(node, "/data/b/t-0/leader-epoch-checkpoint");
     sim_disk_remove(node, "/data/b/t-0/leader-epoch-checkpoint.tmp");
+    sim_disk_remove(node, "/data/b/.barnabas-commits");
     brokers_start(t, 1);
     brokers_run(t, 15000);
     brokers_produce(t, "t", 1);
