@@ -307,13 +307,13 @@ static bool describes(struct gap_reader *reader, int64_t offset, int64_t next_of
 
 enum err gap_index_patch(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          int64_t first_offset, int64_t next_offset, const struct bytes *batches,
-                         bool has_appends, struct err_text *text)
+                         bool has_appends, bool creates, struct err_text *text)
 {
     struct gap_reader reader = {.fs = fs, .log_path = log_path, .base_offset = base_offset};
     struct gap_writer writer;
     struct batch batch;
     bool is_current = describes(&reader, first_offset, next_offset, batches);
-    if (is_current || has_appends || reader.is_missing) {
+    if (is_current || has_appends || (reader.is_missing && !creates)) {
         gap_reader_free(&reader);
         return is_current ? ERR_NONE : remove_index(fs, log_path, base_offset, text);
     }

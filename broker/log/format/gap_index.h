@@ -88,9 +88,10 @@ enum err gap_index_install(struct env_fs *fs, const char *log_path, int64_t base
 enum err gap_index_truncate(struct env_fs *fs, const char *log_path, int64_t base_offset,
                             int64_t end_offset, struct err_text *text);
 /* Durably records that the offsets [first_offset, next_offset) hold exactly `batches`, if the
- * segment has an index. If appends may be running, an index that says otherwise is removed. */
+ * segment has an index or `creates` is set. If appends may be running, an index that says otherwise
+ * is removed. */
 enum err gap_index_patch(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          int64_t first_offset, int64_t next_offset, const struct bytes *batches,
-                         bool has_appends, struct err_text *text);
+                         bool has_appends, bool creates, struct err_text *text);
 
 #endif

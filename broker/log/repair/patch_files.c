@@ -143,12 +143,12 @@ static enum err clear_if_unreadable(struct env_fs *fs, struct env_file *file, in
 }
 
 static enum err write_in_place(const struct patch *patch, const struct log_damage *range,
-                               const struct placement *placement, struct env_fs *fs,
-                               const char *log_path, struct err_text *text)
+                               const struct placement *placement, int64_t file_size,
+                               struct env_fs *fs, const char *log_path, struct err_text *text)
 {
     struct env_file *file = NULL;
     int64_t size = 0;
-    int64_t end = range->position + range->size + placement->shift_bytes;
+    int64_t end = file_size + placement->shift_bytes;
     enum err e = segment_open_file(fs, log_path, range->segment_base_offset, ".log",
                                    ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text);
     e = e == ERR_NONE ? env_fs_size(fs, file, &size, text) : e;
@@ -200,7 +200,7 @@ enum err patch_write(const struct patch *patch, const struct damage_entry *entry
 {
     const struct log_damage *range = &entry->range;
     if (placement->in_place) {
-        return write_in_place(patch, range, placement, fs, log_path, text);
+        return write_in_place(patch, range, placement, reader->size, fs, log_path, text);
     }
     struct source from = {.fs = fs, .reader = reader};
     struct env_file *to = NULL;

@@ -107,7 +107,8 @@ static void repair_run(struct task *task, struct env_fs *fs)
     }
     if (e == ERR_NONE && t->source != SOURCE_LOCAL) {
         e = gap_index_patch(fs, task->path, range->segment_base_offset, t->patch.first_offset,
-                            t->patch.next_offset, &t->patch.batches, !t->is_flushed, &task->text);
+                            t->patch.next_offset, &t->patch.batches, !t->is_flushed,
+                            !t->reader.context.is_uncompacted, &task->text);
     }
     if (e == ERR_NONE) {
         e = patch_write(&t->patch, &t->entry, &t->placement, &t->reader, fs, task->path,

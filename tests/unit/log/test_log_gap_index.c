@@ -354,6 +354,41 @@ static void test_many_gaps(void **state)
     fixture_free(fx);
 }
 
+static void cut_file(struct log_fixture *fx, struct path path, int64_t size)
+{
+    struct bytes content = {0};
+    assert_true(sim_disk_get(fx->node, path.text, &content));
+    sim_disk_put(fx->node, path.text, content.data, (size_t)size);
+    bytes_free(&content);
+}
+
+/* The segment has lost its gap index, and is cut before or after a repair. */
+static void test_cut_is_noticed_around_repair(void **state)
+{
+    (void)state;
+    for (int cuts_first = 0; cuts_first < 2; cuts_first++) {
+        struct log_fixture *fx = open_log(COMPACTED);
+        struct path path = file_of(fx, 0, ".log");
+        sim_disk_remove(fx->node, file_of(fx, 0, GAP_INDEX_SUFFIX).text);
+        if (cuts_first) {
+            assert_true(sim_disk_flip_bit(fx->node, path.text, BATCH_HEADER_BYTES + 2, 3, true));
+        } else {
+            cut_file(fx, path, 0);
+        }
+        log_check_segment(fx->log, 0);
+        assert_true(fixture_run(fx, 100));
+        cut_file(fx, path, 0);
+        assert_true(repair_from_replica(fx, STRIDE));
+        stop(fx, KILL);
+        if (!cuts_first) {
+            cut_file(fx, path, batch_bytes(fx));
+        }
+        start(fx, KILL);
+        expect_unreadable(fx, 2 * STRIDE);
+        fixture_free(fx);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -365,6 +400,7 @@ int main(void)
         cmocka_unit_test(test_rebuilt_after_another_broker),
         cmocka_unit_test(test_scrubber_rebuilds_damaged_index),
         cmocka_unit_test(test_many_gaps),
+        cmocka_unit_test(test_cut_is_noticed_around_repair),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
