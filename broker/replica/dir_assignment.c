@@ -137,15 +137,15 @@ bool dir_assignment_is_committed(const struct replica *replica)
 }
 
 /* Returns a log directory that already holds the partition, preferring `assigned`, or NULL. */
-static struct log_dir *find_existing_dir(const struct replica *replica, struct log_dir *assigned)
+static struct log_dir *find_existing_dir(const struct replica *replica, struct log_dir *assigned,
+                                         const struct uuid *topic_id)
 {
     const struct replica_manager *manager = replica->manager;
     struct log_dir *found = NULL;
     for (int i = 0; i < manager->dir_count; i++) {
         struct log_dir *dir = manager->dirs[i];
         if (!log_dir_failed(dir) && (found == NULL || dir == assigned) &&
-            log_dir_has_partition(dir, replica->topic, replica->key.partition,
-                                  &replica->key.topic_id)) {
+            log_dir_has_partition(dir, replica->topic, replica->key.partition, topic_id)) {
             found = dir;
         }
     }
@@ -177,11 +177,16 @@ static struct log_dir *choose_dir(const struct replica *replica,
     const struct replica_manager *manager = replica->manager;
     const struct uuid *assigned = &replica->assigned_dir;
     struct log_dir *assigned_dir = online_by_id(manager, assigned);
-    struct log_dir *existing = find_existing_dir(replica, assigned_dir);
+    struct log_dir *existing = find_existing_dir(replica, assigned_dir, &replica->key.topic_id);
+    bool was_moving = assigned_dir != NULL && log_dir_remnants(assigned_dir, &replica->key.topic_id,
+                                                               replica->key.partition) != 0;
+    if (existing == NULL && was_moving &&
+        !replicas_any_dir_offline(manager)) { /* Its partition.metadata may be damaged. */
+        existing = find_existing_dir(replica, assigned_dir, &(struct uuid){0});
+    }
     bool lost = is_reserved_id(assigned, DIRECTORY_LOST);
     bool relied = !allow_empty && is_relied_upon(replica, partition);
-    if (existing == NULL && assigned_dir != NULL && !allow_empty &&
-        log_dir_remnants(assigned_dir, &replica->key.topic_id, replica->key.partition) != 0) {
+    if (existing == NULL && was_moving && !allow_empty) {
         *reason = "the replica was being moved, and its log is in a log directory that is now "
                   "offline or missing; restore that directory and restart";
         return NULL;

@@ -274,6 +274,24 @@ static void test_producer_sees_no_error(void **state)
     three_brokers_free(t);
 }
 
+/* The controller has not learned of the move, and no topic id identifies the moved log. */
+static void test_moved_log_loses_its_topic_id(void **state)
+{
+    (void)state;
+    struct three_brokers *t = broker_with_topic_in(1, "/data/a");
+    start_move(t, 1);
+    while (!brokers_in_second_dir(t, 1, "t")) {
+        assert_true(sim_step(t->sim));
+    }
+    brokers_kill(t, 1);
+    assert_true(sim_disk_flip(brokers_get(t, 1)->node, "/data/b/t-0/partition.metadata", 1, 1));
+    assert_true(
+        sim_disk_flip(brokers_get(t, 1)->node, "/data/b/t-0/partition.metadata.tmp", 60, 1));
+    brokers_start(t, 1);
+    assert_intact(t, RECORDS);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +301,7 @@ int main(void)
         cmocka_unit_test(test_power_loss_at_every_operation),
         cmocka_unit_test(test_interruptions),
         cmocka_unit_test(test_truncation_during_move),
+        cmocka_unit_test(test_moved_log_loses_its_topic_id),
 
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
