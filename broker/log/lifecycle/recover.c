@@ -432,6 +432,9 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
         load->continuation = precedes_gap ? gap_index_skip(fs, load->task.path, load->bases[i],
                                                            load->segments[i].end_offset)
                                           : -1;
+        if (precedes_gap && load->continuation < 0 && is_marked(load, load->bases[i])) {
+            load->continuation = load->segments[i].end_offset; /* The gap may be that damage. */
+        }
         e = e == ERR_NONE && load->keeps_damage ? load_replace_missing_after(load, fs, i) : e;
         check_from += i < check_from && load->base_count > count;
     }

@@ -389,6 +389,22 @@ static void test_cut_is_noticed_around_repair(void **state)
     }
 }
 
+static void test_reported_cut_stays_listed_without_gap_index(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log(COMPACTED);
+    sim_disk_remove(fx->node, file_of(fx, 0, GAP_INDEX_SUFFIX).text);
+    cut_file(fx, file_of(fx, 0, ".log"), batch_bytes(fx));
+    log_check_segment(fx->log, 0);
+    assert_true(fixture_run(fx, 100));
+    log_damage_set_state(fx->log, STRIDE, LOG_DAMAGE_NO_COPY);
+    assert_true(fixture_run(fx, 100));
+    stop(fx, POWER_LOSS);
+    start(fx, POWER_LOSS);
+    expect_unreadable(fx, STRIDE);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -401,6 +417,7 @@ int main(void)
         cmocka_unit_test(test_scrubber_rebuilds_damaged_index),
         cmocka_unit_test(test_many_gaps),
         cmocka_unit_test(test_cut_is_noticed_around_repair),
+        cmocka_unit_test(test_reported_cut_stays_listed_without_gap_index),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
