@@ -306,6 +306,9 @@ static void watch_damaged_replica(struct loss_checker *self, const struct flippe
         broker != NULL && broker->replicas != NULL && topic != NULL
             ? replicas_find(broker->replicas, &topic->id, tracked->partition)
             : NULL;
+    if (flip->is_lost && replica != NULL && replica->failure == FAILURE_UNREADABLE) {
+        self->held_end[flip->server->id - 1][flip->tracked] = 0; /* All its segments are gone. */
+    }
     replica = replica != NULL && replica_log(replica) != NULL ? replica : NULL;
     struct log_damage *start = &self->missing_start[flip->server->id - 1][flip->tracked];
     self->has_ended |= replica != NULL && has_lost_start(self->run, replica, start);
