@@ -323,6 +323,31 @@ static enum err take_earlier_write_error(struct open_task *t, struct env_fs *fs)
     return ERR_NONE;
 }
 
+/* The manifest is about to be removed. Without recovery points, a crash before the logs are loaded
+ * would then make their damage look like torn writes. */
+static enum err restore_recovery_points(struct open_task *t, struct env_fs *fs)
+{
+    struct checkpoint *points = &t->checkpoints[1];
+    if ((t->lost_checkpoints & CHECKPOINT_RECOVERY_POINT) == 0) {
+        return ERR_NONE;
+    }
+    for (size_t i = 0; i < t->entry_count; i++) {
+        const struct open_entry *entry = &t->entries[i];
+        char topic[LOG_NAME_MAX];
+        int32_t partition = 0;
+        if (entry->manifest_count > 0 &&
+            partition_name_parse(entry->name, topic, sizeof topic, &partition)) {
+            checkpoint_add(points, topic, partition,
+                           entry->manifest[entry->manifest_count - 1].end_offset);
+        }
+    }
+    enum err e = points->count == 0
+                     ? ERR_NONE
+                     : dir_checkpoint_write(fs, t->task.path, t->checkpoints,
+                                            CHECKPOINT_RECOVERY_POINT, &t->task.text);
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
 static enum err replay_journal(struct open_task *t, struct env_fs *fs)
 {
     t->replay.dir_path = t->task.path;
@@ -436,9 +461,9 @@ static void open_run(struct task *task, struct env_fs *fs)
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
     enum err e = create_directories(fs, t->task.path, &task->text);
     static enum err (*const steps[])(struct open_task *, struct env_fs *) = {
-        lock_directory,    read_meta,         read_write_failure_marker, read_durability_marker,
-        read_clean_marker, read_checkpoints,  read_partitions,           take_earlier_write_error,
-        replay_journal,    open_commit_points};
+        lock_directory,    read_meta,          read_write_failure_marker, read_durability_marker,
+        read_clean_marker, read_checkpoints,   read_partitions,           take_earlier_write_error,
+        replay_journal,    open_commit_points, restore_recovery_points};
     for (size_t i = 0; e == ERR_NONE && i < sizeof steps / sizeof *steps; i++) {
         e = steps[i](t, fs);
     }

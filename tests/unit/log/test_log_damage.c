@@ -1122,6 +1122,23 @@ static void test_commit_point_supplies_last_epoch(void **state)
     check_restored(fx);
 }
 
+/* The broker crashes before it has loaded the log, whose high watermark is out of date. */
+static void test_manifest_restores_recovery_points(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    commit_batches(fx, 3);
+    stop(fx, CLEAN_RESTART);
+    zero_records(fx, BATCHES);
+    assert_true(sim_disk_flip(fx->node, "/data/logs/recovery-point-offset-checkpoint", 0, 8));
+    assert_true(sim_disk_flip(fx->node, "/data/logs/recovery-point-offset-checkpoint.tmp", 33, 1));
+    assert_true(fixture_open_dir(fx));
+    stop(fx, CRASH);
+    start(fx, CRASH);
+    assert_int_equal(log_end(fx->log), (BATCHES + 3) * RECORDS);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1164,6 +1181,7 @@ int main(void)
         cmocka_unit_test(test_cut_segment_hides_missing_one),
         cmocka_unit_test(test_local_repair_of_last_batch_before_cut),
         cmocka_unit_test(test_commit_point_supplies_last_epoch),
+        cmocka_unit_test(test_manifest_restores_recovery_points),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
