@@ -470,6 +470,7 @@ static void review_rebuild(struct tiered_partition *partition, int64_t now_ms)
 
 void copy_review(struct tiered_partition *partition)
 {
+    enum { START_RECOVERY_POLL_MS = 200 };
     int64_t now_ms = env_now_ms(partition->tier->env);
     struct log_segment_info segment;
     review_rebuild(partition, now_ms);
@@ -484,6 +485,10 @@ void copy_review(struct tiered_partition *partition)
     }
     if (partition->copy_backoff.due_ms > now_ms) {
         tiered_partition_wake_at(partition, partition->copy_backoff.due_ms);
+    } else if (start_recovery_is_pending(partition) && !log_disk_is_full(partition->log)) {
+        /* A copy beyond lost segments would let the replicas skip or delete what their repair
+         * needs. */
+        tiered_partition_wake_at(partition, now_ms + START_RECOVERY_POLL_MS);
     } else if (has_too_many_segments(partition)) {
         struct err_text text;
         err_set(&text,

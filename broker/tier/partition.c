@@ -248,9 +248,7 @@ static void review_replica(struct tiered_partition *partition)
     }
     /* The log also rolls its expired active segment, for which no metadata is needed. */
     int64_t expired_end = log_apply_local_retention(partition->log, verification_end(partition));
-    /* Lost segments can be repaired only while they adjoin the local log. That needs disk space. */
-    bool keeps_segments = start_recovery_is_pending(partition) && !log_disk_is_full(partition->log);
-    verification_review(partition, keeps_segments ? 0 : expired_end);
+    verification_review(partition, expired_end);
 }
 
 void tiered_partition_review(struct tiered_partition *partition)

@@ -587,7 +587,7 @@ static void reads_wait_until_lost_first_segments_are_noticed(void **state)
 }
 
 /* The claim is that of a move between log directories, which delays the repair. */
-static void local_retention_waits_until_lost_first_segments_are_noticed(void **state)
+static void copying_waits_until_lost_first_segments_are_noticed(void **state)
 {
     (void)state;
     struct three_brokers *t = cluster_with_lost_start(0);
@@ -595,9 +595,9 @@ static void local_retention_waits_until_lost_first_segments_are_noticed(void **s
     struct log_claim move = {0};
     arbiter_claim(log_of(t, leader), &move, ACCESS_MOVE, NULL);
     tiered_set_outage(t, false);
-    tiered_await_objects(t, OBJECTS);
-    brokers_run(t, 1500);
+    brokers_run(t, 20000);
     arbiter_release(log_of(t, leader), &move);
+    tiered_await_objects(t, 2 * OBJECTS);
     assert_int_equal(brokers_read(t, leader, "t", 0), RECORDS);
     three_brokers_free(t);
 }
@@ -658,7 +658,7 @@ int main(void)
         cmocka_unit_test(without_a_manifest_only_transactions_are_unreadable),
         cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),
         cmocka_unit_test(reads_wait_until_lost_first_segments_are_noticed),
-        cmocka_unit_test(local_retention_waits_until_lost_first_segments_are_noticed),
+        cmocka_unit_test(copying_waits_until_lost_first_segments_are_noticed),
         cmocka_unit_test(a_partly_repaired_first_segment_stays_listed),
         cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
     };
