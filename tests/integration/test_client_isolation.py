@@ -96,6 +96,7 @@ class ClientIsolation(unittest.TestCase):
         for name, count in (('t', 1 << 20), ('t' * 768, 1 << 18)):
             with self.assertRaises(ConnectionError), Conn(broker.address) as conn:
                 conn.request(9, 2, text('g') + pack('>i', 1) + text(name) + pack('>i', count) + bytes(4 * count))
+        self.assertEqual(broker.stop(), 0, broker.log())
         self.assertEqual(broker.log().count('too many entries'), 2)
 
     def test_reauthentication_has_the_small_frame_limit(self):
