@@ -304,7 +304,8 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
     if (!arbiter_request(log, t->access, segment)) {
         return ERR_BUSY;
     }
-    t->removes_snapshots = may_revive && t->patch.transactional;
+    /* The replay also restores a .txnindex that was removed with its segment. */
+    t->removes_snapshots = (may_revive || t->entry.unlinked) && t->patch.transactional;
     if (t->removes_snapshots) {
         producers_mark_damage(log_edit_producers(log), t->entry.range.first_offset, false);
     }

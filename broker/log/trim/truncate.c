@@ -230,6 +230,9 @@ static enum err restore_file_sizes(struct truncate_task *t, struct env_fs *fs)
         e = segment_open_file(fs, t->task.path, t->kept_bases[i], ".log",
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &t->task.text);
         e = e == ERR_NONE ? env_fs_size(fs, file, &size, &t->task.text) : e;
+        if (e == ERR_NONE && size == 0) { /* Its .txnindex may be gone too. */
+            e = remove_snapshots(t, fs, t->kept_bases[i]);
+        }
         if (e == ERR_NONE && size < expected) {
             e = env_fs_write(fs, file, &(struct env_iov){(const uint8_t *)"", 1}, 1, expected - 1,
                              &t->task.text);

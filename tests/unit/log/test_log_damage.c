@@ -1139,6 +1139,45 @@ static void test_manifest_restores_recovery_points(void **state)
     fixture_free(fx);
 }
 
+/* The files are removed while the broker runs. A truncation may then reload the transactions. */
+static void test_segment_is_removed_with_its_transaction_index(void **state)
+{
+    (void)state;
+    static const char *const suffixes[] = {".log", ".txnindex", ".txnsum"};
+    for (int truncates = 0; truncates < 2; truncates++) {
+        struct log_fixture *fx = fixture_new(1);
+        struct bytes content = {0};
+        fx->repairs_damage = true;
+        assert_true(fixture_open(fx));
+        for (int i = 0; i < 3; i++) {
+            assert_int_equal(
+                txn_append(fx->log, 7, i > 0 ? TXN_ABORT : TXN_DATA, env_wall_ms(fx->env)),
+                ERR_NONE);
+            if (i == 1) {
+                log_roll(fx->log);
+            }
+        }
+        assert_true(fixture_run(fx, 1000));
+        assert_true(sim_disk_get(fx->node, file_of(0, ".log").text, &content));
+        for (size_t i = 0; i < 3; i++) {
+            sim_disk_remove(fx->node, file_of(0, suffixes[i]).text);
+        }
+        if (truncates) {
+            log_truncate(fx->log, 2);
+        }
+        log_check_segment(fx->log, 0);
+        assert_true(fixture_run(fx, 1000));
+        log_repair(fx->log, 0, content.data, content.size, on_repaired, fx);
+        assert_int_equal(await_repair(fx), ERR_NONE);
+        assert_true(fixture_run(fx, 2000));
+        stop(fx, CRASH);
+        start(fx, CRASH);
+        assert_int_equal(log_each_aborted_txn(fx->log, 0, 2, NULL, NULL), 1);
+        bytes_free(&content);
+        fixture_free(fx);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1182,6 +1221,7 @@ int main(void)
         cmocka_unit_test(test_local_repair_of_last_batch_before_cut),
         cmocka_unit_test(test_commit_point_supplies_last_epoch),
         cmocka_unit_test(test_manifest_restores_recovery_points),
+        cmocka_unit_test(test_segment_is_removed_with_its_transaction_index),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
