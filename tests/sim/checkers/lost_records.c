@@ -346,7 +346,8 @@ void lost_records_step(struct simulation *run)
     for (int i = 0; i < run->flip_count; i++) {
         watch_damaged_replica(self, &run->flips[i]);
     }
-    if (!self->has_ended && (run->fault_kinds & (1U << FAULT_FLIP)) &&
+    /* A journal that is newer than the restored segments leaves damage too. */
+    if (!self->has_ended && (run->restoring || (run->fault_kinds & (1U << FAULT_FLIP))) &&
         sim_now_us(run->sim) >= self->next_poll_us) {
         self->next_poll_us = sim_now_us(run->sim) + POLL_US;
         check_damage(self);

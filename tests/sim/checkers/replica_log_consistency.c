@@ -38,6 +38,12 @@ static bool find_segment(const struct tracked_log *tracked, struct cursor *curso
             cursor->at += batch.size;
             base = batch_next_offset(&batch);
         }
+        /* Damage just below the log start offset may end with a torn write, which then stays. */
+        while (cursor->at > 0 && cursor->at < size &&
+               !(batch_parse(data + cursor->at, size - cursor->at, &batch, &text) == ERR_NONE &&
+                 batch_crc_ok(data + cursor->at, &batch))) {
+            cursor->at++;
+        }
         return base == cursor->next;
     }
     return false;

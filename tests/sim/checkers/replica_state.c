@@ -220,6 +220,18 @@ static void check_epoch_cache(const struct tracked_log *tracked, const struct se
     }
 }
 
+/* A follower may truncate damage at the end of its log, in order to fetch those offsets again. */
+static int64_t retained_high_watermark(const struct replica *replica)
+{
+    const struct log *log = replica_log(replica);
+    int64_t high = replica_high_watermark(replica);
+    const struct log_damage *tail = log_damage_from(log, log_assigned_end(log) - 1);
+    return tail != NULL && tail->first_offset < high &&
+                   replica_check(replica, -1, true) != KAFKA_NONE
+               ? tail->first_offset
+               : high;
+}
+
 static void check_replica(void *ctx, struct replica *replica)
 {
     const struct visit *visit = ctx;
@@ -260,7 +272,7 @@ static void check_replica(void *ctx, struct replica *replica)
     bool may_restart = high < log_local_start(log) &&
                        replica_leader_id(replica) != visit->server->id &&
                        faults_has_lost_segment(visit->server, at);
-    cursor->high = high > first && !may_restart ? high : 0;
+    cursor->high = high > first && !may_restart ? retained_high_watermark(replica) : 0;
     tracked->high = high > tracked->high ? high : tracked->high;
     tracked->epoch = epoch > tracked->epoch ? epoch : tracked->epoch;
     if (tracked->compacted) {
