@@ -559,7 +559,7 @@ static void open_finished(struct task *task)
         dir->lock = t->lock;
         t->lock = NULL;
         dir->commits = t->commits;
-        t->commits = (struct dir_commits){0};
+        t->commits = (struct dir_commits){.slot_count = 0};
         dir->had_write_failure = t->had_write_failure;
         if (t->had_write_failure) {
             logger_warn(
