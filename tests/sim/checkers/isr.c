@@ -85,8 +85,9 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
                                 topic->partitions[logs[i].partition]->recovery == IMAGE_RECOVERING;
             /* The last commits to a removed file leave no trace after a power loss. The other
              * checkers demand that the server copies them before it leads. */
-            s->lost_data[at] |= lack && faults_has_lost_segment(&run->servers[at], i);
-            if (lack && !is_exempt(s, run, at)) {
+            s->lost_segment[at][i] =
+                lack && (s->lost_segment[at][i] || faults_has_lost_segment(&run->servers[at], i));
+            if (lack && !s->lost_segment[at][i] && !is_exempt(s, run, at)) {
                 report_violation(&run->status,
                                  "server %d is in the ISR of %s, but its durable end offset %lld "
                                  "is below the high watermark %lld",

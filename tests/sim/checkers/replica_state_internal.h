@@ -98,6 +98,7 @@ void compaction_history_free(struct compaction_history *history); /* `history` m
 struct isr_checker {
     int64_t durable[SERVERS_MAX][TRACKED_LOGS_MAX]; /* Last observed durable end offsets. */
     uint64_t failures[SERVERS_MAX];                 /* Disk errors seen so far. */
+    bool lost_segment[SERVERS_MAX][TRACKED_LOGS_MAX];
     bool lost_data[SERVERS_MAX]; /* The server lost data and has not caught up. */
 };
 void isr_check_metadata(const struct image *image, struct run_status *status);
