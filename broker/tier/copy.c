@@ -34,7 +34,7 @@ struct segment_copy {
     struct tiered_partition *partition;
     enum copy_step step;
     _Atomic bool cancelled;
-    int32_t base_epoch; /* Of the record before the segment, when the replay began. */
+    int32_t base_epoch; /* The leader epoch just before the segment, when the replay began. */
     struct log_export files;
     struct remote_segment *source; /* The segment that is being rebuilt, or NULL. */
     struct remote_segment segment; /* Borrows the epochs of `files` or `source`. */

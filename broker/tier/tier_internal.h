@@ -204,7 +204,7 @@ struct tier {
     double read_back_debt_bytes; /* What the daily budget has not paid for, as of read_back_ms. */
     int64_t read_back_ms;
     int64_t reread_after_ms;  /* When the next suspect or corrupt segment may be read. */
-    int64_t rebuild_after_ms; /* The same for a rebuild, after one has read a segment in vain. */
+    int64_t rebuild_after_ms; /* The earliest time of the next rebuild after a failed one. */
     int64_t damage_events;
     struct logger_limit damage_warning;
     struct image_sync image_sync;

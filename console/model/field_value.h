@@ -37,7 +37,7 @@ const struct field *field_find(const struct field_table *t, const char *key);
  * that object. `outer` is NULL at the top of a document. */
 const char *field_json_key(const struct field *f, const struct field *outer);
 
-/* These build the results of getters. */
+/* Constructors for the values that field getters return. */
 struct field_value value_number(int64_t number);
 struct field_value value_text(const char *text);
 struct field_value value_sum(int64_t sum, bool is_complete);

@@ -11,7 +11,7 @@ struct log_dir;
 
 /* A partition's cells form a slot. Slots are numbered from 1 (dir_entry.commit_slot). */
 struct dir_commits {
-    /* Set only once, so jobs may use it. NULL until the disk has had room for the file. */
+    /* Set only once, so jobs may use it. NULL while a full disk prevents its creation. */
     struct env_file *_Atomic file;
     struct commit_points recovered; /* the content of the first slots at startup */
     uint32_t slot_count;

@@ -122,7 +122,7 @@ enum err commit_points_replace(const struct commit_points *points, size_t log_co
     size_t spare_bytes = (log_count + SPARE_LOGS) * CELLS_PER_LOG * CELL_BYTES - content.size;
     memset(bytes_extend(&content, spare_bytes), 0, spare_bytes);
     enum err e = file_replace_in(fs, dir_path, COMMIT_POINTS_FILE, &content, text);
-    if (e == ERR_NO_SPACE) { /* The caller assigns the cells anew, so the points must move. */
+    if (e == ERR_NO_SPACE) { /* The caller renumbers the cells, so overwrite the old ones. */
         struct env_file *file = NULL;
         e = commit_points_open(fs, dir_path, &file, text);
         const struct env_iov iov = {content.data, content.size - spare_bytes};

@@ -51,8 +51,8 @@ enum err commit_point_write(const struct commit_point *point, struct env_fs *fs,
 /* Adds the points durably in new cells at the end of the file. */
 enum err commit_points_append(const struct commit_points *points, struct env_fs *fs,
                               const char *dir_path, struct err_text *text);
-/* Replaces the file durably with one that has the cells of one log for each point. It has room for
- * `log_count` logs and some more, so that a full disk does not keep their points from it. */
+/* Durably replaces the file with the given points. It reserves cells for more than `log_count`
+ * logs, so that their points can be written on a full disk. */
 enum err commit_points_replace(const struct commit_points *points, size_t log_count,
                                struct env_fs *fs, const char *dir_path, struct err_text *text);
 /* Reads the intact cells into the zeroed `out`. A missing or unreadable file has none. */

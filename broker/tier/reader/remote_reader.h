@@ -79,7 +79,7 @@ struct remote_range {
     struct remote_lineage lineage;
     int64_t end_offset;        /* The local log start offset. */
     int32_t max_message_bytes; /* The topic's max.message.bytes. */
-    bool waits_at_gap; /* A gap may be lost local segments, which are about to be repaired. */
+    bool waits_at_gap;         /* A read waits at a gap, because lost segments may be repaired. */
 };
 
 struct remote_read {
