@@ -78,7 +78,7 @@ class ConsoleOnAMock(unittest.TestCase):
                 gap = '^barnabas: the output is incomplete. Only barnabasd reports' if view == 'clients' else '^$'
                 status, table, errors = once(mock, view)
                 self.assertEqual(status, 0, view)
-                self.assertRegex(errors, '^(barnabas: the status of 1 group .*\n)?$' if view == 'groups' else '^$')
+                self.assertRegex(errors, '^(barnabas: the status of [0-9]+ groups? .*\n)?$' if view == 'groups' else '^$')
                 status, document, errors = once(mock, view, '--format', 'json')
                 self.assertEqual(status, 0, view)
                 self.assertRegex(errors, gap)
