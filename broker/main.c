@@ -79,6 +79,7 @@ static void on_ready(void *ctx, struct broker *broker)
     }
     service_notify_ready(program->service);
     malloc_trim(0); /* Return the memory used for log recovery to the operating system. */
+    broker_record_pauses(broker);
 }
 
 static void on_stopped(void *ctx, struct broker *broker, enum broker_exit code, const char *why)

@@ -67,6 +67,11 @@ struct broker *broker_format(struct env *env, struct broker_settings *settings,
     return broker;
 }
 
+void broker_record_pauses(struct broker *broker)
+{
+    api_statistics_record_pauses(&broker->api);
+}
+
 void broker_stop(struct broker *broker)
 {
     if (broker->phase == BROKER_RUNNING &&

@@ -70,6 +70,9 @@ struct broker_format_options {
 struct broker *broker_format(struct env *env, struct broker_settings *settings,
                              const struct broker_format_options *options,
                              const struct broker_callbacks *callbacks);
+/* Records the event loop's pauses from now on, for DescribeStatistics. Call this once the node is
+ * ready. It takes ten timer events per second, which a simulation of days cannot afford. */
+void broker_record_pauses(struct broker *broker);
 /* Begins a controlled shutdown: the broker keeps serving until its partition leaderships have
  * moved. A second call stops the broker without waiting, and further calls have no effect. */
 void broker_stop(struct broker *broker);

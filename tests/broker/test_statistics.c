@@ -543,6 +543,26 @@ static void test_slow_loop_and_disk(void **state)
     group_fixture_free(f);
 }
 
+static void test_the_first_request_learns_of_recent_pauses(void **state)
+{
+    (void)state;
+    struct group_fixture *f = group_fixture_new(NULL);
+    struct console console = {.broker = f->broker};
+    broker_record_pauses(f->broker->broker);
+    for (int i = 0; i < 200; i++) {
+        sim_node_stall(f->broker->node, 2000000);
+        wait_ms(f, 2500);
+    }
+    const struct describe_statistics_response *r = ask(&console, STATISTICS_BROKER);
+    assert_true(r->broker->reports_pauses);
+    assert_int_equal(r->broker->pauses.count, 12);
+    assert_in_range(r->broker->pauses.items[11].length_ms, 1900, 2010);
+    assert_in_range(r->uptime_ms - r->broker->pauses.items[11].ended_ms, 490, 600);
+    wait_ms(f, 30000);
+    assert_int_equal(ask(&console, STATISTICS_BROKER)->broker->pauses.count, 0);
+    group_fixture_free(f);
+}
+
 static void test_full_and_failed_directories(void **state)
 {
     (void)state;
@@ -579,6 +599,7 @@ int main(void)
         cmocka_unit_test(test_follower_lag),
         cmocka_unit_test(test_leader_change_and_restart),
         cmocka_unit_test(test_slow_loop_and_disk),
+        cmocka_unit_test(test_the_first_request_learns_of_recent_pauses),
         cmocka_unit_test(test_full_and_failed_directories),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

@@ -29,8 +29,12 @@ static void on_probe(struct env_timer *timer)
     struct loop_probe *probe = &api->statistics.probe;
     int64_t delay_ms = env_now_ms(api->env) - probe->due_ms;
     histogram_record(&probe->delays, delay_ms * 1000);
-    probe->stalled_ms += delay_ms >= STALL_MIN_MS ? delay_ms : 0;
-    if (env_now_ms(api->env) < probe->stop_ms) {
+    if (delay_ms >= STALL_MIN_MS) {
+        probe->stalled_ms += delay_ms;
+        probe->pauses[probe->pause_count++ % LOOP_MAX_PAUSES] =
+            (struct loop_pause){env_now_ms(api->env), delay_ms};
+    }
+    if (probe->is_permanent || env_now_ms(api->env) < probe->stop_ms) {
         arm_probe(api);
     }
 }
@@ -42,7 +46,16 @@ static void keep_probing(struct api_context *api)
     if (!env_timer_armed(&probe->timer)) {
         probe->timer.fire = on_probe;
         arm_probe(api);
+    } else if (env_now_ms(api->env) - probe->due_ms >= STALL_MIN_MS) {
+        /* A request that waited for the end of a pause can run before the overdue timer. */
+        on_probe(&probe->timer);
     }
+}
+
+void api_statistics_record_pauses(struct api_context *api)
+{
+    api->statistics.probe.is_permanent = true;
+    keep_probing(api);
 }
 
 void api_statistics_stop(struct api_context *api)
@@ -87,6 +100,21 @@ static void fill_latencies(struct request *request, struct describe_statistics_r
     out->request_latency = copy_histogram(request, &immediate);
     out->loop_latency = copy_histogram(request, &api->statistics.probe.delays);
     out->loop_stalled_ms = api->statistics.probe.stalled_ms;
+}
+
+static void fill_pauses(struct request *request, struct describe_statistics_response_broker *out)
+{
+    const struct api_statistics *statistics = &request->api->statistics;
+    int64_t count = statistics->probe.pause_count;
+    out->reports_pauses = statistics->probe.is_permanent;
+    for (int64_t i = count > LOOP_MAX_PAUSES ? count - LOOP_MAX_PAUSES : 0; i < count; i++) {
+        const struct loop_pause *pause = &statistics->probe.pauses[i % LOOP_MAX_PAUSES];
+        if (env_now_ms(request->api->env) - pause->ended_ms <= LOOP_PAUSE_HISTORY_MS) {
+            *API_APPEND(request, out->pauses) = (struct describe_statistics_response_pause){
+                .ended_ms = pause->ended_ms - statistics->started_ms,
+                .length_ms = pause->length_ms};
+        }
+    }
 }
 
 static void fill_restart_settings(struct request *request,
@@ -173,6 +201,7 @@ void statistics_begin_broker(struct statistics_call *call)
         .requests = totals[COUNTER_REQUESTS]};
     fill_restart_settings(request, out);
     fill_latencies(request, out);
+    fill_pauses(request, out);
     API_ARRAY(request, out->log_dirs, api->dir_count);
     for (int i = 0; i < api->dir_count; i++) {
         fill_log_dir(request, api->dirs[i], &out->log_dirs.items[i]);

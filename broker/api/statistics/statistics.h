@@ -8,14 +8,23 @@
 
 struct api_context;
 
-/* A periodic timer that measures how late the event loop runs it. It stops when no client has asked
- * for the broker section for a while, so that an idle node is not woken. */
+/* Pauses end at least 200 ms apart, so the array holds all of them for the whole history. */
+enum { LOOP_PAUSE_HISTORY_MS = 30000, LOOP_MAX_PAUSES = LOOP_PAUSE_HISTORY_MS / 200 + 1 };
+
+/* A periodic timer that measures how late the event loop runs it. Without `is_permanent`, it stops
+ * when no client has asked for the broker section for a while. */
 struct loop_probe {
     struct env_timer timer;
     int64_t due_ms;
     int64_t stop_ms;
     struct histogram delays;
     int64_t stalled_ms;
+    bool is_permanent;
+    int64_t pause_count; /* Since the start. `pauses` is a ring of the latest. */
+    struct loop_pause {
+        int64_t ended_ms; /* Monotonic. */
+        int64_t length_ms;
+    } pauses[LOOP_MAX_PAUSES];
 };
 
 /* The server sets the first two fields, and zeroes the rest. */
@@ -31,6 +40,8 @@ struct api_statistics {
 
 /* Records a change of the committed metadata. */
 void api_statistics_apply(struct api_context *api, const struct image_delta *delta);
+/* Keeps the timer running, so that a client's first request learns of earlier pauses. */
+void api_statistics_record_pauses(struct api_context *api);
 /* Cancels the timer. Call this after closing all connections. */
 void api_statistics_stop(struct api_context *api);
 

@@ -56,7 +56,7 @@ response describe_statistics_response versions 0 flexible 0- key 20001
     bucket_bounds_us []int32 0-  # Inclusive upper bounds.
     produce_latency histogram 0-  # Includes the wait for the sync and for the followers.
     request_latency histogram 0-  # Requests that wait for nothing, such as Metadata and Heartbeat.
-    loop_latency histogram 0-  # How late a 100 ms timer ran. It runs for 5 minutes after each call.
+    loop_latency histogram 0-  # How late a 100 ms timer ran.
     loop_stalled_ms int64 0-  # The total length of the loop's pauses of 100 ms or more.
     log_dirs []log_dir 0-
       path string 0-
@@ -75,6 +75,11 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       error_message string 0- null 0-  # The cause of that failure.
       # A new replica on this broker copies only local_only_bytes, and not the leader's local log.
       skips_tiered_segments bool 0-
+    # The loop's pauses of 100 ms or more that ended in the last 30 s, oldest first.
+    pauses []pause 0- tag 1 0-
+      ended_ms int64 0-  # A value of uptime_ms.
+      length_ms int64 0-
+    reports_pauses bool 0- tag 2 0-  # If false, as in 0.9.0, the list may lack pauses.
 
   # Section 2: this broker's replicas of the topics that the caller may DESCRIBE. A topic may appear
   # several times. Removed replicas are not reported; topics_version changes instead.
