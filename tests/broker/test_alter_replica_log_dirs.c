@@ -292,6 +292,31 @@ static void test_moved_log_loses_its_topic_id(void **state)
     three_brokers_free(t);
 }
 
+/* The log starts at the beginning of the missing segment, or inside it. */
+static void test_move_meets_missing_segment(void **state)
+{
+    (void)state;
+    for (int64_t start = 0; start <= DELETED_RECORDS; start += DELETED_RECORDS) {
+        struct three_brokers *t = three_brokers_new(1, THREE_BROKERS);
+        char path[128];
+        brokers_create_topic(t, "t");
+        brokers_produce(t, "t", RECORDS);
+        log_roll(replica_log(brokers_replica(t, TARGET, "t")));
+        brokers_produce(t, "t", RECORDS);
+        struct replica *leader = brokers_replica(t, brokers_leader(t, "t"), "t");
+        assert_int_equal(replica_delete_records(leader, &start), KAFKA_NONE);
+        brokers_run(t, 1000);
+        assert_true(brokers_segment(t, TARGET, "t", path, sizeof path));
+        sim_disk_remove(brokers_get(t, TARGET)->node, path);
+        const char *destination = brokers_in_second_dir(t, TARGET, "t") ? "/data/a" : "/data/b";
+        assert_int_equal(alter_log_dir(t, destination, "t"), KAFKA_NONE);
+        brokers_run(t, 5000);
+        assert_string_equal(dir_of(t, "t"), destination);
+        assert_int_equal(brokers_read(t, TARGET, "t", start), 2 * (int64_t)RECORDS - start);
+        three_brokers_free(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -302,7 +327,7 @@ int main(void)
         cmocka_unit_test(test_interruptions),
         cmocka_unit_test(test_truncation_during_move),
         cmocka_unit_test(test_moved_log_loses_its_topic_id),
-
+        cmocka_unit_test(test_move_meets_missing_segment),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -141,7 +141,7 @@ static bool source_has_changed(const struct log_move *move, enum err error)
 {
     return move->phase == MOVE_COPYING && (error == ERR_NOT_FOUND || error == ERR_CORRUPT) &&
            (move->claim.changed_from != INT64_MAX ||
-            (error == ERR_NOT_FOUND && move->files.segment.base_offset < move->log->local_start));
+            (error == ERR_NOT_FOUND && move->files.segment_end_offset <= move->log->local_start));
 }
 
 static void resume_copying(struct log_move *move)
@@ -152,18 +152,26 @@ static void resume_copying(struct log_move *move)
     resume_syncs(move->log);
 }
 
-/* Returns true if the segment that could not be copied is damaged, and may yet be repaired. */
-static bool await_repair(struct log_move *move)
+/* Returns true if the segment that could not be copied is damaged or missing, and may yet be
+ * repaired. */
+static bool await_repair(struct log_move *move, const struct move_task *t)
 {
     struct log *log = move->log;
-    const struct log_damage *range = log_damage_from(log, move->files.segment.end_offset);
-    bool listed = range != NULL && range->segment_base_offset == move->files.segment.base_offset;
+    const struct segment_copy *copy = &move->files.segment;
+    bool is_missing = t->task.error == ERR_NOT_FOUND && t->run == move_copy_segment &&
+                      move->files.segment_bytes > 0;
+    if (t->task.error != ERR_CORRUPT && !is_missing) {
+        return false;
+    }
+    const struct log_damage *range =
+        log_damage_from(log, is_missing ? copy->base_offset : copy->end_offset);
+    bool listed = range != NULL && range->segment_base_offset == copy->base_offset;
     if (log->owner.events->damaged == NULL ||
         (listed ? range->state == LOG_DAMAGE_NO_COPY : log_damage_count(log) >= LOG_DAMAGE_MAX)) {
         return false;
     }
     if (!listed) {
-        log_check_segment(log, move->files.segment.base_offset);
+        log_check_segment(log, copy->base_offset);
     }
     resume_copying(move);
     return true;
@@ -184,8 +192,8 @@ static void job_finished(struct task *task)
     env_post(task->dir->env, &move->wake);
     if (task->error == ERR_NONE) {
         t->succeeded(move);
-    } else if (!source_failed || !(source_has_changed(move, task->error) ||
-                                   (task->error == ERR_CORRUPT && await_repair(move)))) {
+    } else if (!source_failed ||
+               !(source_has_changed(move, task->error) || await_repair(move, t))) {
         /* As for a fetch, an error in reading the source does not take it offline. */
         if (move->files.target_exists || (task->error == ERR_IO && !source_failed)) {
             dir_fail(source_failed ? move->log->dir : move->destination, ERR_IO, &task->text);
