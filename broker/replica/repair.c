@@ -12,9 +12,12 @@
  * shortest damage that one of them reported. What remains is marked as having no copy, or as having
  * no available source if a replica did not respond, and is tried again every few seconds. A log
  * that has missed a compaction cannot take single batches, and is copied again (compaction.c). */
+#include <string.h>
+
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
+#include "broker/metadata/internal_topics.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
 #include "common/base/assert.h"
@@ -127,8 +130,11 @@ static void log_state(const struct repair *repair, const struct log_damage *rang
     const char *remedy = "Bring that broker back; the repair is retried";
     if (state == LOG_DAMAGE_NO_COPY) {
         problem = "no replica has an intact copy";
-        remedy = "Restore the file from a backup, or give up these records with "
-                 "\"barnabas partition skip-damage\"";
+        remedy = strcmp(replica->topic, REMOTE_LOG_METADATA_TOPIC) == 0
+                     ? "Restore the file from a backup, or delete the partition's records up to "
+                       "the end of this range with kafka-delete-records.sh; do not skip the range"
+                     : "Restore the file from a backup, or give up these records with "
+                       "\"barnabas partition skip-damage\"";
     } else if (repair->compacted_source >= 0) {
         problem = "only a new copy of the partition can replace them";
         remedy = "The copy starts once min.insync.replicas other replicas are in sync; if there "

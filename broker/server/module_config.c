@@ -89,6 +89,11 @@ void module_config_topic(void *ctx, const char *topic, struct replica_settings *
     out->log.index_interval_bytes = topic_settings.index_interval_bytes;
     out->log.segment_index_bytes = topic_settings.segment_index_bytes;
     out->log.max_message_bytes = limit_batch_bytes(broker, topic_settings.max_message_bytes);
+    /* Kafka and Barnabas 0.9.0 create this topic without the override (internal_topics.c). */
+    if (strcmp(topic, REMOTE_LOG_METADATA_TOPIC) == 0 &&
+        override_of(&from, "flush.messages") == NULL) {
+        topic_settings.flush_messages = 1;
+    }
     out->log.flush_messages = durability_flush_messages(broker, topic_settings.flush_messages);
     out->log.flush_ms = topic_settings.flush_ms;
     out->log.retention_ms = topic_settings.retention_ms;

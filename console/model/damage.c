@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "console/model/fields.h"
+#include "console/model/tiering.h"
 
 const struct damaged_range *damage_next(const struct model *m, struct damage_cursor *at)
 {
@@ -158,6 +159,12 @@ static int describe_range(const struct model *m, const struct damaged_range *ran
     } else if (range->state == DAMAGE_SOURCE_UNAVAILABLE) {
         text_add(c->symptoms, "a replica that may have an intact copy is unavailable");
         text_add(c->remedy, "bring the partition's other replicas online");
+    } else if (strcmp(range->topic, TIERING_METADATA_TOPIC) == 0) {
+        text_add(c->symptoms, "no replica has an intact copy");
+        text_add(c->remedy,
+                 "restore the segment from a backup, or delete the records before offset %lld with "
+                 "kafka-delete-records.sh; do not skip the range",
+                 (long long)range->next_offset);
     } else {
         text_add(c->symptoms, "no replica has an intact copy");
         text_add(c->remedy,

@@ -380,6 +380,23 @@ static void a_power_cut_without_syncing_loses_no_remote_segment(void **state)
     three_brokers_free(t);
 }
 
+/* Kafka and Barnabas 0.9.0 create the topic without flush.messages. */
+static void an_existing_metadata_topic_is_synced(void **state)
+{
+    (void)state;
+    static const char topic[] = "__remote_log_metadata";
+    struct three_brokers *t = three_brokers_new_with(
+        1, ONE_BROKER, (const char *const[]){"log.flush.interval.messages=1000000", NULL});
+    brokers_create_topic(t, topic);
+    brokers_run(t, 1000);
+    const struct log *log = replica_log(brokers_replica(t, 1, topic));
+    assert_int_equal(log_configuration(log)->flush_messages, 1);
+    brokers_set_topic_config(t, topic, "flush.messages", "5");
+    brokers_run(t, 1000);
+    assert_int_equal(log_configuration(log)->flush_messages, 5);
+    three_brokers_free(t);
+}
+
 /* The transaction begins at offset 0. */
 static struct txn_fixture *open_transaction(int brokers)
 {
@@ -654,6 +671,7 @@ int main(void)
         cmocka_unit_test(a_lost_first_segment_does_not_lower_the_last_stable_offset),
         cmocka_unit_test(deleting_damaged_metadata_makes_the_leader_write_it_again),
         cmocka_unit_test(a_power_cut_without_syncing_loses_no_remote_segment),
+        cmocka_unit_test(an_existing_metadata_topic_is_synced),
         cmocka_unit_test(a_lost_first_snapshot_exposes_no_aborted_record),
         cmocka_unit_test(without_a_manifest_only_transactions_are_unreadable),
         cmocka_unit_test(a_lost_first_segment_that_is_not_remote_is_repaired),

@@ -8,6 +8,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/model/damage.h"
 #include "console/model/freshness.h"
+#include "console/model/tiering.h"
 
 static bool parse_number(const char *word, int64_t max, int64_t *out)
 {
@@ -161,7 +162,12 @@ static void add_warnings(struct action_plan *plan, const struct model *m,
      */
     bool may_have_markers =
         m->security.restricted || model_find_topic(m, "__transaction_state") != NULL;
-    if (model_topic_is_internal(m, range->topic)) {
+    if (strcmp(range->topic, TIERING_METADATA_TOPIC) == 0) {
+        text_add(action_add_detail(plan, "risk"),
+                 "New brokers will never learn of the remote segments that this range describes. "
+                 "Instead, delete the records before offset %lld with kafka-delete-records.sh.",
+                 (long long)range->next_offset);
+    } else if (model_topic_is_internal(m, range->topic)) {
         text_add(action_add_detail(plan, "risk"),
                  "The range holds coordinator state. %s may return to older values.",
                  strcmp(range->topic, "__transaction_state") == 0

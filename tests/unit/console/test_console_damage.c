@@ -118,6 +118,10 @@ static void test_health(void **state)
          MODEL_HEALTH_CRITICAL,
          "orders-0 is damaged at offsets 10-19 on brokers 1, 3: no replica has an intact copy",
          "barnabas partition skip-damage orders 0 10"},
+        {{.reports = {{1, DAMAGE_NO_COPY, 10, 20}}, .topic = "__remote_log_metadata"},
+         MODEL_HEALTH_CRITICAL,
+         "no replica has an intact copy",
+         "delete the records before offset 20"},
         {{.reports = {{2, DAMAGE_NO_COPY, 10, 20}}, .is_remote = true},
          MODEL_HEALTH_CRITICAL,
          "orders-0 is damaged at offsets 10-19 in remote storage",
@@ -232,6 +236,7 @@ static const struct {
     {{.reports = {LOST(3)}, .down = 3}, NULL, 0, "no running replica reports damage"},
     {{.reports = {LOST(2)}, .has_transactions = true}, NULL, 2, "transaction markers"},
     {{.reports = {LOST(2)}, .topic = "__consumer_offsets"}, NULL, 2, "coordinator state"},
+    {{.reports = {LOST(2)}, .topic = "__remote_log_metadata"}, NULL, 2, "before offset 20"},
     {{.is_apache_kafka = true}, NULL, 0, "Apache Kafka does not report"},
 };
 
