@@ -535,8 +535,14 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
             /* The partition is checkpointed but has no directory. Unless it was being moved, it was
              * deleted just before a crash or by hand, so acknowledged records may be missing. */
             bool moved = remnants_contain(&dir->remnants, entry->topic, entry->partition);
-            t->found.intact_broker_epoch =
-                entry->high_watermark > 0 && !moved ? -1 : t->found.intact_broker_epoch;
+            if (entry->high_watermark > 0 && !moved) {
+                t->found.intact_broker_epoch = -1;
+                logger_warn(env_logger(dir->env),
+                            "%s/%s is missing, although it had records up to offset %lld. Unless "
+                            "the replica was deleted or moved, it starts empty and copies what the "
+                            "other replicas have",
+                            dir->path, entry->name, (long long)entry->high_watermark - 1);
+            }
             dir_entry_drop(dir, entry);
             all_present = false;
         }
