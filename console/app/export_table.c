@@ -46,18 +46,7 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
     } else if (ends_in(path, ".csv")) {
         table_print_csv(&v->table, to);
     } else if (ends_in(path, ".json")) {
-        struct view_target target = {.id = v->id,
-                                     .topic = v->scope.topic,
-                                     .partition = v->scope.partition,
-                                     .client = v->scope.client,
-                                     .group = v->scope.group,
-                                     .transaction = v->scope.transaction,
-                                     .command = v->scope.command,
-                                     .rack = v->scope.rack,
-                                     .nodes = v->scope.nodes,
-                                     .directory = v->scope.directory,
-                                     .broker = v->scope.broker};
-        json_print(ui_displayed_model(ui), &target, to);
+        json_print(ui_displayed_model(ui), &v->scope, to);
     } else {
         table_print(&v->table, to);
     }

@@ -30,10 +30,9 @@ static struct area fitted_rows(struct area body, int rows, int wanted)
 /* Returns the view that details the selected row. It needs only data that is polled for `v`. */
 static bool preview_target(const struct view *v, const struct row *row, struct view_target *to)
 {
-    *to = (struct view_target){.broker = MODEL_NO_BROKER};
     return (v->id == VIEW_TOPICS || v->id == VIEW_GROUPS || v->id == VIEW_TRANSACTIONS ||
             v->id == VIEW_CLIENTS) &&
-           v->ops->open(v, row, to);
+           view_open_row(v, row, to);
 }
 
 /* Returns the rows that the table does not need, or a third of a tall window. */

@@ -95,7 +95,7 @@ void view_stack_open_selected(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
     const struct row *row = table_selected(&v->table);
-    struct view_target to = {.broker = MODEL_NO_BROKER};
+    struct view_target to;
     if (v->id == VIEW_CONFIGS) {
         action_dialog_edit_config(ui);
         return;
@@ -107,7 +107,7 @@ void view_stack_open_selected(struct ui *ui)
         action_dialog_quit(ui);
         return;
     }
-    if (row == NULL || v->ops->open == NULL || !v->ops->open(v, row, &to)) {
+    if (row == NULL || !view_open_row(v, row, &to)) {
         ui_set_message(ui, STYLE_NORMAL, "this row has no details to open");
         return;
     }

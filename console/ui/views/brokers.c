@@ -160,15 +160,6 @@ static bool has_problem(const struct row *row)
            broker_status_of(b)->restart_count > 0;
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
-{
-    (void)v;
-    const struct model_broker *b = row->item;
-    to->id = VIEW_PARTITIONS;
-    to->broker = b->id;
-    return true;
-}
-
 const struct view_ops view_brokers = {
     .name = "brokers",
     .fields = &broker_fields,
@@ -179,5 +170,5 @@ const struct view_ops view_brokers = {
     .deletes = true,
     .load = load,
     .has_problem = has_problem,
-    .open = open_row,
+    .opens = VIEW_PARTITIONS,
 };

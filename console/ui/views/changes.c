@@ -78,14 +78,6 @@ static bool has_problem(const struct row *row)
     return is_incomplete(row->item);
 }
 
-static bool open_change(const struct view *v, const struct row *row, struct view_target *to)
-{
-    (void)v;
-    to->id = VIEW_CHANGE;
-    to->change = row->id.name;
-    return true;
-}
-
 static bool list_head(const struct view *v, int index, struct cell *line)
 {
     const struct change_history *h = v->history;
@@ -111,7 +103,7 @@ const struct view_ops view_changes = {
     .shows_changes = true,
     .load = load_list,
     .has_problem = has_problem,
-    .open = open_change,
+    .opens = VIEW_CHANGE,
     .head = list_head,
 };
 

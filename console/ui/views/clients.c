@@ -179,14 +179,6 @@ static bool list_header(const struct view *v, int index, struct cell *line)
     return index == has_omitted && clients_describe_gap(v->model, line->text);
 }
 
-static bool open_client(const struct view *v, const struct row *row, struct view_target *to)
-{
-    (void)v;
-    to->id = VIEW_CLIENT;
-    to->client = row->id.name;
-    return true;
-}
-
 static struct view_quota quota_of(const struct model *m, const struct model_client *client)
 {
     const struct client_flood *flood = client_flood_of(m, client);
@@ -213,7 +205,7 @@ const struct view_ops view_clients = {
     .parts = PARTS,
     .load = load_list,
     .has_problem = has_problem,
-    .open = open_client,
+    .opens = VIEW_CLIENT,
     .head = list_header,
     .quota = list_quota,
 };

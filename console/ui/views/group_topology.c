@@ -61,6 +61,6 @@ const struct view_ops view_group_topology = {
     .has_settings = true,
     .load = load,
     .has_problem = has_problem,
-    .open = view_open_topic,
+    .opens = VIEW_PARTITIONS,
     .head = group_detail_streams_head,
 };

@@ -89,14 +89,6 @@ static bool has_problem(const struct row *row)
             g->in_outage || (g->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(g) > 0));
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
-{
-    (void)v;
-    to->id = VIEW_GROUP;
-    to->group = row->id.name;
-    return true;
-}
-
 static const struct model_offset *group_offset(const struct view *v, const struct row *row)
 {
     int count;
@@ -127,6 +119,6 @@ const struct view_ops view_groups = {
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,
-    .open = open_row,
+    .opens = VIEW_GROUP,
     .head = header_line,
 };

@@ -116,15 +116,6 @@ static bool has_problem(const struct row *row)
            count_damaged(d) > 0;
 }
 
-static bool open_replicas(const struct view *v, const struct row *row, struct view_target *to)
-{
-    (void)v;
-    to->id = VIEW_DIR_REPLICAS;
-    to->broker = (int32_t)row->id.number;
-    to->directory = row->id.name;
-    return true;
-}
-
 const struct view_ops view_log_dirs = {
     .name = "log-dirs",
     .fields = &dir_fields,
@@ -132,6 +123,6 @@ const struct view_ops view_log_dirs = {
     .parts = 1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
     .rows_from = MODEL_LOG_DIRS,
     .load = load,
-    .open = open_replicas,
+    .opens = VIEW_DIR_REPLICAS,
     .has_problem = has_problem,
 };

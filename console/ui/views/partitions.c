@@ -139,7 +139,7 @@ static const struct column tiering_columns[] = {
 
 static bool in_scope(const struct view *v, const struct model_partition *p)
 {
-    const struct view_scope *s = &v->scope;
+    const struct view_target *s = &v->scope;
     if (s->broker != MODEL_NO_BROKER && model_find_replica(p, s->broker) == NULL) {
         return false;
     }
@@ -175,15 +175,6 @@ static bool has_problem(const struct row *row)
            tiering_partition_is_failing(row->item);
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
-{
-    (void)v;
-    to->id = VIEW_PARTITION;
-    to->topic = row->id.name;
-    to->partition = (int32_t)row->id.number;
-    return true;
-}
-
 static const struct model_offset *group_offset(const struct view *v, const struct row *row)
 {
     return model_blocked_offset(v->model, row->item);
@@ -200,5 +191,5 @@ const struct view_ops view_partitions = {
     .load = load,
     .group_offset = group_offset,
     .has_problem = has_problem,
-    .open = open_row,
+    .opens = VIEW_PARTITION,
 };

@@ -157,6 +157,6 @@ const struct view_ops view_reassignments = {
     .row_partitions = true,
     .elects = VIEW_ELECTS_PARTITION,
     .load = load,
-    .open = view_open_topic,
+    .opens = VIEW_PARTITIONS,
     .head = header_line,
 };

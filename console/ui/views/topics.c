@@ -180,5 +180,5 @@ const struct view_ops view_topics = {
     .deletes = true,
     .load = load,
     .has_problem = has_problem,
-    .open = view_open_topic,
+    .opens = VIEW_PARTITIONS,
 };

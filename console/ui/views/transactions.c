@@ -104,14 +104,6 @@ static bool has_problem(const struct row *row)
     return t->status > TRANSACTION_OWNED || is_overdue(row->owner, t) || groups.text[0] != '\0';
 }
 
-static bool open_transaction(const struct view *v, const struct row *row, struct view_target *to)
-{
-    (void)v;
-    to->id = VIEW_TRANSACTION;
-    to->transaction = row->id.name;
-    return true;
-}
-
 static bool list_header(const struct view *v, int index, struct cell *line)
 {
     const struct model_transactions *all = &v->model->transactions;
@@ -265,7 +257,7 @@ const struct view_ops view_transactions = {
     .rows_from = MODEL_TRANSACTIONS,
     .load = load_list,
     .has_problem = has_problem,
-    .open = open_transaction,
+    .opens = VIEW_TRANSACTION,
     .head = list_header,
 };
 

@@ -8,44 +8,9 @@
 #include "console/model/transactions.h"
 
 static const struct view_ops *const views[VIEW_COUNT] = {
-    [VIEW_OVERVIEW] = &view_overview,
-    [VIEW_BROKERS] = &view_brokers,
-    [VIEW_TOPICS] = &view_topics,
-    [VIEW_PARTITIONS] = &view_partitions,
-    [VIEW_GROUPS] = &view_groups,
-    [VIEW_QUORUM] = &view_quorum,
-    [VIEW_EVENTS] = &view_events,
-    [VIEW_REASSIGNMENTS] = &view_reassignments,
-    [VIEW_CONFIGS] = &view_configs,
-    [VIEW_LOGGERS] = &view_loggers,
-    [VIEW_FEATURES] = &view_features,
-    [VIEW_LOG_DIRS] = &view_log_dirs,
-    [VIEW_GROUP] = &view_group,
-    [VIEW_GROUP_MEMBERS] = &view_group_members,
-    [VIEW_GROUP_TASKS] = &view_group_tasks,
-    [VIEW_GROUP_TOPOLOGY] = &view_group_topology,
-    [VIEW_MESSAGES] = &view_messages,
-    [VIEW_MESSAGE] = &view_message,
-    [VIEW_CONTEXTS] = &view_contexts,
-    [VIEW_DRAFT] = &view_draft,
-    [VIEW_SCHEMA] = &view_schema,
-    [VIEW_DIR_REPLICAS] = &view_dir_replicas,
-    [VIEW_DAMAGE] = &view_damage,
-    [VIEW_CLIENTS] = &view_clients,
-    [VIEW_CLIENT] = &view_client,
-    [VIEW_PARTITION] = &view_partition,
-    [VIEW_WHAT_IF] = &view_what_if,
-    [VIEW_CHANGES] = &view_changes,
-    [VIEW_CHANGE] = &view_change,
-    [VIEW_HELP] = &view_help,
-    [VIEW_TRANSACTIONS] = &view_transactions,
-    [VIEW_TRANSACTION] = &view_transaction,
-    [VIEW_USERS] = &view_users,
-    [VIEW_ACLS] = &view_acls,
-    [VIEW_QUOTAS] = &view_quotas,
-    [VIEW_EXPLAIN] = &view_explain,
-    [VIEW_TOKENS] = &view_tokens,
-    [VIEW_CERTIFICATES] = &view_certificates,
+#define X(id, ops) [id] = &ops,
+    VIEW_TABLE(X)
+#undef X
 };
 
 const struct view_ops *view_ops_of(enum view_id id)
@@ -71,7 +36,8 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
 {
     switch ((int)input) {
     case INPUT_OPEN:
-        return ops->open != NULL || ops == &view_configs || ops == &view_contexts;
+        return ops->open != NULL || ops->opens != VIEW_OVERVIEW || ops == &view_configs ||
+               ops == &view_contexts;
     case INPUT_PROBLEM_FILTER:
         return ops->has_problem != NULL;
     case INPUT_ELECT:
@@ -186,19 +152,14 @@ struct view *view_new(const struct view_target *to)
     struct view *v = mem_zalloc(sizeof *v);
     v->id = to->id;
     v->ops = view_ops_of(to->id);
-    v->scope.topic = to->topic == NULL ? NULL : mem_strdup(to->topic);
-    v->scope.group = to->group == NULL ? NULL : mem_strdup(to->group);
-    v->scope.command = to->command == NULL ? NULL : mem_strdup(to->command);
-    v->scope.directory = to->directory == NULL ? NULL : mem_strdup(to->directory);
-    v->scope.transaction = to->transaction == NULL ? NULL : mem_strdup(to->transaction);
-    v->scope.client = to->client == NULL ? NULL : mem_strdup(to->client);
-    v->scope.rack = to->rack == NULL ? NULL : mem_strdup(to->rack);
-    v->scope.nodes = to->nodes == NULL ? NULL : mem_strdup(to->nodes);
-    v->scope.change = to->change == NULL ? NULL : mem_strdup(to->change);
-    v->scope.broker = to->broker;
-    v->scope.reason = to->reason;
-    v->scope.partition = to->partition;
-    v->message = to->message == NULL ? NULL : message_copy(to->message);
+    v->scope = *to;
+    struct view_target *s = &v->scope;
+    const char **names[] = {&s->topic,  &s->group, &s->transaction, &s->directory, &s->change,
+                            &s->client, &s->rack,  &s->nodes,       &s->command};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        *names[i] = *names[i] == NULL ? NULL : arena_strdup(&v->scope_arena, *names[i]);
+    }
+    s->message = v->message = to->message == NULL ? NULL : message_copy(to->message);
     if (to->records != NULL) {
         v->records = to->records;
         v->records->refs++;
@@ -233,18 +194,10 @@ void view_free(struct view *v)
         change_history_free(v->history);
     }
     mem_free(v->history);
-    mem_free(v->scope.change);
-    mem_free(v->scope.client);
     record_list_unref(v->records);
     mem_free(v->message);
-    mem_free(v->scope.rack);
-    mem_free(v->scope.nodes);
     bytes_free(&v->schema.text);
-    mem_free(v->scope.command);
-    mem_free(v->scope.topic);
-    mem_free(v->scope.transaction);
-    mem_free(v->scope.directory);
-    mem_free(v->scope.group);
+    arena_free(&v->scope_arena);
     mem_free(v);
 }
 
@@ -451,10 +404,20 @@ enum style view_fault_style(enum model_fault fault)
     return fault == MODEL_UNDER_REPLICATED ? STYLE_WARNING : STYLE_CRITICAL;
 }
 
-bool view_open_topic(const struct view *v, const struct row *row, struct view_target *to)
+bool view_open_row(const struct view *v, const struct row *row, struct view_target *to)
 {
-    (void)v;
-    to->id = VIEW_PARTITIONS;
-    to->topic = row->id.name;
-    return true;
+    enum view_id id = v->ops->opens;
+    const char *name = row->id.name;
+    bool is_topic = (id == VIEW_PARTITIONS && v->id != VIEW_BROKERS) || id == VIEW_PARTITION;
+    bool is_on_broker = v->id == VIEW_BROKERS || id == VIEW_DIR_REPLICAS;
+    *to = (struct view_target){.id = id,
+                               .topic = is_topic ? name : NULL,
+                               .partition = id == VIEW_PARTITION ? (int32_t)row->id.number : 0,
+                               .group = id == VIEW_GROUP ? name : NULL,
+                               .transaction = id == VIEW_TRANSACTION ? name : NULL,
+                               .directory = id == VIEW_DIR_REPLICAS ? name : NULL,
+                               .change = id == VIEW_CHANGE ? name : NULL,
+                               .client = id == VIEW_CLIENT ? name : NULL,
+                               .broker = is_on_broker ? (int32_t)row->id.number : MODEL_NO_BROKER};
+    return v->ops->open != NULL ? v->ops->open(v, row, to) : id != VIEW_OVERVIEW;
 }

@@ -15,64 +15,80 @@
 #include "console/records/record_list.h"
 #include "console/term/table.h"
 
+/* The id and the operations of each view. */
+/* clang-format off */
+#define VIEW_TABLE(X) \
+    /* The views up to VIEW_LOG_DIRS are cluster-wide and have a tab. */ \
+    X(VIEW_OVERVIEW, view_overview) \
+    X(VIEW_BROKERS, view_brokers) \
+    X(VIEW_TOPICS, view_topics) \
+    X(VIEW_PARTITIONS, view_partitions) \
+    X(VIEW_GROUPS, view_groups) \
+    X(VIEW_QUORUM, view_quorum) \
+    X(VIEW_EVENTS, view_events) /* Changes observed since the console started. */ \
+    X(VIEW_REASSIGNMENTS, view_reassignments) \
+    X(VIEW_CLIENTS, view_clients) \
+    X(VIEW_TRANSACTIONS, view_transactions) \
+    /* The Security tab's lists, starting in the order of enum security_kind. */ \
+    X(VIEW_USERS, view_users) \
+    X(VIEW_ACLS, view_acls) \
+    X(VIEW_QUOTAS, view_quotas) \
+    X(VIEW_TOKENS, view_tokens) \
+    X(VIEW_CERTIFICATES, view_certificates) \
+    X(VIEW_CONFIGS, view_configs) \
+    X(VIEW_LOG_DIRS, view_log_dirs) \
+    /* One group's partitions and offsets. The next three show other parts. */ \
+    X(VIEW_GROUP, view_group) \
+    X(VIEW_GROUP_MEMBERS, view_group_members) \
+    X(VIEW_GROUP_TASKS, view_group_tasks) \
+    X(VIEW_GROUP_TOPOLOGY, view_group_topology) \
+    X(VIEW_MESSAGES, view_messages) /* The records of a topic or partition that match a query. */ \
+    X(VIEW_MESSAGE, view_message) /* One record in full. */ \
+    X(VIEW_DRAFT, view_draft) /* The preview of a record to produce. */ \
+    X(VIEW_SCHEMA, view_schema) /* The schemas of one record's key and value. */ \
+    X(VIEW_CONTEXTS, view_contexts) /* The clusters defined in console.ini. */ \
+    X(VIEW_EXPLAIN, view_explain) /* How the ACLs decide one request. */ \
+    X(VIEW_TRANSACTION, view_transaction) /* The partitions of one transaction. */ \
+    X(VIEW_DIR_REPLICAS, view_dir_replicas) /* The replicas in one log directory. */ \
+    X(VIEW_DAMAGE, view_damage) /* The damaged ranges of all replicas. */ \
+    X(VIEW_CLIENT, view_client) /* One client's traffic by topic and partition. */ \
+    X(VIEW_PARTITION, view_partition) /* One partition's writers, readers, keys and replicas. */ \
+    X(VIEW_WHAT_IF, view_what_if) /* What the loss of a rack or of some nodes would affect. */ \
+    X(VIEW_CHANGES, view_changes) /* The past changes in the journal. */ \
+    X(VIEW_CHANGE, view_change) /* The objects of one of them. */ \
+    X(VIEW_LOGGERS, view_loggers) /* One broker's log levels. */ \
+    X(VIEW_FEATURES, view_features) \
+    X(VIEW_HELP, view_help)
+
 enum view_id {
-    VIEW_OVERVIEW, /* The views up to VIEW_LOG_DIRS are cluster-wide and have a tab. */
-    VIEW_BROKERS,
-    VIEW_TOPICS,
-    VIEW_PARTITIONS,
-    VIEW_GROUPS,
-    VIEW_QUORUM,
-    VIEW_EVENTS, /* Changes observed since the console started. */
-    VIEW_REASSIGNMENTS,
-    VIEW_CLIENTS,
-    VIEW_TRANSACTIONS,
-    VIEW_USERS, /* The Security tab's lists, starting in the order of enum security_kind. */
-    VIEW_ACLS,
-    VIEW_QUOTAS,
-    VIEW_TOKENS,
-    VIEW_CERTIFICATES,
-    VIEW_CONFIGS,
-    VIEW_LOG_DIRS,
-    VIEW_GROUP, /* One group's partitions and offsets. The next three show other parts. */
-    VIEW_GROUP_MEMBERS,
-    VIEW_GROUP_TASKS,
-    VIEW_GROUP_TOPOLOGY,
-    VIEW_MESSAGES,     /* The records of a topic or partition that match a query. */
-    VIEW_MESSAGE,      /* One record in full. */
-    VIEW_DRAFT,        /* The preview of a record to produce. */
-    VIEW_SCHEMA,       /* The schemas of one record's key and value. */
-    VIEW_CONTEXTS,     /* The clusters defined in console.ini. */
-    VIEW_EXPLAIN,      /* How the ACLs decide one request. */
-    VIEW_TRANSACTION,  /* The partitions of one transaction. */
-    VIEW_DIR_REPLICAS, /* The replicas in one log directory. */
-    VIEW_DAMAGE,       /* The damaged ranges of all replicas. */
-    VIEW_CLIENT,       /* One client's traffic by topic and partition. */
-    VIEW_PARTITION,    /* One partition's writers, readers, keys and replicas. */
-    VIEW_WHAT_IF,      /* What the loss of a rack or of some nodes would affect. */
-    VIEW_CHANGES,      /* The past changes in the journal. */
-    VIEW_CHANGE,       /* The objects of one of them. */
-    VIEW_LOGGERS,      /* One broker's log levels. */
-    VIEW_FEATURES,
-    VIEW_HELP,
+#define X(id, ops) id,
+    VIEW_TABLE(X)
+#undef X
     VIEW_COUNT,
     VIEW_NAMED_COUNT = VIEW_LOG_DIRS + 1
 };
+/* clang-format on */
 
-/* Restricts a view to part of the cluster. */
-struct view_scope {
-    char *topic;       /* Show only this topic, or all topics if NULL. The view owns the string. */
+/* Identifies a view and the part of the cluster that it shows. Does not own its strings. */
+struct view_target {
+    enum view_id id;
+    const char *topic; /* Show only this topic, or all topics if NULL. */
     int32_t partition; /* Used only by VIEW_PARTITION and the message views. */
-    char *group;
-    char *transaction;
-    char *directory;
-    char *change; /* The id of a journal entry. */
-    char *client; /* A model_client.key. */
-    char *rack;   /* The nodes of VIEW_WHAT_IF; see outage_select(). */
-    char *nodes;
-    char *command;  /* The list or explain command whose result is shown, or NULL. */
-    int32_t broker; /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
+    const char *group;
+    const char *transaction;
+    const char *directory;
+    const char *change; /* The id of a journal entry. */
+    const char *client; /* A model_client.key. */
+    const char *rack;   /* The nodes of VIEW_WHAT_IF; see outage_select(). */
+    const char *nodes;
+    const char *command; /* The list or explain command whose result is shown, or NULL. */
+    int32_t broker;      /* Show only this broker, or all brokers if MODEL_NO_BROKER. */
     /* Show only objects with this health problem; MODEL_REASON_NONE shows all. */
     enum model_reason_id reason;
+    /* The list for VIEW_MESSAGES, or NULL for a new one that starts at `from`. */
+    struct record_list *records;
+    struct position from;
+    const struct message *message;
 };
 
 /* The last known state of one cluster from console.ini. */
@@ -94,7 +110,8 @@ struct change_history;
 struct view {
     enum view_id id;
     const struct view_ops *ops;
-    struct view_scope scope;
+    struct view_target scope;
+    struct arena scope_arena; /* Holds the strings of `scope`. */
     struct table table;
     /* The cluster state that the view displays (reference-counted), or NULL. */
     const struct model *model;
@@ -123,28 +140,6 @@ struct view {
     const struct view_contexts *contexts;
     struct change_history *history; /* Owned; NULL until view_read_changes() has run. */
     const struct grammar *grammar;  /* The commands that the help view lists; borrowed. */
-};
-
-/* Identifies a view to open and the topic, group or broker to show in it. Does not own its
- * strings. */
-struct view_target {
-    enum view_id id;
-    const char *topic;
-    int32_t partition;
-    /* The list for VIEW_MESSAGES, or NULL for a new one that starts at `from`. */
-    struct record_list *records;
-    struct position from;
-    const struct message *message;
-    const char *group;
-    const char *transaction;
-    const char *directory;
-    const char *change;
-    const char *client;
-    const char *rack;
-    const char *nodes;
-    const char *command;
-    int32_t broker;
-    enum model_reason_id reason;
 };
 
 /* Which partitions get a preferred leader election when the user presses `e` on a table row. */
@@ -193,8 +188,9 @@ struct view_ops {
     /* Returns true if the row should be shown in "problems only" mode (the `!` key). May be
      * NULL. */
     bool (*has_problem)(const struct row *row);
-    /* Called when the user presses Enter on `row`. Stores the detail view to open in `to`, or
-     * returns false if the row has none. This callback may be NULL. */
+    /* The view that Enter opens for the object that the row's id names. The default is none. */
+    enum view_id opens;
+    /* Replaces `opens` if the view depends on the row; see view_open_row(). May be NULL. */
     bool (*open)(const struct view *v, const struct row *row, struct view_target *to);
     /* Returns the group offset whose status the row shows, or NULL. This callback may be NULL. */
     const struct model_offset *(*group_offset)(const struct view *v, const struct row *row);
@@ -215,44 +211,9 @@ struct view_ops {
 /* A view with at least this many rows has space for borders on all sides of its panels. */
 enum { VIEW_BOXED_ROWS = 32 };
 
-extern const struct view_ops view_overview;
-extern const struct view_ops view_brokers;
-extern const struct view_ops view_topics;
-extern const struct view_ops view_partitions;
-extern const struct view_ops view_groups;
-extern const struct view_ops view_quorum;
-extern const struct view_ops view_events;
-extern const struct view_ops view_reassignments;
-extern const struct view_ops view_configs;
-extern const struct view_ops view_loggers;
-extern const struct view_ops view_features;
-extern const struct view_ops view_log_dirs;
-extern const struct view_ops view_dir_replicas;
-extern const struct view_ops view_damage;
-extern const struct view_ops view_group;
-extern const struct view_ops view_group_members;
-extern const struct view_ops view_group_tasks;
-extern const struct view_ops view_group_topology;
-extern const struct view_ops view_messages;
-extern const struct view_ops view_message;
-extern const struct view_ops view_draft;
-extern const struct view_ops view_schema;
-extern const struct view_ops view_contexts;
-extern const struct view_ops view_users;
-extern const struct view_ops view_acls;
-extern const struct view_ops view_quotas;
-extern const struct view_ops view_tokens;
-extern const struct view_ops view_certificates;
-extern const struct view_ops view_explain;
-extern const struct view_ops view_transactions;
-extern const struct view_ops view_transaction;
-extern const struct view_ops view_clients;
-extern const struct view_ops view_client;
-extern const struct view_ops view_partition;
-extern const struct view_ops view_what_if;
-extern const struct view_ops view_changes;
-extern const struct view_ops view_change;
-extern const struct view_ops view_help;
+#define X(id, ops) extern const struct view_ops ops;
+VIEW_TABLE(X)
+#undef X
 
 const struct view_ops *view_ops_of(enum view_id id);
 /* Returns true if the key's operation is available in this view. */
@@ -310,9 +271,8 @@ enum style view_severity_style(enum model_health severity);
 /* Like view_severity_style, for a cause, whose severity OK means a notice. */
 enum style view_cause_style(enum model_health severity);
 enum style view_fault_style(enum model_fault fault);
-/* Handles Enter on a table row that names a topic, by opening the list of that topic's
- * partitions. */
-bool view_open_topic(const struct view *v, const struct row *row, struct view_target *to);
+/* Stores the view that Enter opens on `row` in `to`, or returns false if the row has none. */
+bool view_open_row(const struct view *v, const struct row *row, struct view_target *to);
 /* Returns the settings that a configs or loggers view shows, or NULL. v->model must be set. */
 const struct model_settings *view_find_settings(const struct view *v);
 
