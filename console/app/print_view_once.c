@@ -43,11 +43,9 @@ static void print_csv(const struct model *m, const struct view_target *target, F
 
 void print_view_table(struct view *v, FILE *out)
 {
-    char safe[TEXT_MAX];
-    struct cell line = {.style = STYLE_NORMAL};
-    for (int i = 0; v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
-        fprintf(out, "%s\n", text_sanitize(line.text, safe));
-        line.text[0] = '\0';
+    struct view_head head = view_head_of(v);
+    for (int i = 0; i < head.count; i++) {
+        fprintf(out, "%s\n", TEXT_SAFE(head.lines[i].text));
     }
     table_print(&v->table, out);
 }

@@ -316,15 +316,29 @@ static void drop_partial_char(char *text)
     }
 }
 
-void text_add(char out[TEXT_MAX], const char *fmt, ...)
+__attribute__((format(printf, 2, 0))) static void append(char *out, const char *fmt, va_list args)
 {
     size_t at = strlen(out);
     ASSERT(at < TEXT_MAX);
-    va_list args;
-    va_start(args, fmt);
-    int size = vsnprintf(out + at, TEXT_MAX - at, fmt, args);
-    va_end(args);
-    if (size >= (int)(TEXT_MAX - at)) {
+    if (vsnprintf(out + at, TEXT_MAX - at, fmt, args) >= (int)(TEXT_MAX - at)) {
         drop_partial_char(out + at);
     }
+}
+
+void text_add(char out[TEXT_MAX], const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    append(out, fmt, args);
+    va_end(args);
+}
+
+char *text_format(char out[TEXT_MAX], const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    out[0] = '\0';
+    append(out, fmt, args);
+    va_end(args);
+    return out;
 }

@@ -59,9 +59,6 @@ size_t text_line(const char *safe, int cells);
 char *text_number(int64_t value, char out[TEXT_MAX]);
 /* Like text_number, with thousands separators: "152,769". For the screen, not for JSON or CSV. */
 char *text_count(int64_t value, char out[TEXT_MAX]);
-/* A count for a sentence, in a buffer that lasts to the end of the enclosing block. Offsets and ids
- * get no separators in a sentence, so that they can be pasted into a command. */
-#define TEXT_COUNT(value) text_count((int64_t)(value), (char[TEXT_MAX]){0})
 /* Adds thousands separators to the number with which `text` starts, possibly after a sign, ">=",
  * "~" or "up to ". Does not change a date or a name that starts with digits. Returns `text`. */
 char *text_group_digits(char text[TEXT_MAX]);
@@ -80,5 +77,20 @@ bool text_parse_partition(const char *word, char *topic, size_t size, int32_t *p
 
 /* Appends printf-style text to `out`. On overflow, truncates at a character boundary. */
 void text_add(char out[TEXT_MAX], const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+/* Like text_add, but replaces the contents of `out`, and returns it. */
+char *text_format(char out[TEXT_MAX], const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+/* An empty buffer, and texts in such a buffer, for use as arguments. The buffer lasts only to the
+ * end of the enclosing block. */
+#define TEXT_BUFFER           ((char[TEXT_MAX]){0})
+#define TEXT_FORMAT(...)      text_format(TEXT_BUFFER, __VA_ARGS__)
+#define TEXT_SAFE(s)          text_sanitize(s, TEXT_BUFFER)
+#define TEXT_SIZE(bytes)      text_size(bytes, TEXT_BUFFER)
+#define TEXT_AGE(age_ms)      text_age(age_ms, TEXT_BUFFER)
+#define TEXT_RATE(rate_milli) text_rate(rate_milli, TEXT_BUFFER)
+/* Offsets and ids get no separators in a sentence, so that they can be pasted into a command. */
+#define TEXT_NUMBER(value) text_number(value, TEXT_BUFFER)
+#define TEXT_COUNT(value)  text_count((int64_t)(value), TEXT_BUFFER)
 
 #endif

@@ -466,7 +466,6 @@ static void draw_too_small(struct screen *s)
 static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
 {
     struct view *v = ui_view(ui);
-    struct cell line = {.style = STYLE_NORMAL};
     if (v->ops->draw != NULL) {
         v->ops->draw(v, s, (struct area){top, 0, bottom - top, screen_columns(s)});
         return;
@@ -474,18 +473,16 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
     if (security_is_view(v->id)) {
         security_draw_lists(v, s, top++);
     }
-    for (int i = 0; top < bottom && v->ops->head != NULL && v->ops->head(v, i, &line); i++) {
-        if (v->ops->shows_records || security_is_view(v->id)) {
-            /* The statement of what was searched, decided or hidden must not be cut off. */
-            top += panel_draw_text(s, (struct area){top, 0, bottom - top, screen_columns(s)},
-                                   line.style, line.text);
-        } else {
-            int most = view_is_of_group(v->id) ? 3 : 2; /* A topic's name may fill a line. */
-            struct area lines = {top, 0, MIN(bottom - top, most), screen_columns(s)};
-            top += line.text[0] == '\0' ? 1 : panel_draw_text(s, lines, line.style, line.text);
-        }
-        line.text[0] = '\0';
-        line.style = STYLE_NORMAL;
+    /* The statement of what was searched, decided or hidden must not be cut off. In a view of a
+     * group, a topic's name may fill a line. */
+    int most = v->ops->shows_records || security_is_view(v->id) ? bottom
+               : view_is_of_group(v->id)                        ? 3
+                                                                : 2;
+    struct view_head head = view_head_of(v);
+    for (const struct cell *line = head.lines; top < bottom && line < head.lines + head.count;
+         line++) {
+        struct area lines = {top, 0, MIN(bottom - top, most), screen_columns(s)};
+        top += line->text[0] == '\0' ? 1 : panel_draw_text(s, lines, line->style, line->text);
     }
     bottom -= detail_pane_draw(ui, s, (struct area){top, 0, bottom - top, screen_columns(s)});
     table_draw(&v->table, s, top, bottom - top);

@@ -40,10 +40,11 @@ static void load(struct view *v)
     }
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
-    cell_text(line, "the console has made no TLS connection to a broker");
-    return index == 0 && v->table.row_count == 0;
+    if (v->table.row_count == 0) {
+        view_head_text(h, STYLE_NORMAL, "the console has made no TLS connection to a broker");
+    }
 }
 
 const struct view_ops view_certificates = {

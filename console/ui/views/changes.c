@@ -78,23 +78,16 @@ static bool has_problem(const struct row *row)
     return is_incomplete(row->item);
 }
 
-static bool list_head(const struct view *v, int index, struct cell *line)
+static void list_head(const struct view *v, struct view_head *h)
 {
-    const struct change_history *h = v->history;
-    if (index > 0 || h == NULL) {
-        return false;
+    if (v->history != NULL && v->history->error.text[0] != '\0') {
+        view_head_text(h, STYLE_WARNING, v->history->error.text);
+    } else if (v->history != NULL) {
+        int older = v->history->older_count;
+        text_add(view_head_line(h, STYLE_DIM),
+                 "Changes made by this user on this machine, newest first.%s",
+                 older > 0 ? TEXT_FORMAT(" %d older journal entries are not listed.", older) : "");
     }
-    if (h->error.text[0] != '\0') {
-        cell_text(line, h->error.text);
-        line->style = STYLE_WARNING;
-        return true;
-    }
-    text_add(line->text, "Changes made by this user on this machine, newest first.");
-    if (h->older_count > 0) {
-        text_add(line->text, " %d older journal entries are not listed.", h->older_count);
-    }
-    line->style = STYLE_DIM;
-    return true;
 }
 
 const struct view_ops view_changes = {
@@ -198,34 +191,27 @@ static bool is_not_applied(const struct row *row)
     return planned == NULL || planned->state == ACTION_ROW_FAILED;
 }
 
-static bool details_head(const struct view *v, int index, struct cell *line)
+static void details_head(const struct view *v, struct view_head *h)
 {
-    char when[TEXT_MAX];
     if (v->history == NULL || v->history->count == 0) {
-        return list_head(v, index, line);
+        list_head(v, h);
+        return;
     }
     const struct change *c = &v->history->changes[0];
     const struct journal_entry *r = c->entry;
     const char *obstacle = change_undo_obstacle(c);
-    if (index == 0) {
-        cell_text(line, r->title);
-        line->style = STYLE_TITLE;
-    } else if (index == 1) {
-        text_add(line->text, "started %s by %s on cluster %s",
-                 time_format_local(r->started_ms, when), r->user, r->cluster_id);
-    } else if (index == 2) {
-        text_add(line->text, "status: %s%s%s", change_status(c),
-                 r->undone_by[0] == '\0' ? "" : " by ", r->undone_by);
-        line->style = is_incomplete(c) ? STYLE_WARNING : STYLE_NORMAL;
-    } else if (index == 3) {
-        text_add(line->text,
-                 obstacle == NULL ? "to undo: barnabas change undo %s" : "cannot be undone: %s",
-                 obstacle == NULL ? r->id : obstacle);
-    } else if (index == 4 && v->opened_from != NULL && table_selected(&v->table) != NULL) {
-        note_value(table_selected(&v->table), line); /* A narrow screen cuts it in the table. */
-        return true;
+    text_add(view_head_line(h, STYLE_TITLE), "%s", r->title);
+    text_add(view_head_line(h, STYLE_NORMAL), "started %s by %s on cluster %s",
+             time_format_local(r->started_ms, TEXT_BUFFER), r->user, r->cluster_id);
+    text_add(view_head_line(h, is_incomplete(c) ? STYLE_WARNING : STYLE_NORMAL), "status: %s%s%s",
+             change_status(c), r->undone_by[0] == '\0' ? "" : " by ", r->undone_by);
+    text_add(view_head_line(h, STYLE_NORMAL),
+             obstacle == NULL ? "to undo: barnabas change undo %s" : "cannot be undone: %s",
+             obstacle == NULL ? r->id : obstacle);
+    if (v->opened_from != NULL && table_selected(&v->table) != NULL) {
+        /* A narrow screen cuts the note in the table. */
+        note_value(table_selected(&v->table), &h->lines[h->count++]);
     }
-    return index <= 3;
 }
 
 const struct view_ops view_change = {

@@ -138,7 +138,7 @@ static void load_list(struct view *v)
     }
 }
 
-static void add_traffic(const struct client_rates *rates, char out[TEXT_MAX])
+static char *add_traffic(const struct client_rates *rates, char out[TEXT_MAX])
 {
     struct cell in = {0};
     struct cell to = {0};
@@ -147,13 +147,14 @@ static void add_traffic(const struct client_rates *rates, char out[TEXT_MAX])
     cell_value(&to, UNIT_MILLI_BYTE_RATE, value_number(rates->milli[CLIENT_BYTES_OUT]));
     text_add(out, "%s in, %s out, %s requests/s", in.text, to.text,
              text_group_digits(text_rate(rates->milli[CLIENT_REQUESTS], requests)));
+    return out;
 }
 
-static bool list_header(const struct view *v, int index, struct cell *line)
+static void list_header(const struct view *v, struct view_head *h)
 {
     const struct model_clients *all = clients_of(v->model);
-    bool has_omitted = all->omitted_count > 0 || client_load(&all->omitted) > 0;
-    if (index == 0 && all->brokers > 0) {
+    char gap[TEXT_MAX] = "";
+    if (all->brokers > 0) {
         struct client_rates total = client_rates_unknown();
         int count = 0;
         for (int i = 0; i < all->count; i++) {
@@ -162,21 +163,15 @@ static bool list_header(const struct view *v, int index, struct cell *line)
                 count++;
             }
         }
-        text_add(line->text, "%s application client%s%s", TEXT_COUNT(count), count == 1 ? "" : "s",
-                 count > 0 ? ": " : "");
-        if (count > 0) {
-            add_traffic(&total, line->text);
-        }
-        return true;
+        text_add(view_head_line(h, STYLE_NORMAL), "%s application client%s%s", TEXT_COUNT(count),
+                 count == 1 ? "" : "s", count > 0 ? add_traffic(&total, TEXT_FORMAT(": ")) : "");
     }
-    index -= all->brokers > 0;
-    if (index == 0 && has_omitted) {
-        text_add(line->text, "not listed, because there are too many clients: ");
-        add_traffic(&all->omitted, line->text);
-        return true;
+    if (all->omitted_count > 0 || client_load(&all->omitted) > 0) {
+        text_add(view_head_line(h, STYLE_NORMAL),
+                 "not listed, because there are too many clients: %s",
+                 add_traffic(&all->omitted, TEXT_BUFFER));
     }
-    line->style = STYLE_DIM;
-    return index == has_omitted && clients_describe_gap(v->model, line->text);
+    view_head_text(h, STYLE_DIM, clients_describe_gap(v->model, gap) ? gap : NULL);
 }
 
 static struct view_quota quota_of(const struct model *m, const struct model_client *client)
@@ -212,10 +207,6 @@ const struct view_ops view_clients = {
 
 /* The partition numbers of a topic's total, and of the traffic that no row lists. */
 enum { WHOLE_TOPIC = -1, UNLISTED = -2 };
-
-struct client_detail {
-    const struct model_client *client; /* NULL if it is no longer listed. */
-};
 
 static void style_topic(const struct row *row, struct cell *c)
 {
@@ -327,7 +318,7 @@ static void load_detail(struct view *v)
 {
     const struct model_client *client =
         clients_find(clients_or_members(&v->arena, v->model), v->scope.client);
-    v->extra = mem_dup(&(struct client_detail){client}, sizeof(struct client_detail));
+    v->summary = client; /* NULL if it is no longer listed. */
     if (client == NULL) {
         return;
     }
@@ -337,11 +328,6 @@ static void load_detail(struct view *v)
     if (rest.rates.milli[CLIENT_RECORDS_IN] > 0 || rest.rates.milli[CLIENT_RECORDS_OUT] > 0) {
         add_partition_row(v, arena_dup(&v->arena, &rest, sizeof rest));
     }
-}
-
-static const struct model_client *detailed_client(const struct view *v)
-{
-    return v->extra == NULL ? NULL : ((const struct client_detail *)v->extra)->client;
 }
 
 static void describe_connections(const struct model_client *c, char out[TEXT_MAX])
@@ -390,32 +376,27 @@ static void describe_report(const struct model *m, const struct model_client *c,
     }
 }
 
-static bool detail_header(const struct view *v, int index, struct cell *line)
+static void detail_header(const struct view *v, struct view_head *h)
 {
-    const struct model_client *c = detailed_client(v);
-    char label[TEXT_MAX];
+    const struct model_client *c = v->summary;
+    char problems[TEXT_MAX] = "";
     if (c == NULL) {
-        text_add(line->text, "the client has disconnected, or is not among the busiest");
-        return index == 0;
+        view_head_text(h, STYLE_NORMAL, "the client has disconnected, or is not among the busiest");
+        return;
     }
-    bool has_report = c->reported_ms != 0;
-    if (index > (has_report ? 2 : 1)) {
-        return false;
-    }
-    if (c->user == NULL && index == 0) {
-        text_add(line->text, "client id %s at %s; rates are those of its commits",
-                 client_label(c->client_id, label), c->host);
-    } else if (index == 0) {
-        describe_connections(c, line->text);
-    } else if (index == 1 && has_report) {
-        describe_report(v->model, c, line->text);
+    if (c->user == NULL) {
+        text_add(view_head_line(h, STYLE_NORMAL),
+                 "client id %s at %s; rates are those of its commits",
+                 client_label(c->client_id, TEXT_BUFFER), c->host);
     } else {
-        describe_problems(v->model, c, line->text);
-        bool is_current =
-            c->rates.milli[CLIENT_THROTTLE_MS] > 0 || c->rates.milli[CLIENT_ERRORS] > 0;
-        line->style = is_current ? STYLE_NOTICE : STYLE_DIM;
+        describe_connections(c, view_head_line(h, STYLE_NORMAL));
     }
-    return line->text[0] != '\0';
+    if (c->reported_ms != 0) {
+        describe_report(v->model, c, view_head_line(h, STYLE_NORMAL));
+    }
+    describe_problems(v->model, c, problems);
+    bool is_current = c->rates.milli[CLIENT_THROTTLE_MS] > 0 || c->rates.milli[CLIENT_ERRORS] > 0;
+    view_head_text(h, is_current ? STYLE_NOTICE : STYLE_DIM, problems);
 }
 
 static bool open_partition(const struct view *v, const struct row *row, struct view_target *to)
@@ -430,8 +411,7 @@ static bool open_partition(const struct view *v, const struct row *row, struct v
 static struct view_quota detail_quota(const struct view *v, const struct row *row)
 {
     (void)row;
-    return detailed_client(v) == NULL ? (struct view_quota){0}
-                                      : quota_of(v->model, detailed_client(v));
+    return v->summary == NULL ? (struct view_quota){0} : quota_of(v->model, v->summary);
 }
 
 const struct view_ops view_client = {

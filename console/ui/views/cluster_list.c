@@ -34,17 +34,15 @@ static bool has_problem(const struct row *row)
     return x->unreachable || x->health != MODEL_HEALTH_OK;
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
-    if (index > 0 || (v->contexts != NULL && v->contexts->count > 0)) {
-        return false;
+    if (v->contexts == NULL) {
+        view_head_text(h, STYLE_NORMAL, "reading console.ini");
+    } else if (v->contexts->count == 0) {
+        view_head_text(h, STYLE_NORMAL,
+                       "no contexts defined; add a section such as [prod] with bootstrap.servers = "
+                       "HOST:PORT to ~/.config/barnabas/console.ini");
     }
-    text_add(line->text, "%s",
-             v->contexts == NULL
-                 ? "reading console.ini"
-                 : "no contexts defined; add a section such as [prod] with bootstrap.servers = "
-                   "HOST:PORT to ~/.config/barnabas/console.ini");
-    return true;
 }
 
 const struct view_ops view_contexts = {

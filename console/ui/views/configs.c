@@ -165,15 +165,14 @@ static bool has_problem(const struct row *row)
     return l->setting->set || (l->differs && !l->per_broker);
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
     const struct model_settings *s = view_find_settings(v);
-    if (index > 0 || (s != NULL && s->error == NULL && s->read_ms != 0)) {
-        return false;
+    if (s != NULL && s->error != NULL) {
+        view_head_text(h, STYLE_WARNING, s->error);
+    } else if (s == NULL || s->read_ms == 0) {
+        view_head_text(h, STYLE_DIM, "waiting for configs");
     }
-    text_add(line->text, "%s", s == NULL || s->error == NULL ? "waiting for configs" : s->error);
-    line->style = s == NULL || s->error == NULL ? STYLE_DIM : STYLE_WARNING;
-    return true;
 }
 
 const struct view_ops view_configs = {

@@ -39,35 +39,23 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    /* With its first offset, the name of its replica identifies a range. */
-    struct replica_name {
-        char text[300];
-    };
-    size_t count = 0;
-    for (struct damage_cursor at = {0}; damage_next(v->model, &at) != NULL;) {
-        count++;
-    }
-    struct replica_name *name = v->extra = mem_zalloc((count + 1) * sizeof *name);
     struct damage_cursor at = {0};
-    for (const struct damaged_range *r; (r = damage_next(v->model, &at)) != NULL; name++) {
-        snprintf(name->text, sizeof name->text, "%.249s-%d on broker %d", r->topic,
-                 (int)r->partition, (int)r->broker);
+    for (const struct damaged_range *r; (r = damage_next(v->model, &at)) != NULL;) {
+        /* With its first offset, the name of its replica identifies a range. */
+        const char *name = arena_printf(&v->arena, "%.249s-%d on broker %d", r->topic,
+                                        (int)r->partition, (int)r->broker);
         if (v->scope.reason == MODEL_REASON_NONE || v->scope.reason == damage_reason(r)) {
-            table_add(
-                &v->table,
-                (struct row){{name->text, r->first_offset}, r, damage_cursor_dir(v->model, &at)});
+            table_add(&v->table,
+                      (struct row){{name, r->first_offset}, r, damage_cursor_dir(v->model, &at)});
         }
     }
 }
 
 /* An empty table must not pass for an intact cluster if some brokers have not been heard. */
-static bool head(const struct view *v, int index, struct cell *line)
+static void head(const struct view *v, struct view_head *h)
 {
     char unknown[TEXT_MAX] = "";
     char text[TEXT_MAX] = "";
-    if (index > 0 || v->model == NULL) {
-        return false;
-    }
     for (int i = 0; i < v->model->broker_count; i++) {
         const struct model_broker *b = &v->model->brokers[i];
         if (!b->alive || !damage_is_reported_by(b)) {
@@ -82,9 +70,7 @@ static bool head(const struct view *v, int index, struct cell *line)
         text_add(text, "No report from broker %s. Only a running barnabasd reports damage.",
                  unknown);
     }
-    cell_text(line, text);
-    line->style = STYLE_WARNING;
-    return text[0] != '\0';
+    view_head_text(h, STYLE_WARNING, text);
 }
 
 static bool is_unrepairable(const struct row *row)

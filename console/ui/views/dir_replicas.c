@@ -59,11 +59,12 @@ static void load(struct view *v)
     }
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static void head(const struct view *v, struct view_head *h)
 {
-    cell_text(line, "The replicas have not been read. Recordings do not include them.");
-    return index == 0 && v->model != NULL &&
-           !dir_contents_known(model_find_broker(v->model, v->scope.broker));
+    if (!dir_contents_known(model_find_broker(v->model, v->scope.broker))) {
+        view_head_text(h, STYLE_NORMAL,
+                       "The replicas have not been read. Recordings do not include them.");
+    }
 }
 
 static bool is_moving(const struct row *row)

@@ -49,17 +49,15 @@ static bool has_problem(const struct row *row)
     return e->severity != MODEL_HEALTH_OK;
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
-    if (index > 0 || v->model->event_count > 0) {
-        return false;
-    }
     bool first = v->model->first_ms == 0 || v->model->first_ms >= v->model->taken_ms;
-    text_add(line->text, "%s",
-             first ? "no events yet; use barnabas cluster replay last to see events from an "
-                     "earlier session"
-                   : "nothing has changed since the console started");
-    return true;
+    if (v->model->event_count == 0) {
+        view_head_text(h, STYLE_NORMAL,
+                       first ? "no events yet; use barnabas cluster replay last to see events from "
+                               "an earlier session"
+                             : "nothing has changed since the console started");
+    }
 }
 
 const struct view_ops view_events = {

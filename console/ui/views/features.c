@@ -22,11 +22,12 @@ static void load(struct view *v)
     }
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
     const char *error = v->model->parts[MODEL_SETTINGS].error;
-    cell_text(line, error != NULL ? error : "waiting for the feature levels");
-    return index == 0 && v->model->features_read_ms == 0;
+    if (v->model->features_read_ms == 0) {
+        view_head_text(h, STYLE_NORMAL, error != NULL ? error : "waiting for the feature levels");
+    }
 }
 
 const struct view_ops view_features = {

@@ -230,38 +230,9 @@ static const char *describe_problem(const struct model_group *g, char out[TEXT_M
     return uncommitted ? "some partitions have no committed offset" : NULL;
 }
 
-bool group_detail_head(const struct view *v, int index, struct cell *line)
+static void summarize(const struct model_group *g, struct cell *line)
 {
-    const struct model_group *g = model_find_group(v->model, v->scope.group);
     char number[TEXT_MAX];
-    if (index == 1 && g != NULL && model_sample_is_stale(v->model, g->offsets_read_ms)) {
-        text_add(line->text, "data is %s old: waiting for the group coordinator",
-                 text_age(model_age_ms(v->model, g->offsets_read_ms), number));
-        line->style = STYLE_WARNING;
-        return true;
-    }
-    char text[TEXT_MAX];
-    const char *problem = index == 1 && g != NULL ? describe_problem(g, text) : NULL;
-    if (problem != NULL) {
-        text_add(line->text, "%s", problem);
-        line->style = STYLE_NOTICE;
-        return true;
-    }
-    if (index == 2 && g != NULL && g->obstacle != NULL) {
-        text_add(line->text, "remedy: %s", group_obstacle_remedy(g->obstacle));
-        return true;
-    }
-    if (index > 0) {
-        return false;
-    }
-    if (g == NULL) {
-        bool all = v->model->parts[MODEL_GROUPS].state == MODEL_READ;
-        text_add(line->text, "%s",
-                 all ? "the group no longer exists"
-                     : "group not found, but the group list is incomplete");
-        line->style = STYLE_WARNING;
-        return true;
-    }
     text_add(line->text, "state %.40s, members %s",
              g->state == NULL ? glyph(GLYPH_MISSING) : g->state,
              text_count(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN, number));
@@ -289,17 +260,32 @@ bool group_detail_head(const struct view *v, int index, struct cell *line)
         text_add(line->text, "; %.200s", g->error);
         line->style = STYLE_WARNING;
     }
-    return true;
 }
 
-bool group_detail_streams_head(const struct view *v, int index, struct cell *line)
+void group_detail_head(const struct view *v, struct view_head *h)
 {
-    const struct model_group *g = group_detail_selected(v);
-    if (index == 1 && g != NULL && !group_type_of(g)->has_topology) {
-        text_add(line->text, "only a streams group has tasks and a topology");
-        return true;
+    const struct model_group *g = model_find_group(v->model, v->scope.group);
+    if (g == NULL) {
+        bool all = v->model->parts[MODEL_GROUPS].state == MODEL_READ;
+        view_head_text(h, STYLE_WARNING,
+                       all ? "the group no longer exists"
+                           : "group not found, but the group list is incomplete");
+        return;
     }
-    return group_detail_head(v, index, line);
+    summarize(g, &h->lines[h->count++]);
+    if ((v->id == VIEW_GROUP_TASKS || v->id == VIEW_GROUP_TOPOLOGY) &&
+        !group_type_of(g)->has_topology) {
+        view_head_text(h, STYLE_NORMAL, "only a streams group has tasks and a topology");
+    } else if (model_sample_is_stale(v->model, g->offsets_read_ms)) {
+        text_add(view_head_line(h, STYLE_WARNING),
+                 "data is %s old: waiting for the group coordinator",
+                 TEXT_AGE(model_age_ms(v->model, g->offsets_read_ms)));
+    } else {
+        view_head_text(h, STYLE_NOTICE, describe_problem(g, TEXT_BUFFER));
+    }
+    if (g->obstacle != NULL) {
+        text_add(view_head_line(h, STYLE_NORMAL), "remedy: %s", group_obstacle_remedy(g->obstacle));
+    }
 }
 
 static const struct model_offset *group_offset(const struct view *v, const struct row *row)

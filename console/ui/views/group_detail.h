@@ -9,9 +9,7 @@ enum { GROUP_DETAIL_PARTS = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS | 1u << MOD
 /* Returns the group that is open in `v` or selected in the list of groups, or NULL. */
 const struct model_group *group_detail_selected(const struct view *v);
 /* A `head` operation: the group's state, and its most serious problem. */
-bool group_detail_head(const struct view *v, int index, struct cell *line);
-/* The same, with a last line that says so if the group is not a streams group. */
-bool group_detail_streams_head(const struct view *v, int index, struct cell *line);
+void group_detail_head(const struct view *v, struct view_head *h);
 /* Shows the member's client id, and whether a rebalance waits for it. */
 void group_detail_client(struct cell *c, const struct model_group *g,
                          const struct model_member *member);

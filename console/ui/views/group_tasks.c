@@ -76,5 +76,5 @@ const struct view_ops view_group_tasks = {
     .has_settings = true,
     .load = load,
     .has_problem = has_lag,
-    .head = group_detail_streams_head,
+    .head = group_detail_head,
 };

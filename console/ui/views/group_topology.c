@@ -62,5 +62,5 @@ const struct view_ops view_group_topology = {
     .load = load,
     .has_problem = has_problem,
     .opens = VIEW_PARTITIONS,
-    .head = group_detail_streams_head,
+    .head = group_detail_head,
 };

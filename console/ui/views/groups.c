@@ -96,14 +96,9 @@ static const struct model_offset *group_offset(const struct view *v, const struc
     return model_worst_offset(row->item, &count);
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
-    if (index > 0 || v->model->mute_error == NULL) {
-        return false;
-    }
-    cell_text(line, v->model->mute_error);
-    line->style = STYLE_WARNING;
-    return true;
+    view_head_text(h, STYLE_WARNING, v->model->mute_error);
 }
 
 const struct view_ops view_groups = {

@@ -97,7 +97,7 @@ static void line_value(const struct row *row, struct cell *c)
     c->style = line->style;
 }
 
-static const struct column column = {"", 20, 0, TEXT_LEFT, 0, .value = line_value};
+static const struct column columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = line_value}};
 
 static void add_rows(struct view *v, const struct message_lines *lines)
 {
@@ -124,38 +124,34 @@ static void load_schema(struct view *v)
     add_rows(v, &lines);
 }
 
-static bool record_head(const struct view *v, int index, struct cell *line)
+static void record_head(const struct view *v, struct view_head *h)
 {
-    message_describe(v->message, line->text);
-    line->style = message_is_dirty(v->message) ? STYLE_WARNING : STYLE_NORMAL;
-    return index == 0;
+    enum style style = message_is_dirty(v->message) ? STYLE_WARNING : STYLE_NORMAL;
+    message_describe(v->message, view_head_line(h, style));
 }
 
-static bool draft_head(const struct view *v, int index, struct cell *line)
+static void draft_head(const struct view *v, struct view_head *h)
 {
     const struct message *m = v->message;
-    line->style = index == 1 ? STYLE_NORMAL : STYLE_WARNING;
-    if (index == 0) {
-        text_add(line->text, "Produce this record? It cannot be undone.  y: produce  Esc: cancel");
-    } else if (index == 1 && m->partition != ANY_PARTITION) {
-        text_add(line->text, "to %s-%d", v->scope.topic, (int)m->partition);
-    } else if (index == 1) {
-        text_add(line->text, "to %s, in %s", v->scope.topic,
+    view_head_text(h, STYLE_WARNING,
+                   "Produce this record? It cannot be undone.  y: produce  Esc: cancel");
+    if (m->partition != ANY_PARTITION) {
+        text_add(view_head_line(h, STYLE_NORMAL), "to %s-%d", v->scope.topic, (int)m->partition);
+    } else {
+        text_add(view_head_line(h, STYLE_NORMAL), "to %s, in %s", v->scope.topic,
                  m->key.raw.size < 0 ? "any partition"
                                      : "the partition that Java clients choose for this key");
-    } else if (index == 2 && message_is_dirty(m)) {
-        text_add(line->text, "The original is %s, but every consumer will see this copy.",
-                 message_status_name(m));
-    } else {
-        return false;
     }
-    return true;
+    if (message_is_dirty(m)) {
+        text_add(view_head_line(h, STYLE_WARNING),
+                 "The original is %s, but every consumer will see this copy.",
+                 message_status_name(m));
+    }
 }
 
 const struct view_ops view_message = {
     .name = "message",
-    .columns = &column,
-    .column_count = 1,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER,
     .shows_records = true,
     .load = load,
@@ -164,8 +160,7 @@ const struct view_ops view_message = {
 
 const struct view_ops view_schema = {
     .name = "schema",
-    .columns = &column,
-    .column_count = 1,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER,
     .load = load_schema,
     .head = record_head,
@@ -173,8 +168,7 @@ const struct view_ops view_schema = {
 
 const struct view_ops view_draft = {
     .name = "new message",
-    .columns = &column,
-    .column_count = 1,
+    VIEW_COLUMNS(columns),
     .parts = 1u << MODEL_CLUSTER,
     .shows_records = true,
     .load = load,

@@ -141,32 +141,27 @@ static void add_progress(const struct record_list *list, struct cell *line)
                                   : "This page is full. n: next page");
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static void head(const struct view *v, struct view_head *h)
 {
-    enum { FIRST_WARNING = 4, LINES = FIRST_WARNING + SCAN_WARNING_COUNT };
     const struct scan_report *r = &v->records->report;
-    struct cell lines[LINES] = {[3].style = STYLE_CRITICAL};
-    query_describe(&v->records->query, lines[0].text);
+    struct cell progress = {0};
+    char *query = view_head_line(h, STYLE_NORMAL);
+    query_describe(&v->records->query, query);
     if (v->format != RECORD_FORMAT_AUTO) {
-        text_add(lines[0].text, "; format %s", record_format_name(v->format));
+        text_add(query, "; format %s", record_format_name(v->format));
     }
-    add_state(v->records, &lines[1]);
-    add_progress(v->records, &lines[2]);
-    text_add(lines[3].text, "%s", r->problem);
+    add_state(v->records, &h->lines[h->count++]);
+    add_progress(v->records, &progress);
+    view_head_text(h, progress.style, progress.text);
     if (r->problem_count > 1) {
-        text_add(lines[3].text, " (first of %s problems)", TEXT_COUNT(r->problem_count));
+        text_add(view_head_line(h, STYLE_CRITICAL), "%s (first of %s problems)", r->problem,
+                 TEXT_COUNT(r->problem_count));
+    } else {
+        view_head_text(h, STYLE_CRITICAL, r->problem);
     }
     for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
-        cell_text(&lines[FIRST_WARNING + kind], r->warnings[kind]);
-        lines[FIRST_WARNING + kind].style = STYLE_WARNING;
+        view_head_text(h, STYLE_WARNING, r->warnings[kind]);
     }
-    for (int i = 0; i < LINES; i++) {
-        if (lines[i].text[0] != '\0' && index-- == 0) {
-            *line = lines[i];
-            return true;
-        }
-    }
-    return false;
 }
 
 const struct view_ops view_messages = {

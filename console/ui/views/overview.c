@@ -182,10 +182,10 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     return l->opens != VIEW_OVERVIEW;
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
-    text_add(line->text, "health   %s", model_health_name(model_evaluate_health(v->model)));
-    return index == 0;
+    text_add(view_head_line(h, STYLE_NORMAL), "health   %s",
+             model_health_name(model_evaluate_health(v->model)));
 }
 
 static const struct model_offset *group_offset(const struct view *v, const struct row *row)

@@ -208,33 +208,28 @@ static void load(struct view *v)
     }
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
     const struct model_partition *p = partition_of(v);
-    char text[TEXT_MAX];
+    const struct model_clients *clients = clients_of(v->model);
+    char *line = view_head_line(h, STYLE_NORMAL);
     if (p == NULL) {
-        text_add(line->text, "the partition does not exist");
-        return index == 0;
+        text_add(line, "the partition does not exist");
+        return;
     }
-    if (index == 0) {
-        text_add(line->text, "%s records/s", text_group_digits(text_rate(p->rate_milli, text)));
-        if (model_known(p->bytes_in_per_s)) {
-            text_add(line->text, ", %s/s in", text_size(p->bytes_in_per_s, text));
-            text_add(line->text, ", %s/s out", text_size(p->bytes_out_per_s, text));
-        }
-        text_add(line->text, ", high watermark %s", text_count(p->high_watermark, text));
-        return true;
+    text_add(line, "%s records/s", text_group_digits(TEXT_RATE(p->rate_milli)));
+    if (model_known(p->bytes_in_per_s)) {
+        text_add(line, ", %s/s in, %s/s out", TEXT_SIZE(p->bytes_in_per_s),
+                 TEXT_SIZE(p->bytes_out_per_s));
     }
-    line->style = STYLE_DIM;
+    text_add(line, ", high watermark %s", TEXT_COUNT(p->high_watermark));
     if (!knows_clients(v, p)) {
-        text_add(line->text, "%s; showing producer ids and groups",
-                 clients_of(v->model)->denied ? "Listing clients needs Describe on the cluster"
-                                              : "The leader does not report its clients");
-    } else if (client_load(&clients_of(v->model)->omitted) > 0 ||
-               clients_of(v->model)->omitted_count > 0) {
-        text_add(line->text, "There are too many clients to list the least busy ones");
+        text_add(view_head_line(h, STYLE_DIM), "%s; showing producer ids and groups",
+                 clients->denied ? "Listing clients needs Describe on the cluster"
+                                 : "The leader does not report its clients");
+    } else if (client_load(&clients->omitted) > 0 || clients->omitted_count > 0) {
+        view_head_text(h, STYLE_DIM, "There are too many clients to list the least busy ones");
     }
-    return index == 1 && line->text[0] != '\0';
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)

@@ -52,30 +52,22 @@ static bool has_problem(const struct row *row)
     return !model_known(n->lag) || n->lag > 0;
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
     const struct model_quorum *q = &v->model->quorum;
-    char number[TEXT_MAX];
-    if (index > 0) {
-        return false;
-    }
     int64_t read_ms = v->model->parts[MODEL_QUORUM].read_ms;
+    bool lost = model_quorum_is_lost(v->model);
     bool none = q->leader == MODEL_NO_BROKER;
-    snprintf(line->text, sizeof line->text, "leader %s",
-             text_number(none ? MODEL_UNKNOWN : q->leader, number));
-    if (model_quorum_is_lost(v->model)) {
-        snprintf(line->text, sizeof line->text, "no controller: quorum lost");
-    }
-    text_add(line->text, ", epoch %s", text_number(q->leader_epoch, number));
-    text_add(line->text, ", high watermark %s", text_count(q->high_watermark, number));
     bool stale = model_is_stale(v->model, read_ms);
+    char *line = view_head_line(h, lost            ? STYLE_CRITICAL
+                                   : none || stale ? STYLE_WARNING
+                                                   : STYLE_NORMAL);
+    const char *leader = TEXT_FORMAT("leader %s", TEXT_NUMBER(none ? MODEL_UNKNOWN : q->leader));
+    text_add(line, "%s, epoch %s, high watermark %s", lost ? "no controller: quorum lost" : leader,
+             TEXT_NUMBER(q->leader_epoch), TEXT_COUNT(q->high_watermark));
     if (stale) {
-        text_add(line->text, " (read %s ago)", text_age(model_age_ms(v->model, read_ms), number));
+        text_add(line, " (read %s ago)", TEXT_AGE(model_age_ms(v->model, read_ms)));
     }
-    line->style = model_quorum_is_lost(v->model) ? STYLE_CRITICAL
-                  : none || stale                ? STYLE_WARNING
-                                                 : STYLE_NORMAL;
-    return true;
 }
 
 const struct view_ops view_quorum = {

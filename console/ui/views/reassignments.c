@@ -121,30 +121,26 @@ static void add_throttles(const struct model *m, char out[TEXT_MAX])
     }
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
     int topics = 0;
     for (int i = 0; i < v->model->topic_count; i++) {
         topics += v->model->topics[i].throttled;
     }
-    line->style = topics > 0 && v->table.row_count == 0 ? STYLE_WARNING : STYLE_NORMAL;
-    if (index == 0) {
-        bool known = v->model->parts[MODEL_REASSIGNMENTS].state == MODEL_READ;
-        text_add(line->text, "%s",
-                 v->table.row_count > 0 ? "copying"
-                 : known                ? "no reassignments in progress"
-                                        : "reassignment status is unknown");
-        add_throttles(v->model, line->text);
-        return true;
-    }
+    enum style style = topics > 0 && v->table.row_count == 0 ? STYLE_WARNING : STYLE_NORMAL;
+    char *line = view_head_line(h, style);
+    bool known = v->model->parts[MODEL_REASSIGNMENTS].state == MODEL_READ;
+    text_add(line, "%s",
+             v->table.row_count > 0 ? "copying"
+             : known                ? "no reassignments in progress"
+                                    : "reassignment status is unknown");
+    add_throttles(v->model, line);
     /* Put the warning about throttled topics on its own line, so that it fits a narrow terminal. */
-    if (index == 1 && topics > 0) {
-        text_add(line->text, "throttled topics: %s%s", TEXT_COUNT(topics),
+    if (topics > 0) {
+        text_add(view_head_line(h, style), "throttled topics: %s%s", TEXT_COUNT(topics),
                  v->table.row_count > 0 ? "; change the rate with :cluster throttle RATE"
                                         : "; remove with :cluster throttle off");
-        return true;
     }
-    return false;
 }
 
 const struct view_ops view_reassignments = {

@@ -305,31 +305,23 @@ const struct acl_explanation *security_view_explanation(const struct view *v)
     return v->extra;
 }
 
-static bool explanation_line(const struct view *v, int index, struct cell *line)
+static void explanation_line(const struct view *v, struct view_head *h)
 {
     const struct acl_explanation *x = v->extra;
-    if (index >= x->caveat_count + 2) {
-        return false;
+    view_head_text(h, x->allowed ? STYLE_GOOD : STYLE_WARNING, x->verdict);
+    text_add(view_head_line(h, STYLE_NORMAL), "%s", x->reason);
+    for (int i = 0; i < x->caveat_count; i++) {
+        view_head_text(h, STYLE_DIM, x->caveats[i]);
     }
-    cell_text(line, index == 0 ? x->verdict : index == 1 ? x->reason : x->caveats[index - 2]);
-    line->style = index == 1   ? STYLE_NORMAL
-                  : index > 1  ? STYLE_DIM
-                  : x->allowed ? STYLE_GOOD
-                               : STYLE_WARNING;
-    return true;
 }
 
-static bool unavailable_line(const struct view *v, int index, struct cell *line)
+static void unavailable_line(const struct view *v, struct view_head *h)
 {
-    line->style = STYLE_WARNING;
-    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
-        bool shown = v->id == VIEW_USERS || v->ops->rows_from == security_kinds[kind].part;
-        if (shown && security_unavailable(v->model, (enum security_kind)kind, line->text) != NULL &&
-            index-- == 0) {
-            return true;
+    for (enum security_kind kind = 0; kind < SECURITY_KINDS; kind++) {
+        if (v->id == VIEW_USERS || v->ops->rows_from == security_kinds[kind].part) {
+            view_head_text(h, STYLE_WARNING, security_unavailable(v->model, kind, TEXT_BUFFER));
         }
     }
-    return false;
 }
 
 const struct view_ops view_users = {

@@ -35,15 +35,12 @@ static void load(struct view *v)
     }
 }
 
-static bool header_line(const struct view *v, int index, struct cell *line)
+static void header_line(const struct view *v, struct view_head *h)
 {
     const char *error = v->model->parts[MODEL_TOKENS].error;
-    if (index > 0 || error == NULL) {
-        return false;
+    if (error != NULL) {
+        text_add(view_head_line(h, STYLE_WARNING), "tokens cannot be listed: %s", error);
     }
-    text_add(line->text, "tokens cannot be listed: %s", error);
-    line->style = STYLE_WARNING;
-    return true;
 }
 
 const struct view_ops view_tokens = {

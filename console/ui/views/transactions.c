@@ -104,13 +104,14 @@ static bool has_problem(const struct row *row)
     return t->status > TRANSACTION_OWNED || is_overdue(row->owner, t) || groups.text[0] != '\0';
 }
 
-static bool list_header(const struct view *v, int index, struct cell *line)
+static void list_header(const struct view *v, struct view_head *h)
 {
     const struct model_transactions *all = &v->model->transactions;
     int counts[TRANSACTION_HANGING + 1] = {0};
-    if (index > 0 || v->model->parts[MODEL_TRANSACTIONS].read_ms == 0) {
-        return false;
+    if (v->model->parts[MODEL_TRANSACTIONS].read_ms == 0) {
+        return;
     }
+    struct cell *line = &h->lines[h->count++];
     for (int i = 0; i < all->count; i++) {
         counts[all->items[i].status]++;
     }
@@ -131,7 +132,6 @@ static bool list_header(const struct view *v, int index, struct cell *line)
                  TEXT_COUNT(all->unchecked));
     }
     line->style = counts[TRANSACTION_HANGING] + all->unchecked > 0 ? STYLE_WARNING : STYLE_NORMAL;
-    return true;
 }
 
 static void partition_name_value(const struct row *row, struct cell *c)
@@ -215,33 +215,28 @@ static void summarize(const struct model *m, const struct model_transaction *t, 
              (long long)t->producer_id, text_number(t->producer_epoch, text));
 }
 
-static bool detail_header(const struct view *v, int index, struct cell *line)
+static void detail_header(const struct view *v, struct view_head *h)
 {
     const struct model_transaction *t = transaction_find(v->model, v->scope.transaction);
-    line->style = t == NULL || index > 0 ? STYLE_WARNING : STYLE_NORMAL;
     if (t == NULL) {
-        text_add(line->text, "%s",
-                 v->model->parts[MODEL_TRANSACTIONS].state == MODEL_READ
-                     ? "no such transaction is open"
-                     : "waiting for the transaction coordinators");
-        return index == 0;
+        view_head_text(h, STYLE_WARNING,
+                       v->model->parts[MODEL_TRANSACTIONS].state == MODEL_READ
+                           ? "no such transaction is open"
+                           : "waiting for the transaction coordinators");
+        return;
     }
-    if (index == 0) {
-        summarize(v->model, t, line->text);
-    } else if (t->status == TRANSACTION_HANGING) {
-        text_add(
-            line->text,
+    summarize(v->model, t, view_head_line(h, STYLE_NORMAL));
+    if (t->status == TRANSACTION_HANGING) {
+        view_head_text(
+            h, STYLE_WARNING,
             "hanging: it will not time out, and blocks read_committed consumers until aborted");
     } else if (t->doubt != NULL) {
-        text_add(line->text, "cannot tell if it is hanging: %s", t->doubt);
+        text_add(view_head_line(h, STYLE_WARNING), "cannot tell if it is hanging: %s", t->doubt);
     } else if (is_overdue(v->model, t)) {
-        text_add(
-            line->text,
+        view_head_text(
+            h, STYLE_WARNING,
             "past its timeout: if it does not end soon, check its partitions' leaders and ISRs");
-    } else {
-        return false;
     }
-    return index <= 1;
 }
 
 enum {

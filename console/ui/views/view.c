@@ -298,6 +298,29 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     return out;
 }
 
+struct view_head view_head_of(const struct view *v)
+{
+    struct view_head h = {0};
+    if (v->ops->head != NULL && (v->model != NULL || v->ops->parts == 0)) {
+        v->ops->head(v, &h);
+    }
+    return h;
+}
+
+char *view_head_line(struct view_head *h, enum style style)
+{
+    ASSERT(h->count < VIEW_MAX_HEAD_LINES);
+    h->lines[h->count].style = style;
+    return h->lines[h->count++].text;
+}
+
+void view_head_text(struct view_head *h, enum style style, const char *text)
+{
+    if (text != NULL && text[0] != '\0') {
+        text_add(view_head_line(h, style), "%s", text);
+    }
+}
+
 bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)
 {
     char age[TEXT_MAX];

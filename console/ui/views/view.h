@@ -159,6 +159,13 @@ struct view_quota {
     enum client_measure measure;
 };
 
+/* The lines of text above a view's table. */
+enum { VIEW_MAX_HEAD_LINES = 16 };
+struct view_head {
+    struct cell lines[VIEW_MAX_HEAD_LINES];
+    int count;
+};
+
 struct view_ops {
     const char *name;
     const struct column *columns;
@@ -194,9 +201,8 @@ struct view_ops {
     bool (*open)(const struct view *v, const struct row *row, struct view_target *to);
     /* Returns the group offset whose status the row shows, or NULL. This callback may be NULL. */
     const struct model_offset *(*group_offset)(const struct view *v, const struct row *row);
-    /* Writes line number `index` of the text above the table to `line`, or returns false if there
-     * is no such line. This callback may be NULL. */
-    bool (*head)(const struct view *v, int index, struct cell *line);
+    /* Adds the lines above the table to `h`. May be NULL. */
+    void (*head)(const struct view *v, struct view_head *h);
     /* Returns what the quota key limits. `row` is NULL if none is selected. May be NULL. */
     struct view_quota (*quota)(const struct view *v, const struct row *row);
     /* Appends the command with which the reassign key opens the prompt, or returns false if the row
@@ -250,6 +256,12 @@ const struct model_transaction *view_blocking_transaction(const struct view *v);
 const struct key_summary *view_key_summary(const struct view *v);
 /* Formats the view's title, such as "partitions of orders", and returns `out`. */
 char *view_title(const struct view *v, char out[TEXT_MAX]);
+
+struct view_head view_head_of(const struct view *v);
+/* Adds a line and returns its empty text, which has TEXT_MAX bytes. */
+char *view_head_line(struct view_head *h, enum style style);
+/* Adds a line, unless `text` is NULL or empty. */
+void view_head_text(struct view_head *h, enum style style, const char *text);
 
 /* Appends the age of a stale value, such as " (53s ago)", to its table cell and returns true. A
  * value is stale if it was fetched (at `read_ms`) more than MODEL_UNRESPONSIVE_MS ago. */

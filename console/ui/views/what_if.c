@@ -110,32 +110,27 @@ static void load(struct view *v)
     }
 }
 
-static bool head(const struct view *v, int index, struct cell *line)
+static void head(const struct view *v, struct view_head *h)
 {
+    static const enum style styles[] = {[OUTAGE_SAFE] = STYLE_GOOD,
+                                        [OUTAGE_UNKNOWN] = STYLE_WARNING,
+                                        [OUTAGE_UNSAFE] = STYLE_CRITICAL};
     const struct prediction *prediction = v->summary;
-    if (prediction == NULL) {
-        return false;
-    }
-    if (!prediction->is_valid) {
-        cell_text(line, prediction->error.text);
-        line->style = STYLE_WARNING;
-        return index == 0;
-    }
     const struct outage_report *r = &prediction->report;
-    if (index == 0) {
-        line->style = r->verdict.safety == OUTAGE_SAFE     ? STYLE_GOOD
-                      : r->verdict.safety == OUTAGE_UNSAFE ? STYLE_CRITICAL
-                                                           : STYLE_WARNING;
+    char notes[TEXT_MAX] = "";
+    if (!prediction->is_valid) {
+        view_head_text(h, STYLE_WARNING, prediction->error.text);
+        return;
     }
-    if (outage_report_line(r, index, line->text)) {
-        return true;
+    for (int i = 0; i < OUTAGE_SUMMARY_LINES; i++) {
+        outage_report_line(r, i,
+                           view_head_line(h, i == 0 ? styles[r->verdict.safety] : STYLE_NORMAL));
     }
     /* The notes share one line, so that a small screen has space for the table. */
-    for (int i = 0; index == OUTAGE_SUMMARY_LINES && i < r->note_count; i++) {
-        text_add(line->text, "%s%s", i == 0 ? "" : " ", r->notes[i]);
+    for (int i = 0; i < r->note_count; i++) {
+        text_add(notes, "%s%s", i == 0 ? "" : " ", r->notes[i]);
     }
-    line->style = r->is_complete ? STYLE_NORMAL : STYLE_WARNING;
-    return line->text[0] != '\0';
+    view_head_text(h, r->is_complete ? STYLE_NORMAL : STYLE_WARNING, notes);
 }
 
 static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
