@@ -65,7 +65,7 @@ static void request_records(struct poll *p, int32_t broker, const struct selecti
     struct fetch_request *r = c->request;
     r->max_bytes = RESPONSE_BYTES;
     r->isolation_level = READ_COMMITTED;
-    r->topics.items = arena_array(&c->arena, (size_t)s->count, sizeof *r->topics.items);
+    ITEMS_RESERVE(&c->arena, r->topics, s->count);
     struct fetch_request_partition *partitions =
         arena_array(&c->arena, (size_t)s->count, sizeof *partitions);
     for (int i = 0; i < s->count; i++) {

@@ -8,6 +8,7 @@
 #include "console/cluster/poller_internal.h"
 #include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
+#include "console/model/text_format.h"
 
 enum { TOPICS_PER_REQUEST = 500 };
 
@@ -32,8 +33,7 @@ static void send_configs(struct poll *p, int first, int count)
     keys[2] = wire_str("follower.replication.throttled.replicas");
     keys[3] = wire_str("unclean.leader.election.enable");
     keys[4] = wire_str("remote.storage.enable");
-    r->resources.items = arena_array(&c->arena, (size_t)count, sizeof *r->resources.items);
-    r->resources.count = count;
+    ITEMS_NEW(&c->arena, r->resources, count);
     for (int i = 0; i < count; i++) {
         const char *name = arena_strdup(&c->arena, p->draft->topics[first + i].name);
         r->resources.items[i].resource_type = CONFIG_RESOURCE_TOPIC;
@@ -101,32 +101,39 @@ static void on_settings(struct call *c, const void *response)
     poll_keep_error(c);
 }
 
-static void add_resource(struct call *c, struct describe_configs_request *r, int8_t type,
-                         const char *name)
+static struct call *new_settings(struct poll *p, int32_t broker, int max_resources)
 {
+    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
+    struct describe_configs_request *r = c->request;
+    ITEMS_RESERVE(&c->arena, r->resources, max_resources);
+    r->include_synonyms = true;
+    return c;
+}
+
+/* Returns `c`. */
+static struct call *add_resource(struct call *c, int8_t type, const char *name)
+{
+    struct describe_configs_request *r = c->request;
     struct describe_configs_request_resource *to = &r->resources.items[r->resources.count++];
     to->resource_type = type;
     to->resource_name = wire_str(arena_strdup(&c->arena, name));
     to->configuration_keys.count = -1; /* A null array requests all entries. */
+    return c;
 }
 
-static struct describe_configs_request *new_settings(struct call *c, int count)
+/* Requests all configs or log levels of a broker from that broker. */
+static void send_broker_settings(struct poll *p, int32_t broker, int8_t type)
 {
-    struct describe_configs_request *r = c->request;
-    r->resources.items = arena_array(&c->arena, (size_t)count, sizeof *r->resources.items);
-    r->include_synonyms = true;
-    return r;
+    poll_call_send(add_resource(new_settings(p, broker, 1), type, TEXT_NUMBER(broker)), 1);
 }
 
-/* Requests all configs of a broker from that broker. */
-static void send_broker_settings(struct poll *p, int32_t broker)
+void poll_request_broker_configs(struct poll *p, int32_t broker,
+                                 void (*handler)(struct call *c, const void *response))
 {
-    char id[16];
-    snprintf(id, sizeof id, "%d", (int)broker);
-    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
-    struct describe_configs_request *r = new_settings(c, 1);
-    add_resource(c, r, CONFIG_RESOURCE_BROKER, id);
-    poll_call_send(c, 1);
+    struct call *c = new_settings(p, broker, 1);
+    c->handler = handler;
+    c->optional = true;
+    poll_call_send(add_resource(c, CONFIG_RESOURCE_BROKER, TEXT_NUMBER(broker)), 1);
 }
 
 static void on_inherited_settings(struct call *c, const void *response)
@@ -140,30 +147,10 @@ static void send_inherited_settings(struct poll *p)
     for (int i = 0; i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
         if (model_broker_responds(p->draft, id) && !poll_has_overdue_call(p, id)) {
-            struct call *c =
-                poll_call_new(p, id, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_inherited_settings);
-            add_resource(c, new_settings(c, 1), CONFIG_RESOURCE_BROKER,
-                         arena_printf(&c->arena, "%d", (int)id));
-            c->optional = true;
-            poll_call_send(c, 1);
+            poll_request_broker_configs(p, id, on_inherited_settings);
             return;
         }
     }
-}
-
-static void on_static_voters(struct call *c, const void *response)
-{
-    apply_static_voters(c->poll->draft, response);
-}
-
-void poll_request_static_voters(struct poll *p, int32_t broker)
-{
-    struct call *c =
-        poll_call_new(p, broker, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_static_voters);
-    add_resource(c, new_settings(c, 1), CONFIG_RESOURCE_BROKER,
-                 arena_printf(&c->arena, "%d", (int)broker));
-    c->optional = true;
-    poll_call_send(c, 1);
 }
 
 static bool wants_topic_settings(const struct poll *p, const struct model_topic *t)
@@ -182,11 +169,8 @@ static void send_topic_settings(struct poll *p)
         if (!wants_topic_settings(p, &p->draft->topics[i])) {
             continue;
         }
-        if (c == NULL) {
-            c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
-            new_settings(c, TOPICS_PER_REQUEST);
-        }
-        add_resource(c, c->request, CONFIG_RESOURCE_TOPIC, p->draft->topics[i].name);
+        c = c != NULL ? c : new_settings(p, ANY_BROKER, TOPICS_PER_REQUEST);
+        add_resource(c, CONFIG_RESOURCE_TOPIC, p->draft->topics[i].name);
         if (++count % TOPICS_PER_REQUEST == 0) {
             poll_call_send(c, 1);
             c = NULL;
@@ -200,12 +184,12 @@ static void send_topic_settings(struct poll *p)
 /* Requests the configs of a group or a subscription, or the log levels of a broker. */
 static void send_other_settings(struct poll *p, const struct poll_name *n)
 {
-    bool is_named = n->number < 0;
-    struct call *c = poll_call_new(p, is_named ? ANY_BROKER : (int32_t)n->number,
-                                   WIRE_DESCRIBE_CONFIGS, MODEL_SETTINGS, on_settings);
-    add_resource(c, new_settings(c, 1), (int8_t)(is_named ? -n->number : CONFIG_RESOURCE_LOGGERS),
-                 is_named ? n->name : arena_printf(&c->arena, "%d", (int)n->number));
-    poll_call_send(c, 1);
+    if (n->number < 0) {
+        poll_call_send(add_resource(new_settings(p, ANY_BROKER, 1), (int8_t)-n->number, n->name),
+                       1);
+    } else {
+        send_broker_settings(p, (int32_t)n->number, CONFIG_RESOURCE_LOGGERS);
+    }
 }
 
 static void on_features(struct call *c, const void *response)
@@ -242,7 +226,7 @@ void poll_request_settings(struct poll *p)
         const struct poll_name *n = &p->scope.settings[i];
         topics += n->name[0] != '\0';
         if (n->name[0] == '\0') {
-            send_broker_settings(p, (int32_t)n->number);
+            send_broker_settings(p, (int32_t)n->number, CONFIG_RESOURCE_BROKER);
         }
     }
     if (topics > 0) {
@@ -250,8 +234,8 @@ void poll_request_settings(struct poll *p)
         send_topic_settings(p);
     }
     for (int i = 0; p->scope.broker_settings && i < p->draft->broker_count; i++) {
-        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, p->draft->brokers[i].id)) {
-            send_broker_settings(p, p->draft->brokers[i].id);
+        if (poll_can_call(p, p->draft->brokers[i].id)) {
+            send_broker_settings(p, p->draft->brokers[i].id, CONFIG_RESOURCE_BROKER);
         }
     }
 }

@@ -33,12 +33,8 @@ static void request_quorum(struct poll *p)
 {
     struct call *c = poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_QUORUM, MODEL_QUORUM, on_quorum);
     struct describe_quorum_request *r = c->request;
-    r->topics.items = arena_array(&c->arena, 1, sizeof *r->topics.items);
-    r->topics.count = 1;
-    r->topics.items[0].topic_name = wire_str("__cluster_metadata");
-    r->topics.items[0].partitions.items =
-        arena_array(&c->arena, 1, sizeof *r->topics.items[0].partitions.items);
-    r->topics.items[0].partitions.count = 1;
+    ITEMS_NEW(&c->arena, r->topics, 1)->topic_name = wire_str("__cluster_metadata");
+    ITEMS_NEW(&c->arena, r->topics.items->partitions, 1);
     if (p->draft->quorum.unanswered_ms == 0) {
         p->draft->quorum.unanswered_ms = c->sent_ms;
     }
@@ -62,6 +58,12 @@ static void request_reassignments(struct poll *p)
     poll_call_send(c, 0);
 }
 
+/* Reads controller.quorum.voters, for a console that starts when the quorum is already lost. */
+static void on_static_voters(struct call *c, const void *response)
+{
+    apply_static_voters(c->poll->draft, response);
+}
+
 void poll_request_from_controller(struct poll *p)
 {
     int32_t active;
@@ -71,7 +73,7 @@ void poll_request_from_controller(struct poll *p)
         p->forwarder = active < 0 ? ANY_BROKER : active; /* Controllers do not forward requests. */
     } else if (p->draft->quorum.unanswered_ms != 0 && p->draft->quorum.node_count == 0 &&
                p->forwarder != ANY_BROKER) {
-        poll_request_static_voters(p, p->forwarder);
+        poll_request_broker_configs(p, p->forwarder, on_static_voters);
     }
     if (poll_part_in_scope(p, MODEL_QUORUM)) {
         request_quorum(p);

@@ -55,7 +55,7 @@ void poll_request_group_list(struct poll *p)
     p->listing_round = p->round;
     for (int i = 0; i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
-        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, id)) {
+        if (poll_can_call(p, id)) {
             struct call *c = poll_call_new(p, id, WIRE_LIST_GROUPS, MODEL_GROUPS, on_listing);
             poll_call_send(c, 0);
         }
@@ -101,15 +101,17 @@ static void check_listing_complete(struct poll *p)
 
 static void on_members(struct call *c, const void *response)
 {
-    apply_classic_groups(c->poll->draft, response, clock_ms());
-    apply_part_status(c->poll->draft, MODEL_MEMBERS, "DescribeGroups", KAFKA_NONE, clock_ms());
-}
-
-static void on_consumers(struct call *c, const void *response)
-{
-    apply_consumer_groups(c->poll->draft, response, clock_ms());
-    apply_part_status(c->poll->draft, MODEL_MEMBERS, "ConsumerGroupDescribe", KAFKA_NONE,
-                      clock_ms());
+    struct model *m = c->poll->draft;
+    if (c->api->key == WIRE_DESCRIBE_GROUPS) {
+        apply_classic_groups(m, response, clock_ms());
+    } else if (c->api->key == WIRE_CONSUMER_GROUP_DESCRIBE) {
+        apply_consumer_groups(m, response, clock_ms());
+    } else if (c->api->key == WIRE_SHARE_GROUP_DESCRIBE) {
+        apply_share_groups(m, response, clock_ms());
+    } else {
+        apply_streams_groups(m, response, clock_ms());
+    }
+    apply_part_status(m, MODEL_MEMBERS, c->api->name, KAFKA_NONE, clock_ms());
 }
 
 static void on_committed(struct call *c, const void *response)
@@ -136,23 +138,24 @@ static struct wire_str *copy_names(struct call *c, const struct names *names)
     return texts;
 }
 
-static void send_members(struct poll *p, int32_t broker, const struct names *names)
+/* Each type of group has its own API for members, whose request lists the group ids. */
+static void send_members(struct poll *p, int32_t broker, int type, const struct names *names)
 {
-    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_GROUPS, MODEL_MEMBERS, on_members);
-    struct describe_groups_request *r = c->request;
-    r->groups.items = copy_names(c, names);
-    r->groups.count = names->count;
-    poll_call_send(c, 0);
-}
-
-static void send_consumers(struct poll *p, int32_t broker, const struct names *names)
-{
-    struct call *c =
-        poll_call_new(p, broker, WIRE_CONSUMER_GROUP_DESCRIBE, MODEL_MEMBERS, on_consumers);
-    struct consumer_group_describe_request *r = c->request;
-    r->group_ids.items = copy_names(c, names);
-    r->group_ids.count = names->count;
-    poll_call_send(c, 0);
+    static const struct {
+        int16_t key;
+        size_t ids_offset;
+    } apis[GROUP_TYPE_COUNT] = {
+        [GROUP_CLASSIC] = {WIRE_DESCRIBE_GROUPS, offsetof(struct describe_groups_request, groups)},
+        [GROUP_CONSUMER] = {WIRE_CONSUMER_GROUP_DESCRIBE,
+                            offsetof(struct consumer_group_describe_request, group_ids)},
+        [GROUP_SHARE] = {WIRE_SHARE_GROUP_DESCRIBE,
+                         offsetof(struct share_group_describe_request, group_ids)},
+        [GROUP_STREAMS] = {WIRE_STREAMS_GROUP_DESCRIBE,
+                           offsetof(struct streams_group_describe_request, group_ids)}};
+    struct call *c = poll_call_new(p, broker, apis[type].key, MODEL_MEMBERS, on_members);
+    struct describe_groups_request ids = {.groups = {copy_names(c, names), names->count}};
+    memcpy((char *)c->request + apis[type].ids_offset, &ids.groups, sizeof ids.groups);
+    poll_call_send(c, type == GROUP_SHARE ? 1 : 0);
 }
 
 static void send_committed(struct poll *p, int32_t broker, const struct names *names)
@@ -160,8 +163,7 @@ static void send_committed(struct poll *p, int32_t broker, const struct names *n
     struct call *c = poll_call_new(p, broker, WIRE_OFFSET_FETCH, MODEL_MEMBERS, on_committed);
     struct offset_fetch_request *r = c->request;
     const struct wire_str *texts = copy_names(c, names);
-    r->groups.items = arena_array(&c->arena, (size_t)names->count, sizeof *r->groups.items);
-    r->groups.count = names->count;
+    ITEMS_NEW(&c->arena, r->groups, names->count);
     for (int i = 0; i < names->count; i++) {
         r->groups.items[i].group_id = texts[i];
         r->groups.items[i].member_id = WIRE_STR_NULL;
@@ -171,54 +173,22 @@ static void send_committed(struct poll *p, int32_t broker, const struct names *n
     poll_call_send(c, 8);
 }
 
-static void on_share_members(struct call *c, const void *response)
-{
-    apply_share_groups(c->poll->draft, response, clock_ms());
-    apply_part_status(c->poll->draft, MODEL_MEMBERS, "ShareGroupDescribe", KAFKA_NONE, clock_ms());
-}
-
 static void on_share_offsets(struct call *c, const void *response)
 {
     apply_share_offsets(c->poll->draft, response, clock_ms());
 }
 
-static void send_share_groups(struct poll *p, int32_t broker, const struct names *names)
+static void send_share_offsets(struct poll *p, int32_t broker, const struct names *names)
 {
-    struct call *c =
-        poll_call_new(p, broker, WIRE_SHARE_GROUP_DESCRIBE, MODEL_MEMBERS, on_share_members);
-    struct share_group_describe_request *members = c->request;
-    members->group_ids.items = copy_names(c, names);
-    members->group_ids.count = names->count;
-    poll_call_send(c, 1);
-
-    c = poll_call_new(p, broker, WIRE_DESCRIBE_SHARE_GROUP_OFFSETS, MODEL_MEMBERS,
-                      on_share_offsets);
+    struct call *c = poll_call_new(p, broker, WIRE_DESCRIBE_SHARE_GROUP_OFFSETS, MODEL_MEMBERS,
+                                   on_share_offsets);
     struct describe_share_group_offsets_request *offsets = c->request;
     const struct wire_str *ids = copy_names(c, names);
-    offsets->groups.items =
-        arena_array(&c->arena, (size_t)names->count, sizeof *offsets->groups.items);
-    offsets->groups.count = names->count;
+    ITEMS_NEW(&c->arena, offsets->groups, names->count);
     for (int i = 0; i < names->count; i++) {
         offsets->groups.items[i].group_id = ids[i];
         offsets->groups.items[i].topics.count = -1; /* A null array requests all partitions. */
     }
-    poll_call_send(c, 0);
-}
-
-static void on_streams_members(struct call *c, const void *response)
-{
-    apply_streams_groups(c->poll->draft, response, clock_ms());
-    apply_part_status(c->poll->draft, MODEL_MEMBERS, "StreamsGroupDescribe", KAFKA_NONE,
-                      clock_ms());
-}
-
-static void send_streams_groups(struct poll *p, int32_t broker, const struct names *names)
-{
-    struct call *c =
-        poll_call_new(p, broker, WIRE_STREAMS_GROUP_DESCRIBE, MODEL_MEMBERS, on_streams_members);
-    struct streams_group_describe_request *r = c->request;
-    r->group_ids.items = copy_names(c, names);
-    r->group_ids.count = names->count;
     poll_call_send(c, 0);
 }
 
@@ -258,14 +228,6 @@ static uint8_t *select_groups(struct poll *p)
     return due;
 }
 
-/* Each type of group has its own API for members. */
-static void (*const send_describe[GROUP_TYPE_COUNT])(struct poll *p, int32_t broker,
-                                                     const struct names *names) = {
-    [GROUP_CLASSIC] = send_members,
-    [GROUP_CONSUMER] = send_consumers,
-    [GROUP_SHARE] = send_share_groups,
-    [GROUP_STREAMS] = send_streams_groups};
-
 struct group_batch {
     struct names of_type[GROUP_TYPE_COUNT];
     struct names committing; /* The groups that have committed offsets. */
@@ -276,8 +238,11 @@ static void send_batch(struct poll *p, int32_t broker, struct group_batch *batch
 {
     for (int type = 0; type < GROUP_TYPE_COUNT; type++) {
         if (batch->of_type[type].count > 0) {
-            send_describe[type](p, broker, &batch->of_type[type]);
+            send_members(p, broker, type, &batch->of_type[type]);
         }
+    }
+    if (batch->of_type[GROUP_SHARE].count > 0) {
+        send_share_offsets(p, broker, &batch->of_type[GROUP_SHARE]);
     }
     if (batch->committing.count > 0) {
         send_committed(p, broker, &batch->committing);
@@ -311,7 +276,7 @@ static void request_groups(struct poll *p)
 {
     uint8_t *selected = select_groups(p);
     for (int i = 0; i < p->draft->broker_count; i++) {
-        if (p->draft->brokers[i].alive && !poll_has_overdue_call(p, p->draft->brokers[i].id)) {
+        if (poll_can_call(p, p->draft->brokers[i].id)) {
             request_from_coordinator(p, p->draft->brokers[i].id, selected);
         }
     }

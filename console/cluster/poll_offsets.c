@@ -28,12 +28,12 @@ static void request_offsets(struct poll *p, const struct list_offsets_builder *b
                             enum offset_kind kind)
 {
     for (size_t i = 0; i < b->count; i++) {
-        const struct model_broker *broker = model_find_broker(p->draft, b->requests[i].broker);
-        if (broker == NULL || !broker->alive || poll_has_overdue_call(p, broker->id)) {
+        int32_t broker = b->requests[i].broker;
+        if (!poll_can_call(p, broker)) {
             /* Skip an unavailable broker; the offsets last read from it stay on display. */
             continue;
         }
-        struct call *c = poll_call_new(p, broker->id, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_offsets);
+        struct call *c = poll_call_new(p, broker, WIRE_LIST_OFFSETS, MODEL_OFFSETS, on_offsets);
         c->kind = kind;
         int32_t replica_id =
             kind == OFFSET_REPLICA_END ? DEBUGGING_REPLICA_ID : CONSUMER_REPLICA_ID;

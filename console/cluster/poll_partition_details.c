@@ -32,8 +32,7 @@ void poll_request_eligible(struct poll *p)
     struct call *c =
         poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_TOPIC_PARTITIONS, MODEL_CLUSTER, on_eligible);
     struct describe_topic_partitions_request *r = c->request;
-    r->topics.items = arena_array(&c->arena, (size_t)count, sizeof *r->topics.items);
-    r->topics.count = count;
+    ITEMS_NEW(&c->arena, r->topics, count);
     for (int i = 0; i < count; i++) {
         r->topics.items[i].name = wire_str(arena_strdup(&c->arena, names[i]));
     }
@@ -51,7 +50,7 @@ static void add_reassigning(const struct model *m, struct arena *arena,
                             struct describe_log_dirs_request *r)
 {
     int32_t total = 0;
-    r->topics.items = arena_array(arena, (size_t)m->topic_count + 1, sizeof *r->topics.items);
+    ITEMS_RESERVE(arena, r->topics, m->topic_count);
     r->topics.count = 0;
     for (int i = 0; i < m->topic_count && total < MAX_PARTITIONS; i++) {
         const struct model_topic *t = &m->topics[i];

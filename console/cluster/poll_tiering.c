@@ -10,12 +10,6 @@ static void on_tiered_offsets(struct call *c, const void *response)
     apply_tiered_offsets(c->poll->draft, c->at_ms, response);
 }
 
-static bool is_available(const struct poll *p, int32_t broker)
-{
-    const struct model_broker *b = model_find_broker(p->draft, broker);
-    return b != NULL && b->alive && !poll_has_overdue_call(p, broker);
-}
-
 static void request_tiered_offsets(struct poll *p, const struct list_offsets_builder *b,
                                    size_t index)
 {
@@ -71,13 +65,13 @@ void poll_request_tiering(struct poll *p)
         }
     }
     for (size_t i = 0; i < b.count; i++) {
-        if (is_available(p, b.requests[i].broker)) {
+        if (poll_can_call(p, b.requests[i].broker)) {
             request_tiered_offsets(p, &b, i);
         }
     }
     list_offsets_builder_free(&b);
     for (int i = 0; i < m->broker_count; i++) {
-        if (!m->brokers[i].reports_statistics && is_available(p, m->brokers[i].id)) {
+        if (!m->brokers[i].reports_statistics && poll_can_call(p, m->brokers[i].id)) {
             request_follower_setting(p, m->brokers[i].id);
         }
     }

@@ -33,12 +33,6 @@ static int by_position(const void *a, const void *b)
     return x->topic != y->topic ? (int)(x->topic - y->topic) : (int)(x - y);
 }
 
-static bool is_available(const struct poll *p, int32_t id)
-{
-    const struct model_broker *b = model_find_broker(p->draft, id);
-    return b != NULL && b->alive && !poll_has_overdue_call(p, id);
-}
-
 static struct call *new_call(struct poll *p, int32_t broker, int16_t api_key,
                              void (*handler)(struct call *c, const void *response))
 {
@@ -59,7 +53,7 @@ static void send_producers(struct poll *p, const struct list_offsets_batch *batc
 {
     struct call *c = new_call(p, batch->broker, WIRE_DESCRIBE_PRODUCERS, on_producers);
     struct describe_producers_request *r = c->request;
-    r->topics.items = arena_array(&c->arena, batch->count, sizeof *r->topics.items);
+    ITEMS_RESERVE(&c->arena, r->topics, batch->count);
     for (size_t i = 0; i < batch->count; i++) {
         const struct list_offsets_topic *from = &batch->topics[i];
         int32_t *indexes = arena_array(&c->arena, from->count, sizeof *indexes);
@@ -89,7 +83,7 @@ static int request_producers(struct poll *p, struct partition_set *set)
         }
     }
     for (size_t i = 0; i < by_leader.count; i++) {
-        if (is_available(p, by_leader.requests[i].broker)) {
+        if (poll_can_call(p, by_leader.requests[i].broker)) {
             send_producers(p, &by_leader.requests[i]);
         }
     }
@@ -313,7 +307,7 @@ static void request_from_each_broker(struct poll *p,
                                      void (*request)(struct poll *p, int32_t broker))
 {
     for (int i = 0; i < p->draft->broker_count; i++) {
-        if (is_available(p, p->draft->brokers[i].id)) {
+        if (poll_can_call(p, p->draft->brokers[i].id)) {
             request(p, p->draft->brokers[i].id);
         }
     }

@@ -191,8 +191,9 @@ void poll_request_tiering(struct poll *p); /* Follows the configs and the log di
  * replicas being reassigned. */
 void poll_request_eligible(struct poll *p);
 void poll_request_reassignment_sizes(struct poll *p);
-/* Reads controller.quorum.voters, for a console that starts when the quorum is already lost. */
-void poll_request_static_voters(struct poll *p, int32_t broker);
+/* Requests all configs of a broker, and ignores a failure. */
+void poll_request_broker_configs(struct poll *p, int32_t broker,
+                                 void (*handler)(struct call *c, const void *response));
 /* See poll_probes.c. */
 void poll_send_probes(struct poll *p);
 void poll_note_overdue_requests(struct poll *p);
@@ -229,6 +230,8 @@ void poll_request_controllers(struct poll *p);
 void poll_keep_error(const struct call *c);
 /* Returns true if a request to `broker` from an earlier poll is still in flight. */
 bool poll_has_overdue_call(const struct poll *p, int32_t broker);
+/* Returns true if `broker` is live and has no such request. */
+bool poll_can_call(const struct poll *p, int32_t broker);
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part);
 
 #endif

@@ -6,10 +6,6 @@
 #include "console/cluster/session.h"
 #include "console/migration/rules.h"
 
-#define FOR_EACH_ITEM(item, array)                                                                 \
-    for (__typeof__(*(array).items) *item = (array).items;                                         \
-         (array).count > 0 && (item) < (array).items + (array).count; (item)++)
-
 struct survey {
     struct session *session;
     struct connection_options *connection;

@@ -82,13 +82,11 @@ static void check_message_formats(const struct survey *s, const struct metadata_
 {
     struct list_offsets_request body = {.replica_id = -1};
     struct list_offsets_response response;
-    body.topics.items =
-        arena_array(s->arena, (size_t)metadata->topics.count, sizeof *body.topics.items);
+    ITEMS_RESERVE(s->arena, body.topics, metadata->topics.count);
     FOR_EACH_ITEM(topic, metadata->topics) {
         struct list_offsets_request_topic *to = &body.topics.items[body.topics.count];
         to->name = topic->name;
-        to->partitions.items =
-            arena_array(s->arena, (size_t)topic->partitions.count, sizeof *to->partitions.items);
+        ITEMS_RESERVE(s->arena, to->partitions, topic->partitions.count);
         FOR_EACH_ITEM(p, topic->partitions) {
             if (p->leader_id == leader) {
                 to->partitions.items[to->partitions.count++] =

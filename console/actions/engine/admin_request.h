@@ -46,9 +46,7 @@ struct admin_request {
 };
 
 /* Gives an array in a request body `size` zeroed elements, and evaluates to the first. */
-#define ADMIN_ARRAY(r, array, size)                                                                \
-    ((array).count = (size),                                                                       \
-     (array).items = arena_array(&(r)->arena, (size_t)(size) + 1, sizeof *(array).items))
+#define ADMIN_ARRAY(r, array, size) ITEMS_NEW(&(r)->arena, array, size)
 
 /* Prepares `r` for the rows of `batch`. `plan` must stay valid until `done` runs. */
 void admin_request_init(struct admin_request *r, struct admin_client *client,

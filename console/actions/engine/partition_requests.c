@@ -36,8 +36,7 @@ static void add_reassignment(struct admin_request *r,
     if (last == NULL || !wire_str_is(last->name, row->topic)) {
         last = &topics[body->topics.count++];
         last->name = wire_str(row->topic);
-        last->partitions.items =
-            arena_array(&r->arena, (size_t)(r->batch.to - index), sizeof *last->partitions.items);
+        ITEMS_RESERVE(&r->arena, last->partitions, r->batch.to - index);
     }
     struct alter_partition_reassignments_request_partition *p =
         &last->partitions.items[last->partitions.count++];
@@ -59,8 +58,7 @@ void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
     struct alter_partition_reassignments_request *body = arena_alloc(&r->arena, sizeof *body);
     wire_defaults(&wire_alter_partition_reassignments_request, body);
     body->timeout_ms = ADMIN_TIMEOUT_MS;
-    body->topics.items =
-        arena_array(&r->arena, (size_t)(batch.to - batch.from), sizeof *body->topics.items);
+    ITEMS_RESERVE(&r->arena, body->topics, batch.to - batch.from);
     for (int i = batch.from; i < batch.to; i++) {
         if (action_row_needs(plan, &plan->rows[i], batch.phase)) {
             add_reassignment(r, body, i);
@@ -105,8 +103,7 @@ static void add_election(struct admin_request *r, struct elect_leaders_request *
     if (last == NULL || !wire_str_is(last->topic, row->topic)) {
         last = &body->topic_partitions.items[body->topic_partitions.count++];
         last->topic = wire_str(row->topic);
-        last->partitions.items =
-            arena_array(&r->arena, (size_t)(r->batch.to - index), sizeof *last->partitions.items);
+        ITEMS_RESERVE(&r->arena, last->partitions, r->batch.to - index);
     }
     last->partitions.items[last->partitions.count++] = row->partition;
 }
@@ -122,8 +119,7 @@ void admin_send_elections(struct admin_request *r, struct admin_client *a,
     wire_defaults(&wire_elect_leaders_request, body);
     body->election_type = plan->unclean ? UNCLEAN : PREFERRED;
     body->timeout_ms = ADMIN_TIMEOUT_MS;
-    body->topic_partitions.items = arena_array(&r->arena, (size_t)(batch.to - batch.from),
-                                               sizeof *body->topic_partitions.items);
+    ITEMS_RESERVE(&r->arena, body->topic_partitions, batch.to - batch.from);
     for (int i = batch.from; i < batch.to; i++) {
         if (action_row_needs(plan, &plan->rows[i], batch.phase)) {
             add_election(r, body, i);

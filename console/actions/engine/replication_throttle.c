@@ -178,14 +178,12 @@ static void send_rows(struct admin_request *r, const struct action_row *rows, in
         {"leader.replication.throttled.rate", "follower.replication.throttled.rate"}};
     bool broker = throttle_row_is_broker(rows);
     struct incremental_alter_configs_request *body = arena_alloc(&r->arena, sizeof *body);
-    body->resources.items = arena_array(&r->arena, (size_t)count, sizeof *body->resources.items);
-    body->resources.count = count;
+    ITEMS_NEW(&r->arena, body->resources, count);
     for (int i = 0; i < count; i++) {
         struct incremental_alter_configs_request_resource *to = &body->resources.items[i];
         to->resource_type = broker ? RESOURCE_BROKER : RESOURCE_TOPIC;
         to->resource_name = wire_str(rows[i].topic);
-        to->configs.items = arena_array(&r->arena, THROTTLE_SIDES, sizeof *to->configs.items);
-        to->configs.count = THROTTLE_SIDES;
+        ITEMS_NEW(&r->arena, to->configs, THROTTLE_SIDES);
         for (int side = 0; side < THROTTLE_SIDES; side++) {
             const char *value =
                 broker || side == THROTTLE_LEADER ? rows[i].to_text : rows[i].detail;

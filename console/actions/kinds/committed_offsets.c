@@ -49,7 +49,7 @@ static void send_delete(struct admin_request *r, const char *group, const struct
     struct offset_delete_request *q = arena_alloc(&r->arena, sizeof *q);
     wire_defaults(&wire_offset_delete_request, q);
     q->group_id = wire_str(group);
-    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
+    ITEMS_RESERVE(&r->arena, q->topics, plan->row_count);
     for (int i = 0; i < plan->row_count; i++) {
         const struct action_row *row = &plan->rows[i];
         struct offset_delete_request_topic *t =
@@ -60,8 +60,7 @@ static void send_delete(struct admin_request *r, const char *group, const struct
         if (t == NULL || !wire_str_is(t->name, row->topic)) {
             t = &q->topics.items[q->topics.count++];
             t->name = wire_str(row->topic);
-            t->partitions.items = arena_array(&r->arena, (size_t)action_rows_of_topic(plan, i),
-                                              sizeof *t->partitions.items);
+            ITEMS_RESERVE(&r->arena, t->partitions, action_rows_of_topic(plan, i));
         }
         t->partitions.items[t->partitions.count++].partition_index = row->partition;
     }
@@ -95,8 +94,7 @@ static void add_commit(struct admin_request *r, struct offset_commit_request *q,
     if (last == NULL || !wire_str_is(last->name, row->topic)) {
         last = &t[q->topics.count++];
         last->name = wire_str(row->topic);
-        last->partitions.items = arena_array(&r->arena, (size_t)action_rows_of_topic(plan, i),
-                                             sizeof *last->partitions.items);
+        ITEMS_RESERVE(&r->arena, last->partitions, action_rows_of_topic(plan, i));
     }
     struct offset_commit_request_partition *p = &last->partitions.items[last->partitions.count++];
     p->partition_index = row->partition;
@@ -112,7 +110,7 @@ static void send_commit(struct admin_request *r, const char *group, const struct
     q->group_id = wire_str(group);
     q->generation_id_or_member_epoch = NO_GENERATION;
     q->member_id = wire_str("");
-    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
+    ITEMS_RESERVE(&r->arena, q->topics, plan->row_count);
     for (int i = 0; i < plan->row_count; i++) {
         if (committed_offsets_sets(&plan->rows[i])) {
             add_commit(r, q, plan, i);

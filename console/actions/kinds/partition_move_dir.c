@@ -325,8 +325,7 @@ static void add_row(struct admin_request *r, struct alter_replica_log_dirs_reque
     if (dir->topics.count == 0) {
         body->dirs.count++;
         dir->path = wire_str(row->to_text);
-        dir->topics.items =
-            arena_array(&r->arena, (size_t)r->plan->row_count, sizeof *dir->topics.items);
+        ITEMS_RESERVE(&r->arena, dir->topics, r->plan->row_count);
     }
     if (dir->topics.count == 0 ||
         !wire_str_is(dir->topics.items[dir->topics.count - 1].name, row->topic)) {
@@ -342,7 +341,7 @@ static void add_row(struct admin_request *r, struct alter_replica_log_dirs_reque
 static void send_request(struct admin_request *r, const struct action *a)
 {
     struct alter_replica_log_dirs_request *body = arena_alloc(&r->arena, sizeof *body);
-    body->dirs.items = arena_array(&r->arena, (size_t)a->plan.row_count, sizeof *body->dirs.items);
+    ITEMS_RESERVE(&r->arena, body->dirs, a->plan.row_count);
     for (int i = 0; i < a->plan.row_count; i++) {
         if (a->plan.rows[i].skip_reason == NULL) {
             add_row(r, body, i);

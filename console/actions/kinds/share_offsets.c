@@ -32,12 +32,12 @@ void share_offsets_alter(struct admin_request *r, const char *group)
     const struct action_plan *plan = r->plan;
     struct alter_share_group_offsets_request *q = arena_alloc(&r->arena, sizeof *q);
     q->group_id = wire_str(group);
-    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
+    ITEMS_RESERVE(&r->arena, q->topics, plan->row_count);
     for (int first = 0, count; first < plan->row_count; first += count) {
         struct alter_share_group_offsets_request_topic *t = &q->topics.items[q->topics.count];
         count = action_rows_of_topic(plan, first);
         t->topic_name = wire_str(plan->rows[first].topic);
-        t->partitions.items = arena_array(&r->arena, (size_t)count, sizeof *t->partitions.items);
+        ITEMS_RESERVE(&r->arena, t->partitions, count);
         for (int i = first; i < first + count; i++) {
             const struct action_row *row = &plan->rows[i];
             t->partitions.items[t->partitions.count] =
@@ -76,7 +76,7 @@ void share_offsets_delete(struct admin_request *r, const char *group)
     struct delete_share_group_offsets_request *q = arena_alloc(&r->arena, sizeof *q);
     const char *last = "";
     q->group_id = wire_str(group);
-    q->topics.items = arena_array(&r->arena, (size_t)plan->row_count, sizeof *q->topics.items);
+    ITEMS_RESERVE(&r->arena, q->topics, plan->row_count);
     for (int i = 0; i < plan->row_count; i++) {
         if (is_sent(plan, i) && strcmp(plan->rows[i].topic, last) != 0) {
             last = plan->rows[i].topic;

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/arrays.h"
 
 static struct list_offsets_batch *request_for(struct list_offsets_builder *b, int32_t broker)
 {
@@ -44,8 +45,7 @@ struct list_offsets_request *list_offsets_build(const struct list_offsets_builde
     wire_defaults(&wire_list_offsets_request, r);
     r->replica_id = replica_id;
     r->timeout_ms = 5000;
-    r->topics.items = arena_array(arena, from->count, sizeof *r->topics.items);
-    r->topics.count = (int32_t)from->count;
+    ITEMS_NEW(arena, r->topics, from->count);
     for (size_t i = 0; i < from->count; i++) {
         r->topics.items[i].name = wire_str(arena_strdup(arena, from->topics[i].name));
         const struct list_offsets_topic *t = &from->topics[i];

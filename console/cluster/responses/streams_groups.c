@@ -10,8 +10,6 @@
 #include "console/cluster/responses/responses.h"
 #include "console/model/topology.h"
 
-#define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
-
 /* The three lists of an assignment have distinct generated types. */
 struct task_list {
     const struct streams_group_describe_response_task_ids *items;
