@@ -47,15 +47,7 @@ void table_free(struct table *t)
 
 void table_get_cell(const struct table *t, int column, const struct row *row, struct cell *cell)
 {
-    cell->text[0] = '\0';
-    cell->number = 0;
-    cell->numeric = false;
-    cell->names = false;
-    cell->plain = false;
-    cell->milli = false;
-    cell->meter_total = 0;
-    cell->brief_bytes = 0;
-    cell->style = STYLE_NORMAL;
+    *cell = (struct cell){.style = STYLE_NORMAL};
     column_fill(&t->columns[column], t->model, row, cell);
 }
 
@@ -121,27 +113,13 @@ struct sort_item {
     char *text; /* NULL for a numeric cell. */
 };
 
-static int compare_items(const void *a, const void *b)
+static int compare_items(const void *a, const void *b, void *is_descending)
 {
     const struct sort_item *x = a;
     const struct sort_item *y = b;
-    int order = 0;
-    if (x->text != NULL && y->text != NULL) {
-        order = strcasecmp(x->text, y->text);
-    } else {
-        order = (x->number > y->number) - (x->number < y->number);
-    }
-    return order != 0 ? order : (x->row > y->row) - (x->row < y->row);
-}
-
-static int compare_items_descending(const void *a, const void *b)
-{
-    const struct sort_item *x = a;
-    const struct sort_item *y = b;
-    int order = compare_items(b, a);
-    bool equal = x->text != NULL && y->text != NULL ? strcasecmp(x->text, y->text) == 0
-                                                    : x->number == y->number;
-    return equal ? (x->row > y->row) - (x->row < y->row) : order;
+    int order = x->text != NULL && y->text != NULL ? strcasecmp(x->text, y->text)
+                                                   : COMPARE(x->number, y->number);
+    return order == 0 ? COMPARE(x->row, y->row) : *(bool *)is_descending ? -order : order;
 }
 
 static void sort_shown(struct table *t)
@@ -157,8 +135,7 @@ static void sort_shown(struct table *t)
         items[i].number = cell.number;
         items[i].text = cell.numeric ? NULL : mem_strdup(cell.text);
     }
-    qsort(items, t->shown_count, sizeof *items,
-          t->sort_descending ? compare_items_descending : compare_items);
+    qsort_r(items, t->shown_count, sizeof *items, compare_items, &t->sort_descending);
     for (size_t i = 0; i < t->shown_count; i++) {
         t->shown[i] = items[i].row;
         mem_free(items[i].text);

@@ -92,8 +92,8 @@ static int draw_record(const struct view *v, const struct message *m, struct scr
 {
     enum { COLUMN_CELLS = MESSAGE_LINE_CELLS + 2 };
     char title[TEXT_MAX] = "";
-    int rows = MAX(body.rows - (int)v->table.row_count - 2, body.rows / 3);
-    if (rows < MIN_PREVIEW_ROWS || body.columns < COLUMN_CELLS) {
+    int rows = spare_rows(v, body);
+    if (rows == 0 || body.columns < COLUMN_CELLS) {
         return 0;
     }
     message_describe(m, title);
@@ -127,17 +127,6 @@ static int draw_full_value(const struct table *t, struct screen *s, struct area 
     return ROWS;
 }
 
-static int draw_security(const struct view *v, const struct row *row, struct screen *s,
-                         struct area body)
-{
-    int rows = MAX(body.rows - (int)v->table.row_count - 2, body.rows / 3);
-    if (rows < MIN_PREVIEW_ROWS) {
-        return 0;
-    }
-    security_draw_details(v, row, s, bottom_rows(body, rows), body.rows >= VIEW_BOXED_ROWS);
-    return rows;
-}
-
 int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
 {
     const struct view *v = ui_view(ui);
@@ -154,7 +143,11 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
         return 0;
     }
     if ((v->id == VIEW_USERS || v->id == VIEW_ACLS) && row != NULL) {
-        return draw_security(v, row, s, body);
+        int rows = spare_rows(v, body);
+        if (rows > 0) {
+            security_draw_details(v, row, s, bottom_rows(body, rows), body.rows >= VIEW_BOXED_ROWS);
+        }
+        return rows;
     }
     if (v->id == VIEW_BROKERS && row != NULL) {
         return draw_broker(v, row->item, s, body);

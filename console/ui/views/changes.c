@@ -6,11 +6,6 @@
 #include "console/model/time_format.h"
 #include "console/ui/views/view.h"
 
-static const struct journal_entry *entry_of(const struct row *row)
-{
-    return ((const struct change *)row->item)->entry;
-}
-
 static bool is_incomplete(const struct change *c)
 {
     const char *status = change_status(c);
@@ -20,14 +15,9 @@ static bool is_incomplete(const struct change *c)
 
 static void time_value(const struct row *row, struct cell *c)
 {
-    char when[TEXT_MAX];
-    time_format_local(entry_of(row)->started_ms, when);
-    snprintf(c->text, sizeof c->text, "%.16s", when); /* Up to the minute. */
-}
-
-static void title_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, entry_of(row)->title);
+    const struct journal_entry *entry = row->owner;
+    text_add(c->text, "%.16s",
+             time_format_local(entry->started_ms, TEXT_BUFFER)); /* Up to the minute. */
 }
 
 static void status_value(const struct row *row, struct cell *c)
@@ -43,24 +33,14 @@ static void undo_value(const struct row *row, struct cell *c)
     c->style = possible ? STYLE_NORMAL : STYLE_DIM;
 }
 
-static void user_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, entry_of(row)->user);
-}
-
-static void id_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, row->id.name);
-}
-
 static const struct column list_columns[] = {
     {"started", 16, 16, TEXT_LEFT, 0, .value = time_value},
-    {"change", 20, 0, TEXT_LEFT, 0, .value = title_value},
+    {"change", 20, 0, TEXT_LEFT, 0, .item = view_row_owner, SHOW(journal_entry, title, TEXT)},
     {"status", 11, 0, TEXT_LEFT, 0, .value = status_value},
     {"undo", 4, 0, TEXT_LEFT, 1, .value = undo_value},
     {"objects", 7, 0, TEXT_RIGHT, 4, SHOW(change, object_count, COUNT)},
-    {"user", 6, 20, TEXT_LEFT, 5, .value = user_value},
-    {"id", 18, 18, TEXT_LEFT, 6, .value = id_value},
+    {"user", 6, 20, TEXT_LEFT, 5, .item = view_row_owner, SHOW(journal_entry, user, TEXT)},
+    {"id", 18, 18, TEXT_LEFT, 6, .value = view_show_name},
 };
 
 static void load_list(struct view *v)
@@ -68,7 +48,7 @@ static void load_list(struct view *v)
     for (int i = 0; v->history != NULL && i < v->history->count; i++) {
         const struct change *c = &v->history->changes[i];
         if (c->listed) {
-            table_add(&v->table, (struct row){{c->entry->id, 0}, c, NULL});
+            table_add(&v->table, (struct row){{c->entry->id, 0}, c, c->entry});
         }
     }
 }

@@ -8,7 +8,8 @@
 struct line {
     const struct model_member *member;
     int64_t lag; /* Of its partitions, which it may share with other members. */
-    int tasks[TASK_ROLE_COUNT];
+    int active_tasks;
+    int standby_tasks; /* With the warm-up tasks. */
 };
 
 static const void *member_of(const struct row *row)
@@ -19,12 +20,6 @@ static const void *member_of(const struct row *row)
 static void client_value(const struct row *row, struct cell *c)
 {
     group_detail_client(c, row->owner, member_of(row));
-}
-
-static void standby_value(const struct row *row, struct cell *c)
-{
-    const struct line *l = row->item;
-    cell_number(c, l->tasks[TASK_STANDBY] + l->tasks[TASK_WARMUP]);
 }
 
 static bool follows(const struct model_assigned *a, const struct model_assigned *previous)
@@ -74,8 +69,8 @@ static const struct column streams_columns[] = {
     {FIELD(member, "host"), 10, 32, TEXT_LEFT, 2, .item = member_of},
     {FIELD(member, "process_id"), 9, 36, TEXT_NAME, 1, .item = member_of},
     {FIELD(member, "epoch"), 5, 0, TEXT_RIGHT, 5, .item = member_of},
-    {"active", 6, 0, TEXT_RIGHT, 0, SHOW(line, tasks[TASK_ACTIVE], COUNT)},
-    {"standby", 7, 0, TEXT_RIGHT, 0, .value = standby_value},
+    {"active", 6, 0, TEXT_RIGHT, 0, SHOW(line, active_tasks, COUNT)},
+    {"standby", 7, 0, TEXT_RIGHT, 0, SHOW(line, standby_tasks, COUNT)},
     {"lag", 6, 0, TEXT_RIGHT, 0, SHOW(line, lag, COUNT)},
     {FIELD(member, "endpoint"), 8, 40, TEXT_NAME, 7, .item = member_of},
     {FIELD(member, "instance_id"), 8, 32, TEXT_NAME, 8, .item = member_of},
@@ -112,7 +107,8 @@ static void load(struct view *v)
     const struct model_topology *t = topology_of(g);
     struct line *lines = arena_array(&v->arena, (size_t)g->member_count + 1, sizeof *lines);
     for (int i = 0; i < t->task_count; i++) {
-        lines[t->tasks[i].member].tasks[t->tasks[i].role]++;
+        lines[t->tasks[i].member].active_tasks += t->tasks[i].role == TASK_ACTIVE;
+        lines[t->tasks[i].member].standby_tasks += t->tasks[i].role != TASK_ACTIVE;
     }
     for (int i = 0; i < g->member_count; i++) {
         lines[i].member = &g->members[i];

@@ -8,11 +8,6 @@ static const void *member_of(const struct row *row)
     return &g->members[((const struct model_task *)row->item)->member];
 }
 
-static void task_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, row->id.name);
-}
-
 static void style_role(const struct row *row, struct cell *c)
 {
     const struct model_task *task = row->item;
@@ -36,7 +31,7 @@ static void input_value(const struct row *row, struct cell *c)
 }
 
 static const struct column columns[] = {
-    {"task", 5, 24, TEXT_NAME, 0, .value = task_value},
+    {"task", 5, 24, TEXT_NAME, 0, .value = view_show_name},
     {FIELD(task, "role"), 7, 0, TEXT_LEFT, 0, style_role},
     {FIELD(task, "lag"), 6, 0, TEXT_RIGHT, 0},
     {FIELD(task, "state_lag"), 9, 0, TEXT_RIGHT, 1},

@@ -11,7 +11,6 @@ struct list {
     const char *title;
     const char *if_empty;
     const struct overview_ranking *ranking;
-    int total;       /* The number of objects, of which the ranking may hold only some. */
     int64_t largest; /* The value that fills a meter. */
     unsigned parts;  /* The categories of data that the list depends on. */
     const struct column *columns;
@@ -29,8 +28,8 @@ static void draw_list(const struct view *v, const struct list *list, struct scre
     int shown = MIN(list->ranking->count, inside.rows - titled);
     if (!complete) {
         text_add(note, "%s", v->table.stale ? "stale" : "incomplete");
-    } else if (shown < list->total) {
-        text_add(note, "%d of %s", shown, TEXT_COUNT(list->total));
+    } else if (shown < list->ranking->total) {
+        text_add(note, "%d of %s", shown, TEXT_COUNT(list->ranking->total));
     }
     panel_draw(
         s, area,
@@ -164,12 +163,13 @@ void overview_draw_brokers(const struct view *v, struct screen *s, struct area a
     struct list list = {"Brokers",
                         "No brokers",
                         &o->brokers,
-                        v->model->broker_count,
                         most,
                         1u << MODEL_CLUSTER | 1u << MODEL_LOG_DIRS,
-                        boxed ? titled : labelled,
-                        boxed ? sizeof titled / sizeof *titled
-                              : sizeof labelled / sizeof *labelled};
+                        VIEW_COLUMNS(titled)};
+    if (!boxed) {
+        list.columns = labelled;
+        list.column_count = sizeof labelled / sizeof *labelled;
+    }
     draw_list(v, &list, s, area, boxed);
 }
 
@@ -236,11 +236,9 @@ void overview_draw_topics(const struct view *v, struct screen *s, struct area ar
     struct list list = {boxed ? "Busiest topics" : "Busiest topics, rec/s",
                         "No topics",
                         &o->topics,
-                        o->topics.total,
                         o->topics.top[0].score,
                         1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS,
-                        columns,
-                        sizeof columns / sizeof *columns};
+                        VIEW_COLUMNS(columns)};
     draw_list(v, &list, s, area, boxed);
 }
 
@@ -278,17 +276,16 @@ void overview_draw_groups(const struct view *v, struct screen *s, struct area ar
     struct list list = {"Consumer lag",
                         "No groups",
                         &o->groups,
-                        v->model->group_count,
                         o->groups.top[0].score,
                         1u << MODEL_GROUPS | 1u << MODEL_MEMBERS,
-                        columns,
-                        sizeof columns / sizeof *columns};
+                        VIEW_COLUMNS(columns)};
     draw_list(v, &list, s, area, boxed);
 }
 
 void overview_draw_events(const struct view *v, struct screen *s, struct area area, bool boxed)
 {
-    struct overview_ranking newest = {.count = MIN(v->model->event_count, OVERVIEW_MAX_RANKED)};
+    struct overview_ranking newest = {.count = MIN(v->model->event_count, OVERVIEW_MAX_RANKED),
+                                      .total = v->model->event_count};
     struct column columns[] = {view_column(&view_events, "time", 0),
                                view_column(&view_events, "object", 0),
                                view_column(&view_events, "event", 0)};
@@ -296,13 +293,7 @@ void overview_draw_events(const struct view *v, struct screen *s, struct area ar
     for (int i = 0; i < newest.count; i++) {
         newest.top[i].item = &v->model->events[i];
     }
-    struct list list = {"Recent events",
-                        "No changes seen since the console started",
-                        &newest,
-                        v->model->event_count,
-                        0,
-                        0,
-                        columns,
-                        sizeof columns / sizeof *columns};
+    struct list list = {"Recent events", "No changes seen since the console started", &newest,
+                        VIEW_COLUMNS(columns)};
     draw_list(v, &list, s, area, boxed);
 }

@@ -21,15 +21,9 @@ const struct view_ops *view_ops_of(enum view_id id)
 
 bool view_is_specific_key(enum input input)
 {
-    return input == INPUT_PICK_LEADER || input == INPUT_ELECT || input == INPUT_MOVE ||
-           input == INPUT_RESET || input == INPUT_EVACUATE || input == INPUT_DESCRIBE ||
-           input == INPUT_DELETE || input == INPUT_CANCEL || input == INPUT_SEEK ||
-           input == INPUT_FORMAT || input == INPUT_TAIL || input == INPUT_PRODUCE ||
-           input == INPUT_REPUBLISH || input == INPUT_ABORT || input == INPUT_ADD ||
-           input == INPUT_MOVE_DIR || input == INPUT_CORDON || input == INPUT_DAMAGE ||
-           input == INPUT_UNDO || input == INPUT_RESUME || input == INPUT_SCHEMA ||
-           input == INPUT_MUTE || input == INPUT_QUOTA || input == INPUT_WHAT_IF ||
-           input == INPUT_MEMBERS;
+    /* The help has no keys of its own. */
+    return input != INPUT_OPEN && input != INPUT_PROBLEM_FILTER &&
+           !view_supports_key(&view_help, input);
 }
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
@@ -268,23 +262,14 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     if ((v->ops->shows_records || v->id == VIEW_PARTITION) && v->scope.partition != ANY_PARTITION) {
         text_add(out, "-%d", (int)v->scope.partition);
     }
-    if (v->scope.group != NULL) {
-        text_add(out, " %s", text_sanitize(v->scope.group, safe));
-    }
-    if (v->scope.change != NULL) {
-        text_add(out, " %s", text_sanitize(v->scope.change, safe));
-    }
-    if (v->scope.client != NULL) {
-        text_add(out, " %s", text_sanitize(v->scope.client, safe));
-    }
-    if (v->scope.directory != NULL) {
-        text_add(out, " in %s", text_sanitize(v->scope.directory, safe));
-    }
-    if (v->scope.transaction != NULL) {
-        text_add(out, " %s", text_sanitize(v->scope.transaction, safe));
-    }
-    if (v->scope.rack != NULL) {
-        text_add(out, " for rack %s", text_sanitize(v->scope.rack, safe));
+    const struct view_target *s = &v->scope;
+    const char *const parts[][2] = {{"", s->group},       {"", s->change},
+                                    {"", s->client},      {"in ", s->directory},
+                                    {"", s->transaction}, {"for rack ", s->rack}};
+    for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
+        if (parts[i][1] != NULL) {
+            text_add(out, " %s%s", parts[i][0], text_sanitize(parts[i][1], safe));
+        }
     }
     if (v->scope.broker != MODEL_NO_BROKER) {
         text_add(out, " on broker %d", (int)v->scope.broker);
@@ -345,6 +330,11 @@ void view_dim_zero(const struct row *row, struct cell *c)
     c->style = c->number == 0 ? STYLE_DIM : c->style;
 }
 
+void view_show_name(const struct row *row, struct cell *c)
+{
+    cell_text(c, row->id.name);
+}
+
 const void *view_row_owner(const struct row *row)
 {
     return row->owner;
@@ -402,16 +392,9 @@ enum style view_progress_style(enum model_progress progress)
 
 enum style view_severity_style(enum model_health severity)
 {
-    switch (severity) {
-    case MODEL_HEALTH_OK:
-        return STYLE_GOOD;
-    case MODEL_HEALTH_CRITICAL:
-        return STYLE_CRITICAL;
-    case MODEL_HEALTH_WARNING:
-    case MODEL_HEALTH_UNKNOWN:
-        break;
-    }
-    return STYLE_WARNING;
+    return severity == MODEL_HEALTH_OK         ? STYLE_GOOD
+           : severity == MODEL_HEALTH_CRITICAL ? STYLE_CRITICAL
+                                               : STYLE_WARNING;
 }
 
 enum style view_cause_style(enum model_health severity)

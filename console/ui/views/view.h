@@ -269,6 +269,7 @@ bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m);
 /* Functions for the columns of several views. */
 void view_warn_if_positive(const struct row *row, struct cell *c);
 void view_dim_zero(const struct row *row, struct cell *c);
+void view_show_name(const struct row *row, struct cell *c); /* The name in the row's id. */
 const void *view_row_owner(const struct row *row);
 /* Returns a compact copy of a view's column with another rank, so that a panel shows a value
  * exactly as that view does. The column must exist. */
