@@ -48,6 +48,18 @@ struct admin_request {
 /* Gives an array in a request body `size` zeroed elements, and evaluates to the first. */
 #define ADMIN_ARRAY(r, array, size) ITEMS_NEW(&(r)->arena, array, size)
 
+/* Appends `value` to the partitions of a topic in `topics`, which must have room. `key` is the
+ * member that names a topic. A topic other than the last is added, with room for `size`. */
+#define ADMIN_ADD_PARTITION(r, topics, key, topic, size, value)                                    \
+    do {                                                                                           \
+        if ((topics).count == 0 || !wire_str_is((topics).items[(topics).count - 1].key, topic)) {  \
+            ITEMS_RESERVE(&(r)->arena, (topics).items[(topics).count].partitions, size);           \
+            (topics).items[(topics).count++].key = wire_str(topic);                                \
+        }                                                                                          \
+        __typeof__((topics).items) last = &(topics).items[(topics).count - 1];                     \
+        last->partitions.items[last->partitions.count++] = (value);                                \
+    } while (0)
+
 /* Prepares `r` for the rows of `batch`. `plan` must stay valid until `done` runs. */
 void admin_request_init(struct admin_request *r, struct admin_client *client,
                         const struct action_plan *plan, struct action_batch batch,

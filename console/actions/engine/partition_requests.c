@@ -30,22 +30,12 @@ static void add_reassignment(struct admin_request *r,
 {
     const struct action_row *row = &r->plan->rows[index];
     struct action_brokers target = action_row_assignment(row, r->batch.phase);
-    struct alter_partition_reassignments_request_topic *topics = body->topics.items;
-    struct alter_partition_reassignments_request_topic *last =
-        body->topics.count == 0 ? NULL : &topics[body->topics.count - 1];
-    if (last == NULL || !wire_str_is(last->name, row->topic)) {
-        last = &topics[body->topics.count++];
-        last->name = wire_str(row->topic);
-        ITEMS_RESERVE(&r->arena, last->partitions, r->batch.to - index);
-    }
-    struct alter_partition_reassignments_request_partition *p =
-        &last->partitions.items[last->partitions.count++];
-    p->partition_index = row->partition;
-    p->replicas.items =
-        arena_dup(&r->arena, target.ids, (size_t)target.count * sizeof *p->replicas.items);
+    struct alter_partition_reassignments_request_partition p = {.partition_index = row->partition};
+    p.replicas.items = arena_dup(&r->arena, target.ids, (size_t)target.count * sizeof *target.ids);
     /* If cancel_first is set, this request only cancels the ongoing reassignment. Otherwise Apache
      * Kafka would make the new reassignment wait for the replicas that the old one added. */
-    p->replicas.count = target.count > 0 && !row->cancel_first ? target.count : CANCEL;
+    p.replicas.count = target.count > 0 && !row->cancel_first ? target.count : CANCEL;
+    ADMIN_ADD_PARTITION(r, body->topics, name, row->topic, r->batch.to - index, p);
 }
 
 void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
@@ -65,9 +55,7 @@ void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
         }
     }
     ASSERT(r->partition_count > 0);
-    struct client_request request =
-        admin_request_prepare(r, WIRE_ALTER_PARTITION_REASSIGNMENTS, body);
-    admin_client_send(a, cluster_any(), &request);
+    admin_request_send(r, cluster_any(), WIRE_ALTER_PARTITION_REASSIGNMENTS, INT16_MAX, body);
 }
 
 static void read_elections(struct admin_request *r, const void *body)
@@ -93,21 +81,6 @@ static void read_elections(struct admin_request *r, const void *body)
     }
 }
 
-static void add_election(struct admin_request *r, struct elect_leaders_request *body, int index)
-{
-    const struct action_row *row = &r->plan->rows[index];
-    struct elect_leaders_request_topic_partition *last =
-        body->topic_partitions.count == 0
-            ? NULL
-            : &body->topic_partitions.items[body->topic_partitions.count - 1];
-    if (last == NULL || !wire_str_is(last->topic, row->topic)) {
-        last = &body->topic_partitions.items[body->topic_partitions.count++];
-        last->topic = wire_str(row->topic);
-        ITEMS_RESERVE(&r->arena, last->partitions, r->batch.to - index);
-    }
-    last->partitions.items[last->partitions.count++] = row->partition;
-}
-
 void admin_send_elections(struct admin_request *r, struct admin_client *a,
                           const struct action_plan *plan, struct action_batch batch,
                           admin_request_done_fn *done, void *ctx)
@@ -122,7 +95,8 @@ void admin_send_elections(struct admin_request *r, struct admin_client *a,
     ITEMS_RESERVE(&r->arena, body->topic_partitions, batch.to - batch.from);
     for (int i = batch.from; i < batch.to; i++) {
         if (action_row_needs(plan, &plan->rows[i], batch.phase)) {
-            add_election(r, body, i);
+            ADMIN_ADD_PARTITION(r, body->topic_partitions, topic, plan->rows[i].topic, batch.to - i,
+                                plan->rows[i].partition);
         }
     }
     ASSERT(r->partition_count > 0);

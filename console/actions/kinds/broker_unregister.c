@@ -3,13 +3,6 @@
 
 #include "console/actions/engine/action_ops.h"
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
-{
-    (void)count;
-    return action_spec_set_broker(spec, args[0], text);
-}
-
 static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, const struct action_plan *previewed,
                             struct err_text *text)
@@ -71,7 +64,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_unregister = {
     .name = "unregister",
-    .parse = parse,
+    .parse = action_parse_broker,
     .plan = plan_unregister,
     .kafka_command = kafka_command,
     .confirm_hint = "y: unregister",

@@ -33,19 +33,14 @@ void share_offsets_alter(struct admin_request *r, const char *group)
     struct alter_share_group_offsets_request *q = arena_alloc(&r->arena, sizeof *q);
     q->group_id = wire_str(group);
     ITEMS_RESERVE(&r->arena, q->topics, plan->row_count);
-    for (int first = 0, count; first < plan->row_count; first += count) {
-        struct alter_share_group_offsets_request_topic *t = &q->topics.items[q->topics.count];
-        count = action_rows_of_topic(plan, first);
-        t->topic_name = wire_str(plan->rows[first].topic);
-        ITEMS_RESERVE(&r->arena, t->partitions, count);
-        for (int i = first; i < first + count; i++) {
-            const struct action_row *row = &plan->rows[i];
-            t->partitions.items[t->partitions.count] =
-                (struct alter_share_group_offsets_request_partition){
-                    row->partition, row->after == MODEL_NONE ? NO_START_OFFSET : row->after};
-            t->partitions.count += is_sent(plan, i);
+    for (int i = 0; i < plan->row_count; i++) {
+        const struct action_row *row = &plan->rows[i];
+        struct alter_share_group_offsets_request_partition p = {
+            row->partition, row->after == MODEL_NONE ? NO_START_OFFSET : row->after};
+        if (is_sent(plan, i)) {
+            ADMIN_ADD_PARTITION(r, q->topics, topic_name, row->topic, action_rows_of_topic(plan, i),
+                                p);
         }
-        q->topics.count += t->partitions.count > 0;
     }
     r->read_response = read_alter_response;
     admin_request_send(r, cluster_coordinator(group), WIRE_ALTER_SHARE_GROUP_OFFSETS, INT16_MAX, q);

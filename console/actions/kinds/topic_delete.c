@@ -45,11 +45,9 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct wire_str name = wire_str(a->spec.topic);
     struct delete_topics_request *body = arena_alloc(&r->arena, sizeof *body);
     wire_defaults(&wire_delete_topics_request, body);
-    body->topic_names.items = arena_dup(&r->arena, &name, sizeof name);
-    body->topic_names.count = 1;
+    *ADMIN_ARRAY(r, body->topic_names, 1) = wire_str(a->spec.topic);
     body->timeout_ms = ADMIN_TIMEOUT_MS;
     admin_request_send(r, cluster_any(), WIRE_DELETE_TOPICS, BY_NAME_MAX, body);
 }
