@@ -41,8 +41,7 @@ static void print_restart_plan(const struct restart_run *run, const char *title)
                                   : text_sanitize(plan->command, safe));
     printf("%6s  %-10s  %s  %-10s  host\n", "node", "role",
            text_fit("rack", rack_cells, TEXT_LEFT, fitted), "state");
-    for (int i = 0; i < plan->node_count; i++) {
-        const struct restart_node *node = &plan->nodes[i];
+    FOR_EACH(node, plan->nodes, plan->node_count) {
         printf("%6d  %-10s  %s  %-10s  %s%s\n", (int)node->id, restart_node_role(node),
                text_fit(node->rack == NULL ? glyph(GLYPH_NONE) : node->rack, rack_cells, TEXT_LEFT,
                         fitted),
@@ -57,8 +56,7 @@ static void print_restart_plan(const struct restart_run *run, const char *title)
 static json_t *json_nodes(const struct restart_plan *plan)
 {
     json_t *list = json_array();
-    for (int i = 0; i < plan->node_count; i++) {
-        const struct restart_node *node = &plan->nodes[i];
+    FOR_EACH(node, plan->nodes, plan->node_count) {
         json_array_append_new(
             list, json_pack("{si ss so so ss so so so si}", "node", (int)node->id, "role",
                             restart_node_role(node), "rack", json_text_encode(node->rack), "host",
@@ -234,8 +232,7 @@ static bool check_nodes(const struct restart_plan *plan, const struct model *m,
 {
     char safe[TEXT_MAX];
     int count = 0;
-    for (int i = 0; i < plan->node_count; i++) {
-        const struct restart_node *node = &plan->nodes[i];
+    FOR_EACH(node, plan->nodes, plan->node_count) {
         char why[TEXT_MAX] = "";
         bool is_refused = restart_is_refused(plan, node, m, why) ||
                           restart_command_rejects(plan->command, node, why);
@@ -292,8 +289,7 @@ static int execute(struct restart_run *run, const struct options *o, const struc
 static void report_observers(const struct model *m)
 {
     char ids[TEXT_MAX] = "";
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         if (!v->voter && model_voter_is_active(m, v) && model_find_broker(m, v->node) == NULL) {
             text_add(ids, "%s%d", ids[0] == '\0' ? "" : ",", (int)v->node);
         }

@@ -67,8 +67,7 @@ static const char *setting_of(const struct model *m, int32_t broker, const char 
 /* Returns an observer that is about to become a voter by itself (KIP-853), or MODEL_NO_BROKER. */
 static int32_t find_joining_controller(const struct model *m)
 {
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         bool joins =
             model_find_broker(m, v->node) == NULL
                 ? model_now_ms(m) - m->first_ms < OBSERVER_GRACE_MS
@@ -133,8 +132,7 @@ static void print_causes(const struct model *m)
     char text[TEXT_MAX];
     char safe[TEXT_MAX];
     int count = model_causes(m, causes);
-    for (int i = 0; i < count; i++) {
-        const struct model_cause *c = &causes[i];
+    FOR_EACH(c, causes, count) {
         printf("%-8s  %s%s%s\n", model_severity_name(c->severity),
                text_sanitize(model_cause_text(c, text), safe), c->remedy[0] == '\0' ? "" : "; ",
                c->remedy);

@@ -108,8 +108,7 @@ static json_t *encode(const struct field_table *t, const struct model *m, const 
 static json_t *configs_of(const struct model *m, const struct view_target *target)
 {
     json_t *list = json_array();
-    for (int i = 0; i < m->settings_count; i++) {
-        const struct model_settings *all = &m->settings[i];
+    FOR_EACH(all, m->settings, m->settings_count) {
         bool other = (all->group != NULL) != (target->group != NULL) ||
                              all->loggers != (target->id == VIEW_LOGGERS)
                          ? true
@@ -130,8 +129,7 @@ static json_t *client_list_of(const struct model *m, const struct view_target *t
     char gap[TEXT_MAX] = "";
     const struct model_clients *all = clients_or_members(&arena, m);
     json_t *list = json_array();
-    for (int i = 0; i < all->count; i++) {
-        const struct model_client *c = &all->items[i];
+    FOR_EACH(c, all->items, all->count) {
         if ((target->client == NULL || strcmp(target->client, c->key) == 0) &&
             (target->topic == NULL ||
              client_find_partition(c, target->topic, target->partition) != NULL)) {
@@ -173,8 +171,7 @@ static json_t *rows_of(const struct model *m, struct view_target to)
     struct view *v = view_new(&to);
     ASSERT(v->ops->fields != NULL);
     view_show(v, m);
-    for (size_t i = 0; i < v->table.row_count; i++) {
-        const struct row *row = &v->table.rows[i];
+    FOR_EACH(row, v->table.rows, v->table.row_count) {
         if ((to.id != VIEW_GROUPS || to.group == NULL || strcmp(to.group, row->id.name) == 0) &&
             (to.id != VIEW_TRANSACTIONS || to.transaction == NULL || row->item == transaction)) {
             json_array_append_new(list, encode(v->ops->fields, m, row->owner, row->item));
@@ -221,8 +218,7 @@ void json_print(const struct model *m, const struct view_target *target, FILE *t
 void json_print_contexts(const struct view_contexts *c, FILE *to)
 {
     json_t *list = json_array();
-    for (int i = 0; i < c->count; i++) {
-        const struct view_context *x = &c->items[i];
+    FOR_EACH(x, c->items, c->count) {
         bool has_data = model_known(x->age_ms);
         json_t *o = json_object();
         set(o, "context", json_text_encode(x->name));
@@ -320,8 +316,7 @@ static json_t *totals_of(const struct broker_totals *t)
 static json_t *loads_of(const struct action_plan *plan)
 {
     json_t *list = json_array();
-    for (int i = 0; i < plan->load_count; i++) {
-        const struct broker_load *l = &plan->loads[i];
+    FOR_EACH(l, plan->loads, plan->load_count) {
         json_array_append_new(list,
                               json_pack("{sisoso}", "broker", (int)l->broker, "before",
                                         totals_of(&l->before), "after", totals_of(&l->after)));

@@ -227,8 +227,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
     if (!shows_status) {
         return 0;
     }
-    for (int i = 0; i < m->group_count; i++) {
-        const struct model_group *g = &m->groups[i];
+    FOR_EACH(g, m->groups, m->group_count) {
         if (group == NULL && g->muted) {
             continue;
         }
@@ -247,8 +246,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
 
 int64_t once_broker_sampling_ms(const struct options *o, const struct model *m)
 {
-    for (int i = 0; i < m->broker_count; i++) {
-        const struct model_broker *b = &m->brokers[i];
+    FOR_EACH(b, m->brokers, m->broker_count) {
         /* The first poll only connects, and a broker that is often frozen may have passed it. */
         bool is_unmeasured =
             !o->wait_healthy && m->taken_ms == m->first_ms && model_broker_responds(m, b->id);

@@ -30,8 +30,7 @@ static void on_configs(void *ctx, const struct client_result *result)
         fail(l, UNREACHABLE, result->error_message);
         return;
     }
-    for (int32_t i = 0; i < response->results.count; i++) {
-        const struct describe_configs_response_result *from = &response->results.items[i];
+    FOR_EACH_ITEM(from, response->results) {
         json_t *settings = json_object();
         for (int32_t k = 0; k < from->configs.count; k++) {
             json_object_set_new(

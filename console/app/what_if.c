@@ -60,8 +60,7 @@ static void print_partitions(const struct outage_report *r)
     cells = MAX(cells, 9);
     printf("\n%s  %-16s  %-8s  %s\n", text_fit("partition", cells, TEXT_LEFT, name), "effect",
            "ISR left", "remedy");
-    for (int i = 0; i < count; i++) {
-        const struct outage_partition_risk *risk = &r->partitions[i];
+    FOR_EACH(risk, r->partitions, count) {
         char text[TEXT_MAX] = "";
         text_add(text, "%s-%d", risk->partition->topic->name, (int)risk->partition->partition);
         printf("%s  %-16s  %8d  %s\n", text_fit(text, cells, TEXT_LEFT, name),
@@ -135,8 +134,7 @@ static json_t *json_partitions(const struct outage_report *r, const char *option
                                struct arena *arena)
 {
     json_t *list = json_array();
-    for (int i = 0; i < r->partition_count; i++) {
-        const struct outage_partition_risk *risk = &r->partitions[i];
+    FOR_EACH(risk, r->partitions, r->partition_count) {
         int64_t min_isr = risk->predicted.min_isr;
         json_t *move =
             risk->replica_count == 0

@@ -90,8 +90,7 @@ static void select_group(const struct poll *p, const struct model_group *g, int3
                          struct selection *s)
 {
     bool opened = p->scope.group_count == 1 && strcmp(p->scope.groups[0].name, g->group) == 0;
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
+    FOR_EACH(o, g->offsets, g->offset_count) {
         const struct model_partition *part =
             o->lag > 0 ? model_find_partition(p->draft, o->topic, o->partition) : NULL;
         if (part != NULL && part->leader == broker && !model_at_open_transaction(o) &&

@@ -222,8 +222,7 @@ void poll_request_settings(struct poll *p)
     if (!is_due(p, &p->settings_read_ms, p->is_refresh ? 0 : POLL_SETTINGS_EVERY_MS)) {
         return;
     }
-    for (int i = 0; i < p->scope.setting_count; i++) {
-        const struct poll_name *n = &p->scope.settings[i];
+    FOR_EACH(n, p->scope.settings, p->scope.setting_count) {
         topics += n->name[0] != '\0';
         if (n->name[0] == '\0') {
             send_broker_settings(p, (int32_t)n->number, CONFIG_RESOURCE_BROKER);
@@ -271,8 +270,7 @@ void poll_request_log_dirs(struct poll *p)
         p->statistics.changed_parts &= ~(1u << MODEL_LOG_DIRS);
         p->log_dirs_round = p->round;
     }
-    for (int i = 0; i < p->draft->broker_count; i++) {
-        const struct model_broker *b = &p->draft->brokers[i];
+    FOR_EACH(b, p->draft->brokers, p->draft->broker_count) {
         int32_t id = b->id;
         /* DescribeLogDirs also shows whether the broker is reachable, so send it ahead of schedule
          * if the broker may be down. */

@@ -79,8 +79,7 @@ static void select_in_turn(struct poll *p, struct rotation *rotation, size_t cou
 {
     uint32_t *costs = mem_array(count + 1, sizeof *costs);
     size_t at = 0;
-    for (int i = 0; i < p->draft->topic_count; i++) {
-        const struct model_topic *t = &p->draft->topics[i];
+    FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
         for (int j = 0; j < t->partition_count; j++, at++) {
             const struct model_partition *part = &t->partitions[j];
             costs[at] = !model_partition_is_reported(part) && (!only_active || is_active(part));
@@ -138,8 +137,7 @@ static void collect(const struct poll *p, uint8_t flag, bool leaders,
                     struct list_offsets_builder *b)
 {
     const uint8_t *mark = p->sampling.marks;
-    for (int i = 0; i < p->draft->topic_count; i++) {
-        const struct model_topic *t = &p->draft->topics[i];
+    FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
         for (int j = 0; j < t->partition_count; j++, mark++) {
             const struct model_partition *part = &t->partitions[j];
             for (int k = 0; (*mark & flag) != 0 && k < part->replica_count; k++) {

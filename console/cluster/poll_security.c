@@ -48,8 +48,7 @@ static void on_users(struct call *c, const void *response)
     if (!begin_listing(c, SECURITY_USER, r->error_code, count)) {
         return;
     }
-    for (int i = 0; i < r->results.count; i++) {
-        const struct describe_user_scram_credentials_response_result *user = &r->results.items[i];
+    FOR_EACH_ITEM(user, r->results) {
         struct security_entry e = {.kind = SECURITY_USER};
         e.principal =
             arena_printf(&m->arena, SECURITY_USER_PREFIX "%s", wire_str_dup(&c->arena, user->user));
@@ -78,14 +77,12 @@ static void on_acls(struct call *c, const void *response)
                        count)) {
         return;
     }
-    for (int i = 0; i < r->resources.count; i++) {
-        const struct describe_acls_response_resource *resource = &r->resources.items[i];
+    FOR_EACH_ITEM(resource, r->resources) {
         struct security_entry e = {.kind = SECURITY_ACL, .value = SECURITY_ACL_VALUE};
         e.acl.resource_type = resource->resource_type;
         e.acl.pattern_type = resource->pattern_type;
         e.acl.resource_name = wire_str_dup(&m->arena, resource->resource_name);
-        for (int j = 0; j < resource->acls.count; j++) {
-            const struct describe_acls_response_acl *acl = &resource->acls.items[j];
+        FOR_EACH_ITEM(acl, resource->acls) {
             e.acl.principal = wire_str_dup(&m->arena, acl->principal);
             e.acl.host = wire_str_dup(&m->arena, acl->host);
             e.acl.operation = acl->operation;
@@ -119,8 +116,7 @@ static void on_quotas(struct call *c, const void *response)
     if (!begin_listing(c, SECURITY_QUOTA, r->error_code, count)) {
         return;
     }
-    for (int i = 0; i < r->entries.count; i++) {
-        const struct describe_client_quotas_response_entry *entry = &r->entries.items[i];
+    FOR_EACH_ITEM(entry, r->entries) {
         struct security_entry e = {.kind = SECURITY_QUOTA};
         for (int j = 0; j < entry->entity.count; j++) {
             read_entity(&m->arena, &entry->entity.items[j], &e);
@@ -234,8 +230,7 @@ void poll_read_identities(struct poll *p)
         admin_client_close_probes(p->client);
         p->probed_ms = uv_now(p->loop);
     }
-    for (int i = 0; i < m->broker_count; i++) {
-        const struct model_broker *b = &m->brokers[i];
+    FOR_EACH(b, m->brokers, m->broker_count) {
         if (b->host != NULL && add_certificate(p, b) && probes) {
             admin_client_probe(p->client, b->host, (uint16_t)b->port);
         }

@@ -54,8 +54,7 @@ static void send_producers(struct poll *p, const struct list_offsets_batch *batc
     struct call *c = new_call(p, batch->broker, WIRE_DESCRIBE_PRODUCERS, on_producers);
     struct describe_producers_request *r = c->request;
     ITEMS_RESERVE(&c->arena, r->topics, batch->count);
-    for (size_t i = 0; i < batch->count; i++) {
-        const struct list_offsets_topic *from = &batch->topics[i];
+    FOR_EACH(from, batch->topics, batch->count) {
         int32_t *indexes = arena_array(&c->arena, from->count, sizeof *indexes);
         for (size_t j = 0; j < from->count; j++) {
             indexes[j] = from->partitions[j].partition_index;
@@ -133,8 +132,7 @@ static void begin_scan(struct poll *p)
     struct transaction_scan *s = &p->transactions.scan;
     struct partition_set set = {0};
     select_sweep(p, &set);
-    for (int i = 0; i < m->transactions.count; i++) {
-        const struct model_transaction *t = &m->transactions.items[i];
+    FOR_EACH_ITEM(t, m->transactions) {
         bool wanted = t->status > TRANSACTION_OWNED || poll_part_in_scope(p, MODEL_TRANSACTIONS);
         for (int j = 0; wanted && j < t->partition_count; j++) {
             select_partition(
@@ -142,8 +140,7 @@ static void begin_scan(struct poll *p)
         }
     }
     for (int i = 0; poll_part_in_scope(p, MODEL_MEMBERS) && i < m->group_count; i++) {
-        for (int j = 0; j < m->groups[i].offset_count; j++) {
-            const struct model_offset *o = &m->groups[i].offsets[j];
+        FOR_EACH(o, m->groups[i].offsets, m->groups[i].offset_count) {
             if (model_at_open_transaction(o)) {
                 select_partition(&set, model_find_partition(m, o->topic, o->partition));
             }
@@ -280,8 +277,7 @@ static void recheck_unowned(struct poll *p)
     bool any_unlisted = false;
     for (size_t i = 0; i < s->count; i++) {
         any_unlisted = any_unlisted || s->producers[i]->value.coordinator == MODEL_NO_BROKER;
-        for (size_t j = 0; j < s->producers[i]->count; j++) {
-            const struct scanned_partition *part = &s->producers[i]->partitions[j];
+        FOR_EACH(part, s->producers[i]->partitions, s->producers[i]->count) {
             if (!part->owned) {
                 select_partition(
                     &set, model_find_partition(p->draft, part->value.topic, part->value.partition));

@@ -656,8 +656,7 @@ static bool contains(const struct poll_name *names, int count, const struct poll
  * been fetched. */
 static bool scope_has_unread(const struct poll *p, const struct poll_scope *scope)
 {
-    for (int i = 0; i < scope->partition_count; i++) {
-        const struct poll_name *n = &scope->partitions[i];
+    FOR_EACH(n, scope->partitions, scope->partition_count) {
         const struct model_partition *part =
             model_find_partition(p->draft, n->name, (int32_t)n->number);
         if (part != NULL && part->sampled_ms == 0 &&
@@ -665,16 +664,14 @@ static bool scope_has_unread(const struct poll *p, const struct poll_scope *scop
             return true;
         }
     }
-    for (int i = 0; i < scope->group_count; i++) {
-        const struct poll_name *n = &scope->groups[i];
+    FOR_EACH(n, scope->groups, scope->group_count) {
         const struct model_group *g = model_find_group(p->draft, n->name);
         if (g != NULL && g->members_state == MODEL_UNREAD &&
             !contains(p->scope.groups, p->scope.group_count, n)) {
             return true;
         }
     }
-    for (int i = 0; i < scope->setting_count; i++) {
-        const struct poll_name *n = &scope->settings[i];
+    FOR_EACH(n, scope->settings, scope->setting_count) {
         const char *topic = n->name[0] == '\0' ? NULL : n->name;
         if (model_find_settings(p->draft, topic, (int32_t)n->number) == NULL &&
             !contains(p->scope.settings, p->scope.setting_count, n)) {

@@ -89,8 +89,7 @@ void broker_add_sync_time(struct model *draft, struct model_broker *b, const cha
 {
     int64_t sum_ms = 0;
     int64_t others = 0;
-    for (int i = 0; i < draft->broker_count; i++) {
-        const struct model_broker *other = &draft->brokers[i];
+    FOR_EACH(other, draft->brokers, draft->broker_count) {
         int64_t mean_us = broker_status_of(other)->mean_us[LATENCY_FSYNC];
         /* A broker that is about to report counts as fast, so that a short check keeps looking. */
         bool is_due = mean_us == MODEL_UNKNOWN && other->reports_statistics &&
@@ -134,8 +133,7 @@ struct worst_replica {
 static void find_worst_replicas(const struct model *m, const struct model *previous,
                                 const struct model_partition *p, struct worst_replica *worst)
 {
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         int64_t lag_ms = model_replica_progress_of(r)->lag_ms;
         /* A lag that began before the first poll has no estimate yet. */
         lag_ms = lag_ms == MODEL_UNKNOWN && r->progress != NULL ? SLOW_FOLLOWER_MS / 2 : lag_ms;
@@ -243,8 +241,7 @@ int64_t broker_response_us(const struct model_broker *b)
 const char *broker_full_dir(const struct model_broker *b)
 {
     const struct broker_status *s = broker_status_of(b);
-    for (int i = 0; i < b->dir_count; i++) {
-        const struct model_dir *d = &b->dirs[i];
+    FOR_EACH(d, b->dirs, b->dir_count) {
         if (d->total_bytes > 0 && model_known(d->usable_bytes) &&
             d->usable_bytes <= MIN(d->total_bytes / FULL_DIVISOR, FULL_BYTES)) {
             return d->path;

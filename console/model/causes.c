@@ -119,8 +119,7 @@ static void attribute_partition(struct diagnosis *d, const struct model_partitio
     if (state == MODEL_HEALTHY) {
         return;
     }
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         enum fault fault = fault_of(model_find_broker(d->m, r->broker));
         bool explains = state == MODEL_OFFLINE ? fault < LAGGING
                                                : fault <= LAGGING && model_replica_is_missing(r);
@@ -259,8 +258,7 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
     int count = 0;
     int64_t leaders = 0;
     enum { MAX_LISTED = 6 };
-    for (int i = 0; i < d->m->broker_count; i++) {
-        const struct model_broker *b = &d->m->brokers[i];
+    FOR_EACH(b, d->m->brokers, d->m->broker_count) {
         if (fault_of(b) == fault) {
             worst = worst == NULL || slowness_ms_of(b, fault) > slowness_ms_of(worst, fault)
                         ? b
@@ -349,8 +347,7 @@ static void add_hidden_cause(struct diagnosis *d)
  * error of a request to such a broker, and another cause already tells of that broker. */
 static bool repeats_late_broker(const struct diagnosis *d, const struct model_reason *r)
 {
-    for (int i = 0; i < d->m->broker_count; i++) {
-        const struct model_broker *b = &d->m->brokers[i];
+    FOR_EACH(b, d->m->brokers, d->m->broker_count) {
         char name[32]; /* As the poller writes it into a request's error. */
         snprintf(name, sizeof name, ", broker %d: ", (int)b->id);
         bool is_slow = broker_is_slow(b, SLOW_RESPONSES);
@@ -417,8 +414,7 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
         }
         add_broker_causes(&d);
     }
-    for (int i = 0; i < count; i++) {
-        const struct model_reason *r = &reasons[i];
+    FOR_EACH(r, reasons, count) {
         const struct health_condition *condition = health_condition_of(r->id);
         if (condition->describe_each != NULL) {
             d.count += condition->describe_each(m, r, &out[d.count]);

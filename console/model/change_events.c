@@ -67,8 +67,7 @@ static const char *broker_state(const struct model_broker *b)
 static void compare_brokers(struct comparison *c)
 {
     char name[32];
-    for (int i = 0; i < c->after->broker_count; i++) {
-        const struct model_broker *b = &c->after->brokers[i];
+    FOR_EACH(b, c->after->brokers, c->after->broker_count) {
         const struct model_broker *previous = model_find_broker(c->before, b->id);
         if (strcmp(broker_state(previous), broker_state(b)) != 0) {
             snprintf(name, sizeof name, "broker %d", (int)b->id);
@@ -77,8 +76,7 @@ static void compare_brokers(struct comparison *c)
                       name, "%s -> %s", broker_state(previous), broker_state(b));
         }
     }
-    for (int i = 0; i < c->before->broker_count; i++) {
-        const struct model_broker *previous = &c->before->brokers[i];
+    FOR_EACH(previous, c->before->brokers, c->before->broker_count) {
         if (model_find_broker(c->after, previous->id) == NULL) {
             snprintf(name, sizeof name, "broker %d", (int)previous->id);
             add_event(c, MODEL_HEALTH_WARNING, name, "%s -> removed", broker_state(previous));
@@ -159,8 +157,7 @@ static bool same_ids(const struct model_partition *a, const struct model_partiti
     for (int i = 0; i < b->replica_count; i++) {
         in_b += b->replicas[i].in_sync || !in_sync_only;
     }
-    for (int i = 0; i < a->replica_count; i++) {
-        const struct model_replica *r = &a->replicas[i];
+    FOR_EACH(r, a->replicas, a->replica_count) {
         if (r->in_sync || !in_sync_only) {
             const struct model_replica *other = model_find_replica(b, r->broker);
             if (other == NULL || (in_sync_only && !other->in_sync)) {
@@ -251,8 +248,7 @@ static const struct model_topic *next_topic(const struct model *m, int *next, co
 static void compare_topics(struct comparison *c)
 {
     int next = 0;
-    for (int i = 0; i < c->after->topic_count; i++) {
-        const struct model_topic *t = &c->after->topics[i];
+    FOR_EACH(t, c->after->topics, c->after->topic_count) {
         const struct model_topic *previous = next_topic(c->before, &next, t->name);
         if (previous == NULL || !uuid_equal(&previous->id, &t->id)) {
             add_event(c, MODEL_HEALTH_OK, t->name,
@@ -266,8 +262,7 @@ static void compare_topics(struct comparison *c)
             add_event(c, MODEL_HEALTH_OK, t->name, "partitions %s -> %s",
                       TEXT_COUNT(previous->partition_count), TEXT_COUNT(t->partition_count));
         }
-        for (int j = 0; j < t->partition_count; j++) {
-            const struct model_partition *p = &t->partitions[j];
+        FOR_EACH(p, t->partitions, t->partition_count) {
             const struct model_partition *old = model_partition_of(previous, p->partition);
             if (old != NULL && !unchanged(old, p)) {
                 compare_partition(c, old, p);
@@ -303,8 +298,7 @@ static bool differ(const char *a, const char *b)
 static void compare_groups(struct comparison *c)
 {
     char name[320];
-    for (int i = 0; i < c->after->group_count; i++) {
-        const struct model_group *g = &c->after->groups[i];
+    FOR_EACH(g, c->after->groups, c->after->group_count) {
         const struct model_group *previous = model_find_group(c->before, g->group);
         snprintf(name, sizeof name, "group %s", g->group);
         if (previous == NULL) {

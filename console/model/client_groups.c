@@ -42,8 +42,7 @@ static void add_partitions(struct arena *arena, const struct model_group *g,
         c->partitions = arena_array(arena, (size_t)c->partition_count, sizeof *c->partitions);
         c->partition_count = 0;
     }
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
+    FOR_EACH(o, g->offsets, g->offset_count) {
         if (o->member >= 0) {
             struct model_client *c = &members[o->member];
             struct client_partition *p = &c->partitions[c->partition_count++];
@@ -76,8 +75,7 @@ const struct model_clients *clients_or_members(struct arena *arena, const struct
     }
     all->omitted = client_rates_unknown();
     all->items = arena_array(arena, count, sizeof *all->items);
-    for (int i = 0; i < m->group_count; i++) {
-        const struct model_group *g = &m->groups[i];
+    FOR_EACH(g, m->groups, m->group_count) {
         for (int k = 0; k < g->member_count; k++) {
             all->items[all->count + k] = client_of_member(arena, g, &g->members[k]);
         }

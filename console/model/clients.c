@@ -143,8 +143,7 @@ const struct model_client *clients_find(const struct model_clients *all, const c
 const struct client_partition *client_find_partition(const struct model_client *client,
                                                      const char *topic, int32_t partition)
 {
-    for (int i = 0; i < client->partition_count; i++) {
-        const struct client_partition *p = &client->partitions[i];
+    FOR_EACH(p, client->partitions, client->partition_count) {
         if (p->partition == partition && strcmp(p->topic, topic) == 0) {
             return p;
         }
@@ -211,8 +210,7 @@ static bool find_flood_of(const struct model_client *clients, int count, double 
     double minimum = 1000.0 * (measure == CLIENT_REQUESTS ? CLIENT_FLOOD_REQUESTS_PER_S
                                                           : CLIENT_FLOOD_BYTES_PER_S);
     int active = 0;
-    for (int i = 0; i < count; i++) {
-        const struct model_client *c = &clients[i];
+    FOR_EACH(c, clients, count) {
         total -= c->kind == CLIENT_NODE ? positive(c->rates.milli[measure]) : 0;
         active += c->kind == CLIENT_APPLICATION && client_load(&c->rates) > 0;
     }

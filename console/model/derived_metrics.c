@@ -394,8 +394,7 @@ struct model_counts model_count(const struct model *m)
         c.brokers_missing += !m->brokers[i].alive;
     }
     c.topics = m->topic_count;
-    for (int i = 0; i < m->topic_count; i++) {
-        const struct model_topic *t = &m->topics[i];
+    FOR_EACH(t, m->topics, m->topic_count) {
         c.partitions += t->partition_count;
         for (int j = 0; j < t->partition_count; j++) {
             enum model_fault fault = model_partition_fault(&t->partitions[j]);

@@ -25,8 +25,7 @@ int64_t model_oldest_lag_age_ms(const struct model *m)
 {
     int64_t oldest_ms = model_now_ms(m);
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            const struct model_partition *p = &m->topics[i].partitions[j];
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
             for (int k = 0; p->leader != MODEL_NO_BROKER && k < p->replica_count; k++) {
                 const struct model_broker *b = model_find_broker(m, p->replicas[k].broker);
                 if (b != NULL && b->alive) {
@@ -35,8 +34,7 @@ int64_t model_oldest_lag_age_ms(const struct model *m)
             }
         }
     }
-    for (int n = 0; n < m->group_count; n++) {
-        const struct model_group *g = &m->groups[n];
+    FOR_EACH(g, m->groups, m->group_count) {
         if (g->offsets_state != MODEL_UNAUTHORIZED) {
             oldest_ms = earlier(oldest_ms, g->offsets_read_ms);
         }

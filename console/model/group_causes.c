@@ -60,8 +60,7 @@ const struct model_offset *model_worst_offset(const struct model_group *g, int *
 {
     const struct model_offset *worst = NULL;
     *count = 0;
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
+    FOR_EACH(o, g->offsets, g->offset_count) {
         if (o->progress == g->progress) {
             worst = worst == NULL || o->lag > worst->lag ? o : worst;
             ++*count;
@@ -100,8 +99,7 @@ const char *model_group_status(const struct model *m, const struct model_group *
 static const struct model_offset *oldest_backlog(const struct model_group *g)
 {
     const struct model_offset *oldest = NULL;
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
+    FOR_EACH(o, g->offsets, g->offset_count) {
         if (o->progress == MODEL_PROGRESS_UNKNOWN &&
             (oldest == NULL || o->lag_ms > oldest->lag_ms)) {
             oldest = o;

@@ -31,8 +31,7 @@ static bool can_commit(const struct model *m, const struct model_group *g)
 
 static bool can_fetch(const struct model *m, const struct model_group *g)
 {
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
+    FOR_EACH(o, g->offsets, g->offset_count) {
         const struct model_partition *p =
             o->member < 0 ? NULL : model_find_partition(m, o->topic, o->partition);
         const struct model_partition *state = model_share_state_partition(m, g, p);
@@ -46,8 +45,7 @@ static bool can_fetch(const struct model *m, const struct model_group *g)
 void group_flag_outages(struct model *draft)
 {
     bool has_failure = false;
-    for (int i = 0; i < draft->broker_count; i++) {
-        const struct model_broker *b = &draft->brokers[i];
+    FOR_EACH(b, draft->brokers, draft->broker_count) {
         has_failure = has_failure || b->out_of_sync > 0 || !model_broker_responds(draft, b->id);
     }
     for (int i = 0; i < draft->group_count; i++) {

@@ -324,8 +324,7 @@ static void find_longest_wait(struct model_group *g)
     int64_t now_ms = g->offsets_read_ms;
     g->waiting_ms = 0;
     g->may_be_stalled = false;
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
+    FOR_EACH(o, g->offsets, g->offset_count) {
         if (o->history != NULL && o->progress == g->progress &&
             now_ms - o->history->first_ms >= GROUP_MIN_OBSERVED_MS) {
             g->waiting_ms = MAX(g->waiting_ms, waiting_ms_of(o, now_ms));

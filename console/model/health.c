@@ -63,8 +63,7 @@ bool model_reason_of_voter(enum model_reason_id id, const struct model *m,
  * leader reports the current time as its own last fetch time. */
 static int64_t quorum_now_ms(const struct model *m)
 {
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         if (v->node == m->quorum.leader && model_known(v->last_fetch_ms)) {
             return v->last_fetch_ms;
         }
@@ -96,8 +95,7 @@ bool model_voter_is_dependable(const struct model *m, const struct model_voter *
 struct model_voters model_count_voters(const struct model *m)
 {
     struct model_voters n = {0};
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         n.all += v->voter;
         n.active += v->voter && model_voter_is_active(m, v);
         n.unreachable +=
@@ -138,8 +136,7 @@ static bool was_read(const struct model *m, enum model_part_id part)
  * reassigned. Such partitions skip the individual health checks. */
 static bool is_healthy(const struct model_partition *p)
 {
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         if (!r->in_sync || r->adding || r->removing) {
             return false;
         }
@@ -150,8 +147,7 @@ static bool is_healthy(const struct model_partition *p)
 static void count_partitions(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
 {
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            const struct model_partition *p = &m->topics[i].partitions[j];
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
             if (is_healthy(p)) {
                 continue;
             }

@@ -176,8 +176,7 @@ static void describe_few_replicas(const struct model *m, struct model_cause *out
 {
     int count = 0;
     out->remedy[0] = '\0';
-    for (int i = 0; i < m->topic_count; i++) {
-        const struct model_topic *t = &m->topics[i];
+    FOR_EACH(t, m->topics, m->topic_count) {
         if (has_few_replicas(t)) {
             text_add(out->what, "%s%s", count == 0 ? "" : " and ", t->name);
             text_add(out->remedy, "%sbarnabas topic set-replicas %s %d",

@@ -37,8 +37,7 @@ struct outage outage_of(const struct model *m, const int32_t *nodes, int count)
     for (int i = 0; i < m->broker_count; i++) {
         o.has_unresponsive_brokers |= m->brokers[i].unresponsive_since_ms != 0;
     }
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         if (outage_includes(&o, v->node)) {
             loses_voter |= v->voter && model_voter_is_active(m, v) && !is_unresponsive(&o, v->node);
         } else {
@@ -53,8 +52,7 @@ struct outage outage_of(const struct model *m, const int32_t *nodes, int count)
 static enum outage_effect predict_election(const struct outage *o, const struct model_partition *p)
 {
     enum outage_effect effect = OUTAGE_OFFLINE;
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         if (r->offline || !outage_spares(o, r->broker)) {
             continue;
         }
@@ -73,8 +71,7 @@ struct outage_partition outage_predict(const struct outage *o, const struct mode
     struct outage_partition result = {.min_isr = MIN(p->topic->min_insync, p->replica_count),
                                       .is_known = true};
     bool loses_member = false;
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         bool is_lost = outage_includes(o, r->broker);
         loses_member |= r->in_sync && is_lost;
         result.in_sync_left += r->in_sync && !is_lost && !is_unresponsive(o, r->broker);
@@ -108,8 +105,7 @@ void outage_count(struct model_impact *impact, struct outage_partition predicted
 struct model_impact outage_impact(const struct outage *o)
 {
     struct model_impact impact = {.loses_quorum = o->loses_quorum};
-    for (int i = 0; i < o->model->topic_count; i++) {
-        const struct model_topic *t = &o->model->topics[i];
+    FOR_EACH(t, o->model->topics, o->model->topic_count) {
         for (int j = 0; j < t->partition_count; j++) {
             outage_count(&impact, outage_predict(o, &t->partitions[j]));
         }
@@ -126,8 +122,7 @@ void outage_derive(struct model *draft)
     }
     /* Calling outage_impact() for each broker would visit every partition once per broker. */
     for (int i = 0; i < draft->topic_count; i++) {
-        for (int j = 0; j < draft->topics[i].partition_count; j++) {
-            const struct model_partition *p = &draft->topics[i].partitions[j];
+        FOR_EACH(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
             for (int k = 0; k < p->replica_count; k++) {
                 struct model_broker *b = model_find_broker(draft, p->replicas[k].broker);
                 if (b != NULL) {

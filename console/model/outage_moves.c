@@ -127,8 +127,7 @@ static void plan_move(struct planner *planner, struct outage_partition_risk *ris
 static const char *advise_recovery(const struct planner *planner, const struct model_partition *p)
 {
     const struct outage *o = planner->outage;
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         if (outage_includes(o, r->broker) || (r->in_sync && outage_spares(o, r->broker))) {
             continue;
         }

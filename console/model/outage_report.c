@@ -107,8 +107,7 @@ static void list_partitions(struct outage_report *r, struct arena *arena)
     r->partitions = arena_array(arena, (size_t)count + 1, sizeof *r->partitions);
     for (enum outage_effect effect = OUTAGE_OFFLINE; r->partition_count < count; effect--) {
         for (int i = 0; i < m->topic_count; i++) {
-            for (int j = 0; j < m->topics[i].partition_count; j++) {
-                const struct model_partition *p = &m->topics[i].partitions[j];
+            FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
                 struct outage_partition predicted = outage_predict(&r->outage, p);
                 if (predicted.effect == effect) {
                     r->partitions[r->partition_count++] =
@@ -124,8 +123,7 @@ static void note_unlisted_partitions(struct outage_report *r, struct arena *aren
     const struct model *m = r->outage.model;
     int later = 0;
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            const struct model_partition *p = &m->topics[i].partitions[j];
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
             if (outage_predict(&r->outage, p).effect == OUTAGE_NONE) {
                 r->faulty_count += model_partition_fault(p) >= MODEL_UNDER_MIN_ISR;
                 later += model_is_reassigning(p) && !outage_target_survives(&r->outage, p);
@@ -168,8 +166,7 @@ static void list_groups(struct outage_report *r, struct arena *arena)
     const struct outage *o = &r->outage;
     const struct model *m = o->model;
     r->groups = arena_array(arena, (size_t)m->group_count + 1, sizeof *r->groups);
-    for (int i = 0; i < m->group_count; i++) {
-        const struct model_group *g = &m->groups[i];
+    FOR_EACH(g, m->groups, m->group_count) {
         const struct model_topic *topic = NULL;
         struct outage_client_risk risk = {
             .name = g->group,
@@ -191,15 +188,13 @@ static void list_transactions(struct outage_report *r, struct arena *arena)
     const struct model *m = o->model;
     r->transactions =
         arena_array(arena, (size_t)m->transactions.count + 1, sizeof *r->transactions);
-    for (int i = 0; i < m->transactions.count; i++) {
-        const struct model_transaction *t = &m->transactions.items[i];
+    FOR_EACH_ITEM(t, m->transactions) {
         struct outage_client_risk risk = {.name = t->name};
         if (t->coordinator != MODEL_NO_BROKER) {
             risk.coordinator =
                 effect_on(o, model_coordinator_partition(m, transactions_topic, t->name));
         }
-        for (int j = 0; j < t->partition_count; j++) {
-            const struct transaction_partition *p = &t->partitions[j];
+        FOR_EACH(p, t->partitions, t->partition_count) {
             add_used_partition(&risk,
                                effect_on(o, model_find_partition(m, p->topic, p->partition)));
         }
@@ -242,8 +237,7 @@ static void note_other_nodes(struct outage_report *r, struct arena *arena)
     char dedicated[TEXT_MAX] = "";
     char rackless[TEXT_MAX] = "";
     bool has_racks = false;
-    for (int i = 0; i < m->broker_count; i++) {
-        const struct model_broker *b = &m->brokers[i];
+    FOR_EACH(b, m->brokers, m->broker_count) {
         has_racks |= b->rack != NULL;
         if (!model_broker_responds(m, b->id)) {
             text_add(down, "%s%d", down[0] == '\0' ? "" : ",", (int)b->id);
@@ -251,8 +245,7 @@ static void note_other_nodes(struct outage_report *r, struct arena *arena)
             text_add(rackless, "%s%d", rackless[0] == '\0' ? "" : ",", (int)b->id);
         }
     }
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         if (v->voter && model_find_broker(m, v->node) == NULL &&
             !outage_includes(&r->outage, v->node)) {
             text_add(dedicated, "%s%d", dedicated[0] == '\0' ? "" : ",", (int)v->node);

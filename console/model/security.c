@@ -139,8 +139,7 @@ const char *security_hidden(const struct model *m, unsigned parts, char out[TEXT
 const struct model_certificate *security_first_expiry(const struct model *m)
 {
     const struct model_certificate *first = NULL;
-    for (int i = 0; i < m->security.certificate_count; i++) {
-        const struct model_certificate *c = &m->security.certificates[i];
+    FOR_EACH(c, m->security.certificates, m->security.certificate_count) {
         first = first == NULL || c->expires_ms < first->expires_ms ? c : first;
     }
     return first;

@@ -37,8 +37,7 @@ int topology_input_count(const struct subtopology *s)
 
 bool topology_has_source(const struct model_topology *t, const char *topic)
 {
-    for (int i = 0; i < t->subtopology_count; i++) {
-        const struct subtopology *s = &t->subtopologies[i];
+    FOR_EACH(s, t->subtopologies, t->subtopology_count) {
         for (int j = 0; j < s->topic_count && s->topics[j].role == TOPIC_SOURCE; j++) {
             if (strcmp(s->topics[j].name, topic) == 0) {
                 return true;

@@ -26,8 +26,7 @@ int transactions_count(const struct model *m, enum transaction_status status)
 const struct model_transaction *transaction_find(const struct model *m, const char *name)
 {
     const struct model_transaction *by_producer = NULL;
-    for (int i = 0; i < m->transactions.count; i++) {
-        const struct model_transaction *t = &m->transactions.items[i];
+    FOR_EACH_ITEM(t, m->transactions) {
         char alias[32];
         if (strcmp(t->name, name) == 0) {
             return t;
@@ -87,8 +86,7 @@ void transaction_list_partitions(const struct model_transaction *t, char out[TEX
 {
     enum { MAX_LISTED = 3 };
     int count = 0;
-    for (int i = 0; i < t->partition_count; i++) {
-        const struct transaction_partition *p = &t->partitions[i];
+    FOR_EACH(p, t->partitions, t->partition_count) {
         if (p->status == t->status && ++count <= MAX_LISTED) {
             text_add(out, "%s%s-%d", count == 1 ? "" : ", ", p->topic, (int)p->partition);
         }
@@ -101,8 +99,7 @@ void transaction_list_partitions(const struct model_transaction *t, char out[TEX
 void transactions_describe_hanging(const struct model *m, struct model_cause *out)
 {
     int count = 0;
-    for (int i = 0; i < m->transactions.count; i++) {
-        const struct model_transaction *t = &m->transactions.items[i];
+    FOR_EACH_ITEM(t, m->transactions) {
         if (t->status == TRANSACTION_HANGING && ++count == 1) {
             text_add(out->what, "transaction %s is hanging", t->name);
             text_add(out->symptoms, "it blocks read_committed consumers of ");

@@ -77,8 +77,7 @@ enum err topic_client_update(struct topic_client *c, const struct client_result 
     while (c->partition_count < topic->partitions.count) {
         c->leaders[c->partition_count++] = -1;
     }
-    for (int32_t i = 0; i < topic->partitions.count; i++) {
-        const struct metadata_response_partition *p = &topic->partitions.items[i];
+    FOR_EACH_ITEM(p, topic->partitions) {
         if (p->partition_index >= 0 && p->partition_index < c->partition_count) {
             c->leaders[p->partition_index] = p->leader_id;
         }

@@ -107,8 +107,7 @@ enum err restart_plan_select(struct restart_plan *plan, const struct model *m, c
             add_node(plan, m, m->brokers[i].id);
         }
     }
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         if (v->voter && model_find_broker(m, v->node) == NULL &&
             (is_all || outage_includes(&selected, v->node))) {
             add_node(plan, m, v->node);
@@ -179,8 +178,7 @@ static struct split_impact split_impact(struct outage o)
     split.temporary.loses_quorum = o.loses_quorum && !split.lasting.loses_quorum;
     o.loses_quorum = false; /* Otherwise it would hide the partitions' own lack of replicas. */
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            const struct model_partition *p = &m->topics[i].partitions[j];
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
             struct outage_partition predicted = outage_predict(&o, p);
             bool lasts = predicted.effect != OUTAGE_NONE && is_at_full_strength(m, p);
             outage_count(lasts ? &split.lasting : &split.temporary, predicted);
@@ -265,8 +263,7 @@ bool restart_must_wait(const struct restart_plan *plan, const struct restart_nod
         return true;
     }
     /* Someone else may be restarting that node. */
-    for (int i = 0; i < plan->node_count; i++) {
-        const struct restart_node *other = &plan->nodes[i];
+    FOR_EACH(other, plan->nodes, plan->node_count) {
         if (!is_up(other, m)) {
             text_add(why, "%s %d is down", restart_node_role(other), (int)other->id);
             return true;
@@ -279,8 +276,7 @@ int restart_count_lagging(const struct model *m, int32_t broker)
 {
     int count = 0;
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            const struct model_partition *p = &m->topics[i].partitions[j];
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
             const struct model_replica *r = model_find_replica(p, broker);
             count += r != NULL && p->leader != MODEL_NO_BROKER && model_replica_is_missing(r);
         }

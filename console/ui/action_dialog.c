@@ -98,8 +98,7 @@ static void add_marks(const struct ui *ui, struct action_spec *spec)
 {
     const struct view *v = ui_view(ui);
     spec->marks = arena_array(&spec->arena, marked_count(ui) + 1, sizeof *spec->marks);
-    for (size_t i = 0; i < v->table.row_count; i++) {
-        const struct row *row = &v->table.rows[i];
+    FOR_EACH(row, v->table.rows, v->table.row_count) {
         if (is_marked(ui, row)) {
             spec->marks[spec->mark_count++] = (struct action_mark){
                 arena_strdup(&spec->arena, row->id.name),
@@ -247,8 +246,7 @@ static bool is_evacuated(const struct model *m, int32_t broker)
 {
     bool has_replica = false;
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            const struct model_partition *p = &m->topics[i].partitions[j];
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
             if (p->replica_count > 1 && (p->leader == broker || p->replicas[0].broker == broker)) {
                 return false;
             }

@@ -120,8 +120,7 @@ int16_t action_map_coordinator_error(int16_t code)
 struct action_progress action_progress(const struct action *a)
 {
     struct action_progress t = {0};
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (action_row_changes(&a->plan, row)) {
             t.done += row->state == ACTION_ROW_DONE;
             t.failed += row->state == ACTION_ROW_FAILED;

@@ -47,8 +47,7 @@ void broker_load_project(struct action_plan *plan, const struct model *m)
     plan->loads = arena_array(&plan->arena, (size_t)m->broker_count + 1, sizeof *plan->loads);
     plan->load_count = m->broker_count;
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            const struct model_partition *p = &m->topics[i].partitions[j];
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
             int64_t bytes = broker_load_partition_bytes(p);
             load_of(plan, m, p->leader)->before.leaders++;
             for (int k = 0; k < p->replica_count; k++) {

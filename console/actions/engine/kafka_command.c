@@ -61,8 +61,7 @@ static int list_partitions(const struct action_plan *plan, enum action_phase pha
     bool moves = phase != ACTION_PHASE_LEADERS;
     int count = 0;
     bytes_printf(json, "{%s\"partitions\":[", moves ? "\"version\":1," : "");
-    for (int i = 0; i < plan->row_count; i++) {
-        const struct action_row *row = &plan->rows[i];
+    FOR_EACH(row, plan->rows, plan->row_count) {
         if (!action_row_needs(plan, row, phase)) {
             continue;
         }

@@ -13,12 +13,8 @@ static void read_reassignments(struct admin_request *r, const void *body)
         return;
     }
     r->result.failed = r->failed;
-    for (int32_t i = 0; i < response->responses.count; i++) {
-        const struct alter_partition_reassignments_response_response *t =
-            &response->responses.items[i];
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            const struct alter_partition_reassignments_response_partition *p =
-                &t->partitions.items[j];
+    FOR_EACH_ITEM(t, response->responses) {
+        FOR_EACH_ITEM(p, t->partitions) {
             admin_request_add_result(r, t->name, p->partition_index, p->error_code,
                                      p->error_message);
         }
@@ -69,11 +65,8 @@ static void read_elections(struct admin_request *r, const void *body)
         return;
     }
     r->result.failed = r->failed;
-    for (int32_t i = 0; i < response->replica_election_results.count; i++) {
-        const struct elect_leaders_response_replica_election_result *t =
-            &response->replica_election_results.items[i];
-        for (int32_t j = 0; j < t->partition_result.count; j++) {
-            const struct elect_leaders_response_partition_result *p = &t->partition_result.items[j];
+    FOR_EACH_ITEM(t, response->replica_election_results) {
+        FOR_EACH_ITEM(p, t->partition_result) {
             bool elected = may_be_elected && p->error_code == KAFKA_ELECTION_NOT_NEEDED;
             admin_request_add_result(r, t->topic, p->partition_id,
                                      elected ? KAFKA_NONE : p->error_code, p->error_message);

@@ -55,8 +55,7 @@ static void list_replica(struct bytes *list, int32_t partition, int32_t broker)
 static void list_partition(struct bytes lists[THROTTLE_SIDES], const struct model_partition *p,
                            const struct action_row *row)
 {
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         bool is_new = r->adding || (row != NULL && action_row_adds(row, r->broker));
         list_replica(&lists[is_new ? THROTTLE_FOLLOWER : THROTTLE_LEADER], p->partition, r->broker);
     }
@@ -125,8 +124,7 @@ bool throttle_change_lists(struct action_plan *plan, const struct model_topic *t
             partitions[index].replaced = true;
         }
     }
-    for (int i = 0; i < change->starting_count; i++) {
-        const struct action_row *row = &change->starting[i];
+    FOR_EACH(row, change->starting, change->starting_count) {
         int index = index_in_topic(t, row);
         if (index >= 0 && row->state == ACTION_ROW_PENDING && action_row_copies(row) > 0) {
             partitions[index].starting = row;
@@ -157,9 +155,7 @@ bool throttle_change_lists(struct action_plan *plan, const struct model_topic *t
 static void read_response(struct admin_request *r, const void *body)
 {
     const struct incremental_alter_configs_response *response = body;
-    for (int32_t i = 0; i < response->responses.count; i++) {
-        const struct incremental_alter_configs_response_response *one =
-            &response->responses.items[i];
+    FOR_EACH_ITEM(one, response->responses) {
         for (int k = 0; k < r->plan->row_count; k++) {
             const struct action_row *row = &r->plan->rows[k];
             if ((one->resource_type == RESOURCE_BROKER) == throttle_row_is_broker(row) &&

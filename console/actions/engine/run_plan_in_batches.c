@@ -231,8 +231,7 @@ bool batch_removes_needed_replica(const struct action_row *row, const struct mod
     bool removes_in_sync = false;
     bool removes_leader = false;
     bool keeps_lagging = false;
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         bool stays = action_brokers_contain(row->to_replicas, r->broker);
         removes_in_sync = removes_in_sync || (!stays && r->in_sync);
         removes_leader = removes_leader || (!stays && r->broker == p->leader);
@@ -287,8 +286,7 @@ static bool has_increased(int64_t now, int64_t before)
 static const struct model *without_own_copies(const struct action *a, const struct model *m)
 {
     struct model *copy = model_copy(m);
-    for (int i = 0; i < a->batch.to; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->batch.to) {
         struct model_partition *p = model_find_partition(copy, row->topic, row->partition);
         if (p == NULL ||
             (row->state == ACTION_ROW_DONE && p->replica_count == row->to_replicas.count) ||

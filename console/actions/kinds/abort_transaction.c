@@ -63,8 +63,7 @@ static void plan_markers(struct action_plan *plan, const struct model *m,
     if (fence) {
         add_fence(plan, t);
     }
-    for (int i = 0; i < t->partition_count; i++) {
-        const struct transaction_partition *p = &t->partitions[i];
+    FOR_EACH(p, t->partitions, t->partition_count) {
         const struct model_partition *part = model_find_partition(m, p->topic, p->partition);
         if (p->status != TRANSACTION_HANGING || part == NULL) {
             continue;

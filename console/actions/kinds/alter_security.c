@@ -684,8 +684,7 @@ static void send_changes(struct admin_request *r, const struct action *a)
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int matching = 0;
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct security_entry *e =
             security_find(m->security.entries[kind_of(&a->spec)], entry_of(row));
         matching += action_same_text(e == NULL ? NULL : e->value, row->to_text);

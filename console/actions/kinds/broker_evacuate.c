@@ -51,8 +51,7 @@ static const struct model_replica *choose_leader(struct leader_counts *s,
                                                  const struct model_partition *p, int32_t away_from)
 {
     const struct model_replica *best = NULL;
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         if (r->broker == away_from || !can_lead(s->m, r)) {
             continue;
         }
@@ -116,8 +115,7 @@ static void add_shares(struct action_plan *plan, const struct model *m)
     int named = 0;
     for (int i = 0; i < m->broker_count; i++) {
         int count = 0;
-        for (int j = 0; j < plan->row_count; j++) {
-            const struct action_row *row = &plan->rows[j];
+        FOR_EACH(row, plan->rows, plan->row_count) {
             count += row->before != row->after && row->after == m->brokers[i].id;
         }
         if (count > 0) {

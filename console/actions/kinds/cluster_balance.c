@@ -23,8 +23,7 @@ ACTION_REGISTER(action_balance_leaders);
  * Balancing cannot proceed then, because that broker would appear to be empty. */
 static bool await_sizes(struct action_plan *plan, const struct model *m)
 {
-    for (int i = 0; i < m->broker_count; i++) {
-        const struct model_broker *b = &m->brokers[i];
+    FOR_EACH(b, m->brokers, m->broker_count) {
         if (b->alive && !model_known(b->size_bytes)) {
             plan->pending = b->size_bytes != MODEL_DENIED;
             text_add(plan->notice,

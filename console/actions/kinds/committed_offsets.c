@@ -35,8 +35,7 @@ static void read_delete_response(struct admin_request *r, const void *body)
 {
     const struct offset_delete_response *from = body;
     r->result.code = action_map_coordinator_error(from->error_code);
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const struct offset_delete_response_topic *t = &from->topics.items[i];
+    FOR_EACH_ITEM(t, from->topics) {
         FOR_EACH_ITEM(p, t->partitions) {
             add_result(r, t->name, p->partition_index, p->error_code);
         }
@@ -63,8 +62,7 @@ static void send_delete(struct admin_request *r, const char *group, const struct
 static void read_commit_response(struct admin_request *r, const void *body)
 {
     const struct offset_commit_response *from = body;
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const struct offset_commit_response_topic *t = &from->topics.items[i];
+    FOR_EACH_ITEM(t, from->topics) {
         FOR_EACH_ITEM(p, t->partitions) {
             add_result(r, t->name, p->partition_index, p->error_code);
         }

@@ -71,8 +71,7 @@ void config_list_warn_min_isr(const struct config_list *list, int replicas, char
 
 static bool enables_tiering(const struct config_list *list)
 {
-    for (int i = 0; i < list->count; i++) {
-        const struct config_change *c = &list->items[i];
+    FOR_EACH(c, list->items, list->count) {
         if (c->value != NULL && strcmp(c->key, "remote.storage.enable") == 0) {
             return strcasecmp(c->value, "true") == 0;
         }

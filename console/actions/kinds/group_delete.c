@@ -12,8 +12,7 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
 
 static bool has_internal_topics(const struct model_topology *t)
 {
-    for (int i = 0; i < t->subtopology_count; i++) {
-        const struct subtopology *s = &t->subtopologies[i];
+    FOR_EACH(s, t->subtopologies, t->subtopology_count) {
         if (s->topic_count > 0 && s->topics[s->topic_count - 1].role != TOPIC_SOURCE) {
             return true;
         }

@@ -16,8 +16,7 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
 
 static void add_members(struct action_plan *plan, const struct model_group *g, const char *name)
 {
-    for (int i = 0; i < g->member_count; i++) {
-        const struct model_member *member = &g->members[i];
+    FOR_EACH(member, g->members, g->member_count) {
         if (name == NULL || strcmp(member->member_id, name) == 0 ||
             action_same_text(member->instance_id, name)) {
             const char *client =
@@ -109,8 +108,7 @@ static void read_response(struct admin_request *r, const void *body)
                                  wire_str(""));
         return;
     }
-    for (int32_t i = 0; i < response->members.count; i++) {
-        const struct leave_group_response_member *member = &response->members.items[i];
+    FOR_EACH_ITEM(member, response->members) {
         admin_request_add_result(r, member->member_id, -1, member->error_code, wire_str(""));
     }
 }

@@ -110,8 +110,7 @@ static void add_row(struct action_plan *plan, const struct model *m,
 
 static bool is_marked(const struct action_spec *spec, const struct model_partition *p)
 {
-    for (int i = 0; i < spec->mark_count; i++) {
-        const struct action_mark *mark = &spec->marks[i];
+    FOR_EACH(mark, spec->marks, spec->mark_count) {
         if (mark->topic[0] == '\0' ? mark->number == p->replicas[0].broker
                                    : (mark->number < 0 || mark->number == p->partition) &&
                                          strcmp(mark->topic, p->topic->name) == 0) {
@@ -134,8 +133,7 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
 {
     action_reserve_rows(plan, m);
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            const struct model_partition *p = &m->topics[i].partitions[j];
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
             if (is_selected(spec, p)) {
                 add_row(plan, m, p);
             }
@@ -211,8 +209,7 @@ static void format_count(const struct action *a, char headline[TEXT_MAX])
 static bool verify_all(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int matching = 0;
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         matching += row->skip_reason == NULL && p != NULL && p->leader == row->after;
     }

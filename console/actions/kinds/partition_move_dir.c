@@ -131,8 +131,7 @@ static bool plan_emptying(struct planner *p, const struct action_spec *spec,
 static void plan_replay(struct planner *p, const struct journal_entry *entry, bool undo)
 {
     action_resource_begin(p->plan, entry->row_count + 1);
-    for (int i = 0; i < entry->row_count; i++) {
-        const struct action_row *old = &entry->rows[i];
+    FOR_EACH(old, entry->rows, entry->row_count) {
         if (old->skip_reason != NULL || old->from_text == NULL || old->to_text == NULL) {
             continue;
         }
@@ -260,8 +259,7 @@ static bool verify_moves(const struct action *a, const struct model *m, char now
 {
     const struct model_broker *b = model_find_broker(m, a->spec.broker);
     int arrived = 0;
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         arrived += row->skip_reason == NULL &&
                    has_arrived(row, dir_contents_locate(b, row->topic, row->partition));
     }
@@ -304,8 +302,7 @@ static const char *advice(int16_t code)
 static void read_response(struct admin_request *r, const void *body)
 {
     const struct alter_replica_log_dirs_response *response = body;
-    for (int32_t i = 0; i < response->results.count; i++) {
-        const struct alter_replica_log_dirs_response_result *t = &response->results.items[i];
+    FOR_EACH_ITEM(t, response->results) {
         for (int32_t k = 0; k < t->partitions.count; k++) {
             admin_request_add_result(r, t->topic_name, t->partitions.items[k].partition_index,
                                      t->partitions.items[k].error_code, WIRE_STR_NULL);

@@ -229,8 +229,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int matching = 0;
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         matching += row->skip_reason == NULL && p != NULL && !model_is_reassigning(p) &&
                     action_has_target_replicas(p, row->to_replicas) &&

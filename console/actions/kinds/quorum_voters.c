@@ -90,8 +90,7 @@ static bool is_fresh(const struct action_spec *spec, const struct model *m, int6
 static const struct model_voter *find_node(const struct model *m, int32_t id, bool is_voter)
 {
     const struct model_voter *found = NULL;
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         if (v->node == id && v->voter == is_voter &&
             (found == NULL || v->last_fetch_ms > found->last_fetch_ms)) {
             found = v;
@@ -143,8 +142,7 @@ static void plan_removal(struct action_plan *plan, const struct action_spec *spe
     const struct model_voter *voter = find_node(m, spec->broker, true);
     int remaining = 0;
     int active = 0;
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        const struct model_voter *v = &m->quorum.nodes[i];
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
         remaining += v->voter && v != voter;
         active += v != voter && model_voter_is_dependable(m, v);
     }

@@ -6,8 +6,7 @@ static void add_rows(struct action_plan *plan, const struct model *m,
                      const struct placement *placement)
 {
     plan->rows = arena_array(&plan->arena, (size_t)placement->count + 1, sizeof *plan->rows);
-    for (int i = 0; i < placement->count; i++) {
-        const struct placement_change *change = &placement->changes[i];
+    FOR_EACH(change, placement->changes, placement->count) {
         struct action_row *row = action_add_partition(plan, change->partition);
         row->replicas = action_replicas_of(plan, change->partition);
         row->to_replicas = (struct action_brokers){change->replicas, change->replica_count};
@@ -27,8 +26,7 @@ static void describe_changes(struct action_plan *plan)
     struct broker_totals deletes = {0};
     int64_t skipped_bytes = 0;
     const char *bound = "";
-    for (int i = 0; i < plan->row_count; i++) {
-        const struct action_row *row = &plan->rows[i];
+    FOR_EACH(row, plan->rows, plan->row_count) {
         copies.replicas += action_row_copies(row);
         copies.bytes = model_sum(copies.bytes, action_row_copy_bytes(row));
         for (int k = 0; k < action_row_copies(row); k++) {
@@ -215,8 +213,7 @@ void rebalance_done(const struct action *a, char headline[TEXT_MAX])
 bool rebalance_verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int moving = 0;
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         moving += p != NULL && model_is_reassigning(p);
     }

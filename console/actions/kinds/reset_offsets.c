@@ -336,8 +336,7 @@ static void add_undo_rows(struct planner *pl)
     const struct journal_entry *entry = pl->spec->entry;
     pl->plan->rows =
         arena_array(&pl->plan->arena, (size_t)entry->row_count + 1, sizeof *pl->plan->rows);
-    for (int i = 0; i < entry->row_count; i++) {
-        const struct action_row *row = &entry->rows[i];
+    FOR_EACH(row, entry->rows, entry->row_count) {
         const struct model_partition *p =
             model_find_partition(pl->model, row->topic, row->partition);
         int64_t old = model_known(row->before) ? row->before : MODEL_NONE;
@@ -598,8 +597,7 @@ static void add_topic_options(const struct action_plan *plan,
 {
     const struct reset_plan *data = plan->data;
     const char *last = "";
-    for (int i = 0; i < plan->row_count; i++) {
-        const struct action_row *row = &plan->rows[i];
+    FOR_EACH(row, plan->rows, plan->row_count) {
         if (selects(row)) {
             bool is_new = strcmp(last, row->topic) != 0;
             if (is_new) {
@@ -628,8 +626,7 @@ static void add_reset_options(const struct action *a, struct bytes *out)
     if (reset->target == TO_LIST ||
         (type->has_share_state && (reset->target == TO_SHIFT || reset->target == TO_CURRENT))) {
         bytes_printf(out, " --from-file <(printf '%%s\\n'");
-        for (int i = 0; i < a->plan.row_count; i++) {
-            const struct action_row *row = &a->plan.rows[i];
+        FOR_EACH(row, a->plan.rows, a->plan.row_count) {
             if (committed_offsets_sets(row)) {
                 kafka_command_option(out, "", row->topic);
                 bytes_printf(out, ",%d,%" PRId64, (int)row->partition, row->after);
@@ -771,8 +768,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 {
     const struct model_group *g = model_find_group(m, a->spec.group);
     int matching = 0;
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         matching += committed_offset(g, row->topic, row->partition) == row->after;
     }
     text_add(now, "%d of %d partition%s at the target offset", matching, a->plan.row_count,

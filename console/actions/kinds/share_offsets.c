@@ -17,10 +17,8 @@ static void read_alter_response(struct admin_request *r, const void *body)
                                  from->error_message);
         return;
     }
-    for (int32_t i = 0; i < from->responses.count; i++) {
-        const struct alter_share_group_offsets_response_topic *t = &from->responses.items[i];
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            const struct alter_share_group_offsets_response_partition *p = &t->partitions.items[j];
+    FOR_EACH_ITEM(t, from->responses) {
+        FOR_EACH_ITEM(p, t->partitions) {
             admin_request_add_result(r, t->topic_name, p->partition_index,
                                      action_map_coordinator_error(p->error_code), p->error_message);
         }
@@ -54,8 +52,7 @@ static void read_delete_response(struct admin_request *r, const void *body)
                                  from->error_message);
         return;
     }
-    for (int32_t i = 0; i < from->responses.count; i++) {
-        const struct delete_share_group_offsets_response_topic *t = &from->responses.items[i];
+    FOR_EACH_ITEM(t, from->responses) {
         for (int row = 0; row < r->plan->row_count; row++) {
             if (is_sent(r->plan, row) && wire_str_is(t->topic_name, r->plan->rows[row].topic)) {
                 admin_request_add_row_result(r, row, action_map_coordinator_error(t->error_code),

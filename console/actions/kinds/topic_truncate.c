@@ -173,8 +173,7 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 static void kafka_command(const struct action *a, struct bytes *out)
 {
     struct bytes json = {0};
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (row->after != row->before) {
             bytes_printf(&json, "%s{\"topic\":\"%s\",\"partition\":%d,\"offset\":%" PRId64 "}",
                          json.size == 0 ? "{\"version\":1,\"partitions\":[" : ",", row->topic,
@@ -225,8 +224,7 @@ static void send_requests(struct admin_request *r, const struct action *a)
 static void read_response(struct admin_request *r, const void *body)
 {
     const struct delete_records_response *response = body;
-    for (int32_t i = 0; i < response->topics.count; i++) {
-        const struct delete_records_response_topic *t = &response->topics.items[i];
+    FOR_EACH_ITEM(t, response->topics) {
         for (int32_t j = 0; j < t->partitions.count; j++) {
             admin_request_add_result(r, t->name, t->partitions.items[j].partition_index,
                                      t->partitions.items[j].error_code, wire_str(""));
@@ -237,8 +235,7 @@ static void read_response(struct admin_request *r, const void *body)
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int matching = 0;
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         matching += p != NULL && p->log_start_offset >= row->after;
     }

@@ -200,8 +200,7 @@ static void send_request(struct admin_request *r, const struct action *a)
     struct update_features_request *body = arena_alloc(&r->arena, sizeof *body);
     struct update_features_request_feature_update *to =
         ADMIN_ARRAY(r, body->feature_updates, a->plan.change_count);
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (row->skip_reason == NULL) {
             *to++ = (struct update_features_request_feature_update){
                 .feature = wire_str(row->topic),
@@ -222,8 +221,7 @@ static void read_response(struct admin_request *r, const void *body)
         admin_request_set_result(r, response->error_code, response->error_message);
         return;
     }
-    for (int32_t i = 0; i < response->results.count; i++) {
-        const struct update_features_response_result *result = &response->results.items[i];
+    FOR_EACH_ITEM(result, response->results) {
         admin_request_add_result(r, result->feature, -1, result->error_code, result->error_message);
     }
 }

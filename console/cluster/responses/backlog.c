@@ -99,8 +99,7 @@ static void apply_record(struct model *draft, const char *topic,
 static const struct fetch_request_partition *
 find_requested(const struct fetch_request *request, struct wire_str topic, int32_t partition)
 {
-    for (int32_t i = 0; i < request->topics.count; i++) {
-        const struct fetch_request_topic *t = &request->topics.items[i];
+    FOR_EACH_ITEM(t, request->topics) {
         for (int32_t j = 0; j < t->partitions.count; j++) {
             if (t->partitions.items[j].partition == partition && wire_str_equal(t->topic, topic)) {
                 return &t->partitions.items[j];
@@ -113,10 +112,8 @@ find_requested(const struct fetch_request *request, struct wire_str topic, int32
 void apply_committed_records(struct model *draft, const struct fetch_request *request,
                              const struct fetch_response *r)
 {
-    for (int32_t i = 0; i < r->responses.count; i++) {
-        const struct fetch_response_response *t = &r->responses.items[i];
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            const struct fetch_response_partition *from = &t->partitions.items[j];
+    FOR_EACH_ITEM(t, r->responses) {
+        FOR_EACH_ITEM(from, t->partitions) {
             const struct fetch_request_partition *requested =
                 find_requested(request, t->topic, from->partition_index);
             if (requested != NULL) {

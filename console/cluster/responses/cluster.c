@@ -96,8 +96,7 @@ void apply_reassignments(struct model *draft, const struct list_partition_reassi
 
 void apply_eligible_leaders(struct model *draft, const struct describe_topic_partitions_response *r)
 {
-    for (int32_t i = 0; i < r->topics.count; i++) {
-        const struct describe_topic_partitions_response_topic *t = &r->topics.items[i];
+    FOR_EACH_ITEM(t, r->topics) {
         char *topic = wire_str_dup(&draft->arena, t->name);
         for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
             const struct describe_topic_partitions_response_partition *from =
@@ -294,8 +293,7 @@ static void read_brokers(struct model *draft, const struct model *old,
         add_id(&ids, r->brokers.items[i].node_id);
     }
     for (int i = 0; i < draft->topic_count; i++) {
-        for (int j = 0; j < draft->topics[i].partition_count; j++) {
-            const struct model_partition *p = &draft->topics[i].partitions[j];
+        FOR_EACH(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
             for (int k = 0; k < p->replica_count; k++) {
                 add_id(&ids, p->replicas[k].broker);
             }
@@ -371,8 +369,7 @@ static struct model_replica *high_watermark_holder(const struct model_partition 
 void apply_high_watermark_holders(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
-        for (int j = 0; j < draft->topics[i].partition_count; j++) {
-            const struct model_partition *p = &draft->topics[i].partitions[j];
+        FOR_EACH(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
             struct model_replica *r =
                 model_partition_is_reported(p) ? NULL : high_watermark_holder(p);
             if (r != NULL) {
@@ -414,8 +411,7 @@ void apply_metadata(struct model *draft, const struct metadata_response *r, int6
     draft->topic_count = count;
     raise_isr_end_offsets(draft);
     read_brokers(draft, &old, r);
-    for (int32_t i = 0; i < r->brokers.count; i++) {
-        const struct metadata_response_broker *from = &r->brokers.items[i];
+    FOR_EACH_ITEM(from, r->brokers) {
         struct model_broker *b = model_find_broker(draft, from->node_id);
         if (b != NULL) {
             b->host = wire_str_dup(&draft->arena, from->host);
@@ -448,8 +444,7 @@ static void add_fenced_brokers(struct model *draft, const struct describe_cluste
 {
     struct ids missing = {0};
     *MEM_PUSH(missing.items, missing.count, missing.capacity) = -1;
-    for (int32_t i = 0; i < r->brokers.count; i++) {
-        const struct describe_cluster_response_broker *from = &r->brokers.items[i];
+    FOR_EACH_ITEM(from, r->brokers) {
         if (from->is_fenced && from->broker_id >= 0 &&
             model_find_broker(draft, from->broker_id) == NULL) {
             add_id(&missing, from->broker_id);
@@ -499,8 +494,7 @@ void apply_fenced_brokers(struct model *draft, const struct describe_cluster_res
     }
     forget_unregistered(draft, r);
     add_fenced_brokers(draft, r);
-    for (int32_t i = 0; i < r->brokers.count; i++) {
-        const struct describe_cluster_response_broker *from = &r->brokers.items[i];
+    FOR_EACH_ITEM(from, r->brokers) {
         struct model_broker *b = from->is_fenced ? model_find_broker(draft, from->broker_id) : NULL;
         if (b != NULL) {
             b->fenced = true;
@@ -573,8 +567,7 @@ static void read_offset(struct model_partition *p, enum offset_kind kind, int32_
 void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t broker,
                         const struct list_offsets_response *r, int64_t sent_ms, int64_t now_ms)
 {
-    for (int32_t i = 0; i < r->topics.count; i++) {
-        const struct list_offsets_response_topic *t = &r->topics.items[i];
+    FOR_EACH_ITEM(t, r->topics) {
         struct arena scratch = {0};
         const char *name = wire_str_dup(&scratch, t->name);
         for (int32_t j = 0; name != NULL && j < t->partitions.count; j++) {
@@ -593,8 +586,7 @@ void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t brok
 void apply_offsets_for_time(struct model *draft, int64_t at_ms,
                             const struct list_offsets_response *r)
 {
-    for (int32_t i = 0; i < r->topics.count; i++) {
-        const struct list_offsets_response_topic *t = &r->topics.items[i];
+    FOR_EACH_ITEM(t, r->topics) {
         char *name = wire_str_dup(&draft->arena, t->name);
         for (int32_t j = 0; name != NULL && j < t->partitions.count; j++) {
             const struct list_offsets_response_partition *from = &t->partitions.items[j];

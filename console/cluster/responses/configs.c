@@ -26,8 +26,7 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
                           int64_t now_ms)
 {
     int16_t error = KAFKA_NONE;
-    for (int32_t i = 0; i < r->results.count; i++) {
-        const struct describe_configs_response_result *from = &r->results.items[i];
+    FOR_EACH_ITEM(from, r->results) {
         struct arena scratch = {0};
         const char *name = wire_str_dup(&scratch, from->resource_name);
         struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
@@ -40,8 +39,7 @@ void apply_health_configs(struct model *draft, const struct describe_configs_res
             error = from->error_code;
         }
         t->throttled = t->throttled && from->error_code != KAFKA_NONE;
-        for (int32_t j = 0; j < from->configs.count; j++) {
-            const struct describe_configs_response_config *c = &from->configs.items[j];
+        FOR_EACH_ITEM(c, from->configs) {
             bool is_follower = wire_str_is(c->name, "follower.replication.throttled.replicas");
             if (wire_str_is(c->name, "min.insync.replicas")) {
                 t->min_insync = parse_number(c->value);
@@ -277,8 +275,7 @@ void apply_all_configs(struct model *draft, const struct describe_configs_respon
                        int64_t now_ms)
 {
     int16_t error = KAFKA_NONE;
-    for (int32_t i = 0; i < r->results.count; i++) {
-        const struct describe_configs_response_result *from = &r->results.items[i];
+    FOR_EACH_ITEM(from, r->results) {
         read_resource(draft, from, now_ms);
         error = from->error_code != KAFKA_NONE ? from->error_code : error;
     }
@@ -327,9 +324,7 @@ static void summarize_dir(struct model *draft, struct model_dir *to,
     to->usable_bytes = model_or_unknown(dir->usable_bytes);
     to->size_bytes = to->replicas = to->future = read ? 0 : MODEL_UNKNOWN;
     for (int32_t i = 0; read && i < dir->topics.count; i++) {
-        for (int32_t j = 0; j < dir->topics.items[i].partitions.count; j++) {
-            const struct describe_log_dirs_response_partition *p =
-                &dir->topics.items[i].partitions.items[j];
+        FOR_EACH_ITEM(p, dir->topics.items[i].partitions) {
             to->replicas++;
             to->future += p->is_future_key;
             to->size_bytes = model_sum(to->size_bytes, model_or_unknown(p->partition_size));
@@ -372,8 +367,7 @@ static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
     to->conflicts = read_conflicts(draft, from);
     to->ranges =
         arena_array(&draft->arena, (size_t)from->damaged_ranges.count + 1, sizeof *to->ranges);
-    for (int32_t i = 0; i < from->damaged_ranges.count; i++) {
-        const struct describe_log_dirs_response_damaged_range *r = &from->damaged_ranges.items[i];
+    FOR_EACH_ITEM(r, from->damaged_ranges) {
         const char *topic = wire_str_dup(&draft->arena, r->topic);
         int64_t first_offset = r->first_offset < 0 ? 0 : r->first_offset;
         /* A state from a newer broker must neither pass as harmless nor invite a skip. */
@@ -397,8 +391,7 @@ static void read_log_dir(struct model *draft, struct model_broker *b,
 {
     b->total_bytes = model_sum(b->total_bytes, model_or_unknown(dir->total_bytes));
     b->usable_bytes = model_sum(b->usable_bytes, model_or_unknown(dir->usable_bytes));
-    for (int32_t i = 0; i < dir->topics.count; i++) {
-        const struct describe_log_dirs_response_topic *t = &dir->topics.items[i];
+    FOR_EACH_ITEM(t, dir->topics) {
         struct arena scratch = {0};
         const char *name = wire_str_dup(&scratch, t->name);
         for (int32_t j = 0; name != NULL && j < t->partitions.count; j++) {

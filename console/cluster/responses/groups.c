@@ -67,8 +67,7 @@ void apply_group_listing(struct model *draft, struct group_listing *l,
                          bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms)
 {
     const struct model old = *draft;
-    for (int i = 0; i < old.group_count; i++) {
-        const struct model_group *previous = &old.groups[i];
+    FOR_EACH(previous, old.groups, old.group_count) {
         if (previous->coordinator != MODEL_NO_BROKER && !responded(ctx, previous->coordinator)) {
             struct listed_group *g = MEM_PUSH(l->groups, l->group_count, l->group_capacity);
             g->group = arena_strdup(&l->arena, previous->group);
@@ -83,8 +82,7 @@ void apply_group_listing(struct model *draft, struct group_listing *l,
     }
     struct model_group *groups = model_set_groups(draft, (int)l->group_count);
     int count = 0;
-    for (size_t i = 0; i < l->group_count; i++) {
-        const struct listed_group *from = &l->groups[i];
+    FOR_EACH(from, l->groups, l->group_count) {
         if (count > 0 && strcmp(groups[count - 1].group, from->group) == 0) {
             continue; /* Two brokers can list a group while its coordinator moves. */
         }
@@ -138,8 +136,7 @@ void group_update_merge(struct model *draft, struct model_group *g)
     model_sort_offsets(&next);
     int committed = next.offset_count;
     for (int i = 0; i < g->member_count; i++) {
-        for (int j = 0; j < g->members[i].partition_count; j++) {
-            const struct model_assigned *a = &g->members[i].partitions[j];
+        FOR_EACH(a, g->members[i].partitions, g->members[i].partition_count) {
             struct model_offset *o = model_find_offset(&next, committed, a->topic, a->partition);
             if (o == NULL) {
                 o = &next.offsets[next.offset_count++];
@@ -256,9 +253,7 @@ static size_t decode_assignment(struct wire_bytes bytes, struct consumer_protoco
         return error == ERR_TOO_LARGE ? max_bytes : 0;
     }
     size_t size = 0;
-    for (int32_t i = 0; i < out->assigned_partitions.count; i++) {
-        const struct consumer_protocol_assignment_assigned_partition *t =
-            &out->assigned_partitions.items[i];
+    FOR_EACH_ITEM(t, out->assigned_partitions) {
         size += (size_t)t->topic.size + (size_t)t->partitions.count * GROUP_PARTITION_BYTES;
     }
     return size;
@@ -272,9 +267,7 @@ static void read_assignment(struct model *draft, struct model_member *m,
         count += (size_t)a->assigned_partitions.items[i].partitions.count;
     }
     m->partitions = arena_array(&draft->arena, count + 1, sizeof *m->partitions);
-    for (int32_t i = 0; i < a->assigned_partitions.count; i++) {
-        const struct consumer_protocol_assignment_assigned_partition *t =
-            &a->assigned_partitions.items[i];
+    FOR_EACH_ITEM(t, a->assigned_partitions) {
         const char *topic = group_update_topic(draft, t->topic);
         for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
             m->partitions[m->partition_count++] =
@@ -350,8 +343,7 @@ struct model_group *group_update_begin(struct model *draft, const char *api, str
 void apply_classic_groups(struct model *draft, const struct describe_groups_response *r,
                           int64_t now_ms)
 {
-    for (int32_t i = 0; i < r->groups.count; i++) {
-        const struct describe_groups_response_group *from = &r->groups.items[i];
+    FOR_EACH_ITEM(from, r->groups) {
         struct model_group *g =
             group_update_begin(draft, "DescribeGroups", from->group_id, from->error_code, now_ms);
         if (g != NULL) {
@@ -389,9 +381,7 @@ static void read_consumer(struct model *draft, struct model_member *to,
         .host = group_update_text(draft, from->client_host),
         .epoch = from->member_epoch,
         .partitions = arena_array(&draft->arena, (size_t)count + 1, sizeof *to->partitions)};
-    for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
-        const struct consumer_group_describe_response_topic *t =
-            &from->assignment.topic_partitions.items[i];
+    FOR_EACH_ITEM(t, from->assignment.topic_partitions) {
         const char *topic = group_update_topic(draft, t->topic_name);
         for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
             to->partitions[to->partition_count++] =
@@ -482,8 +472,7 @@ static void read_committed(struct model *draft, struct model_group *g,
     }
     g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
     g->offset_count = 0;
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const struct offset_fetch_response_group_topic *t = &from->topics.items[i];
+    FOR_EACH_ITEM(t, from->topics) {
         const char *topic = topic_of(draft, t);
         for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
             const struct offset_fetch_response_group_partition *p = &t->partitions.items[j];
@@ -572,8 +561,7 @@ static void read_subscriptions(struct model *draft, struct model_group *g,
     }
     struct model_subscription *all = arena_array(&draft->arena, count + 1, sizeof *all);
     count = 0;
-    for (int32_t i = 0; i < from->members.count; i++) {
-        const struct share_group_describe_response_member *m = &from->members.items[i];
+    FOR_EACH_ITEM(m, from->members) {
         for (int32_t j = 0; j < m->subscribed_topic_names.count; j++) {
             all[count].topic = group_update_topic(draft, m->subscribed_topic_names.items[j]);
             count += all[count].topic != NULL;
@@ -674,8 +662,7 @@ static bool update_commits(struct model *draft, const struct model_group *g,
                            const struct describe_statistics_response *r, int64_t now_ms)
 {
     bool complete = true;
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const struct describe_statistics_response_group_topic *t = &from->topics.items[i];
+    FOR_EACH_ITEM(t, from->topics) {
         const char *topic = group_update_topic(draft, t->name);
         for (int32_t j = 0; topic != NULL && j < t->offsets.count; j++) {
             struct model_offset *o =
@@ -707,8 +694,7 @@ static void replace_commits(struct model *draft, struct model_group *g,
     for (g->offset_count = 0; g->offset_count < kept; g->offset_count++) {
         g->offsets[g->offset_count] = old.offsets[g->offset_count];
     }
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const struct describe_statistics_response_group_topic *t = &from->topics.items[i];
+    FOR_EACH_ITEM(t, from->topics) {
         const char *topic = group_update_topic(draft, t->name);
         for (int32_t j = 0; topic != NULL && j < t->offsets.count; j++) {
             int32_t partition = t->offsets.items[j].partition;
@@ -753,8 +739,7 @@ void apply_group_statistics(struct model *draft, int32_t broker,
                             const struct describe_statistics_response *r, int64_t now_ms)
 {
     add_reported_groups(draft, r);
-    for (int32_t i = 0; i < r->groups.count; i++) {
-        const struct describe_statistics_response_group *from = &r->groups.items[i];
+    FOR_EACH_ITEM(from, r->groups) {
         struct model_group *g = group_named(draft, from->group_id);
         if (g == NULL) {
             continue;

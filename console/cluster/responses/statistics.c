@@ -100,16 +100,14 @@ bool apply_partition_statistics(struct model *draft, struct model_broker *broker
     const struct page page = {draft, broker, r->uptime_ms, now_ms};
     struct arena scratch = {0};
     bool complete = true;
-    for (int32_t i = 0; i < r->topics.count; i++) {
-        const struct describe_statistics_response_topic *from = &r->topics.items[i];
+    FOR_EACH_ITEM(from, r->topics) {
         const char *name = wire_str_dup(&scratch, from->name);
         const struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
         if (t == NULL || !uuid_equal(&t->id, &from->topic_id)) {
             complete = false;
             continue;
         }
-        for (int32_t j = 0; j < from->partitions.count; j++) {
-            const struct describe_statistics_response_partition *p = &from->partitions.items[j];
+        FOR_EACH_ITEM(p, from->partitions) {
             complete = read_partition(&page, model_partition_of(t, p->partition), p) && complete;
         }
     }

@@ -35,8 +35,7 @@ void apply_tiered_offsets(struct model *draft, int64_t timestamp,
                           const struct list_offsets_response *r)
 {
     struct arena scratch = {0};
-    for (int32_t i = 0; i < r->topics.count; i++) {
-        const struct list_offsets_response_topic *from = &r->topics.items[i];
+    FOR_EACH_ITEM(from, r->topics) {
         const char *name = wire_str_dup(&scratch, from->name);
         const struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
         for (int32_t j = 0; t != NULL && t->is_tiered && j < from->partitions.count; j++) {

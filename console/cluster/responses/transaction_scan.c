@@ -82,9 +82,7 @@ static void add_open_transactions(struct transaction_scan *s, const char *topic,
 {
     ++*reads_of(s, topic, r->partition_index);
     s->unchecked -= !repeated && s->unchecked > 0;
-    for (int32_t i = 0; i < r->active_producers.count; i++) {
-        const struct describe_producers_response_active_producer *from =
-            &r->active_producers.items[i];
+    FOR_EACH_ITEM(from, r->active_producers) {
         if (from->current_txn_start_offset < 0) {
             continue;
         }
@@ -126,9 +124,7 @@ void transaction_scan_add_listing(struct transaction_scan *s, int32_t broker,
     if (complete) {
         *MEM_PUSH(s->listed, s->listed_count, s->listed_capacity) = broker;
     }
-    for (int32_t i = 0; i < r->transaction_states.count; i++) {
-        const struct list_transactions_response_transaction_state *from =
-            &r->transaction_states.items[i];
+    FOR_EACH_ITEM(from, r->transaction_states) {
         const char *state = wire_str_dup(&s->arena, from->transaction_state);
         if (s->omit_idle && !transaction_state_is_active(state) &&
             find_producer(s, from->producer_id) == NULL) {
@@ -146,9 +142,7 @@ void transaction_scan_add_listing(struct transaction_scan *s, int32_t broker,
 void transaction_scan_add_descriptions(struct transaction_scan *s,
                                        const struct describe_transactions_response *r)
 {
-    for (int32_t i = 0; i < r->transaction_states.count; i++) {
-        const struct describe_transactions_response_transaction_state *from =
-            &r->transaction_states.items[i];
+    FOR_EACH_ITEM(from, r->transaction_states) {
         struct scanned_producer *producer = find_producer(s, from->producer_id);
         if (from->error_code != KAFKA_NONE || producer == NULL ||
             !wire_str_is(from->transactional_id, producer->value.name)) {
@@ -206,8 +200,7 @@ static const char *find_doubt(const struct transaction_scan *s, const struct mod
 static void add_previous(struct transaction_scan *s, const struct model *m,
                          const struct model_transaction *t, bool same_coordinators)
 {
-    for (int i = 0; i < t->partition_count; i++) {
-        const struct transaction_partition *old = &t->partitions[i];
+    FOR_EACH(old, t->partitions, t->partition_count) {
         if (old->status <= TRANSACTION_OWNED ||
             model_find_partition(m, old->topic, old->partition) == NULL) {
             continue;
@@ -283,8 +276,7 @@ static void finish_producer(struct transaction_scan *s, const struct model *m,
 static void name_blocking_transaction(struct model *draft, struct model_offset *o)
 {
     const struct transaction_partition key = {.topic = o->topic, .partition = o->partition};
-    for (int i = 0; i < draft->transactions.count; i++) {
-        const struct model_transaction *t = &draft->transactions.items[i];
+    FOR_EACH_ITEM(t, draft->transactions) {
         const struct transaction_partition *p =
             t->partition_count == 0 ? NULL
                                     : bsearch(&key, t->partitions, (size_t)t->partition_count,

@@ -139,8 +139,7 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    for (int i = 0; i < v->model->broker_count; i++) {
-        const struct model_broker *b = &v->model->brokers[i];
+    FOR_EACH(b, v->model->brokers, v->model->broker_count) {
         if (model_reason_of_broker(v->scope.reason, b)) {
             table_add(&v->table, (struct row){{"", b->id}, b, v->model});
         }

@@ -34,8 +34,7 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    for (int i = 0; i < v->model->security.certificate_count; i++) {
-        const struct model_certificate *c = &v->model->security.certificates[i];
+    FOR_EACH(c, v->model->security.certificates, v->model->security.certificate_count) {
         table_add(&v->table, (struct row){{c->subject, c->broker}, c, v->model});
     }
 }

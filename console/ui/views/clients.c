@@ -38,8 +38,7 @@ static void partition_name_value(const struct row *row, struct cell *c)
 {
     const struct model_client *client = row->item;
     const struct client_partition *top = NULL;
-    for (int i = 0; i < client->partition_count; i++) {
-        const struct client_partition *p = &client->partitions[i];
+    FOR_EACH(p, client->partitions, client->partition_count) {
         if (top == NULL || (client->user == NULL && p->rates.milli[CLIENT_RECORDS_OUT] >
                                                         top->rates.milli[CLIENT_RECORDS_OUT])) {
             top = p;
@@ -129,8 +128,7 @@ static void load_list(struct view *v)
             all->items[i].reported_ms != 0 ? LIST_COLUMNS : v->table.column_count;
     }
     for (int internal = 0; internal <= !v->hide_internal; internal++) {
-        for (int i = 0; i < all->count; i++) {
-            const struct model_client *c = &all->items[i];
+        FOR_EACH(c, all->items, all->count) {
             if ((c->kind != CLIENT_APPLICATION && !client_is_flooding(v->model, c)) == internal) {
                 table_add(&v->table, (struct row){{c->key, 0}, c, v->model});
             }

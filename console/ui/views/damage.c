@@ -56,8 +56,7 @@ static void head(const struct view *v, struct view_head *h)
 {
     char unknown[TEXT_MAX] = "";
     char text[TEXT_MAX] = "";
-    for (int i = 0; i < v->model->broker_count; i++) {
-        const struct model_broker *b = &v->model->brokers[i];
+    FOR_EACH(b, v->model->brokers, v->model->broker_count) {
         if (!b->alive || !damage_is_reported_by(b)) {
             text_add(unknown, "%s%d", unknown[0] == '\0' ? "" : ", ", (int)b->id);
         }

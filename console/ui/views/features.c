@@ -16,8 +16,7 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    for (int i = 0; i < v->model->feature_count; i++) {
-        const struct model_feature *f = &v->model->features[i];
+    FOR_EACH(f, v->model->features, v->model->feature_count) {
         table_add(&v->table, (struct row){{f->name, 0}, f, v->model});
     }
 }

@@ -69,8 +69,7 @@ enum { TYPE_COLUMN = 2 };
 static void load(struct view *v)
 {
     v->table.columns[TYPE_COLUMN].rank = columns[TYPE_COLUMN].rank;
-    for (int i = 0; i < v->model->group_count; i++) {
-        const struct model_group *g = &v->model->groups[i];
+    FOR_EACH(g, v->model->groups, v->model->group_count) {
         if (model_reason_of_group(v->scope.reason, g)) {
             table_add(&v->table, (struct row){{g->group, 0}, g, v->model});
         }

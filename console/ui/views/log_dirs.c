@@ -98,8 +98,7 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    for (int i = 0; i < v->model->broker_count; i++) {
-        const struct model_broker *b = &v->model->brokers[i];
+    FOR_EACH(b, v->model->brokers, v->model->broker_count) {
         bool other = v->scope.broker != MODEL_NO_BROKER && v->scope.broker != b->id;
         for (int j = 0; j < b->dir_count && !other; j++) {
             if (model_reason_of_dir(v->scope.reason, &b->dirs[j])) {

@@ -78,8 +78,7 @@ static const struct column columns[] = {
 static void load(struct view *v)
 {
     v->table.at_end = v->records->query.follow;
-    for (size_t i = 0; i < v->records->count; i++) {
-        const struct record_list_item *item = &v->records->items[i];
+    FOR_EACH(item, v->records->items, v->records->count) {
         table_add(&v->table, (struct row){{"", item->id}, item->message, v});
     }
 }

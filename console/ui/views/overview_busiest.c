@@ -12,8 +12,7 @@ enum { LABEL_CELLS = 11, MAX_DETAILS = 2 };
 static const struct model_partition *find_hot_partition(const struct model *m)
 {
     const struct model_partition *hot = NULL;
-    for (int i = 0; i < m->topic_count; i++) {
-        const struct model_topic *t = &m->topics[i];
+    FOR_EACH(t, m->topics, m->topic_count) {
         for (int j = 0; !t->internal && j < t->partition_count; j++) {
             if (t->partitions[j].rate_milli > (hot == NULL ? 0 : hot->rate_milli)) {
                 hot = &t->partitions[j];

@@ -91,8 +91,7 @@ static void add_clients(struct view *v, struct participants *all)
 {
     char label[TEXT_MAX];
     const struct model_clients *clients = clients_of(v->model);
-    for (int i = 0; i < clients->count; i++) {
-        const struct model_client *c = &clients->items[i];
+    FOR_EACH(c, clients->items, clients->count) {
         const struct client_partition *p =
             client_find_partition(c, v->scope.topic, v->scope.partition);
         for (int writes = 0; p != NULL && writes <= 1; writes++) {
@@ -126,8 +125,7 @@ static void add_groups(struct view *v, struct participants *all)
 {
     char label[TEXT_MAX];
     size_t client_count = all->count;
-    for (int i = 0; i < v->model->group_count; i++) {
-        const struct model_group *g = &v->model->groups[i];
+    FOR_EACH(g, v->model->groups, v->model->group_count) {
         const struct model_offset *o =
             model_find_offset(g, g->offset_count, v->scope.topic, v->scope.partition);
         if (o == NULL) {
@@ -199,8 +197,7 @@ static void load(struct view *v)
         qsort(all.items, all.count, sizeof *all.items, by_traffic);
     }
     v->extra = all.items;
-    for (size_t i = 0; i < all.count; i++) {
-        const struct participant *participant = &all.items[i];
+    FOR_EACH_ITEM(participant, all) {
         const char *id = participant->client != NULL  ? participant->client->key
                          : participant->group != NULL ? participant->group
                                                       : participant->name;

@@ -149,8 +149,7 @@ static bool in_scope(const struct view *v, const struct model_partition *p)
 static void load(struct view *v)
 {
     bool has_tiered_rows = false;
-    for (int i = 0; i < v->model->topic_count; i++) {
-        const struct model_topic *t = &v->model->topics[i];
+    FOR_EACH(t, v->model->topics, v->model->topic_count) {
         bool hidden = t->internal && v->hide_internal;
         bool other = v->scope.topic != NULL && strcmp(v->scope.topic, t->name) != 0;
         for (int j = 0; j < t->partition_count && !hidden && !other; j++) {

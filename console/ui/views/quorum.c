@@ -38,8 +38,7 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    for (int i = 0; i < v->model->quorum.node_count; i++) {
-        const struct model_voter *n = &v->model->quorum.nodes[i];
+    FOR_EACH(n, v->model->quorum.nodes, v->model->quorum.node_count) {
         if (model_reason_of_voter(v->scope.reason, v->model, n)) {
             table_add(&v->table, (struct row){{"", n->node}, n, v->model});
         }

@@ -33,8 +33,7 @@ static struct progress progress_of(const struct model *m, const struct model_par
 {
     struct progress sum = {MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN,
                            MODEL_UNKNOWN};
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         if (!r->adding) {
             continue;
         }
@@ -86,10 +85,8 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    for (int i = 0; i < v->model->topic_count; i++) {
-        const struct model_topic *t = &v->model->topics[i];
-        for (int j = 0; j < t->partition_count; j++) {
-            const struct model_partition *p = &t->partitions[j];
+    FOR_EACH(t, v->model->topics, v->model->topic_count) {
+        FOR_EACH(p, t->partitions, t->partition_count) {
             if (model_is_reassigning(p)) {
                 struct progress *progress = arena_alloc(&v->arena, sizeof *progress);
                 *progress = progress_of(v->model, p);

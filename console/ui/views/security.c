@@ -287,8 +287,7 @@ static void load_explanation(struct view *v)
         if (x->rule != NULL) {
             table_add(&v->table, (struct row){{x->rule->name, 0}, x->rule, decides});
         }
-        for (int i = 0; i < acls.count; i++) {
-            const struct security_entry *e = &acls.items[i];
+        FOR_EACH_ITEM(e, acls) {
             if (e != x->rule && acl_covers_resource(&e->acl, request)) {
                 const char *effect = acl_mismatch(&e->acl, request);
                 bool agrees = (e->acl.permission_type == ACL_ALLOW) == x->allowed;

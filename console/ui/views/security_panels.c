@@ -38,8 +38,7 @@ static void draw_entries(const struct model *m, enum security_kind kind, const c
     char text[TEXT_MAX] = "";
     table_init(&table, ops->columns, ops->column_count);
     table_begin(&table);
-    for (int i = 0; i < list.count; i++) {
-        const struct security_entry *e = &list.items[i];
+    FOR_EACH_ITEM(e, list) {
         if (principal == NULL ? acl_covers_resource(&e->acl, resource)
                               : strcmp(e->principal, principal) == 0 ||
                                     strcmp(e->principal, SECURITY_EVERYONE) == 0) {

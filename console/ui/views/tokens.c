@@ -29,8 +29,7 @@ static const struct column columns[] = {
 
 static void load(struct view *v)
 {
-    for (int i = 0; i < v->model->security.token_count; i++) {
-        const struct model_token *token = &v->model->security.tokens[i];
+    FOR_EACH(token, v->model->security.tokens, v->model->security.token_count) {
         table_add(&v->table, (struct row){{token->id, 0}, token, v->model});
     }
 }

@@ -88,8 +88,7 @@ static const struct column list_columns[] = {
 
 static void load_list(struct view *v)
 {
-    for (int i = 0; i < v->model->transactions.count; i++) {
-        const struct model_transaction *t = &v->model->transactions.items[i];
+    FOR_EACH_ITEM(t, v->model->transactions) {
         if (v->scope.reason == MODEL_REASON_NONE || t->status == TRANSACTION_HANGING) {
             table_add(&v->table, (struct row){{t->name, 0}, t, v->model});
         }

@@ -104,8 +104,7 @@ static void load(struct view *v)
     for (int i = 0; i < r->group_count; i++) {
         table_add(&v->table, (struct row){{r->groups[i].name, GROUP_ROW}, &r->groups[i], r});
     }
-    for (int i = 0; i < r->transaction_count; i++) {
-        const struct outage_client_risk *t = &r->transactions[i];
+    FOR_EACH(t, r->transactions, r->transaction_count) {
         table_add(&v->table, (struct row){{t->name, TRANSACTION_ROW}, t, r});
     }
 }
