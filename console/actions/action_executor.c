@@ -54,7 +54,6 @@ static void send(struct executor *executor)
 static void on_cluster_id(void *ctx, const struct client_result *from)
 {
     struct executor *executor = ctx;
-    char safe[TEXT_MAX];
     char why[TEXT_MAX] = "";
     const struct metadata_response *r = from->response;
     const char *wanted = executor->action->cluster_id;
@@ -71,7 +70,7 @@ static void on_cluster_id(void *ctx, const struct client_result *from)
     }
     if (has_id) {
         text_add(why, "bootstrap address %s now points to a different cluster",
-                 text_sanitize(executor->action->bootstrap, safe));
+                 TEXT_SAFE(executor->action->bootstrap));
     } else {
         text_add(why, "%s", from->error_message);
     }

@@ -67,13 +67,12 @@ static void fail(struct record_producer *p, bool retriable, const char *why)
 static void fail_request(struct record_producer *p, const struct client_result *result,
                          int16_t code, struct wire_str detail)
 {
-    char why[TEXT_MAX] = "";
     if (result->error != ERR_NONE) {
         fail(p, result->error != ERR_UNSUPPORTED && result->error != ERR_ACCESS,
              result->error_message);
         return;
     }
-    text_add(why, "%s", kafka_error_name(code));
+    char *why = TEXT_FORMAT("%s", kafka_error_name(code));
     if (code == KAFKA_MESSAGE_TOO_LARGE) {
         text_add(why, ": the record exceeds the topic's max.message.bytes");
     } else if (detail.size > 0) {

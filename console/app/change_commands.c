@@ -17,16 +17,14 @@ void change_commands_print_json(const struct view *v, FILE *to)
 
 static void print_list(const struct change_history *h)
 {
-    char title[TEXT_MAX];
-    char user[TEXT_MAX];
     char status[TEXT_MAX];
     for (const struct change *c = h->changes; c < h->changes + h->count; c++) {
         const struct journal_entry *r = c->entry;
         bool undone = r->undone_by[0] != '\0';
         text_sanitize(undone ? r->undone_by : change_status(c), status);
         if (c->listed) {
-            printf("%s  %s, by %s: %s%s%s\n", r->id, text_sanitize(r->title, title),
-                   text_sanitize(r->user, user), undone ? "undone by " : "", status,
+            printf("%s  %s, by %s: %s%s%s\n", r->id, TEXT_SAFE(r->title), TEXT_SAFE(r->user),
+                   undone ? "undone by " : "", status,
                    strcmp(status, "interrupted") != 0 ? ""
                    : r->reversible                    ? " (resume, undo or forget it)"
                                                       : " (resume or forget it)");
@@ -37,7 +35,6 @@ static void print_list(const struct change_history *h)
 /* Prints one change, or the list if `id` is NULL. */
 static int print_changes(const struct options *o, const char *id)
 {
-    char safe[TEXT_MAX];
     struct view *v = view_new(&(struct view_target){
         .id = id == NULL ? VIEW_CHANGES : VIEW_CHANGE, .change = id, .broker = MODEL_NO_BROKER});
     view_read_changes(v);
@@ -50,7 +47,7 @@ static int print_changes(const struct options *o, const char *id)
         print_view_table(v, stdout);
     }
     if (!complete) {
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(v->history->error.text, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(v->history->error.text));
     } else if (v->history->older_count > 0) {
         fprintf(stderr, "barnabas: %d older journal entries are not listed\n",
                 v->history->older_count);

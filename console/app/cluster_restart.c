@@ -27,8 +27,6 @@ enum err cluster_restart_prepare(struct options *o, struct err_text *text)
 
 static void print_restart_plan(const struct restart_run *run, const char *title)
 {
-    char safe[TEXT_MAX];
-    char fitted[TEXT_MAX];
     const struct restart_plan *plan = &run->plan;
     int rack_cells = 4;
     for (int i = 0; i < plan->node_count; i++) {
@@ -38,15 +36,15 @@ static void print_restart_plan(const struct restart_run *run, const char *title)
     puts(title);
     printf("command  %s\n\n", plan->command == NULL
                                   ? "none; you restart each node when asked (see --exec)"
-                                  : text_sanitize(plan->command, safe));
+                                  : TEXT_SAFE(plan->command));
     printf("%6s  %-10s  %s  %-10s  host\n", "node", "role",
-           text_fit("rack", rack_cells, TEXT_LEFT, fitted), "state");
+           text_fit("rack", rack_cells, TEXT_LEFT, TEXT_BUFFER), "state");
     FOR_EACH(node, plan->nodes, plan->node_count) {
         printf("%6d  %-10s  %s  %-10s  %s%s\n", (int)node->id, restart_node_role(node),
                text_fit(node->rack == NULL ? glyph(GLYPH_NONE) : node->rack, rack_cells, TEXT_LEFT,
-                        fitted),
+                        TEXT_BUFFER),
                restart_step_name(node->step),
-               node->host == NULL ? glyph(GLYPH_MISSING) : text_sanitize(node->host, safe),
+               node->host == NULL ? glyph(GLYPH_MISSING) : TEXT_SAFE(node->host),
                node->id == run->active_controller ? " (active controller)" : "");
     }
     putchar('\n');
@@ -95,14 +93,13 @@ static int finish(const struct restart_run *run, const struct options *o, int st
                   const char *message)
 {
     static const char *const results[] = {"done", "refused", "invalid", "unknown"};
-    char safe[TEXT_MAX];
     const char *id = journal_procedure_id(run->journal);
     bool is_unfinished = id != NULL && restart_plan_count_done(&run->plan) < run->plan.node_count;
     const char *result = is_unfinished                             ? "stopped"
                          : id != NULL && status != RUN_ACTION_DONE ? "partial"
                                                                    : results[status];
     if (status != RUN_ACTION_DONE) {
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(message, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(message));
     }
     if (is_unfinished) {
         report_evacuations(run, id, o, true);
@@ -115,7 +112,7 @@ static int finish(const struct restart_run *run, const struct options *o, int st
         json_text_print(document, stdout);
         json_decref(document);
     } else if (status == RUN_ACTION_DONE) {
-        puts(text_sanitize(message, safe));
+        puts(TEXT_SAFE(message));
     }
     return fflush(stdout) == 0 ? status : RUN_ACTION_UNKNOWN;
 }
@@ -143,15 +140,14 @@ static bool restart_node(struct restart_run *run, struct restart_node *node,
 
 static int finish_complete_run(const struct restart_run *run, const struct options *o)
 {
-    char message[TEXT_MAX] = "";
     int unverified = 0;
     int unrestored = 0;
     for (int i = 0; i < run->plan.node_count; i++) {
         unverified += run->plan.nodes[i].is_unverified;
         unrestored += run->plan.nodes[i].unrestored;
     }
-    text_add(message, "Restarted %d node%s.", run->plan.node_count,
-             action_plural(run->plan.node_count));
+    char *message = TEXT_FORMAT("Restarted %d node%s.", run->plan.node_count,
+                                action_plural(run->plan.node_count));
     if (unverified > 0) {
         text_add(message, " The restart of %d controller%s could not be verified.", unverified,
                  action_plural(unverified));
@@ -230,7 +226,6 @@ static bool claim_cluster(struct restart_run *run, bool is_new, struct err_text 
 static bool check_nodes(const struct restart_plan *plan, const struct model *m,
                         struct err_text *text)
 {
-    char safe[TEXT_MAX];
     int count = 0;
     FOR_EACH(node, plan->nodes, plan->node_count) {
         char why[TEXT_MAX] = "";
@@ -241,7 +236,7 @@ static bool check_nodes(const struct restart_plan *plan, const struct model *m,
         }
         if (is_refused ? ++count <= MAX_OBSTACLES : why[0] != '\0') {
             fprintf(stderr, "barnabas: %s %d: %s\n", restart_node_role(node), (int)node->id,
-                    text_sanitize(why, safe));
+                    TEXT_SAFE(why));
         }
     }
     err_set(text, "nothing was changed: %d of %d nodes cannot be restarted", count,
@@ -262,10 +257,9 @@ static int execute(struct restart_run *run, const struct options *o, const struc
 {
     struct restart_plan *plan = &run->plan;
     struct err_text text;
-    char title[TEXT_MAX] = "";
     apply_options(plan, o);
-    text_add(title, "Rolling restart of %d node%s", plan->node_count,
-             action_plural(plan->node_count));
+    char *title = TEXT_FORMAT("Rolling restart of %d node%s", plan->node_count,
+                              action_plural(plan->node_count));
     if (o->format == FORMAT_TABLE) {
         print_restart_plan(run, title);
     }

@@ -129,12 +129,10 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
 static void print_causes(const struct model *m)
 {
     struct model_cause causes[MODEL_MAX_CAUSES];
-    char text[TEXT_MAX];
-    char safe[TEXT_MAX];
     int count = model_causes(m, causes);
     FOR_EACH(c, causes, count) {
         printf("%-8s  %s%s%s\n", model_severity_name(c->severity),
-               text_sanitize(model_cause_text(c, text), safe), c->remedy[0] == '\0' ? "" : "; ",
+               TEXT_SAFE(model_cause_text(c, TEXT_BUFFER)), c->remedy[0] == '\0' ? "" : "; ",
                c->remedy);
     }
 }
@@ -163,7 +161,6 @@ int health_check_run(const struct options *o)
     const struct model *m = NULL;
     char why[ONCE_ERROR_BYTES];
     char summary[TEXT_MAX];
-    char safe[TEXT_MAX];
     bool of_broker = o->check_broker != MODEL_NO_BROKER;
     struct poll_scope scope = {.everything = o->check_group == NULL,
                                .parts = MODEL_HEALTH_PARTS,
@@ -192,12 +189,12 @@ int health_check_run(const struct options *o)
     }
     enum model_health health = check(o, m, summary);
     if (m->mute_error != NULL) {
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(m->mute_error, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(m->mute_error));
     }
     if (o->format == FORMAT_JSON) {
         json_print_check(m, health, summary, stdout);
     } else {
-        printf("%-8s  %s\n", model_health_name(health), text_sanitize(summary, safe));
+        printf("%-8s  %s\n", model_health_name(health), TEXT_SAFE(summary));
         if (o->check_group == NULL) {
             print_causes(m);
         }

@@ -51,9 +51,8 @@ static void option_text(const struct option_row *row, const char *no_letter, cha
 
 static const char *help_of_command(const struct command *c, char out[TEXT_MAX])
 {
-    out[0] = '\0';
-    text_add(out, "%s%s%s", c->help, c->confirm == NULL ? "" : "; requires --confirm ",
-             c->confirm == NULL ? "" : c->confirm);
+    text_format(out, "%s%s%s", c->help, c->confirm == NULL ? "" : "; requires --confirm ",
+                c->confirm == NULL ? "" : c->confirm);
     command_append_aliases(&command_table, c, out);
     return out;
 }
@@ -104,8 +103,7 @@ static void print_paragraph(FILE *to, const char *text)
 static void print_command_help(FILE *to, const struct command *c)
 {
     char help[TEXT_MAX];
-    char usage[TEXT_MAX] = "";
-    text_add(usage, "Usage: barnabas %s", command_usage(c, help));
+    char *usage = TEXT_FORMAT("Usage: barnabas %s", command_usage(c, help));
     print_paragraph(to, usage);
     help_of_command(c, help);
     help[0] = (char)toupper((unsigned char)help[0]);

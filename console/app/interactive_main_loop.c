@@ -300,15 +300,13 @@ static void on_clock(uv_timer_t *timer)
 static void update_title_and_bell(struct app *app)
 {
     char title[TEXT_MAX] = "";
-    char safe[TEXT_MAX];
     const struct model *m = app->ui.model;
     enum model_health health = m == NULL ? MODEL_HEALTH_UNKNOWN : model_evaluate_health(m);
     const char *cluster = app->ui.context != NULL              ? app->ui.context
                           : m == NULL || m->cluster_id == NULL ? app->bootstrap
                                                                : m->cluster_id;
     if (health != app->title_health || !app->title_set) {
-        text_add(title, "barnabas: %s, %s", model_health_name(health),
-                 text_sanitize(cluster, safe));
+        text_add(title, "barnabas: %s, %s", model_health_name(health), TEXT_SAFE(cluster));
         screen_title(app->screen, title);
         app->title_health = health;
         app->title_set = true;

@@ -27,10 +27,8 @@ static const struct {
 /* Shows the object that is being read, or erases the line if `object` is empty. */
 static void show_progress(const char *object)
 {
-    char safe[TEXT_MAX];
     if (isatty(STDERR_FILENO)) {
-        fprintf(stderr, "%-8s%-50.50s\r", object[0] != '\0' ? "Reading" : "",
-                text_sanitize(object, safe));
+        fprintf(stderr, "%-8s%-50.50s\r", object[0] != '\0' ? "Reading" : "", TEXT_SAFE(object));
     }
 }
 

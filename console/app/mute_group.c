@@ -40,7 +40,6 @@ static int run(const struct options *o, bool muted)
     struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_GROUPS};
     char why[ONCE_ERROR_BYTES];
     char message[TEXT_MAX] = "";
-    char safe[TEXT_MAX];
     int status = poll_snapshot_once(o, &scope, NULL, &m, why);
     if (status != 0) {
         return status;
@@ -52,14 +51,14 @@ static int run(const struct options *o, bool muted)
     status = set_muted(m, o->words[0], muted, message);
     model_unref(m);
     if (status != SAVED) {
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(message, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(message));
     } else if (o->format == FORMAT_JSON) {
         json_t *result =
             json_pack("{s:o,s:b}", "group", json_text_encode(o->words[0]), "muted", muted);
         json_text_print(result, stdout);
         json_decref(result);
     } else {
-        printf("%s\n", text_sanitize(message, safe));
+        printf("%s\n", TEXT_SAFE(message));
     }
     return status;
 }
@@ -77,12 +76,11 @@ int mute_group_run_unmute(const struct options *o)
 void mute_group_run_pending(struct ui *ui)
 {
     char message[TEXT_MAX] = "";
-    char safe[TEXT_MAX];
     if (ui->mute_group == NULL) {
         return;
     }
     bool saved = set_muted(ui->model, ui->mute_group, ui->mutes, message) == SAVED;
-    ui_set_message(ui, saved ? STYLE_NORMAL : STYLE_WARNING, "%s", text_sanitize(message, safe));
+    ui_set_message(ui, saved ? STYLE_NORMAL : STYLE_WARNING, "%s", TEXT_SAFE(message));
     ui->refresh = ui->refresh || saved;
     mem_free(ui->mute_group);
     ui->mute_group = NULL;

@@ -310,13 +310,11 @@ struct arguments {
 
 static void report_unknown_option(const char *word, struct err_text *text)
 {
-    char name[TEXT_MAX] = "";
     const char *nearest = NULL;
     int fewest = INT_MAX;
-    text_add(name, "%.*s", (int)strcspn(word, "="), word);
+    char *name = TEXT_FORMAT("%.*s", (int)strcspn(word, "="), word);
     const char *bare = name + strspn(name, "-");
-    char first_word[TEXT_MAX] = "";
-    text_add(first_word, "%.*s", (int)strcspn(bare, "-"), bare);
+    char *first_word = TEXT_FORMAT("%.*s", (int)strcspn(bare, "-"), bare);
     for (const struct option_row *row = rows; row->name != NULL; row++) {
         int count = command_typo_count(bare, row->name);
         /* The first word may be an option, as in --timeout-ms. */

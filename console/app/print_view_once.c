@@ -113,14 +113,13 @@ static bool describes_topic(const struct options *o)
 
 static void print_overrides(const struct model_settings *s, FILE *to)
 {
-    char safe[TEXT_MAX];
     int count = 0;
     fprintf(to, "config overrides:");
     for (int i = 0; s != NULL && i < s->count; i++) {
         if (s->settings[i].set) {
             const char *value = s->settings[i].value;
-            fprintf(to, "\n  %s=", text_sanitize(s->settings[i].name, safe));
-            fputs(value == NULL ? "(hidden)" : text_sanitize(value, safe), to);
+            fprintf(to, "\n  %s=", TEXT_SAFE(s->settings[i].name));
+            fputs(value == NULL ? "(hidden)" : TEXT_SAFE(value), to);
             count++;
         }
     }
@@ -310,14 +309,13 @@ static void format_poll_error(const struct once *o, const struct options *option
                               char why[ONCE_ERROR_BYTES])
 {
     char none[600];
-    char safe[TEXT_MAX];
     if (o->rejected) {
-        snprintf(why, ONCE_ERROR_BYTES, "%s", text_sanitize(o->session.poll_error, safe));
+        snprintf(why, ONCE_ERROR_BYTES, "%s", TEXT_SAFE(o->session.poll_error));
         return;
     }
     snprintf(none, sizeof none, "no response from any broker at %s", options->target.bootstrap);
     snprintf(why, ONCE_ERROR_BYTES, "gave up after %g s: %s", (double)options->timeout_ms / 1000.0,
-             text_sanitize(o->session.poll_error[0] == '\0' ? none : o->session.poll_error, safe));
+             TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error));
 }
 
 int poll_snapshot_once(const struct options *options, struct poll_scope *scope,

@@ -7,8 +7,7 @@
 
 static void show_error(struct ui *ui, const struct err_text *why)
 {
-    char safe[TEXT_MAX];
-    ui_set_message(ui, STYLE_WARNING, "%s", text_sanitize(why->text, safe));
+    ui_set_message(ui, STYLE_WARNING, "%s", TEXT_SAFE(why->text));
 }
 
 void prompt_options_run_action(struct ui *ui, const struct command_call *call)

@@ -121,7 +121,6 @@ static void print_csv(struct record_output *out, const struct message *m)
 
 static void print_row(struct record_output *out, const struct message *m)
 {
-    char time[TEXT_MAX];
     const char *key = m->is_marker ? "" : field_text(out, &m->key);
     int cells = strlen(key) > MAX_KEY_CELLS ? MAX_KEY_CELLS : text_cells(key);
     out->key_cells = out->count == 0 ? MIN_KEY_CELLS : out->key_cells;
@@ -131,7 +130,7 @@ static void print_row(struct record_output *out, const struct message *m)
                 "key");
     }
     fprintf(out->to, "%4d  %10" PRId64 "  %-19s  %s%*s  ", (int)m->partition, m->offset,
-            time_format_local(m->timestamp_ms < 0 ? MODEL_NONE : m->timestamp_ms, time), key,
+            time_format_local(m->timestamp_ms < 0 ? MODEL_NONE : m->timestamp_ms, TEXT_BUFFER), key,
             out->key_cells - cells, "");
     if (message_is_dirty(m)) {
         fprintf(out->to, "[%s] ", message_status_name(m));

@@ -97,10 +97,9 @@ static void update_scan(struct record_session *s)
 static void on_produced(void *ctx)
 {
     struct record_session *s = ctx;
-    char text[TEXT_MAX];
     bool produced = record_producer_result(s->producer)->produced > 0;
     ui_set_message(s->ui, produced ? STYLE_GOOD : STYLE_CRITICAL, "%s",
-                   record_producer_describe(s->producer, text));
+                   record_producer_describe(s->producer, TEXT_BUFFER));
     s->ui->bell = s->ui->bell || !produced;
     record_producer_free(s->producer);
     s->producer = NULL;
@@ -141,9 +140,8 @@ void record_session_stop(struct record_session *s)
     key_session_stop(s);
     schema_session_stop(s);
     if (s->producer != NULL) {
-        char text[TEXT_MAX];
         fprintf(stderr, "barnabas: closed while producing. %s\n",
-                record_producer_describe(s->producer, text));
+                record_producer_describe(s->producer, TEXT_BUFFER));
     }
     record_producer_free(s->producer);
     uv_close((uv_handle_t *)&s->redraw, NULL);

@@ -26,8 +26,7 @@ static void print_outcome(const struct action_run *run, FILE *to)
 int run_action_fail(const struct options *o, int status, const char *message)
 {
     static const struct action none = {.state = ACTION_CLOSED};
-    char safe[TEXT_MAX];
-    fprintf(stderr, "barnabas: %s\n", text_sanitize(message, safe));
+    fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(message));
     if (o->format == FORMAT_JSON) {
         json_print_action(&none, status, message, stdout);
     }
@@ -38,7 +37,6 @@ static int report(const struct action_run *run, int status)
 {
     const struct options *o = run->options;
     const struct action *a = &run->action;
-    char safe[TEXT_MAX];
     if (a->state == ACTION_CLOSED) {
         return run_action_fail(o, status, run->message);
     }
@@ -51,7 +49,7 @@ static int report(const struct action_run *run, int status)
         }
     } else if (run->refused) {
         print_plan(a, stdout);
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(run->message, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(run->message));
     } else {
         if (!run->plan_printed || a->replanned) {
             print_plan(a, stdout);

@@ -76,19 +76,18 @@ static void print_text(const json_t *subscriptions)
 {
     static const char *const SETTINGS[][2] = {
         {"metrics", "(none)"}, {"interval.ms", ""}, {"match", "(all clients)"}};
-    char safe[TEXT_MAX];
     if (json_array_size(subscriptions) == 0) {
         puts("There are no subscriptions. Create one with `barnabas subscription alter-config`.");
     }
     for (size_t i = 0; i < json_array_size(subscriptions); i++) {
         const json_t *one = json_array_get(subscriptions, i);
         const char *name = json_string_value(json_object_get(one, "name"));
-        puts(text_sanitize(name != NULL ? name : "", safe));
+        puts(TEXT_SAFE(name != NULL ? name : ""));
         for (size_t k = 0; k < sizeof SETTINGS / sizeof *SETTINGS; k++) {
             const char *value = json_string_value(
                 json_object_get(json_object_get(one, "settings"), SETTINGS[k][0]));
             printf("  %-12s %s\n", SETTINGS[k][0],
-                   value == NULL || value[0] == '\0' ? SETTINGS[k][1] : text_sanitize(value, safe));
+                   value == NULL || value[0] == '\0' ? SETTINGS[k][1] : TEXT_SAFE(value));
         }
     }
 }
@@ -112,9 +111,8 @@ int subscription_list_run(const struct options *o)
             client_request_of(WIRE_DESCRIBE_CONFIGS, &l.describe, o->timeout_ms, on_configs, &l));
     }
     session_close(&session);
-    char safe[TEXT_MAX];
     if (l.status != 0) {
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(l.error.text, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(l.error.text));
     } else if (o->format == FORMAT_JSON) {
         json_text_print(l.subscriptions, stdout);
     } else {

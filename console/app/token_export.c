@@ -63,8 +63,7 @@ int token_export_run(const struct options *o)
     }
     session_close(&session);
     if (lookup.password.size == 0) {
-        char safe[TEXT_MAX];
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(lookup.why.text, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(lookup.why.text));
         return 3;
     }
     print_login(o, lookup.id, (const char *)lookup.password.data);

@@ -178,7 +178,6 @@ static void produce_all(struct produce *p)
 
 static int report(const struct produce *p)
 {
-    char text[TEXT_MAX];
     const struct produce_result *r = record_producer_result(p->producer);
     const char *error = r->error.text[0] != '\0' ? r->error.text : p->input_error.text;
     if (p->options->format == FORMAT_JSON) {
@@ -192,7 +191,7 @@ static int report(const struct produce *p)
         json_decref(object);
         putchar('\n');
     } else if (has_failed(p)) {
-        fprintf(stderr, "barnabas: %s%s%s\n", record_producer_describe(p->producer, text),
+        fprintf(stderr, "barnabas: %s%s%s\n", record_producer_describe(p->producer, TEXT_BUFFER),
                 p->input_error.text[0] != '\0' ? "; " : "", p->input_error.text);
         if (r->produced > 0) {
             fprintf(stderr,
@@ -204,7 +203,7 @@ static int report(const struct produce *p)
         printf("Dry run: %" PRId64 " record%s would be produced to %s\n", p->completed,
                p->completed == 1 ? "" : "s", p->destination.topic);
     } else {
-        puts(record_producer_describe(p->producer, text));
+        puts(record_producer_describe(p->producer, TEXT_BUFFER));
     }
     return r->unknown > 0 || r->timed_out ? RUN_ACTION_UNKNOWN
            : has_failed(p)                ? RUN_ACTION_FAILED

@@ -146,8 +146,7 @@ int topic_schema_run(const struct options *o)
         }
     }
     if (error.text[0] != '\0') {
-        char safe[TEXT_MAX];
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(error.text, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(error.text));
     }
     mem_free(s.newest);
     query_free(&query);

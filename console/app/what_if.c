@@ -15,10 +15,10 @@ enum { MAX_ROWS = 20 }; /* In each list of the table format. */
 static const char *move_command(const struct outage_partition_risk *risk, const char *options,
                                 struct arena *arena)
 {
-    char name[TEXT_MAX] = "";
     char replicas[TEXT_MAX] = "";
     struct bytes words = {0};
-    text_add(name, "%s-%d", risk->partition->topic->name, (int)risk->partition->partition);
+    char *name =
+        TEXT_FORMAT("%s-%d", risk->partition->topic->name, (int)risk->partition->partition);
     outage_ids_text(risk->replicas, risk->replica_count, replicas);
     kafka_command_option(&words, "", name);
     kafka_command_option(&words, "", replicas);
@@ -51,19 +51,18 @@ static void print_omitted(int count, const char *option)
 
 static void print_partitions(const struct outage_report *r)
 {
-    char name[TEXT_MAX];
     int count = MIN(r->partition_count, MAX_ROWS);
     int cells = 0;
     for (int i = 0; i < count; i++) {
         cells = MAX(cells, text_cells(r->partitions[i].partition->topic->name) + 6);
     }
     cells = MAX(cells, 9);
-    printf("\n%s  %-16s  %-8s  %s\n", text_fit("partition", cells, TEXT_LEFT, name), "effect",
-           "ISR left", "remedy");
+    printf("\n%s  %-16s  %-8s  %s\n", text_fit("partition", cells, TEXT_LEFT, TEXT_BUFFER),
+           "effect", "ISR left", "remedy");
     FOR_EACH(risk, r->partitions, count) {
-        char text[TEXT_MAX] = "";
-        text_add(text, "%s-%d", risk->partition->topic->name, (int)risk->partition->partition);
-        printf("%s  %-16s  %8d  %s\n", text_fit(text, cells, TEXT_LEFT, name),
+        char *text =
+            TEXT_FORMAT("%s-%d", risk->partition->topic->name, (int)risk->partition->partition);
+        printf("%s  %-16s  %8d  %s\n", text_fit(text, cells, TEXT_LEFT, TEXT_BUFFER),
                outage_effect_name(risk->predicted.effect), risk->predicted.in_sync_left,
                risk->replica_count > 0 ? "reassign it"
                : risk->advice != NULL  ? risk->advice
@@ -75,25 +74,23 @@ static void print_partitions(const struct outage_report *r)
 static void print_clients(const char *noun, const struct outage_client_risk *risks, int count,
                           void (*describe)(const struct outage_client_risk *, char out[TEXT_MAX]))
 {
-    char safe[TEXT_MAX];
     for (int i = 0; i < MIN(count, MAX_ROWS); i++) {
         char text[TEXT_MAX] = "";
         describe(&risks[i], text);
-        printf("%s%s %s: %s\n", i == 0 ? "\n" : "", noun, text_sanitize(risks[i].name, safe), text);
+        printf("%s%s %s: %s\n", i == 0 ? "\n" : "", noun, TEXT_SAFE(risks[i].name), text);
     }
     print_omitted(count, "--format json");
 }
 
 static void print_summary(const struct outage_report *r, const char *prefix)
 {
-    char safe[TEXT_MAX];
     char line[TEXT_MAX] = "";
     for (int i = 0; outage_report_line(r, i, line); i++) {
-        printf("%s%s\n", prefix, text_sanitize(line, safe));
+        printf("%s%s\n", prefix, TEXT_SAFE(line));
         line[0] = '\0';
     }
     for (int i = 0; i < r->note_count; i++) {
-        printf("%s%s\n", prefix, text_sanitize(r->notes[i], safe));
+        printf("%s%s\n", prefix, TEXT_SAFE(r->notes[i]));
     }
 }
 
@@ -212,8 +209,7 @@ json_t *what_if_json(const struct model *m, const struct view_target *target)
 
 static int fail(const char *message)
 {
-    char safe[TEXT_MAX];
-    fprintf(stderr, "barnabas: %s\n", text_sanitize(message, safe));
+    fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(message));
     return CHECK_UNKNOWN;
 }
 

@@ -215,12 +215,11 @@ static void add_disk_state(const struct model *m, const struct model_broker *b, 
     const struct model_dir *low = find_dir(b, MODEL_REASON_DIR_FULL);
     const char *full = broker_full_dir(b);
     int64_t read_ms = MAX(b->dirs_read_ms, broker_status_of(b)->read_ms);
-    char age[TEXT_MAX];
     if (fault == DOWN_AND_FULL) {
-        c->what[0] = '\0';
-        text_add(c->what, "broker %d is %s; its disk ", (int)b->id, b->fenced ? "fenced" : "down");
+        text_format(c->what, "broker %d is %s; its disk ", (int)b->id,
+                    b->fenced ? "fenced" : "down");
         if (model_age_ms(m, read_ms) > CURRENT_DISK_MS) {
-            text_add(c->what, "was full %s ago", text_age(model_age_ms(m, read_ms), age));
+            text_add(c->what, "was full %s ago", TEXT_AGE(model_age_ms(m, read_ms)));
         } else {
             text_add(c->what, "is full");
         }
@@ -450,7 +449,5 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
 
 char *model_cause_text(const struct model_cause *c, char out[TEXT_MAX])
 {
-    out[0] = '\0';
-    text_add(out, "%s%s%s", c->what, c->symptoms[0] == '\0' ? "" : ": ", c->symptoms);
-    return out;
+    return text_format(out, "%s%s%s", c->what, c->symptoms[0] == '\0' ? "" : ": ", c->symptoms);
 }

@@ -292,23 +292,21 @@ bool client_is_flooding(const struct model *m, const struct model_client *client
 
 void client_flood_name(const struct client_flood *flood, char out[TEXT_MAX])
 {
-    char label[TEXT_MAX];
     if (flood->client_id == NULL) {
         text_add(out, "user %.100s at %.64s", flood->user, flood->host);
     } else {
-        text_add(out, "client %.100s (%.100s at %.64s)", client_label(flood->client_id, label),
-                 flood->user, flood->host);
+        text_add(out, "client %.100s (%.100s at %.64s)",
+                 client_label(flood->client_id, TEXT_BUFFER), flood->user, flood->host);
     }
 }
 
 /* Appends "4200 requests/s, 93% of the broker's". */
 static void client_flood_amount(const struct client_flood *flood, char out[TEXT_MAX])
 {
-    char amount[TEXT_MAX];
     if (flood->measure == CLIENT_REQUESTS) {
-        text_add(out, "%s requests/s", text_group_digits(text_rate(flood->rate_milli, amount)));
+        text_add(out, "%s requests/s", text_group_digits(TEXT_RATE(flood->rate_milli)));
     } else {
-        text_add(out, "%s/s %s", text_size(flood->rate_milli / 1000, amount),
+        text_add(out, "%s/s %s", TEXT_SIZE(flood->rate_milli / 1000),
                  flood->measure == CLIENT_BYTES_IN ? "in" : "out");
     }
     text_add(out, ", %d%% of the broker's total", flood->percent);

@@ -96,9 +96,7 @@ bool command_word_is_option(const char *word)
 
 char *command_usage(const struct command *c, char out[TEXT_MAX])
 {
-    out[0] = '\0';
-    text_add(out, "%s%s%s", c->name, c->synopsis[0] == '\0' ? "" : " ", c->synopsis);
-    return out;
+    return text_format(out, "%s%s%s", c->name, c->synopsis[0] == '\0' ? "" : " ", c->synopsis);
 }
 
 void command_append_aliases(const struct grammar *g, const struct command *c, char out[TEXT_MAX])
@@ -114,7 +112,6 @@ void command_append_aliases(const struct grammar *g, const struct command *c, ch
 
 bool command_check_count(const struct command *c, int count, struct err_text *text)
 {
-    char usage[TEXT_MAX];
     int min = 0;
     int max = 0;
     int depth = 0;
@@ -125,7 +122,7 @@ bool command_check_count(const struct command *c, int count, struct err_text *te
             max++;
         }
     }
-    err_set(text, "usage: %s", command_usage(c, usage));
+    err_set(text, "usage: %s", command_usage(c, TEXT_BUFFER));
     return count >= min && (count <= max || strstr(c->synopsis, "...") != NULL);
 }
 
@@ -157,8 +154,7 @@ int command_typo_count(const char *typed, const char *name)
 static int count_mistakes(const char *const typed[2], const char *name)
 {
     enum { MISSING_WORD = 3 };
-    char first[TEXT_MAX] = "";
-    text_add(first, "%.*s", (int)strcspn(name, " "), name);
+    char *first = TEXT_FORMAT("%.*s", (int)strcspn(name, " "), name);
     const char *second = name + strlen(first);
     if (*second++ == '\0') {
         int count = command_typo_count(typed[0], first);
@@ -229,8 +225,7 @@ static const char *find_nearest(const struct grammar *g, enum command_where wher
         }
     }
     if (best.name == NULL && noun == NULL) {
-        char keywords[TEXT_MAX] = "";
-        text_add(keywords, "%s %s", typed[0], typed[1]);
+        char *keywords = TEXT_FORMAT("%s %s", typed[0], typed[1]);
         best.name = command_find_by_keywords(g, where, keywords);
     }
     if (best.name != NULL || noun != NULL) {
@@ -255,7 +250,6 @@ bool command_explain_unknown(const struct grammar *g, enum command_where where,
     const char *noun = command_noun_named(g, words[0]) == NULL ? NULL : words[0];
     const char *nearest = find_nearest(g, where, typed, noun);
     char message[TEXT_MAX] = "";
-    char safe[TEXT_MAX];
     if (noun != NULL && count == 1) {
         text_add(message, "%s needs a verb", noun);
     } else {
@@ -275,6 +269,6 @@ bool command_explain_unknown(const struct grammar *g, enum command_where where,
             }
         }
     }
-    err_set(text, "%s", text_sanitize(message, safe));
+    err_set(text, "%s", TEXT_SAFE(message));
     return nearest != NULL;
 }

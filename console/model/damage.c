@@ -117,9 +117,8 @@ static bool is_same_damage(const struct damaged_range *a, const struct damaged_r
 
 static void describe_remote_range(const struct damaged_range *range, struct model_cause *c)
 {
-    char text[TEXT_MAX];
     text_add(c->what, "%s-%d is damaged at %s in remote storage", range->topic,
-             (int)range->partition, damage_offsets_text(range, text));
+             (int)range->partition, damage_offsets_text(range, TEXT_BUFFER));
     if (range->state == DAMAGE_REPAIRING) {
         text_add(c->symptoms, "broker %d keeps these records until they are copied again",
                  (int)range->broker);
@@ -139,7 +138,6 @@ static int describe_range(const struct model *m, const struct damaged_range *ran
                           struct model_cause *c)
 {
     char brokers[TEXT_MAX] = "";
-    char text[TEXT_MAX];
     int count = 0;
     struct damage_cursor at = {0};
     for (const struct damaged_range *r; (r = damage_next(m, &at)) != NULL;) {
@@ -152,7 +150,7 @@ static int describe_range(const struct model *m, const struct damaged_range *ran
         return count;
     }
     text_add(c->what, "%s-%d is damaged at %s on broker%s %s", range->topic, (int)range->partition,
-             damage_offsets_text(range, text), count == 1 ? "" : "s", brokers);
+             damage_offsets_text(range, TEXT_BUFFER), count == 1 ? "" : "s", brokers);
     if (range->state == DAMAGE_REPAIRING) {
         text_add(c->symptoms, "being repaired from another replica");
         text_add(c->remedy, "check the disk for errors");
@@ -170,8 +168,7 @@ static int describe_range(const struct model *m, const struct damaged_range *ran
         text_add(c->remedy,
                  "restore the segment from a backup, or give up these records with: barnabas "
                  "partition skip-damage %s %d %lld",
-                 text_sanitize(range->topic, text), (int)range->partition,
-                 (long long)range->first_offset);
+                 TEXT_SAFE(range->topic), (int)range->partition, (long long)range->first_offset);
     }
     return count;
 }
@@ -225,14 +222,13 @@ void damage_describe_conflicts(const struct model *m, struct model_cause *cause)
             if (c->count == 0) {
                 continue;
             }
-            char text[TEXT_MAX];
             struct damaged_range range = {.first_offset = c->first_offset,
                                           .next_offset = c->next_offset};
             long long others = damage_count_conflicts(m) - 1;
             text_add(cause->what, "the leader of %s-%d lacks committed records", c->topic,
                      (int)c->partition);
             text_add(cause->symptoms, "broker %d keeps %s and does not replicate",
-                     (int)m->brokers[i].id, damage_offsets_text(&range, text));
+                     (int)m->brokers[i].id, damage_offsets_text(&range, TEXT_BUFFER));
             if (others > 0) {
                 text_add(cause->symptoms, "; %s more such replica%s", TEXT_COUNT(others),
                          others == 1 ? "" : "s");

@@ -47,8 +47,7 @@ const char *model_offset_status(const struct model_offset *o, char out[TEXT_MAX]
     if (o->progress == MODEL_PROGRESS_UNKNOWN) {
         return NULL;
     }
-    out[0] = '\0';
-    text_add(out, "%s", statuses[o->progress].name);
+    text_format(out, "%s", statuses[o->progress].name);
     if (o->progress == MODEL_BLOCKED) {
         text_add(out, " by txn");
         add_transaction(o, out);
@@ -76,7 +75,6 @@ const char *model_group_status(const struct model *m, const struct model_group *
     const struct model_offset *worst = model_worst_offset(g, &count);
     struct model_offset shown = worst != NULL ? *worst : model_offset_of("", 0);
     shown.progress = model_current_progress(m, g);
-    char age[TEXT_MAX];
     out[0] = '\0';
     if (g->in_outage && shown.progress <= MODEL_STALLED) {
         text_add(out, "blocked by outage");
@@ -84,13 +82,11 @@ const char *model_group_status(const struct model *m, const struct model_group *
         text_add(out, "%s", group_obstacle_name(g->obstacle));
     } else if (model_offset_status(&shown, out) == NULL && g->waiting_ms >= GROUP_MIN_OBSERVED_MS &&
                !model_sample_is_stale(m, g->offsets_read_ms)) {
-        text_add(out, "no commit for %s", text_age(g->waiting_ms, age));
+        text_add(out, "no commit for %s", TEXT_AGE(g->waiting_ms));
     }
     if (g->muted) {
-        char status[TEXT_MAX] = "";
-        text_add(status, "%s", out);
-        out[0] = '\0';
-        text_add(out, "muted%s%s", status[0] == '\0' ? "" : ": ", status);
+        char *status = TEXT_FORMAT("%s", out);
+        text_format(out, "muted%s%s", status[0] == '\0' ? "" : ": ", status);
     }
     return out[0] == '\0' ? NULL : out;
 }
@@ -111,13 +107,12 @@ static const struct model_offset *oldest_backlog(const struct model_group *g)
 static void describe_suspicion(const struct model_group *g, const struct model_offset *o,
                                struct model_cause *out)
 {
-    char text[TEXT_MAX];
     *out = (struct model_cause){
         .reason = MODEL_REASON_GROUP_BEHIND, .severity = MODEL_HEALTH_OK, .group = g->group};
     text_add(out->what, "group %s may be stalled", g->group);
-    text_add(out->symptoms, "no commit for %s", text_age(g->waiting_ms, text));
+    text_add(out->symptoms, "no commit for %s", TEXT_AGE(g->waiting_ms));
     text_add(out->symptoms, ", and the next record of %s-%d is %s old", o->topic, (int)o->partition,
-             text_age(o->lag_ms, text));
+             TEXT_AGE(o->lag_ms));
     text_add(out->remedy, "to observe it for longer, run: barnabas group check GROUP");
 }
 
@@ -181,7 +176,6 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
 
 int model_group_causes(const struct model *m, const struct model_reason *r, struct model_cause *out)
 {
-    char age[TEXT_MAX];
     int count = 0;
     for (int i = 0; i < m->group_count && count < MODEL_MAX_GROUP_CAUSES; i++) {
         const struct model_group *g = &m->groups[i];
@@ -189,8 +183,7 @@ int model_group_causes(const struct model *m, const struct model_reason *r, stru
         if (model_reason_of_group(r->id, g) && model_group_cause(g, c)) {
             c->since_ms = r->count == 1 ? r->since_ms : 0;
             if (model_sample_is_stale(m, g->offsets_read_ms)) {
-                text_add(c->symptoms, " (%s ago)",
-                         text_age(model_age_ms(m, g->offsets_read_ms), age));
+                text_add(c->symptoms, " (%s ago)", TEXT_AGE(model_age_ms(m, g->offsets_read_ms)));
             }
             count++;
         }

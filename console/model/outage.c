@@ -174,7 +174,6 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
     struct outage_verdict v = {.safety = OUTAGE_UNSAFE,
                                .read_ms = model_freshness_of(m, OUTAGE_PARTS).read_ms};
     const char *doubt = outage_find_doubt(o, impact);
-    char age[TEXT_MAX];
     if (model_quorum_is_lost(m)) {
         explain(&v, "no: no controller", "there is no controller to elect new leaders");
         return v;
@@ -198,7 +197,7 @@ struct outage_verdict outage_judge(const struct outage *o, const struct model_im
     if (model_is_stale(m, v.read_ms)) {
         size_t at = strlen(v.brief);
         snprintf(v.brief + at, sizeof v.brief - at, " (%.8s ago)",
-                 text_age(model_age_ms(m, v.read_ms), age));
+                 TEXT_AGE(model_age_ms(m, v.read_ms)));
     }
     return v;
 }

@@ -35,7 +35,6 @@ static enum err select_rack(const struct model *m, const char *rack, int32_t *id
                             struct err_text *text)
 {
     char racks[TEXT_MAX] = "";
-    char safe[TEXT_MAX];
     for (int i = 0; i < m->broker_count; i++) {
         const char *own = m->brokers[i].rack;
         bool is_new = own != NULL;
@@ -46,10 +45,10 @@ static enum err select_rack(const struct model *m, const char *rack, int32_t *id
             is_new = m->brokers[j].rack == NULL || strcmp(m->brokers[j].rack, own) != 0;
         }
         if (is_new) {
-            text_add(racks, "%s%s", racks[0] == '\0' ? "" : ", ", text_sanitize(own, safe));
+            text_add(racks, "%s%s", racks[0] == '\0' ? "" : ", ", TEXT_SAFE(own));
         }
     }
-    err_set(text, "no broker is in rack %.100s; %s%.300s", text_sanitize(rack, safe),
+    err_set(text, "no broker is in rack %.100s; %s%.300s", TEXT_SAFE(rack),
             racks[0] == '\0' ? "no broker sets broker.rack" : "the racks are ", racks);
     return *count > 0 ? ERR_NONE : ERR_NOT_FOUND;
 }
@@ -57,13 +56,12 @@ static enum err select_rack(const struct model *m, const char *rack, int32_t *id
 static enum err select_ids(const struct model *m, const char *list, int32_t *ids, int *count,
                            struct err_text *text)
 {
-    char safe[TEXT_MAX];
     char *end = NULL;
     for (const char *at = list; end == NULL || *end != '\0'; at = end + 1) {
         long long id = strtoll(at, &end, 10);
         if (*at < '0' || *at > '9' || id > INT32_MAX || (*end != ',' && *end != '\0')) {
             err_set(text, "--broker %.100s: expected node ids separated by commas, such as 1,4",
-                    text_sanitize(list, safe));
+                    TEXT_SAFE(list));
             return ERR_INVALID;
         }
         if (model_find_broker(m, (int32_t)id) == NULL && model_find_voter(m, (int32_t)id) == NULL) {

@@ -148,7 +148,6 @@ const struct model_certificate *security_first_expiry(const struct model *m)
 void security_describe_expiry(const struct model *m, const struct model_certificate *c,
                               char out[TEXT_MAX])
 {
-    char age[TEXT_MAX];
     int64_t left_ms = c->expires_ms - model_now_ms(m);
     text_add(out, "%s certificate of ", c->is_issuer ? "a CA" : "the");
     if (c->broker == MODEL_NO_BROKER) {
@@ -156,6 +155,5 @@ void security_describe_expiry(const struct model *m, const struct model_certific
     } else {
         text_add(out, "broker %d", (int)c->broker);
     }
-    text_add(out, left_ms > 0 ? " expires in %s" : " expired %s ago",
-             text_age(llabs(left_ms), age));
+    text_add(out, left_ms > 0 ? " expires in %s" : " expired %s ago", TEXT_AGE(llabs(left_ms)));
 }

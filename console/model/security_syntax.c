@@ -59,7 +59,6 @@ const char *quota_value(struct arena *arena, double limit)
 
 void quota_format(const char *key, const char *value, char out[TEXT_MAX])
 {
-    char size[TEXT_MAX];
     char *end = NULL;
     const struct quota_info *info = quota_info_of(key);
     long long bytes = strtoll(value, &end, 10);
@@ -68,7 +67,7 @@ void quota_format(const char *key, const char *value, char out[TEXT_MAX])
     } else if (bytes % 100000 == 0) {
         text_add(out, "%g MB/s", (double)bytes / 1e6);
     } else {
-        text_add(out, "%s/s", text_size(bytes, size));
+        text_add(out, "%s/s", TEXT_SIZE(bytes));
     }
 }
 

@@ -144,8 +144,7 @@ static void add_failure(struct model_cause *cause, const struct tiering_failure 
     cause->since_ms = failure->since_ms;
     text_add(cause->symptoms, "%.*s", remedy != NULL ? (int)(remedy - message) : TEXT_MAX, message);
     if (remedy != NULL) {
-        cause->remedy[0] = '\0';
-        text_add(cause->remedy, "%s", remedy + 2);
+        text_format(cause->remedy, "%s", remedy + 2);
     }
 }
 

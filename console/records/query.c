@@ -289,9 +289,8 @@ bool query_matches(const struct query *q, const struct message *m)
 
 static void describe_position(struct position position, char out[TEXT_MAX])
 {
-    char time[TEXT_MAX];
     if (position.kind == POSITION_TIME) {
-        text_add(out, "%s", time_format_local(position.value, time));
+        text_add(out, "%s", time_format_local(position.value, TEXT_BUFFER));
     } else if (position.kind == POSITION_OFFSET) {
         text_add(out, "offset %" PRId64, position.value);
     } else if (position.value > 0) {

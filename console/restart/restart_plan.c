@@ -86,12 +86,10 @@ static void sort_nodes(struct restart_plan *plan, int32_t active_controller)
 enum err restart_plan_select(struct restart_plan *plan, const struct model *m, const char *rack,
                              const char *ids, struct err_text *text)
 {
-    char safe[TEXT_MAX];
     struct outage selected;
     const char *unread = model_freshness_of(m, 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM).why;
     if (unread != NULL) {
-        err_set(text, "cannot list the brokers and controllers: %.300s",
-                text_sanitize(unread, safe));
+        err_set(text, "cannot list the brokers and controllers: %.300s", TEXT_SAFE(unread));
         return ERR_UNREACHABLE;
     }
     enum err e = outage_select(m, rack, ids, &plan->arena, &selected, text);

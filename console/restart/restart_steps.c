@@ -60,15 +60,13 @@ void restart_report(const struct restart_run *run, const struct restart_node *no
                     const char *format, ...)
 {
     char text[TEXT_MAX];
-    char safe[TEXT_MAX];
     va_list args;
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     fprintf(stderr, "[%d/%d] %s %d: %s\n",
             restart_plan_count_done(&run->plan) + (node->step != RESTART_DONE),
-            run->plan.node_count, restart_node_role(node), (int)node->id,
-            text_sanitize(text, safe));
+            run->plan.node_count, restart_node_role(node), (int)node->id, TEXT_SAFE(text));
 }
 
 bool restart_record(struct restart_run *run, struct restart_node *node, enum restart_step step)
@@ -109,11 +107,10 @@ static bool observe(struct wait *w)
 /* Reports why the wait goes on. Returns false if it has timed out. */
 static bool keep_waiting(struct wait *w, const char *goal, const char *why)
 {
-    char age[TEXT_MAX];
     int64_t quiet_ms = now_ms() - w->reported_ms;
     if (now_ms() - w->since_ms > w->run->plan.timeout_ms) {
         text_add(w->run->error, "gave up waiting %s after %s (--node-timeout): %s", goal,
-                 text_age(w->run->plan.timeout_ms, age), why);
+                 TEXT_AGE(w->run->plan.timeout_ms), why);
         return false;
     }
     if (quiet_ms >= (strcmp(why, w->reported) == 0 ? REPORT_REPEAT_MS : REPORT_DELAY_MS)) {
@@ -219,11 +216,11 @@ static const char *copy_version(const struct wait *w)
 static bool accept_new_process(struct wait *w)
 {
     struct restart_node *node = w->node;
-    char text[TEXT_MAX] = "";
     node->new_version = copy_version(w);
     node->is_unverified = node->is_unverified && !node->has_stopped;
-    text_add(text, node->is_unverified ? "the command succeeded, but the restart cannot be verified"
-                                       : "restarted");
+    char *text = TEXT_FORMAT(node->is_unverified
+                                 ? "the command succeeded, but the restart cannot be verified"
+                                 : "restarted");
     if (node->new_version != NULL) {
         text_add(text, "; version %s", node->new_version);
     }
@@ -295,10 +292,9 @@ static int await_command_lock(struct wait *w)
 
 static bool await_command(struct wait *w, pid_t pid)
 {
-    char why[TEXT_MAX] = "";
     int status = 0;
     pid_t ended;
-    text_add(why, "it is still running, as process %d", (int)pid);
+    char *why = TEXT_FORMAT("it is still running, as process %d", (int)pid);
     w->is_command_unfinished = true;
     w->since_ms = now_ms();
     do {

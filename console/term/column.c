@@ -16,8 +16,7 @@ struct column column_bind(struct column column)
     if (dot == NULL) {
         column.field = field_find(column.of, column.key);
     } else {
-        char outer_key[TEXT_MAX] = "";
-        text_add(outer_key, "%.*s", (int)(dot - column.key), column.key);
+        char *outer_key = TEXT_FORMAT("%.*s", (int)(dot - column.key), column.key);
         column.outer = field_find(column.of, outer_key);
         column.field =
             field_find(column.outer->of, column.outer->unit == UNIT_SECTION ? column.key : dot + 1);

@@ -39,9 +39,8 @@ static size_t common_bytes(const char *a, const char *b)
 
 void name_set_add(struct name_set *set, const char *name)
 {
-    char safe[TEXT_MAX];
     if (name[0] != '\0' && (set->count == 0 || strcmp(set->names[set->count - 1], name) != 0)) {
-        *MEM_PUSH(set->names, set->count, set->capacity) = mem_strdup(text_sanitize(name, safe));
+        *MEM_PUSH(set->names, set->count, set->capacity) = mem_strdup(TEXT_SAFE(name));
     }
 }
 
@@ -167,11 +166,10 @@ static size_t count_candidates(const struct name_set *set, const struct words *w
 static void drop_words(const struct name_set *set, struct words *w, size_t from, size_t to,
                        int cells)
 {
-    char text[TEXT_MAX];
     size_t candidates = count_candidates(set, w);
     for (int i = 0; i + 1 < w->count && w->starts[i + 1] <= to; i++) {
         if (w->starts[i] >= from && !w->dropped[i] &&
-            text_cells(join_words(w, w->count, text)) > cells) {
+            text_cells(join_words(w, w->count, TEXT_BUFFER)) > cells) {
             w->dropped[i] = true;
             w->dropped[i] = count_candidates(set, w) <= candidates;
         }
@@ -201,9 +199,8 @@ static void drop_common_prefix(const struct name_set *set, const char *name, str
 int name_set_compact_cells(const struct name_set *set, const char *name)
 {
     struct words w;
-    char text[TEXT_MAX];
     drop_common_prefix(set, name, &w);
-    return text_cells(join_words(&w, w.count, text));
+    return text_cells(join_words(&w, w.count, TEXT_BUFFER));
 }
 
 /* Finds the longest prefix and the longest suffix that `name` shares with a different name. */

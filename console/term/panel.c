@@ -32,10 +32,9 @@ static void draw_box(struct screen *s, struct area area)
 static void draw_label(struct screen *s, int row, int column, int cells, enum style style,
                        const char *text)
 {
-    char fitted[TEXT_MAX];
     if (cells > 0) {
         screen_put(s, row, column - 1, STYLE_NORMAL, " ");
-        screen_put(s, row, column, style, text_fit(text, cells, TEXT_NAME, fitted));
+        screen_put(s, row, column, style, text_fit(text, cells, TEXT_NAME, TEXT_BUFFER));
         screen_put(s, row, column + cells, STYLE_NORMAL, " ");
     }
 }
@@ -190,7 +189,6 @@ static void draw_time_axis(struct screen *s, struct area axis, const struct grap
 void panel_draw_graph(struct screen *s, struct area area, const struct graph *graph)
 {
     char text[TEXT_MAX];
-    char fitted[TEXT_MAX];
     int label_cells = graph->unit == 1024 ? 9 : 6;
     int cells = area.columns - label_cells - 2;
     int rows = area.rows - 1;
@@ -208,7 +206,7 @@ void panel_draw_graph(struct screen *s, struct area area, const struct graph *gr
         if (labelled) {
             text_group_digits(graph->format(i == 0 ? scale : 0, text));
             screen_put(s, area.row + i, area.column, STYLE_DIM,
-                       text_fit(text, label_cells, TEXT_RIGHT, fitted));
+                       text_fit(text, label_cells, TEXT_RIGHT, TEXT_BUFFER));
         }
         put_line(s, area.row + i, area.column + label_cells + 1, labelled ? "\u2524" : "\u2502",
                  "|");

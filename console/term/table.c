@@ -591,10 +591,8 @@ void cell_group_digits(struct cell *c)
 
 void cell_estimate(struct cell *c, int64_t time_ms)
 {
-    char age[TEXT_MAX];
     cell_number(c, time_ms);
     if (model_known(time_ms)) {
-        c->text[0] = '\0';
-        text_add(c->text, "%s%s", time_ms == 0 ? "" : "~", text_age(time_ms, age));
+        text_format(c->text, "%s%s", time_ms == 0 ? "" : "~", TEXT_AGE(time_ms));
     }
 }

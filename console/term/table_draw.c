@@ -47,8 +47,7 @@ static void collect_names(struct frame *f, int c)
 /* Returns the text of a cell as it is drawn, cut to its brief form if it exceeds `cells`. */
 static const char *drawn_text(struct cell *cell, int cells)
 {
-    char text[TEXT_MAX] = "";
-    text_add(text, "%s", cell->text);
+    char *text = TEXT_FORMAT("%s", cell->text);
     cell_group_digits(cell);
     if (cell->brief_bytes > 0 && text_cells(cell->text) > cells) {
         snprintf(cell->text, sizeof cell->text, "%.*s", (int)cell->brief_bytes, text);
@@ -155,7 +154,6 @@ static void draw_row(const struct frame *f, int y, size_t index)
     }
     for (int c = 0; c < t->column_count; c++) {
         struct cell cell;
-        char fitted[TEXT_MAX];
         if (t->widths[c] == 0) {
             continue;
         }
@@ -164,7 +162,7 @@ static void draw_row(const struct frame *f, int y, size_t index)
         bool blank = cell.text[0] == '\0' && cell.meter_total == 0;
         enum style style = blank ? STYLE_NORMAL : t->stale && healthy ? STYLE_DIM : cell.style;
         screen_put(f->screen, y, x, selected ? style_selected(style) : style,
-                   fit_cell(f, c, &cell, fitted));
+                   fit_cell(f, c, &cell, TEXT_BUFFER));
         x += t->widths[c] + t->gap_cells;
     }
 }

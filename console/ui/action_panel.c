@@ -99,7 +99,6 @@ static void add_preview(struct lines *l, const struct action *a)
 
 static void add_copy_progress(struct lines *l, const struct action *a)
 {
-    char size[TEXT_MAX];
     const struct action_throttle *throttle = &a->throttle;
     struct action_progress t = action_progress(a);
     copy_progress_bytes(a, add_line(l, "copied", STYLE_NORMAL));
@@ -107,7 +106,7 @@ static void add_copy_progress(struct lines *l, const struct action *a)
              t.done + t.failed + t.left, a->copy.moving);
     char *rate = add_line(l, "throttle", STYLE_NORMAL);
     if (throttle->rate > 0) {
-        text_add(rate, "%s/s per broker", text_size(throttle->rate, size));
+        text_add(rate, "%s/s per broker", TEXT_SIZE(throttle->rate));
     } else {
         text_add(rate, "%s", throttle->rate == MODEL_NONE ? "none" : "unknown");
     }
@@ -134,9 +133,8 @@ static void add_progress(struct lines *l, const struct action *a)
     bool many = a->batch.from > 0 || !batch_is_last_request(a);
     if (a->plan.needs_verification || many) {
         enum { METER_CELLS = 24 };
-        char meter[TEXT_MAX];
         text_add(add_line(l, "done", STYLE_NORMAL), "%d of %d  %s", t.done,
-                 t.done + t.failed + t.left, copy_progress_meter(a, METER_CELLS, meter));
+                 t.done + t.failed + t.left, copy_progress_meter(a, METER_CELLS, TEXT_BUFFER));
     }
     text_add(add_line(l, "", STYLE_WARNING), "%s",
              a->state == ACTION_VERIFYING
@@ -172,7 +170,6 @@ static void add_journal_commands(struct lines *l, const struct action *a)
 static void add_typing(struct lines *l, const struct action *a)
 {
     const struct action_panel *p = l->panel;
-    char safe[TEXT_MAX];
     const char *name = action_required_name(a);
     if (a->plan.confirm_name[0] != '\0') {
         text_add(add_line(l, "", STYLE_CRITICAL), "This cannot be undone.");
@@ -181,8 +178,8 @@ static void add_typing(struct lines *l, const struct action *a)
         text_add(add_line(l, "", STYLE_WARNING), "The name does not match. Nothing was sent.");
     }
     text_add(add_line(l, "", STYLE_KEY), "Type %s and press Enter to confirm. Esc cancels.",
-             text_sanitize(name, safe));
-    text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", text_sanitize(p->typed, safe));
+             TEXT_SAFE(name));
+    text_add(add_line(l, "typed", STYLE_NORMAL), "%s_", TEXT_SAFE(p->typed));
 }
 
 static void add_password(struct lines *l)

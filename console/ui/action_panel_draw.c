@@ -70,7 +70,6 @@ static char *fit_change(const struct changes *all, const char *text, int cells, 
 {
     enum { MIN_NAME_CELLS = 16 };
     char name[TEXT_MAX];
-    char line[TEXT_MAX] = "";
     const char *rest = strstr(text, "  ");
     if (rest == NULL) {
         return text_fit(text, cells, TEXT_LEFT, out);
@@ -82,7 +81,7 @@ static char *fit_change(const struct changes *all, const char *text, int cells, 
     } else {
         text_fit(name, MAX(all->name_cells, text_cells(name)), TEXT_LEFT, out);
     }
-    text_add(line, "%s%s", out, rest);
+    char *line = TEXT_FORMAT("%s%s", out, rest);
     return text_fit(line, cells, TEXT_LEFT, out);
 }
 
@@ -125,7 +124,6 @@ static char *align_change(char text[TEXT_MAX], int width, int cells)
 static void panel_changes(struct panel *p, const struct action *a, int available)
 {
     char text[TEXT_MAX];
-    char fitted[TEXT_MAX];
     int count = action_row_count(a);
     int first = p->wrap ? 0 : p->state->row_top;
     struct changes all =
@@ -142,7 +140,7 @@ static void panel_changes(struct panel *p, const struct action *a, int available
         if (p->s != NULL && row < count) {
             action_row_text(a, row, text);
             screen_put(p->s, p->row, 2, STYLE_NORMAL,
-                       fit_change(&all, text, p->columns - 2, fitted));
+                       fit_change(&all, text, p->columns - 2, TEXT_BUFFER));
         }
         p->row++;
     }
@@ -189,7 +187,6 @@ static void panel_brokers(struct panel *p, const struct action_plan *plan)
 static void panel_copies(struct panel *p, const struct action *a)
 {
     char text[TEXT_MAX];
-    char part[TEXT_MAX];
     panel_text(p, "progress", copy_progress_meter(a, p->columns - LABEL_CELLS - 6, text),
                STYLE_NORMAL);
     int cells = p->columns / 5;
@@ -202,11 +199,11 @@ static void panel_copies(struct panel *p, const struct action *a)
         bool hidden =
             action_copies_locally(a) && row->state == ACTION_ROW_DONE && a->batch.to - i > left;
         if (!hidden && action_row_changes(&a->plan, row)) {
-            char fitted[TEXT_MAX];
             meter_with_percent(model_sum(row->copied_bytes, row->state == ACTION_ROW_DONE),
                                model_sum(action_row_copy_bytes(row), 1), cells, text);
             text_add(text, "  %s",
-                     fit_change(&all, action_row_text(a, i, part), p->columns - cells - 7, fitted));
+                     fit_change(&all, action_row_text(a, i, TEXT_BUFFER), p->columns - cells - 7,
+                                TEXT_BUFFER));
             panel_row(p, text, row->state == ACTION_ROW_DONE ? STYLE_DIM : STYLE_NORMAL);
             left--;
         }

@@ -107,9 +107,8 @@ static bool run_call(struct ui *ui, const struct command_call *call, bool is_tru
                      struct err_text *why)
 {
     const struct command *c = call->command;
-    char usage[TEXT_MAX];
     if (!command_is_available(c, COMMAND_AT_PROMPT)) {
-        err_set(why, "run this command in a shell: barnabas %s", command_usage(c, usage));
+        err_set(why, "run this command in a shell: barnabas %s", command_usage(c, TEXT_BUFFER));
         return false;
     }
     if (c->prompt != NULL) {
@@ -161,7 +160,6 @@ void command_run(struct ui *ui, const char *text)
     struct command_words w;
     struct command_call call;
     struct err_text why;
-    char safe[TEXT_MAX];
     enum view_id id;
     bool ran = true;
     command_split(text, &w);
@@ -179,7 +177,7 @@ void command_run(struct ui *ui, const char *text)
         ran = open_or_explain(ui, &w, &why);
     }
     if (!ran) {
-        ui_set_message(ui, STYLE_WARNING, "%s", text_sanitize(why.text, safe));
+        ui_set_message(ui, STYLE_WARNING, "%s", TEXT_SAFE(why.text));
     }
     /* A rejected user command may contain a password that was typed as an argument. */
     if (strcmp(w.words[0], "user") == 0 && w.count > 3 &&

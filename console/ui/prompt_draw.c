@@ -10,13 +10,12 @@ enum { MAX_HELP_ROWS = 3 };
 static void draw_input(const struct prompt *p, struct screen *s, int row)
 {
     char before[PROMPT_MAX_BYTES + 1];
-    char safe[TEXT_MAX];
     snprintf(before, sizeof before, "%.*s", (int)p->cursor, p->text);
     const char *visible = text_suffix(before, screen_columns(s) - 4);
     int at = screen_put(s, row, 0, STYLE_KEY, (char[]){p->lead, '\0'});
     at = screen_put(s, row, at, STYLE_DIM, visible == before ? "" : glyph(GLYPH_ELLIPSIS));
-    at = screen_put(s, row, at, STYLE_NORMAL, text_sanitize(visible, safe));
-    screen_put(s, row, at, STYLE_NORMAL, text_sanitize(p->text + p->cursor, safe));
+    at = screen_put(s, row, at, STYLE_NORMAL, TEXT_SAFE(visible));
+    screen_put(s, row, at, STYLE_NORMAL, TEXT_SAFE(p->text + p->cursor));
     screen_cursor(s, row, at);
 }
 

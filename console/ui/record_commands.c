@@ -44,15 +44,13 @@ bool record_commands_resolve_name(struct ui *ui, const char *name, char topic[AC
 static void open_messages(struct ui *ui, const char *arguments)
 {
     char topic[ACTION_TOPIC_BYTES];
-    char name[TEXT_MAX] = "";
-    char from_text[TEXT_MAX] = "";
     int32_t partition;
     struct position from;
     size_t size = strcspn(arguments, " ");
     const char *rest = arguments + size + strspn(arguments + size, " ");
     const char *jq = query_find_jq(rest);
-    text_add(name, "%.*s", (int)size, arguments);
-    text_add(from_text, "%.*s", (int)(jq - rest) - (jq > rest && *jq != '\0'), rest);
+    char *name = TEXT_FORMAT("%.*s", (int)size, arguments);
+    char *from_text = TEXT_FORMAT("%.*s", (int)(jq - rest) - (jq > rest && *jq != '\0'), rest);
     if (size == 0 || !position_parse_browsing(from_text, ui->now_ms, &from)) {
         ui_set_message(ui, STYLE_WARNING, "usage: topic tail TOPIC[-PARTITION] [FROM]; FROM is %s",
                        POSITION_USAGE);
@@ -240,7 +238,6 @@ void record_commands_confirm(struct ui *ui, const struct command_call *call)
 static void prompt_for_destination(struct ui *ui, bool republishing)
 {
     struct view *v = ui_view(ui);
-    char line[TEXT_MAX] = "";
     const char *topic = require_topic(ui);
     const struct message *m = republishing ? require_record(ui) : NULL;
     if (topic == NULL || (republishing && m == NULL) || !may_produce(ui)) {
@@ -249,7 +246,7 @@ static void prompt_for_destination(struct ui *ui, bool republishing)
     int32_t partition = m != NULL                ? m->partition
                         : v->id == VIEW_MESSAGES ? v->scope.partition
                                                  : ANY_PARTITION;
-    text_add(line, "%s %s", republishing ? "republish" : "produce", topic);
+    char *line = TEXT_FORMAT("%s %s", republishing ? "republish" : "produce", topic);
     if (partition != ANY_PARTITION) {
         size_t separator = strlen(line);
         text_add(line, "-%d", (int)partition);

@@ -146,14 +146,13 @@ int sort_picker_draw(const struct ui *ui, struct screen *s, int row)
     panel_draw(s, (struct area){row - rows, 0, rows + 1, screen_columns(s)}, frame);
     assign_keys(t, keys);
     for (int i = 0; i < count; i++) {
-        char text[TEXT_MAX] = "";
-        char fitted[TEXT_MAX];
         struct area at = {row - rows + 1 + i % rows, i / rows * CHOICE_CELLS, 1, CHOICE_CELLS - 1};
-        text_add(text, "%s%s", i < t->column_count ? t->columns[i].title : "default order",
-                 i != t->sort_column ? "" : glyph(t->sort_descending ? GLYPH_DOWN : GLYPH_UP));
+        char *text = TEXT_FORMAT(
+            "%s%s", i < t->column_count ? t->columns[i].title : "default order",
+            i != t->sort_column ? "" : glyph(t->sort_descending ? GLYPH_DOWN : GLYPH_UP));
         screen_put(s, at.row, at.column + 1, STYLE_KEY, (char[]){keys[i], '\0'});
         screen_put(s, at.row, at.column + 3, STYLE_NORMAL,
-                   text_fit(text, at.columns - 3, TEXT_LEFT, fitted));
+                   text_fit(text, at.columns - 3, TEXT_LEFT, TEXT_BUFFER));
         if (i == ui->sort_choice) {
             screen_restyle(s, at.row, at.column, at.columns, STYLE_SELECTED);
         }

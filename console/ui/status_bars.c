@@ -35,27 +35,25 @@ static void add_cluster_name(const struct ui *ui, char out[TEXT_MAX])
 /* Draws the title bar. While the cluster is critical, both its colour and its text say so. */
 static void draw_title(const struct ui *ui, struct screen *s)
 {
-    char title[TEXT_MAX] = "";
     char name[TEXT_MAX] = "";
-    char right[TEXT_MAX] = "";
-    char text[TEXT_MAX];
     int columns = screen_columns(s);
     bool critical = displayed_health(ui) == MODEL_HEALTH_CRITICAL;
     const char *alarm = critical ? "  !!! CRITICAL !!!" : "";
-    text_add(title, "barnabas %s", view_title(ui_view(ui), text));
+    char *title = TEXT_FORMAT("barnabas %s", view_title(ui_view(ui), TEXT_BUFFER));
     add_cluster_name(ui, name);
     if (ui->context == NULL &&
         text_cells(title) + text_cells(alarm) + text_cells(name) + 2 > columns) {
         name[0] = '\0';
     }
-    text_add(right, "  %s", text_fit(name, MIN(text_cells(name), columns / 3), TEXT_NAME, text));
+    char *right = TEXT_FORMAT(
+        "  %s", text_fit(name, MIN(text_cells(name), columns / 3), TEXT_NAME, TEXT_BUFFER));
     if (ui->read_only) {
         text_add(right, " %s read-only", glyph(GLYPH_DOT));
     }
     int end = columns - text_cells(right);
     int cells = MIN(text_cells(title), MAX(end - text_cells(alarm), 0));
     int at = screen_put(s, 0, 0, STYLE_NORMAL,
-                        short_names_title(ui_view(ui)->model, title, cells, text));
+                        short_names_title(ui_view(ui)->model, title, cells, TEXT_BUFFER));
     int centre = MIN((columns - text_cells(alarm)) / 2, end - text_cells(alarm));
     screen_put(s, 0, MAX(at, centre), STYLE_NORMAL, alarm);
     screen_put(s, 0, end, STYLE_NORMAL, right);
@@ -98,7 +96,6 @@ static int items_cells(const struct status_items *list, enum priority lowest)
 /* Adds the playback position, such as "PLAYBACK 06:40:12, 3m ago, 12 of 1800". */
 static void add_playback_position(const struct ui *ui, struct status_items *list, int64_t now_ms)
 {
-    char age[TEXT_MAX];
     char clock[32] = "";
     time_t seconds = (time_t)(ui->recorded->taken_ms / 1000);
     struct tm local;
@@ -106,7 +103,7 @@ static void add_playback_position(const struct ui *ui, struct status_items *list
         strftime(clock, sizeof clock, "%H:%M:%S", &local);
     }
     text_add(add_item(list, STYLE_WARNING, ESSENTIAL), "PLAYBACK %s, %s ago, %s of %s", clock,
-             text_age(now_ms - ui->recorded->taken_ms, age), TEXT_COUNT(ui->past_index),
+             TEXT_AGE(now_ms - ui->recorded->taken_ms), TEXT_COUNT(ui->past_index),
              TEXT_COUNT(ui->past_count));
 }
 
@@ -116,17 +113,15 @@ static void add_data_age(const struct ui *ui, struct status_items *list, int64_t
 {
     const unsigned slow = 1u << MODEL_LOG_DIRS | 1u << MODEL_CONFIGS;
     const struct model *m = ui->model;
-    char text[TEXT_MAX] = "";
-    char age[TEXT_MAX];
     unsigned parts = ui_view(ui)->ops->parts;
     struct model_freshness all = model_freshness_of(m, parts);
     int64_t read_ms = model_freshness_of(m, parts & ~slow).read_ms;
     read_ms = read_ms == 0 ? m->taken_ms : read_ms;
-    text_add(text, "data %s old", text_age(now_ms - read_ms, age));
+    char *text = TEXT_FORMAT("data %s old", TEXT_AGE(now_ms - read_ms));
     if (!all.complete) {
         text_add(text, ", incomplete");
     } else if (all.read_ms != 0 && read_ms - all.read_ms > MODEL_UNRESPONSIVE_MS) {
-        text_add(text, " (sizes, configs %s)", text_age(now_ms - all.read_ms, age));
+        text_add(text, " (sizes, configs %s)", TEXT_AGE(now_ms - all.read_ms));
     }
     bool current = all.complete && !ui->paused;
     bool recent = current && now_ms - read_ms <= MODEL_UNRESPONSIVE_MS;
@@ -142,13 +137,10 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
 {
     enum { FILTER_CELLS = 24 };
     const struct table *t = &ui_view(ui)->table;
-    char text[TEXT_MAX];
-    char total[TEXT_MAX];
     if (ui_view(ui)->id != VIEW_OVERVIEW) {
         bool all = t->shown_count == t->row_count;
         text_add(add_item(list, all ? STYLE_DIM : STYLE_NORMAL, all ? ROW_COUNT : ESSENTIAL),
-                 "%s of %s rows", text_count((int64_t)t->shown_count, text),
-                 text_count((int64_t)t->row_count, total));
+                 "%s of %s rows", TEXT_COUNT(t->shown_count), TEXT_COUNT(t->row_count));
     }
     if (row_selection_count(&t->marks) > 0) {
         text_add(add_item(list, STYLE_EMPHASIS, ESSENTIAL), "%s marked",
@@ -156,8 +148,9 @@ static void list_status_items(const struct ui *ui, struct status_items *list, in
     }
     /* A screen keeps its filter, so the user must be able to see at once that rows are hidden. */
     if (t->filter[0] != '\0') {
-        text_add(add_item(list, STYLE_EMPHASIS, ESSENTIAL), "filter /%s",
-                 text_fit(t->filter, MIN(text_cells(t->filter), FILTER_CELLS), TEXT_NAME, text));
+        text_add(
+            add_item(list, STYLE_EMPHASIS, ESSENTIAL), "filter /%s",
+            text_fit(t->filter, MIN(text_cells(t->filter), FILTER_CELLS), TEXT_NAME, TEXT_BUFFER));
     }
     if (ui->recorded != NULL) {
         add_playback_position(ui, list, now_ms);
@@ -196,7 +189,6 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     enum { MIN_CAUSE_CELLS = 8 };
     struct status_items list = {0};
     char cause[TEXT_MAX] = "";
-    char fitted[TEXT_MAX];
     enum style style = describe_causes(ui, cause);
     enum model_health health = displayed_health(ui);
     int at = screen_put(s, row, 0, view_severity_style(health), model_health_name(health)) + 1;
@@ -210,7 +202,7 @@ static void draw_status(const struct ui *ui, struct screen *s, int row, int64_t 
     if (cells >= MIN_CAUSE_CELLS) {
         screen_put(s, row, at, STYLE_DIM, glyph(GLYPH_DOT));
         screen_put(s, row, at + 2, style,
-                   short_names_sentence(ui_displayed_model(ui), cause, cells, fitted));
+                   short_names_sentence(ui_displayed_model(ui), cause, cells, TEXT_BUFFER));
     }
     int start = MAX(at + 1, screen_columns(s) - items_cells(&list, lowest));
     at = start;
@@ -269,17 +261,14 @@ static bool is_waiting(const struct ui *ui)
 static void draw_request_rate(const struct ui *ui, struct screen *s, int row)
 {
     char text[TEXT_MAX] = "";
-    char rate[TEXT_MAX];
     if (ui->model != NULL && model_known(ui->model->request_rate_milli)) {
-        text_add(text, "console sends %s requests/s",
-                 text_rate(ui->model->request_rate_milli, rate));
+        text_add(text, "console sends %s requests/s", TEXT_RATE(ui->model->request_rate_milli));
         screen_put(s, row, screen_columns(s) - text_cells(text), STYLE_DIM, text);
     }
 }
 
 static void draw_message(const struct ui *ui, struct screen *s, int row)
 {
-    char safe[TEXT_MAX];
     char text[TEXT_MAX] = "";
     char hidden[TEXT_MAX];
     const char *part_error = incomplete_reason(ui, hidden);
@@ -288,13 +277,13 @@ static void draw_message(const struct ui *ui, struct screen *s, int row)
         screen_put(s, row, 0, STYLE_NORMAL, text);
         draw_request_rate(ui, s, row + 1);
     } else if (ui->message[0] != '\0') {
-        screen_put(s, row, 0, ui->message_style, text_sanitize(ui->message, safe));
+        screen_put(s, row, 0, ui->message_style, TEXT_SAFE(ui->message));
     } else if (ui->poll_error[0] != '\0' && !is_waiting(ui)) {
         /* Show the poll error in the message line. Until the first successful poll, it appears on
          * the "connecting" screen instead. */
-        screen_put(s, row, 0, STYLE_CRITICAL, text_sanitize(ui->poll_error, safe));
+        screen_put(s, row, 0, STYLE_CRITICAL, TEXT_SAFE(ui->poll_error));
     } else if (part_error != NULL) {
-        screen_put(s, row, 0, STYLE_WARNING, text_sanitize(part_error, safe));
+        screen_put(s, row, 0, STYLE_WARNING, TEXT_SAFE(part_error));
     }
 }
 
@@ -427,9 +416,8 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
 
 static void draw_waiting(const struct ui *ui, struct screen *s, int top, int bottom)
 {
-    char text[TEXT_MAX] = "";
     char safe[TEXT_MAX];
-    text_add(text, "connecting to %s", text_sanitize(ui->bootstrap, safe));
+    char *text = TEXT_FORMAT("connecting to %s", text_sanitize(ui->bootstrap, safe));
     screen_put(s, top + 1, 2, STYLE_NORMAL, text);
     if (ui->poll_error[0] == '\0') {
         return;
@@ -453,11 +441,9 @@ static void draw_waiting(const struct ui *ui, struct screen *s, int top, int bot
 
 static void draw_too_small(struct screen *s)
 {
-    char text[TEXT_MAX] = "";
-    text_add(text, "This window is %dx%d.", screen_columns(s), screen_rows(s));
+    char *text = TEXT_FORMAT("This window is %dx%d.", screen_columns(s), screen_rows(s));
     screen_put(s, 0, 0, STYLE_NORMAL, text);
-    text[0] = '\0';
-    text_add(text, "The minimum size is %dx%d.", UI_MIN_COLUMNS, UI_MIN_ROWS);
+    text_format(text, "The minimum size is %dx%d.", UI_MIN_COLUMNS, UI_MIN_ROWS);
     screen_put(s, 1, 0, STYLE_NORMAL, text);
     screen_put(s, 2, 0, STYLE_NORMAL, "Enlarge the window, or press q to quit.");
 }

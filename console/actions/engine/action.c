@@ -99,8 +99,6 @@ static void await_first_poll(struct action_plan *plan, const struct model *m)
 static bool build_plan(const struct action *a, struct action_plan *plan, const struct model *m,
                        const struct action_plan *previewed, struct err_text *text)
 {
-    char safe[TEXT_MAX];
-    char where[TEXT_MAX];
     const struct journal_entry *entry = a->spec.entry;
     memset(plan, 0, sizeof *plan);
     /* Refuse to resume or undo an action that was run on a different cluster, because this cluster
@@ -116,8 +114,8 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         return false;
     }
     text_add(action_add_detail(plan, "cluster"), "%s at %s",
-             m->cluster_id == NULL ? "(no cluster id)" : text_sanitize(m->cluster_id, safe),
-             text_sanitize(a->bootstrap, where));
+             m->cluster_id == NULL ? "(no cluster id)" : TEXT_SAFE(m->cluster_id),
+             TEXT_SAFE(a->bootstrap));
 
     if (entry != NULL) {
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Resume");
@@ -137,9 +135,9 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     if (exists && plan->already_applied && a->spec.group[0] == '\0' && !has_active_controller(m)) {
         plan->already_applied = false;
         plan->pending = true;
-        plan->notice[0] = '\0';
-        text_add(plan->notice, "Waiting for an active controller; without one, leader and replica "
-                               "metadata may be stale.");
+        text_format(plan->notice,
+                    "Waiting for an active controller; without one, leader and replica "
+                    "metadata may be stale.");
     }
     await_first_poll(plan, m);
     return exists;
@@ -205,7 +203,6 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
 
 void action_offer_resume(struct action *a, struct journal_entry *entry)
 {
-    char safe[TEXT_MAX];
     if (a->state != ACTION_CLOSED) {
         journal_entry_free(entry);
         return;
@@ -214,9 +211,8 @@ void action_offer_resume(struct action *a, struct journal_entry *entry)
     a->state = ACTION_RESUME_PROMPT;
     a->preview_id = ++preview_count;
     a->spec.entry = entry;
-    text_add(a->plan.title, "Interrupted action: %s", text_sanitize(entry->title, safe));
-    text_add(action_add_detail(&a->plan, "action"), "%s, by %s", entry->id,
-             text_sanitize(entry->user, safe));
+    text_add(a->plan.title, "Interrupted action: %s", TEXT_SAFE(entry->title));
+    text_add(action_add_detail(&a->plan, "action"), "%s, by %s", entry->id, TEXT_SAFE(entry->user));
     text_add(action_add_detail(&a->plan, "partitions"), "%d", entry->row_count);
 }
 
@@ -280,19 +276,17 @@ static void finish_done(struct action *a)
 
 static void finish_not_sent(struct action *a, const char *why, const char *advice)
 {
-    char safe[TEXT_MAX];
     set_outcome(a, ACTION_NOT_SENT);
-    text_add(a->headline, "Nothing was sent: %s", text_sanitize(why, safe));
+    text_add(a->headline, "Nothing was sent: %s", TEXT_SAFE(why));
     text_add(a->advice, "%s", advice);
 }
 
 /* Ends the action early, and reports the reason `why` and how many of its changes were applied. */
 static void finish_stopped(struct action *a, const char *why)
 {
-    char safe[TEXT_MAX];
     struct action_progress t = action_progress(a);
     set_outcome(a, a->touched ? ACTION_PARTIAL : ACTION_REJECTED);
-    text_add(a->headline, "Stopped: %s. %d done, ", text_sanitize(why, safe), t.done);
+    text_add(a->headline, "Stopped: %s. %d done, ", TEXT_SAFE(why), t.done);
     if (a->copy.moving > 0) {
         text_add(a->headline, "%d still copying, ", a->copy.moving);
     }
@@ -303,10 +297,9 @@ static void finish_stopped(struct action *a, const char *why)
  * number of partitions in that request that are known to have succeeded. */
 static void finish_unknown(struct action *a, const char *why, int done)
 {
-    char safe[TEXT_MAX];
     struct action_progress t = action_progress(a);
     set_outcome(a, ACTION_UNKNOWN);
-    text_add(a->headline, "Unknown outcome: %s", text_sanitize(why, safe));
+    text_add(a->headline, "Unknown outcome: %s", TEXT_SAFE(why));
     if (done > 0) {
         text_add(a->headline, "; %d other change%s succeeded", done, action_plural(done));
     }
@@ -319,11 +312,9 @@ static void finish_unknown(struct action *a, const char *why, int done)
 
 static void handle_error_code(struct action *a, const struct action_response *response)
 {
-    char safe[TEXT_MAX];
-    char why[TEXT_MAX] = "";
-    text_add(why, "%s", kafka_error_name(response->code));
+    char *why = TEXT_FORMAT("%s", kafka_error_name(response->code));
     if (response->message != NULL && response->message[0] != '\0') {
-        text_add(why, ": %s", text_sanitize(response->message, safe));
+        text_add(why, ": %s", TEXT_SAFE(response->message));
     }
     a->touched = a->touched || response->code == KAFKA_NONE || response->done > 0;
     /* An accepted reassignment is not done until its replicas have been copied. */

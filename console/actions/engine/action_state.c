@@ -81,7 +81,6 @@ int action_listed_count(const struct action *a)
 
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     int rows = action_listed_count(a) - a->plan.omission_count;
     ASSERT(row >= 0 && row < rows + a->plan.omission_count);
     out[0] = '\0';
@@ -90,7 +89,7 @@ char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
         return out;
     }
     const struct action_row *r = &a->plan.rows[row];
-    text_add(out, "%s", text_sanitize(r->topic, safe));
+    text_add(out, "%s", TEXT_SAFE(r->topic));
     if (r->partition >= 0) {
         text_add(out, "-%d", (int)r->partition);
     }

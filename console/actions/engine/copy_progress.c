@@ -167,12 +167,10 @@ static void add_duration(char out[TEXT_MAX], int64_t ms)
 
 char *copy_progress_estimate(const struct action *a, char out[TEXT_MAX])
 {
-    char size[TEXT_MAX];
-    out[0] = '\0';
-    text_add(out, "About ");
+    text_format(out, "About ");
     add_duration(out, a->copy.eta_ms);
     if (a->throttle.rate > 0) {
-        text_add(out, " at the current throttle of %s/s.", text_size(a->throttle.rate, size));
+        text_add(out, " at the current throttle of %s/s.", TEXT_SIZE(a->throttle.rate));
     } else {
         text_add(out, " if each broker copies %d MiB/s; %s.", ASSUMED_BYTES_PER_S >> 20,
                  a->throttle.rate == MODEL_NONE ? "no throttle is set" : "the throttle is unknown");
@@ -194,15 +192,14 @@ char *copy_progress_meter(const struct action *a, int cells, char out[TEXT_MAX])
 
 char *copy_progress_bytes(const struct action *a, char out[TEXT_MAX])
 {
-    char size[TEXT_MAX];
     text_size(a->copy.copied_bytes, out);
-    text_add(out, " of %s, ", text_size(a->copy.total_bytes, size));
+    text_add(out, " of %s, ", TEXT_SIZE(a->copy.total_bytes));
     if (a->copy.wait_reason[0] != '\0') {
         text_add(out, "ETA unknown");
         return out;
     }
     if (model_known(a->copy.bytes_per_s)) {
-        text_add(out, "%s/s, ", text_size(a->copy.bytes_per_s, size));
+        text_add(out, "%s/s, ", TEXT_SIZE(a->copy.bytes_per_s));
     }
     text_add(out, "ETA ");
     add_duration(out, a->copy.eta_ms);

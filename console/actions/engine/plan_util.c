@@ -17,13 +17,12 @@ char *action_add_detail(struct action_plan *plan, const char *label)
 
 void action_broker_text(const struct model *m, int32_t id, char out[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     const struct model_broker *b = model_find_broker(m, id);
     out[0] = '\0';
     if (b == NULL || b->host == NULL) {
         text_add(out, "%d (address unknown)", (int)id);
     } else {
-        text_add(out, "%d@%s:%d", (int)id, text_sanitize(b->host, safe), (int)b->port);
+        text_add(out, "%d@%s:%d", (int)id, TEXT_SAFE(b->host), (int)b->port);
     }
 }
 
@@ -266,14 +265,13 @@ struct action_row *action_add_partition(struct action_plan *plan, const struct m
 
 void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX])
 {
-    char number[TEXT_MAX];
-    text_add(out, "leader %s", text_number(r->before, number));
+    text_add(out, "leader %s", TEXT_NUMBER(r->before));
     if (r->skip_reason != NULL) {
         text_add(out, ", skipped: %s", r->skip_reason);
         return;
     }
     if (r->before != r->after) {
-        text_add(out, " -> %s", text_number(r->after, number));
+        text_add(out, " -> %s", TEXT_NUMBER(r->after));
     }
     if (!action_brokers_equal(r->replicas, r->to_replicas)) {
         text_add(out, "; replicas ");
@@ -320,14 +318,13 @@ int64_t action_row_copy_bytes(const struct action_row *row)
 bool action_awaits_dirs(struct action_plan *plan, const struct model *m,
                         const struct model_broker *b)
 {
-    char safe[TEXT_MAX];
     const char *error = !b->alive           ? "the broker is down"
                         : b->dir_count == 0 ? m->parts[MODEL_LOG_DIRS].error
                                             : NULL;
     plan->pending = error == NULL && !dir_contents_known(b);
     if (error != NULL) {
         text_add(plan->notice, "Cannot read the log directories of broker %d: %s.", (int)b->id,
-                 text_sanitize(error, safe));
+                 TEXT_SAFE(error));
     } else if (plan->pending) {
         text_add(plan->notice, "Waiting for the log directories of broker %d.", (int)b->id);
     }
@@ -394,13 +391,12 @@ const char *action_resource_advice(int16_t code)
 
 void action_set_missing_group_error(const struct model *m, const char *group, struct err_text *text)
 {
-    char safe[TEXT_MAX];
     const struct model_part *groups = &m->parts[MODEL_GROUPS];
     if (groups->state == MODEL_READ) {
-        err_set(text, "group %.249s does not exist", text_sanitize(group, safe));
+        err_set(text, "group %.249s does not exist", TEXT_SAFE(group));
     } else {
         err_set(text, "not all groups could be listed%s%.300s", groups->error == NULL ? "" : ": ",
-                groups->error == NULL ? "" : text_sanitize(groups->error, safe));
+                groups->error == NULL ? "" : TEXT_SAFE(groups->error));
     }
 }
 
@@ -501,13 +497,11 @@ bool action_row_changes(const struct action_plan *plan, const struct action_row 
 void action_await_settings(struct action_plan *plan, const struct model_settings *s,
                            const char *resource)
 {
-    char safe[TEXT_MAX];
     plan->pending = s == NULL || s->error == NULL;
     if (plan->pending) {
         text_add(plan->notice, "Waiting for the configs of %s.", resource);
     } else {
-        text_add(plan->notice, "Cannot read the configs of %s: %s.", resource,
-                 text_sanitize(s->error, safe));
+        text_add(plan->notice, "Cannot read the configs of %s: %s.", resource, TEXT_SAFE(s->error));
     }
 }
 
@@ -526,10 +520,9 @@ int action_batch_find(const struct action_plan *plan, struct action_batch batch,
 
 void action_format_omission(const struct action_omission *o, char out[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
-    text_add(out, "%s", text_sanitize(o->name, safe));
+    text_add(out, "%s", TEXT_SAFE(o->name));
     if (o->partition >= 0) {
         text_add(out, "-%d", (int)o->partition);
     }
-    text_add(out, "  left out: %s", text_sanitize(o->reason, safe));
+    text_add(out, "  left out: %s", TEXT_SAFE(o->reason));
 }

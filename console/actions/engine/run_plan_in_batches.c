@@ -404,11 +404,10 @@ static int find_conflicting_row(const struct action *a, const struct model *m)
 
 static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     struct action_row *row = &a->plan.rows[index];
     a->copy.moving -= a->copy.moving > 0;
     row->state = ACTION_ROW_FAILED;
-    text_add(why, "partition %s-%d changed after it was previewed", text_sanitize(row->topic, safe),
+    text_add(why, "partition %s-%d changed after it was previewed", TEXT_SAFE(row->topic),
              (int)row->partition);
     return BATCH_STEP_STOP;
 }

@@ -124,13 +124,12 @@ void throttle_reconcile(struct action *a, const struct model *m)
 
 void throttle_end_update(struct action *a, const char *error, int64_t now_ms)
 {
-    char safe[TEXT_MAX];
     struct action_throttle *t = &a->throttle;
     t->updating = false;
     t->error[0] = '\0';
     a->state = t->suspended;
     if (error != NULL) {
-        text_add(t->error, "The throttle could not be updated: %s.", text_sanitize(error, safe));
+        text_add(t->error, "The throttle could not be updated: %s.", TEXT_SAFE(error));
     } else {
         t->listed = t->update_lists;
         t->from = a->batch.from;

@@ -96,9 +96,7 @@ void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
 {
     int count = plan->omission_count;
     if (spec->undo) {
-        char safe[TEXT_MAX];
-        plan->title[0] = '\0';
-        text_add(plan->title, "Undo: %s", text_sanitize(spec->entry->title, safe));
+        text_format(plan->title, "Undo: %s", TEXT_SAFE(spec->entry->title));
     }
     if (spec->undo && plan->row_count == 0 && !plan->pending && plan->notice[0] == '\0') {
         plan->already_applied = true;
@@ -109,10 +107,9 @@ void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
     }
     if (plan->already_applied) {
         plan->already_applied = false;
-        plan->notice[0] = '\0';
-        text_add(plan->notice, "Cannot %s %d object%s; see the reason%s above.",
-                 spec->undo ? "restore" : "change", count, action_plural(count),
-                 action_plural(count));
+        text_format(plan->notice, "Cannot %s %d object%s; see the reason%s above.",
+                    spec->undo ? "restore" : "change", count, action_plural(count),
+                    action_plural(count));
     } else if (plan->possible) {
         text_add(action_add_notice(plan), "%d object%s will be left out; see the reason%s above.",
                  count, action_plural(count), action_plural(count));
@@ -149,9 +146,8 @@ void undo_review_outcome(struct action *a)
     }
     a->result = ACTION_PARTIAL;
     a->plan_completed = true;
-    a->headline[0] = '\0';
-    text_add(a->headline, "Partly %s: %d %s, %d left out.", a->spec.undo ? "undone" : "done",
-             action_progress(a).done, a->spec.undo ? "restored" : "changed", left_out);
+    text_format(a->headline, "Partly %s: %d %s, %d left out.", a->spec.undo ? "undone" : "done",
+                action_progress(a).done, a->spec.undo ? "restored" : "changed", left_out);
     while (named < plan->omission_count && named < 3 && strlen(a->advice) < TEXT_MAX / 3) {
         action_format_omission(&plan->omissions[named++], a->advice);
         text_add(a->advice, "%s", named < plan->omission_count ? ". " : ".");

@@ -324,10 +324,9 @@ static void write_syslog(const struct journal *l, const struct action *a, int le
 {
     char name[NAME_BYTES];
     const char *ssh = getenv("SSH_CONNECTION");
-    char safe[TEXT_MAX];
     syslog(level, "%s: %s (%s, rows %d to %d of %d) on cluster %s by %s%s%s: %s", l->id,
            a->plan.title, request_name(a), a->batch.from + 1, a->batch.to, a->plan.row_count,
-           text_sanitize(a->cluster_id, safe), user_name(name), ssh == NULL ? "" : " from ",
+           TEXT_SAFE(a->cluster_id), user_name(name), ssh == NULL ? "" : " from ",
            ssh == NULL ? "" : ssh, event);
 }
 

@@ -445,7 +445,6 @@ static bool derive_cordon(struct config_change *change, struct arena *arena,
  * in `text`, if the resource does not exist. Sets *count to the number of resources. */
 static const char *name_resource(struct planner *pl, int *count, struct err_text *text)
 {
-    char safe[TEXT_MAX];
     const struct action_spec *spec = pl->spec;
     *count = spec->topic[0] == '\0';
     for (int i = 0; spec->topic[0] != '\0' && i < pl->model->topic_count; i++) {
@@ -477,7 +476,7 @@ static const char *name_resource(struct planner *pl, int *count, struct err_text
              : spec->group[0] != '\0'                            ? "group"
              : is_cluster_wide(spec)                             ? "the"
                                                                  : "broker",
-             text_sanitize(name, safe));
+             TEXT_SAFE(name));
     return name;
 }
 
@@ -602,9 +601,8 @@ static void add_readable_value(char out[TEXT_MAX], const char *key, const char *
 
 static void add_value(char out[TEXT_MAX], const char *key, const char *value, const char *otherwise)
 {
-    char safe[TEXT_MAX];
     value = value == NULL ? otherwise : value;
-    text_add(out, "%s", value == NULL ? "not set" : text_sanitize(value, safe));
+    text_add(out, "%s", value == NULL ? "not set" : TEXT_SAFE(value));
     add_readable_value(out, key, value == NULL ? "" : value);
 }
 
@@ -620,7 +618,6 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
 
 static bool verify_config(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     int matching = 0;
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
@@ -630,7 +627,7 @@ static bool verify_config(const struct action *a, const struct model *m, char no
             s == NULL ? NULL : own_value(&a->spec, model_find_setting(s, data->change.key));
         if (!has_pattern(&a->spec)) {
             text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
-                     value == NULL ? "not set" : text_sanitize(value, safe));
+                     value == NULL ? "not set" : TEXT_SAFE(value));
         }
         matching += s != NULL && action_same_text(value, row->to_text);
     }
@@ -646,7 +643,6 @@ static bool plan_config_or_cordon(struct action_plan *plan, const struct action_
                                   const struct model *m, const struct action_plan *previewed,
                                   struct err_text *text)
 {
-    char safe[TEXT_MAX];
     const struct model_broker *b = model_find_broker(m, spec->broker);
     const struct model_settings *s = find_settings(spec, NULL, m);
     const struct config_spec *c = spec->data;
@@ -659,9 +655,8 @@ static bool plan_config_or_cordon(struct action_plan *plan, const struct action_
         action_awaits_dirs(plan, m, b) ||
         ((s == NULL || s->read_ms == 0 || derive_cordon(&change, &plan->arena, spec, b, s, text)) &&
          plan_changes(plan, spec, &(struct config_list){&change, 1}, m, text));
-    plan->title[0] = '\0';
-    text_add(plan->title, "%s %s on broker %d", c->cordons ? "Cordon" : "Uncordon",
-             text_sanitize(c->directory, safe), (int)b->id);
+    text_format(plan->title, "%s %s on broker %d", c->cordons ? "Cordon" : "Uncordon",
+                TEXT_SAFE(c->directory), (int)b->id);
     return valid;
 }
 

@@ -306,16 +306,14 @@ static const struct {
 
 static void add_title(struct action_plan *plan, const struct security_command *c)
 {
-    char safe[TEXT_MAX];
     const struct security_entry *e = &c->entries.items[0];
     text_add(plan->title, "%s", kinds[c->kind].titles[c->verb]);
     if (c->kind != SECURITY_QUOTA) {
-        text_add(plan->title, " %s", text_sanitize(security_user_name(e->principal), safe));
+        text_add(plan->title, " %s", TEXT_SAFE(security_user_name(e->principal)));
     }
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
         if (e->entity[i] != NULL) {
-            text_add(plan->title, " %s=%s", quota_entities[i].word,
-                     text_sanitize(e->entity[i], safe));
+            text_add(plan->title, " %s=%s", quota_entities[i].word, TEXT_SAFE(e->entity[i]));
         }
     }
 }
@@ -324,14 +322,13 @@ static bool plan_security(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
 {
-    char safe[TEXT_MAX];
     char why[TEXT_MAX];
     struct security_command c = {0};
     struct err_text error;
     const struct security_kind_info *info = &security_kinds[kind_of(spec)];
     (void)previewed;
     if (spec->undo) {
-        text_add(plan->title, "%s", text_sanitize(spec->entry->title, safe));
+        text_add(plan->title, "%s", TEXT_SAFE(spec->entry->title));
     } else if (security_parse_command(&plan->arena, ((struct security_spec *)spec->data)->command,
                                       &c, text)) {
         add_title(plan, &c);
@@ -339,14 +336,14 @@ static bool plan_security(struct action_plan *plan, const struct action_spec *sp
         return false;
     }
     if (security_unavailable(m, kind_of(spec), why) != NULL) {
-        text_add(plan->notice, "Cannot continue: %s.", text_sanitize(why, safe));
+        text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(why));
     } else if (m->parts[info->part].state != MODEL_READ) {
         plan->pending = true;
         text_add(plan->notice, "Waiting for the list of %ss.", info->noun);
     } else if (!(spec->undo ? add_undo_rows(plan, spec, m, &error)
                             : add_command_rows(plan, &c, m, &error))) {
         plan->row_count = plan->change_count = 0;
-        text_add(plan->notice, "Cannot continue: %s.", text_sanitize(error.text, safe));
+        text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(error.text));
     } else if (plan->change_count == 0) {
         plan->already_applied = true;
         text_add(plan->notice, "Nothing to do: the %ss are already as requested.", info->noun);

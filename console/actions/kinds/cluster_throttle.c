@@ -99,7 +99,6 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
 {
-    char size[TEXT_MAX];
     bool off = rate_of(spec) == 0;
     (void)previewed;
     (void)text;
@@ -107,7 +106,7 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
     plan->volatile_rows = true; /* The partitions that are moving change from poll to poll. */
     text_add(plan->title, "%s",
              off ? "Remove all replication throttles" : "Set a replication throttle");
-    text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : text_size(rate_of(spec), size),
+    text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : TEXT_SIZE(rate_of(spec)),
              off ? "" : "/s per broker, for both leader and follower traffic");
     if (!off) {
         text_add(
@@ -163,11 +162,10 @@ static bool is_fresh(const struct action_spec *spec, const struct model *m, int6
 
 static void add_rate(char out[TEXT_MAX], const char *rate)
 {
-    char size[TEXT_MAX];
     if (rate == NULL) {
         text_add(out, "not throttled");
     } else {
-        text_add(out, "%s/s", text_size(strtoll(rate, NULL, 10), size));
+        text_add(out, "%s/s", TEXT_SIZE(strtoll(rate, NULL, 10)));
     }
 }
 
@@ -179,8 +177,7 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
                                     : "throttle the partitions that are moving");
         return;
     }
-    out[0] = '\0';
-    text_add(out, "broker %s  ", r->topic);
+    text_format(out, "broker %s  ", r->topic);
     add_rate(out, r->from_text);
     text_add(out, " -> ");
     add_rate(out, r->to_text);

@@ -24,7 +24,6 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
 {
-    char safe[TEXT_MAX];
     char before[64];
     const struct model_group *g = model_find_group(m, spec->group);
     (void)previewed;
@@ -37,9 +36,9 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     snprintf(before, sizeof before, "%d %s%s", g->offset_count, type->offset_name,
              action_plural(g->offset_count));
     action_resource_row(plan, g->group, before, NULL);
-    text_add(plan->title, "Delete group %s", text_sanitize(spec->group, safe));
+    text_add(plan->title, "Delete group %s", TEXT_SAFE(spec->group));
     text_add(action_add_detail(plan, "state"), "%s, %d member%s",
-             g->state == NULL ? "unknown" : text_sanitize(g->state, safe), g->member_count,
+             g->state == NULL ? "unknown" : TEXT_SAFE(g->state), g->member_count,
              action_plural(g->member_count));
     text_add(action_add_detail(plan, "with"), "%s", before);
     if (g->members_state == MODEL_UNREAD) {
@@ -47,8 +46,7 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
         text_add(plan->notice, "Waiting for the members of the group.");
     } else if (g->members_state != MODEL_READ) {
         text_add(plan->notice, "Cannot delete the group: failed to read its members%s%s.",
-                 g->error == NULL ? "" : ": ",
-                 g->error == NULL ? "" : text_sanitize(g->error, safe));
+                 g->error == NULL ? "" : ": ", g->error == NULL ? "" : TEXT_SAFE(g->error));
     } else if (g->member_count > 0) {
         text_add(plan->notice,
                  "Cannot delete the group: it has active members. Stop its consumers first.");

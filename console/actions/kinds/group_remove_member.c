@@ -32,7 +32,6 @@ static bool plan_removal(struct action_plan *plan, const struct action_spec *spe
                          const struct model *m, const struct action_plan *previewed,
                          struct err_text *text)
 {
-    char safe[TEXT_MAX];
     const char *name = spec->data;
     const struct model_group *g = model_find_group(m, spec->group);
     (void)previewed;
@@ -40,12 +39,12 @@ static bool plan_removal(struct action_plan *plan, const struct action_spec *spe
         action_set_missing_group_error(m, spec->group, text);
         return false;
     }
-    text_add(plan->title, "Remove members from group %s", text_sanitize(spec->group, safe));
+    text_add(plan->title, "Remove members from group %s", TEXT_SAFE(spec->group));
     if (g->members_state != MODEL_READ) {
         plan->pending = g->members_state == MODEL_UNREAD;
         text_add(plan->notice, "%s the members of the group%s%s.",
                  plan->pending ? "Waiting for" : "Cannot read", g->error == NULL ? "" : ": ",
-                 g->error == NULL ? "" : text_sanitize(g->error, safe));
+                 g->error == NULL ? "" : TEXT_SAFE(g->error));
         return true;
     }
     action_resource_begin(plan, g->member_count + 1);
@@ -75,10 +74,9 @@ static bool plan_removal(struct action_plan *plan, const struct action_spec *spe
 
 static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
-    text_add(out, "%s", text_sanitize(row->from_text, safe));
+    text_add(out, "%s", TEXT_SAFE(row->from_text));
     if (row->detail != NULL) {
-        text_add(out, ", instance %s", text_sanitize(row->detail, safe));
+        text_add(out, ", instance %s", TEXT_SAFE(row->detail));
     }
 }
 

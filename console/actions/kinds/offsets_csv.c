@@ -99,10 +99,9 @@ enum err offsets_csv_read(const char *path, struct arena *arena, struct offset_l
 
 void offsets_csv_write(const struct action_plan *plan, FILE *to)
 {
-    char safe[TEXT_MAX];
     for (int i = 0; i < plan->row_count; i++) {
         if (model_known(plan->rows[i].after)) {
-            fprintf(to, "%s,%d,%" PRId64 "\n", text_sanitize(plan->rows[i].topic, safe),
+            fprintf(to, "%s,%d,%" PRId64 "\n", TEXT_SAFE(plan->rows[i].topic),
                     (int)plan->rows[i].partition, plan->rows[i].after);
         }
     }

@@ -76,20 +76,18 @@ static bool plan_election(struct action_plan *plan, const struct action_spec *sp
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     text_add(headline, "Elected: broker %d leads %s-%d.", (int)a->plan.rows[0].after,
-             text_sanitize(a->spec.topic, safe), (int)a->spec.partition);
+             TEXT_SAFE(a->spec.topic), (int)a->spec.partition);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    char word[TEXT_MAX];
     const struct model_partition *p = model_find_partition(m, a->spec.topic, a->spec.partition);
     if (p == NULL) {
         return false;
     }
     action_leader_text(m, p, now);
-    text_add(now, ", epoch %s", text_number(p->leader_epoch, word));
+    text_add(now, ", epoch %s", TEXT_NUMBER(p->leader_epoch));
     return p->leader == a->plan.rows[0].after;
 }
 
@@ -146,12 +144,11 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
 static void describe_marks(struct action_plan *plan, const struct action_spec *spec)
 {
     enum { NAMED = 5 };
-    char safe[TEXT_MAX];
     char *text = action_add_detail(plan, "marked");
     const struct action_mark *marks = spec->marks;
     for (int i = 0; i < spec->mark_count && i < NAMED; i++) {
         text_add(text, "%s%s", i == 0 ? "" : ", ",
-                 marks[i].topic[0] == '\0' ? "broker " : text_sanitize(marks[i].topic, safe));
+                 marks[i].topic[0] == '\0' ? "broker " : TEXT_SAFE(marks[i].topic));
         if (marks[i].number >= 0) {
             text_add(text, "%s%d", marks[i].topic[0] == '\0' ? "" : "-", (int)marks[i].number);
         }
@@ -165,14 +162,12 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
                            const struct model *m, const struct action_plan *previewed,
                            struct err_text *text)
 {
-    char safe[TEXT_MAX];
     (void)previewed;
     if (spec->marks != NULL) {
         text_add(plan->title, "Elect the preferred leaders of the marked rows");
         describe_marks(plan, spec);
     } else if (spec->topic[0] != '\0') {
-        text_add(plan->title, "Elect the preferred leaders of topic %s",
-                 text_sanitize(spec->topic, safe));
+        text_add(plan->title, "Elect the preferred leaders of topic %s", TEXT_SAFE(spec->topic));
         if (action_find_topic(plan, spec, m, text) == NULL) {
             return false;
         }

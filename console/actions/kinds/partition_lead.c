@@ -43,12 +43,11 @@ static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, const struct action_plan *previewed,
                       struct err_text *text)
 {
-    char safe[TEXT_MAX];
     char word[TEXT_MAX];
     const struct model_partition *p = action_find_partition(spec, m, text);
     (void)previewed;
     text_add(plan->title, "Make broker %d the leader of %s-%d", (int)spec->broker,
-             text_sanitize(spec->topic, safe), (int)spec->partition);
+             TEXT_SAFE(spec->topic), (int)spec->partition);
     if (p == NULL) {
         return false;
     }
@@ -73,9 +72,8 @@ static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
-    text_add(headline, "Broker %d leads %s-%d.", (int)a->spec.broker,
-             text_sanitize(a->spec.topic, safe), (int)a->spec.partition);
+    text_add(headline, "Broker %d leads %s-%d.", (int)a->spec.broker, TEXT_SAFE(a->spec.topic),
+             (int)a->spec.partition);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

@@ -48,7 +48,6 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 /* Adds the move of a replica to `to`. If the replica is there, that cancels its current move. */
 static void add_move(struct planner *p, struct replica_location at, const struct model_dir *to)
 {
-    char safe[TEXT_MAX];
     const struct model_dir *from = at.dir == to && at.future != NULL ? at.future_dir : at.dir;
     const struct model_topic *topic = model_find_topic(p->model, at.current->topic);
     struct action_row *row = action_resource_row(p->plan, at.current->topic, from->path, to->path);
@@ -72,8 +71,7 @@ static void add_move(struct planner *p, struct replica_location at, const struct
                               ? "has too little free space"
                               : NULL;
     if (problem != NULL && p->obstacle == NULL) {
-        p->obstacle =
-            arena_printf(&p->plan->arena, "%s %s", text_sanitize(to->path, safe), problem);
+        p->obstacle = arena_printf(&p->plan->arena, "%s %s", TEXT_SAFE(to->path), problem);
     }
 }
 
@@ -160,16 +158,14 @@ static void plan_replay(struct planner *p, const struct journal_entry *entry, bo
 
 static void set_title(char title[TEXT_MAX], const struct action_spec *spec)
 {
-    char safe[TEXT_MAX];
     if (spec->entry != NULL) {
-        text_add(title, "%s", text_sanitize(spec->entry->title, safe));
+        text_add(title, "%s", TEXT_SAFE(spec->entry->title));
     } else if (spec->topic[0] == '\0') {
-        text_add(title, "Empty %s on broker %d", text_sanitize(spec->data, safe),
-                 (int)spec->broker);
+        text_add(title, "Empty %s on broker %d", TEXT_SAFE(spec->data), (int)spec->broker);
     } else {
         text_add(title, "%s %s-%d on broker %d",
                  strcmp(spec->data, "cancel") == 0 ? "Cancel the move of" : "Move",
-                 text_sanitize(spec->topic, safe), (int)spec->partition, (int)spec->broker);
+                 TEXT_SAFE(spec->topic), (int)spec->partition, (int)spec->broker);
     }
 }
 
@@ -271,13 +267,12 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
     char from[TEXT_MAX];
     char to[TEXT_MAX];
-    char size[TEXT_MAX];
     text_sanitize(row->from_text, from);
     text_sanitize(row->to_text, to);
     if (row->skip_reason != NULL) {
         text_add(out, "to %s, skipped: %s", to, row->skip_reason);
     } else if (row->copies_to_dir) {
-        text_add(out, "%s -> %s (%s)", from, to, text_size(row->size_bytes, size));
+        text_add(out, "%s -> %s (%s)", from, to, TEXT_SIZE(row->size_bytes));
     } else {
         text_add(out, "stays in %s; cancels the move to %s", to, from);
     }

@@ -118,7 +118,6 @@ static int64_t bytes_to_copy(struct action_plan *plan, const struct action_plan 
 static int describe_changes(struct action_plan *plan, struct action_brokers target,
                             const struct model_partition *p, int64_t bytes)
 {
-    char size[TEXT_MAX];
     int added = 0;
     int removed = 0;
     char *adds = action_add_detail(plan, "adds");
@@ -129,7 +128,7 @@ static int describe_changes(struct action_plan *plan, struct action_brokers targ
     }
     text_add(adds, "%s", added == 0 ? "none; no data is copied" : "");
     if (added > 0 && model_known(bytes)) {
-        text_add(adds, " (%s to copy)", text_size(bytes, size));
+        text_add(adds, " (%s to copy)", TEXT_SIZE(bytes));
     } else if (added > 0) {
         text_add(adds, " (size to copy unknown)");
     }
@@ -245,10 +244,9 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     text_add(headline, "%s: %s-%d. The partitions view shows its state.",
              target_of(&a->spec).count == 0 ? "Reassignment cancelled" : "Reassignment started",
-             text_sanitize(a->spec.topic, safe), (int)a->spec.partition);
+             TEXT_SAFE(a->spec.topic), (int)a->spec.partition);
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

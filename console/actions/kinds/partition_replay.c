@@ -186,11 +186,10 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
                         const struct model *m, const struct action_plan *previewed,
                         struct err_text *text)
 {
-    char safe[TEXT_MAX];
     const struct journal_entry *entry = spec->entry;
     (void)previewed;
     (void)text;
-    text_add(plan->title, "%s", text_sanitize(entry->title, safe));
+    text_add(plan->title, "%s", TEXT_SAFE(entry->title));
     const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
     if (moves->state == MODEL_UNREAD && moves->error == NULL) {
         plan->pending = true;
@@ -199,8 +198,7 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     }
     plan->phases = MOVES | 1u << ACTION_PHASE_LEADERS | REORDERS;
     plan->needs_verification = true;
-    text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id,
-             text_sanitize(entry->user, safe),
+    text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id, TEXT_SAFE(entry->user),
              entry->status[0] == '\0' ? ", unfinished" : ", status: ", entry->status);
     int total = 0;
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);

@@ -174,7 +174,6 @@ static bool plan_change(struct action_plan *plan, const struct action_spec *spec
                         const struct model *m, const struct action_plan *previewed,
                         struct err_text *text)
 {
-    char safe[TEXT_MAX];
     const struct model_part *part = &m->parts[MODEL_QUORUM];
     const struct model_feature *kraft = model_find_feature(m, "kraft.version");
     const char *name = arena_printf(&plan->arena, "node %d", (int)spec->broker);
@@ -188,7 +187,7 @@ static bool plan_change(struct action_plan *plan, const struct action_spec *spec
         plan->pending = part->error == NULL;
         text_add(plan->notice, "%s%s.",
                  plan->pending ? "Waiting for the quorum" : "Cannot read the quorum: ",
-                 plan->pending ? "" : text_sanitize(part->error, safe));
+                 plan->pending ? "" : TEXT_SAFE(part->error));
     } else if (kraft == NULL || kraft->level == 0) {
         text_add(plan->notice, "Cannot change the voters: the quorum is static (kraft.version 0), "
                                "so controller.quorum.voters fixes them. `cluster upgrade-feature "

@@ -21,7 +21,6 @@ static void add_rows(struct action_plan *plan, const struct model *m,
 
 static void describe_changes(struct action_plan *plan)
 {
-    char size[TEXT_MAX];
     struct broker_totals copies = {0};
     struct broker_totals deletes = {0};
     int64_t skipped_bytes = 0;
@@ -42,19 +41,19 @@ static void describe_changes(struct action_plan *plan)
         text_add(action_add_detail(plan, "deletes"),
                  "%d replica%s, %s%s in total, once the remaining replicas are in sync",
                  deletes.replicas, action_plural(deletes.replicas), bound,
-                 text_size(deletes.bytes, size));
+                 TEXT_SIZE(deletes.bytes));
     }
     char *text = action_add_detail(plan, "copies");
     if (copies.replicas == 0) {
         text_add(text, "none; no data is copied");
     } else {
         text_add(text, "%d replica%s, %s%s in total, %d partitions per batch", copies.replicas,
-                 action_plural(copies.replicas), bound, text_size(copies.bytes, size),
+                 action_plural(copies.replicas), bound, TEXT_SIZE(copies.bytes),
                  ACTION_BATCH_COPIES);
     }
     if (skipped_bytes > 0) {
         text_add(action_add_detail(plan, "skips"), "%s of local data that is in remote storage",
-                 text_size(skipped_bytes, size));
+                 TEXT_SIZE(skipped_bytes));
     }
 }
 
@@ -80,7 +79,6 @@ static void warn_blocked(struct action_plan *plan, const struct model *m)
  * replicas that it would receive. */
 static bool fills_disk(struct action_plan *plan, const struct model *m)
 {
-    char size[TEXT_MAX];
     for (int i = 0; i < m->broker_count && plan->copies_data; i++) {
         const struct model_broker *b = &m->brokers[i];
         int64_t bytes = plan->loads[i].incoming_bytes;
@@ -88,7 +86,7 @@ static bool fills_disk(struct action_plan *plan, const struct model *m)
             text_add(plan->notice,
                      "Cannot reassign: %s would be copied to broker %d, which does not have enough "
                      "free disk space.",
-                     text_size(bytes, size), (int)b->id);
+                     TEXT_SIZE(bytes), (int)b->id);
             return true;
         }
     }
@@ -188,7 +186,6 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct plac
 
 void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])
 {
-    char size[TEXT_MAX];
     action_brokers_list(out, r->replicas);
     if (r->skip_reason != NULL) {
         text_add(out, ", skipped: %s", r->skip_reason);
@@ -197,7 +194,7 @@ void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])
     text_add(out, " -> ");
     action_brokers_list(out, r->to_replicas);
     if (action_row_copies(r) > 0 || r->to_replicas.count != r->replicas.count) {
-        text_add(out, "; %s", text_size(r->size_bytes - r->skipped_bytes, size));
+        text_add(out, "; %s", TEXT_SIZE(r->size_bytes - r->skipped_bytes));
     }
     if (r->before != r->after) {
         text_add(out, "; leader %d -> %d", (int)r->before, (int)r->after);

@@ -168,12 +168,12 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 
 static void target_text(const struct action_spec *spec, const char *offset_name, char out[TEXT_MAX])
 {
-    char when[TEXT_MAX];
     const struct reset *reset = spec->data;
     out[0] = '\0';
     switch (reset->target) {
     case TO_TIME:
-        text_add(out, "the first offset at or after %s", time_format_local(reset->value, when));
+        text_add(out, "the first offset at or after %s",
+                 time_format_local(reset->value, TEXT_BUFFER));
         break;
     case TO_NOTHING:
         text_add(out, "none (delete the %ss)", offset_name);
@@ -301,7 +301,6 @@ static const char *find_blocker(const struct reset *reset, const struct model_pa
 /* Adds a row. For TO_LIST, to->offset is the new offset, or MODEL_NONE to delete it. */
 static void add_row(struct planner *pl, const struct partition_offset *to)
 {
-    char safe[TEXT_MAX];
     struct action_plan *plan = pl->plan;
     const struct reset *reset = pl->spec->data;
     const struct model_partition *p = model_find_partition(pl->model, to->topic, to->partition);
@@ -310,8 +309,7 @@ static void add_row(struct planner *pl, const struct partition_offset *to)
     const char *blocker = find_blocker(reset, p, committed, deletes);
     int64_t after = deletes ? MODEL_NONE : MODEL_UNKNOWN;
     if (blocker != NULL && pl->blocker[0] == '\0') {
-        text_add(pl->blocker, "%s-%d %s", text_sanitize(to->topic, safe), (int)to->partition,
-                 blocker);
+        text_add(pl->blocker, "%s-%d %s", TEXT_SAFE(to->topic), (int)to->partition, blocker);
     } else if (blocker == NULL && !deletes && model_known(p->log_start_offset) &&
                model_known(p->high_watermark)) {
         after = keep_previewed(pl, p, target_of(reset, p, committed, to->offset));
@@ -428,7 +426,6 @@ static void validate(const struct planner *pl)
     const struct model_group *g = pl->group;
     const struct reset *reset = pl->spec->data;
     char *notice = plan->notice;
-    char safe[TEXT_MAX];
     if ((reset->is_share || pl->spec->undo) && reset->is_share != pl->type->has_share_state) {
         text_add(notice, "Cannot reset: this id %s a %s group.",
                  pl->spec->undo ? "now belongs to" : "already belongs to", pl->type->name);
@@ -437,8 +434,7 @@ static void validate(const struct planner *pl)
         text_add(notice, "Waiting for the group's members and offsets.");
     } else if (g->members_state != MODEL_READ || g->offsets_state != MODEL_READ) {
         text_add(notice, "Cannot reset: failed to read the group's members or offsets%s%s.",
-                 g->error == NULL ? "" : ": ",
-                 g->error == NULL ? "" : text_sanitize(g->error, safe));
+                 g->error == NULL ? "" : ": ", g->error == NULL ? "" : TEXT_SAFE(g->error));
     } else if (g->member_count > 0) {
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
@@ -478,12 +474,10 @@ static void warn_uncommitted(const struct planner *pl)
         missing += MAX(count, 0);
     }
     if (missing > 0) {
-        char safe[TEXT_MAX];
         text_add(action_add_notice(plan),
                  "Not reset: %d partition%s without a %s. Name a topic to reset all "
                  "its partitions: %s.",
-                 missing, action_plural(missing), pl->type->offset_name,
-                 text_sanitize(topics, safe));
+                 missing, action_plural(missing), pl->type->offset_name, TEXT_SAFE(topics));
     }
 }
 
@@ -535,7 +529,6 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     static const struct model_group new_group = {.members_state = MODEL_READ,
                                                  .offsets_state = MODEL_READ};
     char safe[TEXT_MAX];
-    char word[TEXT_MAX];
     const struct reset *reset = spec->data;
     const struct model_group *g = model_find_group(m, spec->group);
     bool is_whole = reset->target != TO_LIST && spec->topic[0] == '\0' && spec->mark_count == 0;
@@ -554,7 +547,7 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
         text_add(action_add_detail(plan, "group"), "%s, which does not exist yet", safe);
     } else {
         text_add(action_add_detail(plan, "group"), "%s, state %s, coordinator %d", safe,
-                 g->state == NULL ? "unknown" : text_sanitize(g->state, word), (int)g->coordinator);
+                 g->state == NULL ? "unknown" : TEXT_SAFE(g->state), (int)g->coordinator);
     }
     describe_scope(spec, pl.type, action_add_detail(plan, "scope"));
     target_text(spec, pl.type->offset_name, action_add_detail(plan, "to"));
@@ -577,14 +570,13 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
 
 static void format_row(const struct action_row *r, char out[TEXT_MAX])
 {
-    char number[TEXT_MAX];
     /* The data of a row is the high watermark. */
     int64_t end = r->data == NULL ? MODEL_UNKNOWN : *(const int64_t *)r->data;
-    text_add(out, "offset %s", text_number(r->before, number));
+    text_add(out, "offset %s", TEXT_NUMBER(r->before));
     if (r->before == r->after && !r->rewrites) {
         text_add(out, " (unchanged)");
     } else {
-        text_add(out, " -> %s", text_number(r->after, number));
+        text_add(out, " -> %s", TEXT_NUMBER(r->after));
     }
     if (model_known(end) && model_known(r->after)) {
         text_add(out, ", new lag %s", TEXT_COUNT(end > r->after ? end - r->after : 0));
@@ -733,9 +725,8 @@ static void send_request(struct admin_request *r, const struct action *a)
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     text_add(headline, "Reset: %d offset%s of group %s.", a->plan.change_count,
-             action_plural(a->plan.change_count), text_sanitize(a->spec.group, safe));
+             action_plural(a->plan.change_count), TEXT_SAFE(a->spec.group));
 }
 
 static const char unknown_advice[] =

@@ -67,8 +67,6 @@ static const struct damaged_range *choose_range(struct action_plan *plan,
                                                 const struct action_spec *spec,
                                                 const struct model *m, int32_t leader)
 {
-    char first[TEXT_MAX];
-    char second[TEXT_MAX];
     const struct damaged_range *best = NULL;
     bool is_remote = false;
     struct damage_cursor at = {0};
@@ -84,7 +82,7 @@ static const struct damaged_range *choose_range(struct action_plan *plan,
             text_add(plan->notice,
                      "Cannot skip: the partition has several damaged ranges, such as %s and %s. "
                      "Add an offset to choose one.",
-                     damage_offsets_text(best, first), damage_offsets_text(r, second));
+                     damage_offsets_text(best, TEXT_BUFFER), damage_offsets_text(r, TEXT_BUFFER));
             return NULL;
         }
         best = best == NULL || is_better_target(r, best, leader) ? r : best;
@@ -191,11 +189,10 @@ static void plan_range(struct action_plan *plan, const struct model *m,
                        const struct model_partition *p, const struct damaged_range *range)
 {
     char offsets[TEXT_MAX];
-    char size[TEXT_MAX];
     int64_t records = range->next_offset - range->first_offset;
     text_add(action_add_detail(plan, "range"), "%s: at most %lld record%s in %s",
              damage_offsets_text(range, offsets), (long long)records, action_plural(records),
-             text_size(range->size_bytes, size));
+             TEXT_SIZE(range->size_bytes));
     struct replica_survey survey = describe_replicas(plan, m, p, range);
     if (survey.repairing != MODEL_NO_BROKER) {
         text_add(plan->notice, "Cannot skip: broker %d is repairing this range. Wait for it.",
@@ -336,10 +333,9 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     const struct action_row *row = &a->plan.rows[0];
     text_add(headline, "Skipped %s of %s. Broker %d keeps the damaged bytes beside the segment.",
-             row->from_text, text_sanitize(row->topic, safe), (int)range_of(a)->broker);
+             row->from_text, TEXT_SAFE(row->topic), (int)range_of(a)->broker);
 }
 
 static const char *advise(int16_t code)

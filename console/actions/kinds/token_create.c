@@ -52,20 +52,19 @@ static bool plan_creation(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
 {
-    char safe[TEXT_MAX];
     const struct creation *c = spec->data;
     const char *owner = c->owner != NULL ? c->owner : "this user";
     (void)m, (void)previewed, (void)text;
     action_resource_begin(plan, 1);
     action_resource_row(plan, arena_printf(&plan->arena, "token of %s", owner), NULL, "created");
-    text_add(plan->title, "Create a delegation token for %s", text_sanitize(owner, safe));
+    text_add(plan->title, "Create a delegation token for %s", TEXT_SAFE(owner));
     char *renewers = action_add_detail(plan, "renewers");
     text_add(renewers, "the owner");
     for (int i = 0; i < c->renewer_count; i++) {
-        text_add(renewers, ", %s", text_sanitize(c->renewers[i], safe));
+        text_add(renewers, ", %s", TEXT_SAFE(c->renewers[i]));
     }
     text_add(action_add_detail(plan, "lifetime"), "%s",
-             c->lifetime_ms > 0 ? text_age(c->lifetime_ms, safe) : "the cluster's longest");
+             c->lifetime_ms > 0 ? TEXT_AGE(c->lifetime_ms) : "the cluster's longest");
     text_add(plan->notice, "Whoever has the token will have all the rights of its owner.");
     plan->possible = true;
     return true;
@@ -129,9 +128,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 static void describe_success(const struct action *a, char headline[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     text_add(headline, "Created delegation token %s. `token export` prints its login settings.",
-             text_sanitize(((const struct creation *)a->spec.data)->id, safe));
+             TEXT_SAFE(((const struct creation *)a->spec.data)->id));
 }
 
 const struct action_ops action_token_create = {

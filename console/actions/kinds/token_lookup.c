@@ -62,7 +62,6 @@ const struct model_token *token_lookup_plan(struct action_plan *plan,
                                             const struct action_spec *spec, const char *verb,
                                             const char *to, struct err_text *text)
 {
-    char safe[TEXT_MAX];
     const struct token_lookup *lookup = spec->queried;
     const struct model_token *token = &lookup->token;
     if (!lookup->is_found) {
@@ -72,7 +71,7 @@ const struct model_token *token_lookup_plan(struct action_plan *plan,
     action_resource_begin(plan, 1);
     const char *expiry = time_format_local(token->expires_ms, action_add_detail(plan, "expires"));
     action_resource_row(plan, token->id, arena_printf(&plan->arena, "expires %s", expiry), to);
-    text_add(plan->title, "%s delegation token %s", verb, text_sanitize(token->id, safe));
+    text_add(plan->title, "%s delegation token %s", verb, TEXT_SAFE(token->id));
     text_sanitize(token->owner, action_add_detail(plan, "owner"));
     plan->possible = true;
     return token;
@@ -86,12 +85,12 @@ struct wire_bytes token_lookup_hmac(struct admin_request *r, const struct action
 
 const struct model_token *token_lookup_describe(const struct action *a, char now[TEXT_MAX])
 {
-    char time[TEXT_MAX];
     const struct token_lookup *lookup = a->spec.queried;
     if (!lookup->is_found) {
         text_add(now, "the token is not listed");
         return NULL;
     }
-    text_add(now, "the token expires at %s", time_format_local(lookup->token.expires_ms, time));
+    text_add(now, "the token expires at %s",
+             time_format_local(lookup->token.expires_ms, TEXT_BUFFER));
     return &lookup->token;
 }

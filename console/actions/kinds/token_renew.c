@@ -71,9 +71,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 /* The cluster may have granted less than was asked for. */
 static void describe_success(const struct action *a, char headline[TEXT_MAX])
 {
-    char time[TEXT_MAX];
     text_add(headline, "Renewed the token until %s.",
-             time_format_local(((const struct renewal *)a->spec.data)->expires_ms, time));
+             time_format_local(((const struct renewal *)a->spec.data)->expires_ms, TEXT_BUFFER));
 }
 
 const struct action_ops action_token_renew = {

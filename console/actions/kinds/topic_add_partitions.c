@@ -15,7 +15,6 @@ static bool plan_partitions(struct action_plan *plan, const struct action_spec *
                             const struct model *m, const struct action_plan *previewed,
                             struct err_text *text)
 {
-    char safe[TEXT_MAX];
     char before[64];
     char after[64];
     int32_t total = *(const int32_t *)spec->data;
@@ -29,7 +28,7 @@ static bool plan_partitions(struct action_plan *plan, const struct action_spec *
              action_plural(t->partition_count));
     snprintf(after, sizeof after, "%d partition%s", (int)total, action_plural(total));
     action_resource_row(plan, t->name, before, after)->topic_id = t->id;
-    text_add(plan->title, "Add partitions to topic %s", text_sanitize(spec->topic, safe));
+    text_add(plan->title, "Add partitions to topic %s", TEXT_SAFE(spec->topic));
     text_add(action_add_detail(plan, "from"), "%s", before);
     text_add(action_add_detail(plan, "to"), "%s", after);
     plan->already_applied = total == t->partition_count;

@@ -14,7 +14,6 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
 {
-    char safe[TEXT_MAX];
     char before[64];
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
     (void)previewed;
@@ -25,7 +24,7 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     snprintf(before, sizeof before, "%d partition%s", t->partition_count,
              action_plural(t->partition_count));
     action_resource_row(plan, t->name, before, NULL)->topic_id = t->id;
-    text_add(plan->title, "Delete topic %s", text_sanitize(spec->topic, safe));
+    text_add(plan->title, "Delete topic %s", TEXT_SAFE(spec->topic));
     text_add(action_add_detail(plan, "with"), "%s and all records%s", before,
              t->is_tiered ? ", including those in remote storage" : "");
     plan->possible = !t->internal;

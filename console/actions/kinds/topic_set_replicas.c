@@ -15,15 +15,14 @@ static bool plan_replicas(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
 {
-    char safe[TEXT_MAX];
     char warning[TEXT_MAX] = "";
     int factor = *(const int32_t *)spec->data;
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
     if (t == NULL || rebalance_reuse(plan, m, previewed)) {
         return t != NULL;
     }
-    text_add(plan->title, "Set the replication factor of topic %s to %d",
-             text_sanitize(spec->topic, safe), factor);
+    text_add(plan->title, "Set the replication factor of topic %s to %d", TEXT_SAFE(spec->topic),
+             factor);
     rebalance_plan(
         plan, m, (struct placement_goal){PLACEMENT_REPLICATION_FACTOR, MODEL_NO_BROKER, t, factor},
         false);

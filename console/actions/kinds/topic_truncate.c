@@ -117,20 +117,20 @@ static bool plan_truncation(struct action_plan *plan, const struct action_spec *
                             const struct model *m, const struct action_plan *previewed,
                             struct err_text *text)
 {
-    char time[TEXT_MAX];
     const struct truncation *to = spec->data;
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
     if (t == NULL) {
         return false;
     }
     text_add(plan->title, "Delete records of %s %s", spec->partition < 0 ? "topic" : "partition",
-             text_sanitize(t->name, time));
+             TEXT_SAFE(t->name));
     if (spec->partition >= 0) {
         text_add(plan->title, "-%d", (int)spec->partition);
     }
     char *detail = action_add_detail(plan, "before");
     if (model_known(to->time_ms)) {
-        text_add(detail, "the first record at or after %s", time_format_local(to->time_ms, time));
+        text_add(detail, "the first record at or after %s",
+                 time_format_local(to->time_ms, TEXT_BUFFER));
     } else if (model_known(to->offset)) {
         text_add(detail, "offset %" PRId64, to->offset);
     } else {

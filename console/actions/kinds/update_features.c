@@ -228,12 +228,11 @@ static void read_response(struct admin_request *r, const void *body)
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     int matching = 0;
     for (int i = 0; i < a->plan.row_count; i++) {
         const struct action_row *row = &a->plan.rows[i];
         int32_t level = current_level(m, row->topic);
-        text_add(now, "%s%s=%d", i == 0 ? "" : ", ", text_sanitize(row->topic, safe), (int)level);
+        text_add(now, "%s%s=%d", i == 0 ? "" : ", ", TEXT_SAFE(row->topic), (int)level);
         matching += level == level_of(row->to_text);
     }
     return matching == a->plan.row_count;

@@ -15,32 +15,29 @@ int broker_detail_rows(const struct model_broker *b, bool boxed)
 static void put_line(struct screen *s, struct area area, int line, const char *label,
                      enum style style, const char *text)
 {
-    char fitted[TEXT_MAX];
     if (line < area.rows && area.columns > LABEL_CELLS) {
         screen_put(s, area.row + line, area.column, STYLE_DIM, label);
         int cells = area.columns - LABEL_CELLS;
-        screen_put(
-            s, area.row + line, area.column + LABEL_CELLS, style,
-            text_fit(text, cells < text_cells(text) ? cells : text_cells(text), TEXT_LEFT, fitted));
+        screen_put(s, area.row + line, area.column + LABEL_CELLS, style,
+                   text_fit(text, cells < text_cells(text) ? cells : text_cells(text), TEXT_LEFT,
+                            TEXT_BUFFER));
     }
 }
 
 static void add_rate(char out[TEXT_MAX], const char *before, int64_t bytes_per_s, const char *after)
 {
-    char size[TEXT_MAX];
-    text_add(out, "%s%s%s %s", before, text_size(bytes_per_s, size),
-             model_known(bytes_per_s) ? "/s" : "", after);
+    text_add(out, "%s%s%s %s", before, TEXT_SIZE(bytes_per_s), model_known(bytes_per_s) ? "/s" : "",
+             after);
 }
 
 static const char *latencies_text(const int64_t *values_us, char out[TEXT_MAX])
 {
     static const char *const names[LATENCY_KINDS] = {"produce", "request", "fsync", "event loop"};
     char value[TEXT_MAX];
-    char fitted[TEXT_MAX];
     out[0] = '\0';
     for (int i = 0; i < LATENCY_KINDS; i++) {
         const char *text = values_us == NULL ? names[i] : broker_latency_text(values_us[i], value);
-        text_add(out, "%s", text_fit(text, VALUE_CELLS, TEXT_LEFT, fitted));
+        text_add(out, "%s", text_fit(text, VALUE_CELLS, TEXT_LEFT, TEXT_BUFFER));
     }
     return out;
 }
@@ -57,8 +54,7 @@ static void draw_statistics(const struct broker_status *status, struct screen *s
     put_line(s, area, 2, "  mean", STYLE_NORMAL, latencies_text(status->mean_us, text));
     put_line(s, area, 3, "  p99", STYLE_NORMAL, latencies_text(status->p99_us, text));
     if (status->restart_count > 0 && status->restart_settings != NULL) {
-        text[0] = '\0';
-        text_add(text, "a restart applies %s", status->restart_settings);
+        text_format(text, "a restart applies %s", status->restart_settings);
         put_line(s, area, STATISTICS_LINES, "pending", STYLE_WARNING, text);
     }
 }
@@ -68,10 +64,8 @@ void broker_detail_draw(const struct model *m, const struct model_broker *b, str
 {
     const struct broker_status *status = broker_status_of(b);
     bool is_stale = model_is_stale(m, status->read_ms);
-    char title[TEXT_MAX] = "";
     char note[TEXT_MAX] = "";
-    char text[TEXT_MAX];
-    text_add(title, "Broker %d", (int)b->id);
+    char *title = TEXT_FORMAT("Broker %d", (int)b->id);
     if (b->host != NULL) {
         text_add(title, " at %s:%d", b->host, (int)b->port);
     }
@@ -79,9 +73,9 @@ void broker_detail_draw(const struct model *m, const struct model_broker *b, str
         text_add(title, ", version %s", status->version);
     }
     if (is_stale) {
-        text_add(note, "%s ago", text_age(model_age_ms(m, status->read_ms), text));
+        text_add(note, "%s ago", TEXT_AGE(model_age_ms(m, status->read_ms)));
     } else if (status->read_ms != 0) {
-        text_add(note, "up %s", text_age(model_age_ms(m, status->started_ms), text));
+        text_add(note, "up %s", TEXT_AGE(model_age_ms(m, status->started_ms)));
     }
     struct area inside = panel_draw(
         s, area, (struct panel_frame){title, note, is_stale ? STYLE_WARNING : STYLE_DIM, boxed});

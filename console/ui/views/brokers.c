@@ -60,9 +60,8 @@ static void dirs_value(const struct row *row, struct cell *c)
     for (int i = 0; i < b->dir_count; i++) {
         const struct model_dir *d = &b->dirs[i];
         int64_t used = model_dir_used_percent(d);
-        char number[TEXT_MAX];
         text_add(c->text, "%s%s%s", i == 0 ? "" : ", ",
-                 d->error != NULL ? "failed" : text_number(used, number),
+                 d->error != NULL ? "failed" : TEXT_NUMBER(used),
                  d->error == NULL && model_known(used) ? "%" : "");
         c->number = used > c->number ? used : c->number;
         if (d->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, d)) {
@@ -86,7 +85,6 @@ static void restart_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
     const struct model *m = row->owner;
-    char age[TEXT_MAX];
     c->number = b->stop.loses_quorum
                     ? INT64_MAX
                     : (b->stop.offline + b->stop.unclean) * 1000000 + b->stop.unwritable;
@@ -99,8 +97,7 @@ static void restart_value(const struct row *row, struct cell *c)
     } else if (m->unreachable_ms != 0) {
         cell_text(c, NULL);
     } else if (b->alive && b->unresponsive_since_ms != 0) {
-        text_add(c->text, "no reply for %s",
-                 text_age(model_now_ms(m) - b->unresponsive_since_ms, age));
+        text_add(c->text, "no reply for %s", TEXT_AGE(model_now_ms(m) - b->unresponsive_since_ms));
     } else {
         struct outage_verdict restart = outage_judge_broker(m, b);
         cell_text(c, restart.brief);

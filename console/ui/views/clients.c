@@ -16,8 +16,7 @@ static int64_t rate_of(const struct row *row, enum client_measure measure)
 static void id_value(const struct row *row, struct cell *c)
 {
     const struct model_client *client = row->item;
-    char label[TEXT_MAX];
-    cell_text(c, client_label(client->client_id, label));
+    cell_text(c, client_label(client->client_id, TEXT_BUFFER));
     c->style = client_is_flooding(row->owner, client) ? STYLE_NOTICE
                : client->kind != CLIENT_APPLICATION   ? STYLE_DIM
                                                       : STYLE_NORMAL;
@@ -140,11 +139,10 @@ static char *add_traffic(const struct client_rates *rates, char out[TEXT_MAX])
 {
     struct cell in = {0};
     struct cell to = {0};
-    char requests[TEXT_MAX];
     cell_value(&in, UNIT_MILLI_BYTE_RATE, value_number(rates->milli[CLIENT_BYTES_IN]));
     cell_value(&to, UNIT_MILLI_BYTE_RATE, value_number(rates->milli[CLIENT_BYTES_OUT]));
     text_add(out, "%s in, %s out, %s requests/s", in.text, to.text,
-             text_group_digits(text_rate(rates->milli[CLIENT_REQUESTS], requests)));
+             text_group_digits(TEXT_RATE(rates->milli[CLIENT_REQUESTS])));
     return out;
 }
 
@@ -330,12 +328,11 @@ static void load_detail(struct view *v)
 
 static void describe_connections(const struct model_client *c, char out[TEXT_MAX])
 {
-    char text[TEXT_MAX];
     text_add(out, "%s, %s connection%s", c->software != NULL ? c->software : "unknown library",
-             text_count(c->connections, text), c->connections == 1 ? "" : "s");
+             TEXT_COUNT(c->connections), c->connections == 1 ? "" : "s");
     if (c->rates.milli[CLIENT_CONNECTIONS_OPENED] > 0) {
         text_add(out, " (%s new/s)",
-                 text_group_digits(text_rate(c->rates.milli[CLIENT_CONNECTIONS_OPENED], text)));
+                 text_group_digits(TEXT_RATE(c->rates.milli[CLIENT_CONNECTIONS_OPENED])));
     }
     text_add(out, ": ");
     add_traffic(&c->rates, out);
@@ -344,17 +341,15 @@ static void describe_connections(const struct model_client *c, char out[TEXT_MAX
 static void describe_problems(const struct model *m, const struct model_client *c,
                               char out[TEXT_MAX])
 {
-    char text[TEXT_MAX];
     if (c->rates.milli[CLIENT_THROTTLE_MS] > 0) {
         text_add(out, "throttled for %s ms per second",
-                 text_count((c->rates.milli[CLIENT_THROTTLE_MS] + 999) / 1000, text));
+                 TEXT_COUNT((c->rates.milli[CLIENT_THROTTLE_MS] + 999) / 1000));
     }
     if (c->error != NULL) {
         text_add(out, "%s%s error%s, ", out[0] == '\0' ? "" : "; ",
-                 text_count(c->totals[CLIENT_ERRORS], text),
-                 c->totals[CLIENT_ERRORS] == 1 ? "" : "s");
-        text_add(out, "the last %s ago: %s in %s", text_age(model_age_ms(m, c->error_ms), text),
-                 c->error, c->error_api);
+                 TEXT_COUNT(c->totals[CLIENT_ERRORS]), c->totals[CLIENT_ERRORS] == 1 ? "" : "s");
+        text_add(out, "the last %s ago: %s in %s", TEXT_AGE(model_age_ms(m, c->error_ms)), c->error,
+                 c->error_api);
     }
 }
 
@@ -362,13 +357,12 @@ static void describe_report(const struct model *m, const struct model_client *c,
 {
     static const char *const LABELS[CLIENT_REPORTED_COUNT][2] = {
         {"latency ", " ms"}, {"at most ", " ms"}, {"", " retries/s"}, {"", " failed/s"}};
-    char text[TEXT_MAX];
     const char *separator = ": ";
-    text_add(out, "its own metrics, %s ago", text_age(model_age_ms(m, c->reported_ms), text));
+    text_add(out, "its own metrics, %s ago", TEXT_AGE(model_age_ms(m, c->reported_ms)));
     for (int i = 0; i < CLIENT_REPORTED_COUNT; i++) {
         if (model_known(c->reported_milli[i])) {
             text_add(out, "%s%s%s%s", separator, LABELS[i][0],
-                     text_group_digits(text_rate(c->reported_milli[i], text)), LABELS[i][1]);
+                     text_group_digits(TEXT_RATE(c->reported_milli[i])), LABELS[i][1]);
             separator = ", ";
         }
     }

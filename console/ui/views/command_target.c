@@ -13,8 +13,7 @@ static bool starts_with_placeholder(const struct command *c, const char *name)
 static bool parse_security_filter(struct command_target *out, const struct command *c,
                                   const char *const words[], int count, struct err_text *text)
 {
-    char noun[TEXT_MAX] = "";
-    text_add(noun, "%.*s", (int)strcspn(c->name, " "), c->name);
+    char *noun = TEXT_FORMAT("%.*s", (int)strcspn(c->name, " "), c->name);
     const char *line[COMMANDS_MAX_WORDS + 2] = {noun, command_verb(c, noun)};
     memcpy(line + 2, words, (size_t)count * sizeof *words);
     out->view.command = out->line;

@@ -87,7 +87,6 @@ static const struct column columns[] = {
 /* Collects each broker's value of a setting and notes whether the values differ. */
 static void compare_brokers(const struct model *m, const char *name, struct line *l)
 {
-    char buffer[TEXT_MAX];
     const struct model_setting *first = NULL;
     for (int i = 0; i < m->broker_count; i++) {
         const struct model_settings *resource = model_find_settings(m, NULL, m->brokers[i].id);
@@ -101,7 +100,7 @@ static void compare_brokers(const struct model *m, const char *name, struct line
         const char *other = first->value == NULL ? glyph(GLYPH_NONE) : first->value;
         l->differs |= strcmp(value, other) != 0;
         text_add(l->values, "%s%d: %s", l->values[0] == '\0' ? "" : ", ", (int)resource->broker,
-                 readable(name, value, buffer));
+                 readable(name, value, TEXT_BUFFER));
     }
 }
 

@@ -18,11 +18,10 @@ static void style_state(const struct row *row, struct cell *c)
 
 static void file_value(const struct row *row, struct cell *c)
 {
-    char path[TEXT_MAX] = "";
     const struct damaged_range *r = range_of(row);
     const struct model_dir *d = row->owner;
-    text_add(path, "%s/%s-%d/%020lld.log", d->path, r->topic, (int)r->partition,
-             (long long)r->segment_offset);
+    char *path = TEXT_FORMAT("%s/%s-%d/%020lld.log", d->path, r->topic, (int)r->partition,
+                             (long long)r->segment_offset);
     cell_text(c, r->segment_offset < 0 ? "remote storage" : path);
 }
 

@@ -232,21 +232,20 @@ static const char *describe_problem(const struct model_group *g, char out[TEXT_M
 
 static void summarize(const struct model_group *g, struct cell *line)
 {
-    char number[TEXT_MAX];
     text_add(line->text, "state %.40s, members %s",
              g->state == NULL ? glyph(GLYPH_MISSING) : g->state,
-             text_count(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN, number));
+             TEXT_COUNT(g->members_state == MODEL_READ ? g->member_count : MODEL_UNKNOWN));
     if (g->topology != NULL) {
-        text_add(line->text, ", processes %s", text_count(g->topology->process_count, number));
+        text_add(line->text, ", processes %s", TEXT_COUNT(g->topology->process_count));
     }
     text_add(line->text, ", lag %s%s",
              model_group_lag(g) > 0 && !model_group_lag_is_complete(g) ? ">=" : "",
-             text_count(model_group_lag(g), number));
+             TEXT_COUNT(model_group_lag(g)));
     if (g->muted) {
         text_add(line->text, ", muted");
     }
     if (g->commit_interval_ms >= 1000) {
-        text_add(line->text, ", commits every %s", text_age(g->commit_interval_ms + 500, number));
+        text_add(line->text, ", commits every %s", TEXT_AGE(g->commit_interval_ms + 500));
     }
     text_add(line->text, ", coordinator %d, type %.40s, protocol %.60s", (int)g->coordinator,
              g->type == NULL ? glyph(GLYPH_MISSING) : g->type,

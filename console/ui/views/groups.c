@@ -29,9 +29,8 @@ static void lag_value(const struct row *row, struct cell *c)
 static void progress_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    char status[TEXT_MAX];
     enum model_progress progress = model_current_progress(row->owner, g);
-    cell_text(c, model_group_status(row->owner, g, status));
+    cell_text(c, model_group_status(row->owner, g, TEXT_BUFFER));
     c->number = (int64_t)progress;
     c->numeric = true;
     c->style = view_progress_style(progress);

@@ -78,9 +78,8 @@ void message_lines_add(struct message_lines *lines, const struct message *m,
 
 void message_describe(const struct message *m, char out[TEXT_MAX])
 {
-    char time[TEXT_MAX];
     text_add(out, "offset %" PRId64 ", %s", m->offset,
-             time_format_local(m->timestamp_ms < 0 ? MODEL_NONE : m->timestamp_ms, time));
+             time_format_local(m->timestamp_ms < 0 ? MODEL_NONE : m->timestamp_ms, TEXT_BUFFER));
     if (m->is_marker || m->status != MESSAGE_PLAIN) {
         text_add(out, ", %s (producer %" PRId64 ")",
                  m->is_marker ? message_marker_name(m) : message_status_name(m), m->producer_id);

@@ -36,12 +36,11 @@ void overview_since_value(const struct row *row, struct cell *c)
 {
     const struct overview_line *l = row->item;
     const struct model *m = row->owner;
-    char age[TEXT_MAX];
     bool before = l->cause.since_ms == m->first_ms && l->cause.reason != MODEL_REASON_UNREACHABLE;
     c->number = model_age_ms(m, l->cause.since_ms);
     c->numeric = true;
     if (model_known(c->number) && model_now_ms(m) > m->first_ms) {
-        text_add(c->text, "%s%s", before ? ">" : "", text_age(c->number, age));
+        text_add(c->text, "%s%s", before ? ">" : "", TEXT_AGE(c->number));
     }
 }
 
@@ -74,7 +73,6 @@ static void describe_quorum(const struct model *m, char out[TEXT_MAX])
 
 static void add_totals(struct view *v, struct overview_line *lines)
 {
-    char number[TEXT_MAX];
     struct model_counts n = model_count(v->model);
     const struct {
         const char *noun;
@@ -93,8 +91,8 @@ static void add_totals(struct view *v, struct overview_line *lines)
         if (totals[i].opens == VIEW_QUORUM) {
             describe_quorum(v->model, lines[i].cause.what);
         } else {
-            text_add(lines[i].cause.what, "%s %s%s", text_count(totals[i].count, number),
-                     totals[i].noun, totals[i].count == 1 ? "" : "s");
+            text_add(lines[i].cause.what, "%s %s%s", TEXT_COUNT(totals[i].count), totals[i].noun,
+                     totals[i].count == 1 ? "" : "s");
         }
         table_add(&v->table, (struct row){{totals[i].noun, 0}, &lines[i], v->model});
     }

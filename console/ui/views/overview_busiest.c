@@ -37,7 +37,6 @@ static void consider_writer(struct overview_busiest *b, const struct model_clien
 
 void overview_load_busiest(struct view *v, struct overview_busiest *b)
 {
-    char text[TEXT_MAX];
     const struct model_clients *clients = clients_of(v->model);
     b->partition = find_hot_partition(v->model);
     for (int i = 0; i < clients->count; i++) {
@@ -51,13 +50,13 @@ void overview_load_busiest(struct view *v, struct overview_busiest *b)
         b->partition_line.opens = VIEW_PARTITION;
         text_add(b->partition_line.cause.what, "hot partition %s-%d: %s records/s",
                  b->partition->topic->name, (int)b->partition->partition,
-                 text_group_digits(text_rate(b->partition->rate_milli, text)));
+                 text_group_digits(TEXT_RATE(b->partition->rate_milli)));
         table_add(&v->table, (struct row){{"hot partition", 0}, &b->partition_line, v->model});
     }
     if (b->client != NULL) {
         b->client_line.opens = VIEW_CLIENT;
         text_add(b->client_line.cause.what, "top client %s",
-                 client_label(b->client->client_id, text));
+                 client_label(b->client->client_id, TEXT_BUFFER));
         table_add(&v->table, (struct row){{"top client", 0}, &b->client_line, v->model});
     }
 }
@@ -111,8 +110,6 @@ static char *byte_rate(const struct model_client *c, enum client_measure measure
 
 static void summarize_client(const struct view *v, int name_cells, struct summary *out)
 {
-    char text[TEXT_MAX];
-    char other[TEXT_MAX];
     const struct overview *o = v->extra;
     const struct model_client *c = o->busiest.client;
     const char *dot = glyph(GLYPH_DOT);
@@ -130,9 +127,8 @@ static void summarize_client(const struct view *v, int name_cells, struct summar
     short_names_client(v->model, c, name_cells, out->name);
     byte_rate(c, reads ? CLIENT_BYTES_OUT : CLIENT_BYTES_IN, out->rate);
     text_add(out->details[0], "%s %s %s %s req/s", reads ? "reads" : "writes", out->rate, dot,
-             text_group_digits(text_rate(c->rates.milli[CLIENT_REQUESTS], text)));
-    text_add(out->details[1], "%s at %s", text_sanitize(c->user, text),
-             text_sanitize(c->host, other));
+             text_group_digits(TEXT_RATE(c->rates.milli[CLIENT_REQUESTS])));
+    text_add(out->details[1], "%s at %s", TEXT_SAFE(c->user), TEXT_SAFE(c->host));
 }
 
 /* Draws a label and a name in the first row of `area`, then the rate if it fits, or the details in

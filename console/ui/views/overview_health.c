@@ -66,8 +66,7 @@ static int draw_in_full(const struct model_cause *c, struct screen *s, struct ar
     struct area below = {area.row + rows, area.column + SEVERITY_CELLS, area.rows - rows,
                          area.columns - SEVERITY_CELLS};
     if (c->remedy[0] != '\0') {
-        text[0] = '\0';
-        text_add(text, "%s %s", text_is_utf8() ? "\u2192" : "->", c->remedy);
+        text_format(text, "%s %s", text_is_utf8() ? "\u2192" : "->", c->remedy);
         rows += panel_draw_text(s, below, selected ? STYLE_NORMAL : STYLE_DIM, text);
     }
     return rows;
@@ -110,7 +109,6 @@ static void shorten_group_cause(const struct model *m, struct model_cause *c, in
 static void draw_entry(const struct view *v, const struct entry *e, struct screen *s,
                        struct area area)
 {
-    char text[TEXT_MAX];
     struct cell since = {0};
     struct model_cause c = *e->cause;
     struct area right = text_area(area);
@@ -128,7 +126,7 @@ static void draw_entry(const struct view *v, const struct entry *e, struct scree
     screen_restyle(s, area.row, right.column, MIN(text_cells(c.what), right.columns), style);
     overview_since_value(&v->table.rows[v->table.shown[e->index]], &since);
     screen_put(s, area.row, right.column + right.columns, STYLE_DIM,
-               text_fit(since.text, SINCE_CELLS, TEXT_RIGHT, text));
+               text_fit(since.text, SINCE_CELLS, TEXT_RIGHT, TEXT_BUFFER));
     screen_add_target(s, area, TARGET_ROW, e->index);
 }
 

@@ -89,7 +89,6 @@ static bool knows_clients(const struct view *v, const struct model_partition *p)
 
 static void add_clients(struct view *v, struct participants *all)
 {
-    char label[TEXT_MAX];
     const struct model_clients *clients = clients_of(v->model);
     FOR_EACH(c, clients->items, clients->count) {
         const struct client_partition *p =
@@ -98,7 +97,7 @@ static void add_clients(struct view *v, struct participants *all)
             if (writes ? p->has_written : p->has_read) {
                 *MEM_PUSH(all->items, all->count, all->capacity) = (struct participant){
                     .writes = writes,
-                    .name = arena_strdup(&v->arena, client_label(c->client_id, label)),
+                    .name = arena_strdup(&v->arena, client_label(c->client_id, TEXT_BUFFER)),
                     .client = c,
                     .bytes_milli = p->rates.milli[writes ? CLIENT_BYTES_IN : CLIENT_BYTES_OUT],
                     .records_milli =
@@ -123,7 +122,6 @@ static struct participant *find_member(const struct participants *all, size_t co
 
 static void add_groups(struct view *v, struct participants *all)
 {
-    char label[TEXT_MAX];
     size_t client_count = all->count;
     FOR_EACH(g, v->model->groups, v->model->group_count) {
         const struct model_offset *o =
@@ -142,7 +140,7 @@ static void add_groups(struct view *v, struct participants *all)
         if (p->client == NULL && member != NULL) {
             struct model_client client = client_of_member(&v->arena, g, member);
             p->client = arena_dup(&v->arena, &client, sizeof client);
-            p->name = arena_strdup(&v->arena, client_label(client.client_id, label));
+            p->name = arena_strdup(&v->arena, client_label(client.client_id, TEXT_BUFFER));
         }
         p->group = g->group;
         p->lag = o->lag;
@@ -295,7 +293,6 @@ static void draw_keys(const struct view *v, struct screen *s, struct area area, 
 {
     const struct key_summary *sample = view_key_summary(v);
     char note[TEXT_MAX] = "";
-    char text[TEXT_MAX];
     struct panel_frame frame = {"Most frequent keys", note, STYLE_DIM, boxed};
     if (sample == NULL || sample->records == 0) {
         bool failed = sample != NULL && sample->problem[0] != '\0';
@@ -306,8 +303,8 @@ static void draw_keys(const struct view *v, struct screen *s, struct area area, 
                                               : "The end of the log has no records.");
         return;
     }
-    text_add(note, "%s distinct in ", text_count(sample->keys.distinct, text));
-    text_add(note, "%s recent records%s", text_count(sample->records, text),
+    text_add(note, "%s distinct in ", TEXT_COUNT(sample->keys.distinct));
+    text_add(note, "%s recent records%s", TEXT_COUNT(sample->records),
              sample->problem[0] != '\0' ? ", some unreadable" : "");
     struct table t;
     table_init(&t, key_columns, sizeof key_columns / sizeof *key_columns);

@@ -96,8 +96,7 @@ static void state_value(const struct row *row, struct cell *c)
         cell_text(c, "no controller");
         c->style = STYLE_WARNING;
     } else if (fault == MODEL_HEALTHY && !silent && blocked != NULL) {
-        char status[TEXT_MAX];
-        cell_text(c, model_offset_status(blocked, status));
+        cell_text(c, model_offset_status(blocked, TEXT_BUFFER));
         c->style = STYLE_WARNING;
     } else if (model_is_reassigning(p) && fault == MODEL_HEALTHY && !silent) {
         cell_text(c, "moving");

@@ -99,7 +99,6 @@ static void load(struct view *v)
 /* Appends the brokers' replication throttles: "; throttled to 20.0 MiB/s on broker 1, 2, 3". */
 static void add_throttles(const struct model *m, char out[TEXT_MAX])
 {
-    char size[TEXT_MAX];
     const char *before = NULL;
     for (int i = 0; i < m->broker_count; i++) {
         const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
@@ -110,7 +109,7 @@ static void add_throttles(const struct model *m, char out[TEXT_MAX])
         }
         if (before == NULL || strcmp(before, rate->value) != 0) {
             text_add(out, "; throttled to %s/s on broker",
-                     text_size(strtoll(rate->value, NULL, 10), size));
+                     TEXT_SIZE(strtoll(rate->value, NULL, 10)));
         }
         text_add(out, "%s %d", before != NULL && strcmp(before, rate->value) == 0 ? "," : "",
                  (int)m->brokers[i].id);

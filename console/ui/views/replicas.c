@@ -51,8 +51,7 @@ static bool is_upper_bound(struct model_lag lag)
 
 static void add_lag(struct cell *c, struct model_lag lag)
 {
-    char text[TEXT_MAX];
-    text_add(c->text, "%s%s", is_upper_bound(lag) ? "up to " : "", text_number(lag.records, text));
+    text_add(c->text, "%s%s", is_upper_bound(lag) ? "up to " : "", TEXT_NUMBER(lag.records));
 }
 
 /* The state of a follower, from best to worst. */
@@ -101,9 +100,8 @@ void replicas_summarize_lag(const struct model *m, const struct model_partition 
         text_add(c->text, "broker %d %s", (int)worst->broker,
                  level == FAILED ? failure_of(m, worst) : "not in sync");
         if (lag.records > 0 && !is_upper_bound(lag)) {
-            char count[TEXT_MAX];
             c->brief_bytes = strlen(c->text);
-            text_add(c->text, " (%s)", text_count(lag.records, count));
+            text_add(c->text, " (%s)", TEXT_COUNT(lag.records));
         }
     } else {
         add_lag(c, lag);
@@ -162,8 +160,7 @@ static bool is_current(const struct row *row)
 static void end_value(const struct row *row, struct cell *c)
 {
     const struct model_replica *r = row->item;
-    char text[TEXT_MAX];
-    text_add(c->text, "%s%s", r->end_is_lower_bound ? ">=" : "", text_count(r->end_offset, text));
+    text_add(c->text, "%s%s", r->end_is_lower_bound ? ">=" : "", TEXT_COUNT(r->end_offset));
     c->style = is_current(row) ? STYLE_NORMAL : STYLE_DIM;
 }
 
@@ -195,12 +192,11 @@ static void trend_value(const struct row *row, struct cell *c)
     enum concern concern = concern_of(of->m, of->p, r);
     enum model_trend trend = model_replica_progress_of(r)->lag_trend;
     int64_t lag_ms = model_replica_progress_of(r)->lag_ms;
-    char age[TEXT_MAX];
     if (concern == FAILED) {
         text_add(c->text, "broker %s", failure_of(of->m, r));
         c->style = STYLE_CRITICAL;
     } else if (r->sampled_ms != 0 && !is_current(row)) {
-        text_add(c->text, "read %s ago", text_age(model_now_ms(of->m) - r->sampled_ms, age));
+        text_add(c->text, "read %s ago", TEXT_AGE(model_now_ms(of->m) - r->sampled_ms));
         c->style = STYLE_WARNING;
     } else if (!model_known(model_lag_of(of->p, r).records)) {
         cell_number(c, MODEL_UNKNOWN);
@@ -244,14 +240,11 @@ void replicas_draw(const struct model *m, const struct model_partition *p, int32
 {
     struct subject of = {m, p};
     struct table t;
-    char title[TEXT_MAX] = "";
-    char note[TEXT_MAX] = "";
-    char number[TEXT_MAX];
     bool picking = picked != MODEL_NO_BROKER;
-    text_add(title, "%s %s-%d", picking ? "Choose the new leader of" : "Replicas of",
-             p->topic->name, (int)p->partition);
-    text_add(note, "%d of %d in sync, min ISR %s", model_in_sync_count(p), p->replica_count,
-             text_number(p->topic->min_insync, number));
+    char *title = TEXT_FORMAT("%s %s-%d", picking ? "Choose the new leader of" : "Replicas of",
+                              p->topic->name, (int)p->partition);
+    char *note = TEXT_FORMAT("%d of %d in sync, min ISR %s", model_in_sync_count(p),
+                             p->replica_count, TEXT_NUMBER(p->topic->min_insync));
     table_init(&t, columns + !picking, (int)(sizeof columns / sizeof *columns) - !picking);
     for (int i = 0; i < p->replica_count; i++) {
         table_add(&t, (struct row){{"", p->replicas[i].broker}, &p->replicas[i], &of});

@@ -13,7 +13,6 @@ void security_draw_lists(const struct view *v, struct screen *s, int row)
     static const char *const labels[] = {" Users ", " ACLs ", " Quotas ", " Tokens ",
                                          " Certificates "};
     char note[TEXT_MAX] = "";
-    char safe[TEXT_MAX];
     int at = 0;
     for (enum view_id id = VIEW_USERS; id <= VIEW_CERTIFICATES; id++) {
         bool active = id == (v->id == VIEW_EXPLAIN ? VIEW_ACLS : v->id);
@@ -22,7 +21,7 @@ void security_draw_lists(const struct view *v, struct screen *s, int row)
         at = screen_put(s, row, at, active ? STYLE_SELECTED : STYLE_NORMAL, label);
     }
     if (v->model->security.principal != NULL) {
-        text_add(note, "connected as %s", text_sanitize(v->model->security.principal, safe));
+        text_add(note, "connected as %s", TEXT_SAFE(v->model->security.principal));
         screen_put(s, row, MAX(screen_columns(s) - text_cells(note), at + 2), STYLE_DIM, note);
     }
 }

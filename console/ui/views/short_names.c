@@ -47,9 +47,8 @@ char *short_names_group(const struct model *m, const char *name, int cells, char
 
 static void add_clients(struct name_set *set, const struct model *m)
 {
-    char label[TEXT_MAX];
     for (int i = 0; m != NULL && i < MIN(2 * NEIGHBOURS, clients_of(m)->count); i++) {
-        name_set_add(set, client_label(clients_of(m)->items[i].client_id, label));
+        name_set_add(set, client_label(clients_of(m)->items[i].client_id, TEXT_BUFFER));
     }
 }
 
@@ -88,15 +87,13 @@ static char *shorten_subject(const struct model *m, const char *title, int cells
                              enum text_align align, char out[TEXT_MAX])
 {
     enum { MIN_NAME_CELLS = 12 };
-    char name[TEXT_MAX] = "";
-    char text[TEXT_MAX] = "";
     const char *longest = title;
     for (const char *at = title; *at != '\0'; at += strspn(at, " ,")) {
         longest = strcspn(at, " ,") > strcspn(longest, " ,") ? at : longest;
         at += strcspn(at, " ,");
     }
-    text_add(name, "%.*s", (int)strcspn(longest, " ,"), longest);
-    text_add(text, "%.*s", (int)(longest - title), title);
+    char *name = TEXT_FORMAT("%.*s", (int)strcspn(longest, " ,"), longest);
+    char *text = TEXT_FORMAT("%.*s", (int)(longest - title), title);
     if (text_cells(title) > cells) {
         shorten_word(m, name, MAX(cells - text_cells(title) + text_cells(name), MIN_NAME_CELLS),
                      out);

@@ -198,20 +198,19 @@ static bool open_records(const struct view *v, const struct row *row, struct vie
 
 static void summarize(const struct model *m, const struct model_transaction *t, char out[TEXT_MAX])
 {
-    char text[TEXT_MAX];
     if (t->state == NULL) {
         text_add(out, "no coordinator lists producer %lld", (long long)t->producer_id);
         return;
     }
     text_add(out, "state %s", t->state);
     if (t->status == TRANSACTION_OWNED && t->started_ms > 0) {
-        text_add(out, ", age %s", text_age(transaction_age_ms(m, t), text));
+        text_add(out, ", age %s", TEXT_AGE(transaction_age_ms(m, t)));
     }
     if (t->timeout_ms > 0) {
-        text_add(out, ", timeout %s", text_age(t->timeout_ms, text));
+        text_add(out, ", timeout %s", TEXT_AGE(t->timeout_ms));
     }
     text_add(out, ", coordinator %d, producer %lld, epoch %s", (int)t->coordinator,
-             (long long)t->producer_id, text_number(t->producer_epoch, text));
+             (long long)t->producer_id, TEXT_NUMBER(t->producer_epoch));
 }
 
 static void detail_header(const struct view *v, struct view_head *h)

@@ -248,16 +248,13 @@ const struct key_summary *view_key_summary(const struct view *v)
 
 char *view_title(const struct view *v, char out[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     out[0] = '\0';
     if (v->scope.reason != MODEL_REASON_NONE) {
         text_add(out, "%s ", model_reason_name(v->scope.reason));
     }
-    text_add(out, "%s",
-             v->scope.command != NULL ? text_sanitize(v->scope.command, safe) : v->ops->name);
+    text_add(out, "%s", v->scope.command != NULL ? TEXT_SAFE(v->scope.command) : v->ops->name);
     if (v->scope.topic != NULL) {
-        text_add(out, "%s %s", v->id == VIEW_PARTITION ? "" : " of",
-                 text_sanitize(v->scope.topic, safe));
+        text_add(out, "%s %s", v->id == VIEW_PARTITION ? "" : " of", TEXT_SAFE(v->scope.topic));
     }
     if ((v->ops->shows_records || v->id == VIEW_PARTITION) && v->scope.partition != ANY_PARTITION) {
         text_add(out, "-%d", (int)v->scope.partition);
@@ -268,7 +265,7 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
                                     {"", s->transaction}, {"for rack ", s->rack}};
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         if (parts[i][1] != NULL) {
-            text_add(out, " %s%s", parts[i][0], text_sanitize(parts[i][1], safe));
+            text_add(out, " %s%s", parts[i][0], TEXT_SAFE(parts[i][1]));
         }
     }
     if (v->scope.broker != MODEL_NO_BROKER) {
@@ -308,11 +305,10 @@ void view_head_text(struct view_head *h, enum style style, const char *text)
 
 bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)
 {
-    char age[TEXT_MAX];
     int64_t age_ms = model_now_ms(m) - read_ms;
     bool stale = read_ms != 0 && age_ms > MODEL_UNRESPONSIVE_MS;
     if (stale) {
-        text_add(c->text, " (%s ago)", text_age(age_ms, age));
+        text_add(c->text, " (%s ago)", TEXT_AGE(age_ms));
         c->style = STYLE_WARNING;
     }
     return stale;

@@ -57,11 +57,10 @@ static void replicas_value(const struct row *row, struct cell *c)
 
 static void in_sync_value(const struct row *row, struct cell *c)
 {
-    char min_isr[TEXT_MAX];
     const struct outage_partition_risk *p = partition_of(row);
     if (p != NULL) {
         text_add(c->text, "%d, needs %s", p->predicted.in_sync_left,
-                 text_number(p->predicted.min_isr, min_isr));
+                 TEXT_NUMBER(p->predicted.min_isr));
     }
 }
 
