@@ -215,7 +215,8 @@ static void describe_resource(struct request *request, struct description *state
     const struct describe_configs_request_resource *requested = &body->resources.items[index];
     struct describe_configs_response_result *result = &state->response->results.items[index];
     struct collector *collector = &state->collector;
-    const struct config_visitor visitor = {collect, collector, &request->arena};
+    const struct config_visitor visitor = {collect, collector, &request->arena,
+                                           requested->configuration_keys.count > 0};
     result->resource_type = requested->resource_type;
     result->resource_name = requested->resource_name;
     result->error_message = WIRE_STR_NULL;

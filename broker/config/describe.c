@@ -153,7 +153,8 @@ static void visit_if_listed(struct config_view *view, const struct config_visito
     if (view->source == CONFIG_SOURCE_TOPIC || view->source >= CONFIG_SOURCE_CLIENT_METRICS) {
         view->synonyms[0].value = view->value;
     }
-    if (is_set || is_public) {
+    if (is_set || is_public ||
+        (visitor->has_named_keys && (view->def->flags & SETTING_BARNABAS_ONLY) != 0)) {
         visitor->visit(visitor->ctx, view);
     }
 }

@@ -301,6 +301,9 @@ static json_t *changes_of(const struct action *a)
             set(o, "replicas_before", brokers_of(plan->rows[i].replicas));
             set(o, "replicas_after", brokers_of(plan->rows[i].to_replicas));
         }
+        if (plan->unclean) {
+            set(o, "logs", json_text_encode(plan->rows[i].detail));
+        }
         set(o, "skip_reason", json_text_encode(plan->rows[i].skip_reason));
         json_array_append_new(list, o);
     }

@@ -462,6 +462,7 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
     if (!parse(ui, &spec, c, words, count)) {
         return;
     }
+    of_rows |= takes(c, "[TOPIC[-PARTITION] ") && marked_count(ui) > 0;
     if (of_rows && spec.topic[0] == '\0') {
         add_marks(ui, &spec);
     }

@@ -237,6 +237,8 @@ long_tests() {
     TIME_LIMIT=900 try console-what-if env APACHE_KAFKA_JARS="$JARS" ALL_VARIANTS=1 python3 -B tests/console/test_what_if.py
     TIME_LIMIT=900 try console-restart env APACHE_KAFKA_JARS="$JARS" ALL_VARIANTS=1 python3 -B tests/console/test_cluster_restart.py \
         Restart.test_killed_and_resumed Restart.test_five_brokers Restart.test_dedicated_controllers
+    TIME_LIMIT=900 try console-unclean env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_unclean_election.py
+    TIME_LIMIT=900 try console-unclean-bulk env PARTITIONS=2500 python3 -B tests/console/test_unclean_election.py
     TIME_LIMIT=900 try console-undo python3 -B tests/console/test_undo.py Undo
     TIME_LIMIT=900 try console-kafka-undo env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_undo.py Undo
     try console-admin python3 -B tests/console/test_admin_commands.py

@@ -30,8 +30,8 @@ bool action_is_running(const struct action *a)
 
 bool action_resumable(const struct action *a)
 {
-    return a->entry_id[0] != '\0' && a->plan.needs_verification && !a->plan.unclean &&
-           a->plan.irreversible == NULL && !a->plan_completed &&
+    return a->entry_id[0] != '\0' && a->plan.needs_verification && a->plan.irreversible == NULL &&
+           !a->plan_completed &&
            (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
 }
 

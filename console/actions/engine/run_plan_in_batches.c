@@ -242,7 +242,8 @@ bool batch_removes_needed_replica(const struct action_row *row, const struct mod
 }
 
 /* Returns true if the partition is still in the state that the preview assumed. */
-static bool matches_preview(const struct action_row *row, const struct model *m)
+static bool matches_preview(const struct action_plan *plan, const struct action_row *row,
+                            const struct model *m)
 {
     const struct model_partition *p = partition_of(row, m);
     if (p == NULL) {
@@ -258,7 +259,8 @@ static bool matches_preview(const struct action_row *row, const struct model *m)
     }
     const struct model_replica *to = model_find_replica(p, (int32_t)row->after);
     return row->before == row->after || row->to_replicas.count == 0 ||
-           (to != NULL && to->in_sync) || action_row_adds(row, (int32_t)row->after);
+           (to != NULL && (to->in_sync || plan->unclean)) ||
+           action_row_adds(row, (int32_t)row->after);
 }
 
 /* Checks whether any partition in the current batch has changed (leader, replicas or ISR) in a way
@@ -268,7 +270,7 @@ static int find_changed_row(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
         if (action_row_changes(&a->plan, &a->plan.rows[i]) &&
-            !matches_preview(&a->plan.rows[i], m)) {
+            !matches_preview(&a->plan, &a->plan.rows[i], m)) {
             return i;
         }
     }

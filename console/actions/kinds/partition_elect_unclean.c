@@ -1,99 +1,431 @@
-/* Unclean leader election for an offline partition. This is a last resort: records that the new
- * leader lacks are lost, and their offsets are reused. */
-#include <stdio.h>
+/* Unclean leader elections for offline partitions: one, those of a topic, those in spec->marks, or
+ * all. This is a last resort: records that the new leader lacks leave the log, and their offsets
+ * are reused.
+ *
+ * Happy path: the live replicas report their logs, and the most complete one is chosen. barnabasd's
+ * controller makes the same choice, but Apache Kafka and Barnabas 0.9.0 elect the first live
+ * replica. So the chosen replica is the first in the assignment while the election lasts.
+ *
+ * Failure modes: a partition is skipped if its logs cannot be compared or the choice cannot be
+ * enforced. If the controller elects another replica, the outcome says so and counts that loss. */
+#include <string.h>
 
+#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/kinds/replica_logs.h"
+
+/* Brokers that have this setting also report their logs to the controller. */
+#define SET_ASIDE_CONFIG "log.set.aside.retention.ms"
+
+enum { BATCH_ROWS = 1000, OPENING_WAIT_MS = 10000 };
+
+struct survey {
+    struct partition_logs *partitions;
+    int count;
+    int plain_brokers; /* The live brokers that are not known to have SET_ASIDE_CONFIG. */
+};
+
+/* The `data` of a row. */
+struct election {
+    struct partition_logs logs;
+    int32_t chosen;
+};
 
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
                       struct err_text *text)
 {
-    (void)count;
-    return action_spec_set_partition(spec, args[0], text);
+    enum err e = count == 0 ? ERR_NONE : action_spec_set_topic_or_partition(spec, args[0], text);
+    return e == ERR_NONE && count > 1 ? action_spec_set_broker(spec, args[1], text) : e;
 }
 
-/* Appends the ids of the replicas on live brokers and returns their count. */
-static int add_alive(char text[TEXT_MAX], const struct model *m, const struct model_partition *p)
+static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
 {
-    int count = 0;
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_broker *b = model_find_broker(m, p->replicas[i].broker);
-        if (b != NULL && b->alive) {
-            text_add(text, "%s%d", count++ == 0 ? "" : ",", (int)p->replicas[i].broker);
+    if (action_spec_split_topic(spec, m)) {
+        return action_find_partition(spec, m, text) == NULL ? ERR_NOT_FOUND : ERR_NONE;
+    }
+    for (int i = 0; i < spec->mark_count; i++) {
+        const struct action_mark *mark = &spec->marks[i];
+        if (mark->number >= 0 && model_find_partition(m, mark->topic, mark->number) == NULL) {
+            err_set(text, "partition %.249s-%d does not exist", mark->topic, (int)mark->number);
+            return ERR_NOT_FOUND;
         }
     }
-    text_add(text, "%s", count == 0 ? "none" : "");
-    return count;
+    return ERR_NONE;
+}
+
+static bool is_selected(const struct action_spec *spec, const struct model_partition *p)
+{
+    for (int i = 0; i < spec->mark_count; i++) {
+        const struct action_mark *mark = &spec->marks[i];
+        if ((mark->number < 0 || mark->number == p->partition) &&
+            strcmp(mark->topic, p->topic->name) == 0) {
+            return true;
+        }
+    }
+    return spec->marks == NULL && (spec->partition < 0 || spec->partition == p->partition) &&
+           (spec->topic[0] == '\0' || strcmp(spec->topic, p->topic->name) == 0);
+}
+
+static void read_config(struct action_query *q, const void *body, void *item)
+{
+    const struct describe_configs_response *r = body;
+    struct survey *survey = q->data;
+    (void)item;
+    survey->plain_brokers -= r->results.count == 1 && r->results.items[0].configs.count == 1 &&
+                             r->results.items[0].configs.items[0].value.size > 0;
+}
+
+static void request_config(struct action_query *q, int32_t broker)
+{
+    struct describe_configs_request *body = arena_alloc(&q->arena, sizeof *body);
+    struct wire_str key = wire_str(SET_ASIDE_CONFIG);
+    struct describe_configs_request_resource resource = {
+        .resource_type = CONFIG_RESOURCE_BROKER,
+        .resource_name = wire_str(arena_printf(&q->arena, "%d", (int)broker)),
+        .configuration_keys = {.items = arena_dup(&q->arena, &key, sizeof key), .count = 1}};
+    body->resources.items = arena_dup(&q->arena, &resource, sizeof resource);
+    body->resources.count = 1;
+    action_query_send(q, cluster_broker(broker), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body,
+                      read_config, NULL);
+}
+
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    struct survey *survey = q->data = arena_alloc(&q->arena, sizeof *survey);
+    int64_t offline = model_count(m).offline;
+    if (q->action->sent_count > 0 || offline <= 0) {
+        return;
+    }
+    survey->partitions = arena_array(&q->arena, (size_t)offline, sizeof *survey->partitions);
+    for (int i = 0; i < m->topic_count; i++) {
+        for (int j = 0; j < m->topics[i].partition_count; j++) {
+            const struct model_partition *p = &m->topics[i].partitions[j];
+            if (model_partition_fault(p) == MODEL_OFFLINE && is_selected(spec, p)) {
+                survey->partitions[survey->count++] = replica_logs_of(q, m, p);
+            }
+        }
+    }
+    replica_logs_read(q, m, survey->partitions, survey->count);
+    for (int i = 0; i < m->broker_count; i++) {
+        bool has_replica = false;
+        for (int j = 0; j < survey->count && !has_replica; j++) {
+            has_replica = replica_logs_find(&survey->partitions[j], m->brokers[i].id) != NULL;
+        }
+        if (has_replica && m->brokers[i].alive) {
+            survey->plain_brokers++;
+            request_config(q, m->brokers[i].id);
+        }
+    }
+}
+
+static bool is_live(const struct model *m, int64_t broker)
+{
+    const struct model_broker *b = model_find_broker(m, (int32_t)broker);
+    return b != NULL && b->alive;
+}
+
+/* Returns true if the partition has not changed since its logs were read. */
+static bool is_current(const struct partition_logs *logs, const struct model *m,
+                       const struct model_partition *p)
+{
+    bool same = p != NULL && p->leader == MODEL_NO_BROKER &&
+                p->leader_epoch == logs->leader_epoch && p->replica_count == logs->count;
+    for (int i = 0; same && i < logs->count; i++) {
+        same = logs->logs[i].broker == p->replicas[i].broker &&
+               logs->logs[i].is_live == is_live(m, p->replicas[i].broker);
+    }
+    return same;
+}
+
+/* Returns a log that its running broker may still be recovering, or NULL. */
+static const struct replica_log *find_opening(const struct partition_logs *p)
+{
+    for (int i = 0; i < p->count; i++) {
+        const struct replica_log *log = &p->logs[i];
+        if (log->is_live && log->error != KAFKA_NONE && log->error != KAFKA_KAFKA_STORAGE_ERROR) {
+            return log;
+        }
+    }
+    return NULL;
+}
+
+static const char *describe_logs(struct action_plan *plan, const struct partition_logs *p)
+{
+    char text[TEXT_MAX] = "";
+    for (int i = 0; i < p->count; i++) {
+        const struct replica_log *log = &p->logs[i];
+        text_add(text, "%s%d: ", i == 0 ? "" : "; ", (int)log->broker);
+        if (log->end_offset < 0) {
+            text_add(text, "%s", log->is_live ? kafka_error_name(log->error) : "down");
+        } else if (log->end_offset == 0) {
+            text_add(text, "empty");
+        } else if (log->last_epoch < 0) {
+            text_add(text, "epoch unknown, end %lld", (long long)log->end_offset);
+        } else {
+            text_add(text, "epoch %d, end %lld", (int)log->last_epoch, (long long)log->end_offset);
+        }
+    }
+    return arena_strdup(&plan->arena, text);
+}
+
+/* Sets the row's new leader and its interim assignment, or returns why it must be skipped. */
+static const char *choose_leader(struct action_plan *plan, const struct action_spec *spec,
+                                 const struct model *m, const struct model_partition *p,
+                                 struct action_row *row)
+{
+    const struct partition_logs *logs = &((const struct election *)row->data)->logs;
+    bool controller_compares = ((const struct survey *)spec->queried)->plain_brokers == 0;
+    const struct replica_log *first = NULL;
+    const struct replica_log *best = NULL;
+    bool can_reorder = !model_is_reassigning(p);
+    for (int i = 0; i < logs->count; i++) {
+        const struct replica_log *log = &logs->logs[i];
+        const struct model_broker *b = model_find_broker(m, log->broker);
+        if (log->is_live) {
+            first = first == NULL ? log : first;
+            best = best == NULL || replica_logs_is_better(logs, log, best) ? log : best;
+        } else if (controller_compares && (b == NULL || !b->fenced)) {
+            can_reorder = false; /* An assignment must not name an unregistered broker. */
+        }
+    }
+    const struct replica_log *chosen =
+        spec->broker == MODEL_NO_BROKER ? best : replica_logs_find(logs, spec->broker);
+    const struct replica_log *opening = find_opening(logs);
+    if (best == NULL) {
+        return "all replicas are down; start one of their brokers";
+    }
+    if (chosen == NULL || !chosen->is_live) {
+        return arena_printf(&plan->arena, "broker %d has no live replica", (int)spec->broker);
+    }
+    if (opening != NULL && opening != chosen) {
+        return arena_printf(&plan->arena, "broker %d has not opened its log; wait, or stop it",
+                            (int)opening->broker);
+    }
+    const struct replica_log *elected = controller_compares ? best : first;
+    if (chosen != elected &&
+        (!can_reorder || (controller_compares && replica_logs_is_better(logs, best, chosen)))) {
+        return arena_printf(&plan->arena, "the controller would elect broker %d; stop it first",
+                            (int)elected->broker);
+    }
+    row->after = chosen->broker;
+    if (chosen != first && can_reorder) {
+        row->replicas = row->to_replicas = action_replicas_of(plan, p);
+        row->interim = action_reordered(plan, p, chosen->broker, MODEL_NO_BROKER);
+    }
+    return NULL;
+}
+
+static int64_t count_discarded(const struct action_row *row)
+{
+    const struct election *e = row->data;
+    const struct replica_log *leader = replica_logs_find(&e->logs, row->after);
+    return leader == NULL ? 0 : replica_logs_count_discarded(&e->logs, leader);
+}
+
+/* Appends what the plan's elections cost, for the preview and for the outcome. */
+static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
+{
+    int32_t ids[ACTION_MAX_REPLICAS];
+    struct action_brokers unread = {ids, 0};
+    int64_t discarded = 0;
+    int64_t end_offset = -1;
+    for (int i = 0; i < plan->row_count; i++) {
+        const struct action_row *row = &plan->rows[i];
+        const struct election *e = row->data;
+        discarded = model_sum(discarded, count_discarded(row));
+        for (int k = 0; k < e->logs.count && row->skip_reason == NULL; k++) {
+            const struct replica_log *log = &e->logs.logs[k];
+            if (log->broker == row->after) {
+                end_offset = log->end_offset;
+            } else if (log->end_offset < 0 && unread.count < ACTION_MAX_REPLICAS &&
+                       !action_brokers_contain(unread, log->broker)) {
+                ids[unread.count++] = log->broker;
+            }
+        }
+    }
+    text_add(out, "%s%s record%s on live replicas", discarded > 0 ? "at least " : "",
+             TEXT_COUNT(discarded), action_plural(discarded));
+    if (unread.count > 0) {
+        text_add(out, ", and any ");
+        if (plan->row_count == 1 && end_offset >= 0) {
+            text_add(out, "from offset %lld ", (long long)end_offset);
+        } else {
+            text_add(out, "later ones ");
+        }
+        text_add(out, "on unavailable broker%s ", action_plural(unread.count));
+        action_brokers_list(out, unread);
+    }
+}
+
+static void add_rows(struct action_plan *plan, const struct action_spec *spec,
+                     const struct model *m)
+{
+    const struct survey *survey = spec->queried;
+    plan->rows = arena_array(&plan->arena, (size_t)survey->count + 1, sizeof *plan->rows);
+    for (int i = 0; i < survey->count; i++) {
+        const struct partition_logs *logs = &survey->partitions[i];
+        const struct model_partition *p = model_find_partition(m, logs->topic, logs->partition);
+        if (!is_current(logs, m, p) ||
+            (find_opening(logs) != NULL && m->taken_ms - spec->now_ms < OPENING_WAIT_MS)) {
+            plan->pending = true;
+            plan->row_count = plan->change_count = 0;
+            return;
+        }
+        struct action_row *row = action_add_partition(plan, p);
+        struct election *e = arena_alloc(&plan->arena, sizeof *e);
+        e->logs.count = logs->count;
+        e->logs.logs =
+            arena_dup(&plan->arena, logs->logs, (size_t)logs->count * sizeof *logs->logs);
+        row->data = e;
+        row->detail = describe_logs(plan, logs);
+        row->skip_reason = choose_leader(plan, spec, m, p, row);
+        e->chosen = (int32_t)row->after;
+        plan->change_count += row->skip_reason == NULL;
+    }
 }
 
 static bool plan_unclean(struct action_plan *plan, const struct action_spec *spec,
                          const struct model *m, const struct action_plan *previewed,
                          struct err_text *text)
 {
-    char safe[TEXT_MAX];
-    const struct model_partition *p = action_find_partition(spec, m, text);
+    char name[TEXT_MAX];
+    const struct survey *survey = spec->queried;
     (void)previewed;
-    text_add(plan->title, "Unclean leader election for %s-%d", text_sanitize(spec->topic, safe),
-             (int)spec->partition);
-    if (p == NULL) {
+    if (spec->topic[0] != '\0' && action_find_topic(plan, spec, m, text) == NULL) {
         return false;
     }
-    plan->phases = 1u << ACTION_PHASE_LEADERS;
-    plan->unclean = true;
-    char *replicas = action_add_detail(plan, "replicas");
-    action_brokers_list(replicas, action_replicas_of(plan, p));
-    text_add(replicas, "; live: ");
-    int up = add_alive(replicas, m, p);
-    if (p->leader != MODEL_NO_BROKER) {
-        text_add(plan->notice, "Cannot elect: the partition already has a leader (broker %d).",
-                 (int)p->leader);
-    } else if (up == 0) {
-        text_add(plan->notice, "Cannot elect: all replicas are down. Start one of their brokers.");
-    } else {
-        plan->possible = true;
-        if (up > 1) {
-            text_add(action_add_detail(plan, "leader"),
-                     "Barnabas after 0.9.0 elects the most complete log. Apache Kafka may choose "
-                     "an empty one, so first stop any broker that must not lead.");
-        }
-        text_add(plan->notice, "Records that the new leader lacks will be lost permanently. If "
-                               "possible, restart an in-sync replica instead.");
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s-%d", spec->topic,
-                 (int)spec->partition);
+    text_sanitize(spec->topic, name);
+    if (spec->partition >= 0) {
+        text_add(name, "-%d", (int)spec->partition);
     }
-    /* The new leader is recorded as unknown, because the controller chooses it. */
-    action_add_single_row(plan, p, MODEL_UNKNOWN);
+    text_add(plan->title, "Unclean leader election for %s",
+             name[0] != '\0'       ? name
+             : spec->marks != NULL ? "the selected partitions"
+                                   : "all offline partitions");
+    plan->phases =
+        1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS | 1u << ACTION_PHASE_ORDER;
+    plan->unclean = plan->needs_verification = true;
+    plan->irreversible = spec->ops->irreversible;
+    plan->batch_rows = BATCH_ROWS;
+    add_rows(plan, spec, m);
+    plan->possible = plan->change_count > 0;
+    if (plan->pending) {
+        text_add(plan->notice, "Waiting for the replicas to report their logs.");
+    } else if (plan->row_count == 0 && spec->partition >= 0) {
+        text_add(plan->notice, "Cannot elect: the partition already has a leader.");
+    } else if (plan->row_count == 0) {
+        text_add(plan->notice, "Nothing to do: every partition has a leader.");
+        plan->already_applied = true;
+    } else if (!plan->possible) {
+        text_add(plan->notice, "Cannot elect: %s.", plan->rows[0].skip_reason);
+    } else {
+        text_add(action_add_detail(plan, "partitions"), "%s offline, %s to elect",
+                 TEXT_COUNT(plan->row_count), TEXT_COUNT(plan->change_count));
+        describe_loss(plan, action_add_detail(plan, "at risk"));
+        text_add(plan->notice, "If possible, start the last in-sync replica instead. %s",
+                 survey->plain_brokers == 0
+                     ? "A replica keeps the records that it gives up in .discarded files for "
+                       "up to " SET_ASIDE_CONFIG "."
+                     : "Records that the new leader lacks will be lost permanently.");
+        text_add(plan->confirm_name, "%s", name[0] != '\0' ? name : "cluster");
+    }
     return true;
+}
+
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    if (row->skip_reason != NULL) {
+        text_add(out, "skipped: %s", row->skip_reason);
+    } else {
+        text_add(out, "elect %d", (int)row->after);
+    }
+    if (count_discarded(row) > 0) {
+        text_add(out, ", losing %s", TEXT_COUNT(count_discarded(row)));
+    }
+    text_add(out, " (%s)", row->detail);
+}
+
+static enum batch_step advance(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    /* The controller has the last word, so the rows take the leaders that it has elected. */
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        struct action_row *row = &a->plan.rows[i];
+        const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
+        if (row->skip_reason == NULL && a->batch.phase == ACTION_PHASE_LEADERS && p != NULL &&
+            p->leader != MODEL_NO_BROKER) {
+            row->after = p->leader;
+        }
+    }
+    enum batch_step step = batch_advance(a, m, why);
+    bool will_elect = step == BATCH_STEP_SEND && a->batch.phase != ACTION_PHASE_ORDER;
+    for (int i = a->batch.from; will_elect && i < a->batch.to; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        if (row->skip_reason == NULL && !is_live(m, row->after)) {
+            text_add(why, "broker %d went down after the preview", (int)row->after);
+            return BATCH_STEP_STOP;
+        }
+    }
+    return step;
 }
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     char safe[TEXT_MAX];
-    text_add(headline, "Elected: %s-%d has a leader.", text_sanitize(a->spec.topic, safe),
-             (int)a->spec.partition);
+    const struct action_row *row = &a->plan.rows[0];
+    if (a->plan.row_count == 1) {
+        text_add(headline, "Elected: broker %d leads %s-%d.", (int)row->after,
+                 text_sanitize(row->topic, safe), (int)row->partition);
+    } else {
+        text_add(headline, "Elected: %s leaders.", TEXT_COUNT(a->plan.change_count));
+    }
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_partition *p = model_find_partition(m, a->spec.topic, a->spec.partition);
-    if (p == NULL) {
-        return false;
+    int online = 0;
+    int unexpected = 0;
+    for (int i = 0; i < a->plan.row_count; i++) {
+        const struct action_row *row = &a->plan.rows[i];
+        const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
+        if (row->skip_reason == NULL && p != NULL && p->leader != MODEL_NO_BROKER) {
+            online++;
+            unexpected += row->after != ((const struct election *)row->data)->chosen;
+        }
     }
-    action_leader_text(m, p, now);
-    return p->leader != MODEL_NO_BROKER;
+    text_add(now, "%s of %s online", TEXT_COUNT(online), TEXT_COUNT(a->plan.row_count));
+    if (unexpected > 0) {
+        text_add(now, ", %s with another leader than in the preview", TEXT_COUNT(unexpected));
+    }
+    text_add(now, "; %s: ", online == a->plan.change_count ? "lost" : "at risk");
+    describe_loss(&a->plan, now);
+    return online == a->plan.change_count;
+}
+
+static const char *advise(int16_t code)
+{
+    return code == KAFKA_INVALID_REPLICA_ASSIGNMENT
+               ? "The replicas cannot be reordered. Stop the brokers that must not lead, and retry."
+               : action_elect_advice(code);
 }
 
 const struct action_ops action_unclean = {
     .name = "unclean-elect",
     .parse = parse,
+    .resolve = resolve,
+    .query = query,
+    .is_fresh = action_reassignments_fresh,
+    .extra_timeout_ms = OPENING_WAIT_MS,
     .plan = plan_unclean,
+    .row = format_row,
     .confirm_hint = "y: elect",
+    .advance = advance,
     .failed = "Election failed",
     .api = "ElectLeaders version 1",
-    .state_label = "leader",
+    .state_label = "partitions",
     .done = format_success,
-    .unknown = "The election may have succeeded and will not be retried. Check the current leader.",
-    .advice = action_elect_advice,
+    .unknown = "The election may have succeeded. Run the command again to see what is offline.",
+    .advice = advise,
     .verify = verify,
-    .irreversible = "the records that the new leader lacks are lost",
+    .irreversible = "the records that the new leader lacks are lost to consumers",
 };
 ACTION_REGISTER(action_unclean);

@@ -14,6 +14,7 @@
 #include "console/ui/ui.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
+#include "console/actions/kinds/replica_logs.h"
 
 static struct cluster_state cluster;
 static struct action action;
@@ -492,41 +493,21 @@ static void test_request_is_journaled_before_sending(void **state)
     assert_int_equal(state_dir_remove(), 0);
 }
 
+/* Source: KIP-966, and figure 8 of the Raft paper for the high watermark. */
 static void test_unclean_election(void **state)
 {
     (void)state;
-    struct action_spec spec;
-    struct err_text why;
-    struct admin_request e = {0};
-    const struct model *m = bulk_snapshot(&cluster);
-    spec = spec_of(&action_unclean, "orders-0");
-    assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
-    model_unref(m);
-    assert_true(
-        panel_contains(&action, "Cannot elect: the partition already has a leader (broker 1)."));
-    assert_false(action.plan.possible);
-    cluster.p[0].leader = MODEL_NO_BROKER;
-    cluster.down = 1;
-    m = bulk_snapshot(&cluster);
-    action_free(&action);
-    assert_int_equal(action_open(&action, m, "x", &spec, &why), ERR_NONE);
-    model_unref(m);
-    assert_true(
-        panel_contains(&action, "Records that the new leader lacks will be lost permanently."));
-    assert_true(panel_contains(&action, "1,2,3; live: 2,3"));
-    assert_true(panel_contains(&action, "--election-type unclean --topic orders --partition 0"));
-    action_mark_drawn(&action, true, 0);
-    assert_true(action_handle_key(&action, 'y', CONFIRMED_MS));
-    assert_int_equal(action.state, ACTION_TYPING);
-    assert_false(action_submit_name(&action, "orders", CONFIRMED_MS));
-    assert_true(action_submit_name(&action, "orders-0", CONFIRMED_MS));
-    bulk_deliver_snapshot(&cluster, &action, AFTER_MS);
-    assert_int_equal(action.state, ACTION_READY);
-    admin_send_elections(&e, NULL, &action.plan, action.batch, save_response, &last_response);
-    const struct elect_leaders_request *r = sent.body;
-    assert_int_equal(r->election_type, 1);
-    assert_int_equal(sent.min_version, 1);
-    admin_request_free(&e);
+    struct replica_log logs[] = {
+        {.end_offset = 900, .high_watermark = 500, .last_epoch = 3},
+        {.end_offset = 700, .high_watermark = 500, .last_epoch = 4, .last_epoch_offset = 600},
+        {.end_offset = -1, .high_watermark = -1, .last_epoch = -1}};
+    struct partition_logs p = {.logs = logs, .count = 3};
+    assert_true(replica_logs_is_better(&p, &logs[1], &logs[0]));
+    assert_false(replica_logs_is_better(&p, &logs[2], &logs[0]));
+    assert_int_equal(replica_logs_count_discarded(&p, &logs[1]), 300);
+    assert_int_equal(replica_logs_count_discarded(&p, &logs[0]), 100);
+    logs[0].high_watermark = 800;
+    assert_true(replica_logs_is_better(&p, &logs[0], &logs[1]));
 }
 
 static void type_quit(struct ui *ui)

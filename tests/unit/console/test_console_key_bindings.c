@@ -89,7 +89,6 @@ static void test_single_row_actions_reject_multiple_marks(void **state)
                                         "4Ug  m",
                                         "1Ug  e",
                                         "4Ug  :partition lead 2\n",
-                                        "4Ug  :partition elect-unclean\n",
                                         "4Ug  :partition reassign 1,3\n"};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof tries / sizeof *tries; i++) {
@@ -402,7 +401,7 @@ static void test_explicit_and_default_command_targets(void **state)
         {"4gj:partition lead 1\n", "Make broker 1 the leader of orders-1"},
         {"4g:partition lead orders:1 1\n", "Make broker 1 the leader of orders-1"},
         {"1:partition reassign orders:1 1,2\n", "Reassign the replicas of orders-1"},
-        {"1:partition elect-unclean orders:1\n", "Unclean leader election for orders-1"},
+        {"1:partition elect-unclean orders:1\n", "Preparing the change"},
         {"1:group reset audit latest\n", "Reset the offsets of group audit"},
         {"5G:group reset audit latest orders\n", "Reset the offsets of group audit"},
         {"5g:group reset latest orders\n", "Reset the offsets of group audit"},
