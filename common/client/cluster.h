@@ -63,6 +63,10 @@ struct cluster_options {
     /* Examines each response before anything uses it. Returns NULL to accept it, or else a static
      * reason, and the request then fails with ERR_TOO_LARGE. May be NULL. */
     const char *(*check_response)(int16_t api_key, int16_t version, const void *response);
+    /* The client tries this address first if it is one of its own, and stores here the bootstrap
+     * server that responded first. Clients that share it wait only once for silent servers. It may
+     * be NULL, and must otherwise outlive the client. */
+    struct client_address *preferred;
 };
 /* Returns the defaults: a 10 s connect timeout, backoff from 100 ms to 2 s, no client ID and no
  * SASL. */

@@ -18,8 +18,6 @@
  * already contains it. */
 void client_err_of_peer(struct err_text *text, const char *peer, const char *why);
 
-/* If a bootstrap server has not connected within this time, the next one is tried in parallel. */
-enum { CLUSTER_STAGGER_MS = 1000 };
 /* The backoff after an authentication failure. Rapid retries could get the account locked. */
 enum { CLUSTER_AUTH_BACKOFF_MS = 30000 };
 
@@ -90,7 +88,7 @@ struct cluster {
     struct list links;
     bool needs_any_broker;
     bool unreachable;
-    int64_t last_attempt_ms;
+    int64_t next_attempt_ms; /* when another address is tried, if none has connected by then */
     bool at_controllers;
 
     /* The broker table, sorted by ID. node_links[i] is the connection to nodes[i]. */

@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/stagger.h"
 #include "common/client/cluster_internal.h"
 
 static void on_send(void *ctx, struct buf *frame);
@@ -102,6 +103,11 @@ static void on_ready(void *ctx)
 {
     struct cluster_link *link = ctx;
     ASSERT(link->state == LINK_HANDSHAKING);
+    struct client_address *preferred = link->cluster->options.preferred;
+    if (preferred != NULL && link->bootstrap && links_least_loaded(link->cluster) == NULL) {
+        snprintf(preferred->host, sizeof preferred->host, "%s", link->host);
+        preferred->port = link->port;
+    }
     link->state = LINK_READY;
     link->was_ready = true;
     link->auth_failed = false;
@@ -290,20 +296,29 @@ struct cluster_link *links_least_loaded(struct cluster *c)
     return best;
 }
 
+static bool is_preferred(const struct cluster_link *link)
+{
+    const struct client_address *preferred = link->cluster->options.preferred;
+    return preferred != NULL && preferred->port == link->port &&
+           strcmp(preferred->host, link->host) == 0;
+}
+
 void links_connect_any(struct cluster *c, int64_t now_ms)
 {
     struct cluster_link *next = NULL;
     bool busy = false;
+    size_t count = 0;
     LIST_FOREACH(node, &c->links) {
         struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
         busy = busy || link->state == LINK_CONNECTING || link->state == LINK_HANDSHAKING;
-        if (next == NULL && is_candidate(link) && !link->tried && link->state == LINK_IDLE &&
-            now_ms >= link->retry_ms) {
+        count += link->bootstrap;
+        if ((next == NULL || is_preferred(link)) && is_candidate(link) && !link->tried &&
+            link->state == LINK_IDLE && now_ms >= link->retry_ms) {
             next = link;
         }
     }
-    if (next != NULL && (!busy || now_ms - c->last_attempt_ms >= CLUSTER_STAGGER_MS)) {
-        c->last_attempt_ms = now_ms;
+    if (next != NULL && (!busy || now_ms >= c->next_attempt_ms)) {
+        c->next_attempt_ms = now_ms + stagger_delay_ms(count);
         link_connect(next, now_ms);
     }
 }
@@ -368,6 +383,6 @@ int64_t links_next_deadline(const struct cluster *c)
             due = earlier(due, client_conn_next_deadline(link->conn));
         }
     }
-    int64_t stagger_ms = c->last_attempt_ms + CLUSTER_STAGGER_MS;
+    int64_t stagger_ms = c->next_attempt_ms;
     return c->needs_any_broker && stagger_ms > c->now_ms ? earlier(due, stagger_ms) : due;
 }

@@ -141,13 +141,13 @@ static void fail_errno(struct net_conn *c, int errnum)
     net_conn_fail(c, reason, why);
 }
 
-/* Handles a connection's timeout during the TCP connect, the TLS or SOCKS handshake, or a graceful
+/* Tries the host's next address, or handles a timeout of the TLS or SOCKS handshake or a graceful
  * close (sending the remaining output, then waiting for the peer to close). */
 static void on_deadline(struct net_deadline *deadline)
 {
     struct net_conn *c = CONTAINER_OF(deadline, struct net_conn, deadline);
     if (c->state == NET_CONNECTING) {
-        net_connector_writable(c, UV_ETIMEDOUT);
+        net_connector_try_next(c);
         return;
     }
     if (c->state == NET_HANDSHAKING) {
@@ -371,10 +371,6 @@ static void on_socket(uv_poll_t *poll, int status, int events)
     struct net_socket *s = poll->data;
     struct net_conn *c = s->owner;
     ASSERT(c != NULL && c->socket == s);
-    if (c->state == NET_CONNECTING) {
-        net_connector_writable(c, 0);
-        return;
-    }
     if (c->state == NET_HANDSHAKING) {
         s->events = status < 0 ? 0 : s->events; /* libuv stops polling after a socket error */
         net_layers_open(c);
@@ -410,9 +406,7 @@ void net_conn_watch(struct net_conn *c)
         return;
     }
     int events = 0;
-    if (c->state == NET_CONNECTING) {
-        events = UV_WRITABLE;
-    } else if (c->state == NET_HANDSHAKING) {
+    if (c->state == NET_HANDSHAKING) {
         events = c->paused ? 0 : c->layers.events;
     } else {
         bool wants_input =

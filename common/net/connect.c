@@ -1,6 +1,6 @@
-/* Outbound connections. Host names are resolved on libuv's thread pool, and each address is tried
- * in order. Every step runs from the event loop, so even an immediate failure is reported
- * asynchronously.
+/* Outbound connections. Host names are resolved on libuv's thread pool, and their addresses are
+ * tried concurrently, each shortly after the previous one (RFC 8305). The first to connect is used.
+ * Every step runs from the event loop, so even an immediate failure is reported asynchronously.
  *
  * Connections to one host share a lookup. A lookup that has started cannot be cancelled, and the
  * name of a stopped container can take seconds to fail, so retries would otherwise occupy all of
@@ -13,6 +13,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/stagger.h"
 #include "common/net/net_internal.h"
 
 /* A pending DNS lookup. It may outlive its connections. */
@@ -24,12 +25,25 @@ struct lookup {
     char host[];
 };
 
+/* The attempt to connect to one address. */
+struct attempt {
+    struct net_conn *conn;
+    struct net_addr address;
+    struct net_socket *socket; /* NULL unless the attempt is in progress */
+    struct net_deadline timeout;
+};
+
+/* The latest address that connected although it was not its host's first. Later connections start
+ * with it, so that they do not wait for the same silent addresses (RFC 8305, section 4). */
+static _Thread_local struct net_addr preferred_address;
+
 struct net_connector {
     struct net_conn *conn;
-    struct net_addr *addresses;
-    size_t address_count;
-    size_t address_capacity;
-    size_t next_address;
+    struct attempt *attempts;
+    size_t attempt_count;
+    size_t attempt_capacity;
+    size_t next_attempt;
+    size_t running_count;
     struct lookup *lookup;
     struct list node; /* in lookup->connectors */
     uint16_t port;
@@ -56,6 +70,15 @@ struct net_conn *net_connect(struct net *net, const char *host, uint16_t port,
     return c;
 }
 
+static void stop_attempt(struct attempt *a)
+{
+    net_deadline_clear(a->conn->net, &a->timeout);
+    if (a->socket != NULL) {
+        net_socket_close(a->socket);
+        a->socket = NULL;
+    }
+}
+
 void net_connector_free(struct net_conn *c)
 {
     struct net_connector *d = c->connector;
@@ -70,7 +93,10 @@ void net_connector_free(struct net_conn *c)
             list_remove(&lookup->node);
         }
     }
-    mem_free(d->addresses);
+    for (size_t i = 0; i < d->next_attempt; i++) {
+        stop_attempt(&d->attempts[i]);
+    }
+    mem_free(d->attempts);
     mem_free(d);
     c->connector = NULL;
 }
@@ -117,66 +143,114 @@ static bool is_self_connection(int fd)
     return a.port == b.port && strcmp(a.host, b.host) == 0;
 }
 
-static void drop_socket(struct net_conn *c)
+static void fail_attempt(struct attempt *a, int errnum)
 {
-    net_deadline_clear(c->net, &c->deadline);
-    if (c->socket != NULL) {
-        net_socket_close(c->socket);
-        c->socket = NULL;
+    record_failure(a->conn->connector, errnum);
+    stop_attempt(a);
+    a->conn->connector->running_count--;
+    net_connector_try_next(a->conn);
+}
+
+static void on_attempt_timeout(struct net_deadline *deadline)
+{
+    fail_attempt(CONTAINER_OF(deadline, struct attempt, timeout), ETIMEDOUT);
+}
+
+static void on_writable(uv_poll_t *poll, int status, int events)
+{
+    struct net_socket *s = poll->data;
+    struct attempt *a = s->owner;
+    struct net_conn *c = a->conn;
+    int errnum = 0;
+    socklen_t size = sizeof errnum;
+    (void)status, (void)events; /* SO_ERROR has the precise reason. */
+    ASSERT(c->state == NET_CONNECTING);
+    if (getsockopt(s->fd, SOL_SOCKET, SO_ERROR, &errnum, &size) != 0) {
+        errnum = errno;
+    } else if (errnum == 0 && is_self_connection(s->fd)) {
+        errnum = ECONNREFUSED;
     }
+    if (errnum != 0) {
+        fail_attempt(a, errnum);
+        return;
+    }
+    if (a != c->connector->attempts) {
+        preferred_address = a->address;
+    }
+    net_socket_poll(s, 0, NULL); /* The connection polls with a callback of its own. */
+    s->owner = c;
+    c->socket = s;
+    a->socket = NULL;
+    net_connector_free(c);
+    net_deadline_set(c->net, &c->deadline, NET_LAYERS_MS);
+    c->state = NET_HANDSHAKING;
+    net_layers_open(c);
 }
 
 /* Starts connecting to one address. Returns false on an immediate failure. */
-static bool try_address(struct net_conn *c, const struct sockaddr *addr, socklen_t size)
+static bool start_attempt(struct net_conn *c, struct attempt *a)
 {
-    int fd = net_sys_socket(addr->sa_family);
+    int fd = net_sys_socket(a->address.storage.ss_family);
     if (fd < 0) {
         record_failure(c->connector, errno);
         return false;
     }
     net_socket_options(fd);
     net_sys_set_user_timeout(fd, NET_UNACKED_MS);
-    int rc = connect(fd, addr, size);
+    int rc = connect(fd, (const struct sockaddr *)&a->address.storage, a->address.size);
     if (rc != 0 && errno != EINPROGRESS) {
         record_failure(c->connector, errno);
         close(fd);
         return false;
     }
-    c->socket = net_socket_new(c->net, fd, c);
-    if (c->socket == NULL) {
+    a->socket = net_socket_new(c->net, fd, a);
+    if (a->socket == NULL) {
         record_failure(c->connector, errno);
         return false;
     }
     /* Even if connect() succeeded immediately, the poll callback completes the connection. */
     c->state = NET_CONNECTING;
-    net_deadline_set(c->net, &c->deadline, NET_CONNECT_MS);
-    net_conn_watch(c);
+    c->connector->running_count++;
+    net_deadline_set(c->net, &a->timeout, NET_CONNECT_MS);
+    net_socket_poll(a->socket, UV_WRITABLE, on_writable);
     return true;
 }
 
-static void try_next(struct net_conn *c)
+void net_connector_try_next(struct net_conn *c)
 {
     struct net_connector *d = c->connector;
-    while (d->next_address < d->address_count) {
-        const struct net_addr *a = &d->addresses[d->next_address++];
-        if (try_address(c, (const struct sockaddr *)&a->storage, a->size)) {
-            return;
-        }
+    bool started = false;
+    while (!started && d->next_attempt < d->attempt_count) {
+        started = start_attempt(c, &d->attempts[d->next_attempt++]);
     }
-    fail_connect(c, d->reason, d->why);
+    if (d->next_attempt < d->attempt_count) {
+        net_deadline_set(c->net, &c->deadline, stagger_delay_ms(d->attempt_count));
+    } else if (d->running_count == 0) {
+        fail_connect(c, d->reason, d->why);
+    }
+}
+
+static void add_address(struct net_connector *d, const struct net_addr *address)
+{
+    struct attempt *a = MEM_PUSH(d->attempts, d->attempt_count, d->attempt_capacity);
+    *a = (struct attempt){.conn = d->conn, .address = *address, .timeout.fire = on_attempt_timeout};
+    if (memcmp(&address->storage, &preferred_address.storage, address->size) == 0) {
+        a->address = d->attempts[0].address;
+        d->attempts[0].address = *address;
+    }
 }
 
 static void add_addresses(struct net_connector *d, const struct addrinfo *list)
 {
     for (; list != NULL; list = list->ai_next) {
-        struct net_addr *a = MEM_PUSH(d->addresses, d->address_count, d->address_capacity);
-        *a = (struct net_addr){.size = list->ai_addrlen};
-        memcpy(&a->storage, list->ai_addr, a->size);
+        struct net_addr a = {.size = list->ai_addrlen};
+        memcpy(&a.storage, list->ai_addr, a.size);
         if (list->ai_family == AF_INET6) {
-            ((struct sockaddr_in6 *)&a->storage)->sin6_port = htons(d->port);
+            ((struct sockaddr_in6 *)&a.storage)->sin6_port = htons(d->port);
         } else {
-            ((struct sockaddr_in *)&a->storage)->sin_port = htons(d->port);
+            ((struct sockaddr_in *)&a.storage)->sin_port = htons(d->port);
         }
+        add_address(d, &a);
     }
 }
 
@@ -196,7 +270,7 @@ static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *list
                          status != 0 ? uv_strerror(status) : "the host name has no address");
         } else {
             add_addresses(d, list);
-            try_next(d->conn);
+            net_connector_try_next(d->conn);
         }
     }
     uv_freeaddrinfo(list);
@@ -236,8 +310,8 @@ void net_connector_start(struct net_conn *c)
     int rc = 0;
     ASSERT(c->state == NET_CONNECT_QUEUED && d != NULL);
     if (net_addr_parse(d->host, d->port, &numeric)) {
-        *MEM_PUSH(d->addresses, d->address_count, d->address_capacity) = numeric;
-        try_next(c);
+        add_address(d, &numeric);
+        net_connector_try_next(c);
         return;
     }
     d->lookup = look_up(c->net, d->host, &rc);
@@ -247,28 +321,4 @@ void net_connector_start(struct net_conn *c)
     }
     list_push(&d->lookup->connectors, &d->node);
     c->state = NET_RESOLVING;
-}
-
-void net_connector_writable(struct net_conn *c, int status)
-{
-    ASSERT(c->state == NET_CONNECTING);
-    int errnum = 0;
-    socklen_t size = sizeof errnum;
-    if (status != 0) {
-        errnum = -status;
-    } else if (getsockopt(c->socket->fd, SOL_SOCKET, SO_ERROR, &errnum, &size) != 0) {
-        errnum = errno;
-    } else if (errnum == 0 && is_self_connection(c->socket->fd)) {
-        errnum = ECONNREFUSED;
-    }
-    if (errnum == 0) {
-        net_connector_free(c);
-        net_deadline_set(c->net, &c->deadline, NET_LAYERS_MS);
-        c->state = NET_HANDSHAKING;
-        net_layers_open(c);
-        return;
-    }
-    record_failure(c->connector, errnum);
-    drop_socket(c);
-    try_next(c);
 }

@@ -121,7 +121,8 @@ uint16_t net_listener_port(const struct net_listener *listener);
 void net_unlisten(struct net_listener *listener);
 
 /* Starts an outbound connection. The result always arrives later, through `connected` or `closed`.
- * Each address of the host is tried for up to four seconds. Output may be queued immediately.
+ * The addresses of the host are tried concurrently, each for up to four seconds (RFC 8305).
+ * Output may be queued immediately.
  *
  * The connection fails if sent data stays unacknowledged for four seconds, because after a network
  * outage reconnecting is faster than waiting for TCP retransmission. */

@@ -105,7 +105,7 @@ struct net_conn {
     struct net *net;
     const struct net_conn_events *events;
     void *ctx;
-    struct net_socket *socket;       /* NULL until a socket is opened */
+    struct net_socket *socket;       /* NULL until TCP is connected */
     struct net_connector *connector; /* DNS and connect state; NULL once connected */
     struct net_layers layers;
     struct net_layer *stream; /* the TLS session for reads and writes, or NULL for plain TCP */
@@ -201,7 +201,9 @@ void net_output_flush(struct net_conn *c);
 void net_output_drop(struct net_conn *c);
 
 void net_connector_start(struct net_conn *c);
-void net_connector_writable(struct net_conn *c, int status);
+/* Starts the attempt on the host's next address. Fails the connection if all attempts have failed.
+ */
+void net_connector_try_next(struct net_conn *c);
 void net_connector_free(struct net_conn *c);
 
 void net_listeners_stop(struct net *net); /* closes the listening sockets */

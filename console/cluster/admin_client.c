@@ -159,7 +159,10 @@ static const char *check_response(int16_t api_key, int16_t version, const void *
 static enum err new_cluster(struct admin_client *a, const char *bootstrap, struct cluster **out,
                             struct err_text *text)
 {
+    static struct client_address preferred; /* One command uses several clients. */
     struct cluster_options options = cluster_options_default();
+    /* Any other list starts with the broker that the client is meant for. */
+    options.preferred = a->bootstrap == NULL || bootstrap == a->bootstrap ? &preferred : NULL;
     options.client_id = "barnabas";
     options.check_response = check_response;
     options.unreachable_hint = "check the broker's advertised.listeners, or use --map or --socks5";

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/wire/kafka_error.h"
+#include "common/client/cluster_internal.h"
 #include "tests/unit/client/cluster_fixture.h"
 
 static void connects_only_on_demand(void **state)
@@ -104,13 +105,31 @@ static void a_server_that_hangs_does_not_hold_up_the_next(void **state)
     struct cluster_fixture *fx = *state;
     struct completion t = {0};
     fixture_send(fx, cluster_any(), &t, 5000);
-    fixture_run_until(fx, fx->now_ms + 999);
+    fixture_run_until(fx, fx->now_ms + 249); /* RFC 8305, section 5 */
     assert_int_equal(fx->conn_count, 1);
     fixture_run_until(fx, fx->now_ms + 1);
     assert_int_equal(fx->conn_count, 2);
     fixture_accept(fx, "b:2");
     fixture_respond_describe(fx, "b:2", "c");
     assert_completed(&t, ERR_NONE, "");
+}
+
+static void the_next_client_starts_at_the_server_that_responded(void **state)
+{
+    (void)state;
+    struct client_address preferred = {0};
+    for (int client = 0; client < 2; client++) {
+        struct cluster_fixture *fx = fixture_new("a:1,a:2,a:3,a:4,a:5,a:6,a:7,a:8,a:9,b:2");
+        struct completion t = {0};
+        fx->cluster->options.preferred = &preferred;
+        fixture_send(fx, cluster_any(), &t, 5000);
+        fixture_run_until(fx, fx->now_ms + (client == 0 ? 2000 : 0));
+        assert_int_equal(fx->conn_count, client == 0 ? 10 : 1);
+        fixture_accept(fx, "b:2");
+        fixture_respond_describe(fx, "b:2", "c");
+        assert_completed(&t, ERR_NONE, "");
+        fixture_free(fx);
+    }
 }
 
 static void connecting_has_a_time_limit(void **state)
@@ -388,6 +407,7 @@ static void bootstrap_lists_are_validated(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_next_client_starts_at_the_server_that_responded),
         cmocka_unit_test(not_sent_does_not_depend_on_the_error),
         TEST(connects_only_on_demand),
         TEST(a_request_to_any_goes_to_the_first_bootstrap_server),
