@@ -3,6 +3,7 @@ pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 pkg_check_modules(ZSTD REQUIRED IMPORTED_TARGET libzstd)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET GLOBAL libcurl>=7.87)
 pkg_check_modules(PROTOBUF_C REQUIRED IMPORTED_TARGET GLOBAL libprotobuf-c)
+pkg_check_modules(YAML REQUIRED IMPORTED_TARGET GLOBAL yaml-0.1)
 find_library(JQ_LIBRARY jq REQUIRED) # Debian 12 has no pkg-config file for it.
 find_program(PROTOC protoc REQUIRED)
 
@@ -32,12 +33,13 @@ module(console_records FOLDERS records USES console_cluster console_protobuf
 module(console_engine FOLDERS actions/engine USES console_cluster)
 module(console_journal FOLDERS actions/journal USES console_engine LINKS PkgConfig::JANSSON)
 module(console_kinds FOLDERS actions/kinds USES console_journal LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)
+module(console_manifest FOLDERS manifest USES console_kinds LINKS PkgConfig::JANSSON PkgConfig::YAML)
 module(console_actions FOLDERS actions USES console_journal console_records
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_restart FOLDERS restart USES console_journal LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 module(console_views FOLDERS ui/views USES console_journal console_records console_term)
 module(console_ui FOLDERS ui USES console_journal console_views)
-module(console_app FOLDERS app USES console_ui console_kinds console_actions console_recording console_migration console_restart
+module(console_app FOLDERS app USES console_ui console_manifest console_actions console_recording console_migration console_restart
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 
 program(barnabas SOURCES main.c USES console_app build_version LINKS PkgConfig::LIBUV PkgConfig::JANSSON)

@@ -24,7 +24,8 @@ struct runner {
     struct action *action;
     struct action_spec *spec; /* NULL once the action has taken it. */
     struct session session;   /* Its deadline ends the run if a poll takes too long. */
-    bool finished;            /* The result is final, and nothing more is sent. */
+    int64_t timeout_ms;
+    bool finished; /* The result is final, and nothing more is sent. */
     struct executor executor;
     struct progress_printer progress;
     char poll_error[TEXT_MAX];
@@ -76,7 +77,8 @@ static void on_response(void *ctx, const struct action_response *response)
     executor_advance(&p->executor);
     if (action_wants_snapshot(p->action, clock_ms())) {
         bool ended = p->action->state == ACTION_OUTCOME;
-        session_set_deadline(&p->session, ended ? ACTION_WATCH_MS : p->options->timeout_ms);
+        session_set_deadline(&p->session, ended ? ACTION_WATCH_MS + p->action->spec.extra_timeout_ms
+                                                : p->timeout_ms);
         poll_now(p->session.poll);
     } else if (p->action->state != ACTION_IN_FLIGHT) {
         finish(p);
@@ -224,7 +226,7 @@ static void on_snapshot(void *ctx, const struct model *m)
         /* Restart the timeout after each successful poll, so that a long reassignment can
          * finish. */
         if (p->action->state == ACTION_VERIFYING) {
-            session_set_deadline(&p->session, p->options->timeout_ms);
+            session_set_deadline(&p->session, p->timeout_ms);
         }
         action_on_snapshot(p->action, m);
         advance(p);
@@ -264,6 +266,9 @@ static int status_of(const struct runner *p)
     if (p->start_error.text[0] != '\0' || (!a->plan.possible && !a->plan.already_applied) ||
         a->replanned) {
         return RUN_ACTION_FAILED;
+    }
+    if (p->options->dry_run && a->plan.is_drift) {
+        return RUN_ACTION_DRIFT;
     }
     if (p->options->dry_run || a->plan.already_applied) {
         return a->plan.possible && action_left_out_count(a) > 0 ? RUN_ACTION_FAILED
@@ -316,8 +321,7 @@ static void explain_missing_plan(const struct runner *p, char out[TEXT_MAX])
     } else if (p->run->interrupted) {
         text_add(out, "interrupted: nothing was sent");
     } else {
-        text_add(out, "timed out after %g s, nothing was sent: %s",
-                 (double)p->options->timeout_ms / 1000.0,
+        text_add(out, "timed out after %g s, nothing was sent: %s", (double)p->timeout_ms / 1000.0,
                  p->action->plan.pending    ? p->action->plan.notice
                  : p->poll_error[0] != '\0' ? p->poll_error
                                             : "no complete response from the cluster");
@@ -326,11 +330,11 @@ static void explain_missing_plan(const struct runner *p, char out[TEXT_MAX])
 
 static void run_loop(struct runner *p)
 {
-    session_set_deadline(&p->session, p->options->timeout_ms + p->spec->ops->extra_timeout_ms);
+    session_set_deadline(&p->session, p->timeout_ms + p->spec->ops->extra_timeout_ms);
     session_catch_signal(&p->session, SIGINT);
     session_catch_signal(&p->session, SIGTERM);
     executor_init(&p->executor, p->run->journal, p->session.client, p->action, on_response, p);
-    p->executor.timeout_ms = p->options->timeout_ms;
+    p->executor.timeout_ms = p->timeout_ms;
     poll_set_interval(p->session.poll, POLL_MIN_GAP_MS);
     set_poll_scope(p);
     session_run(&p->session);
@@ -344,6 +348,7 @@ int action_runner_run(struct action_run *run, struct action_spec *spec)
     const struct options *o = run->options;
     struct runner p = {.run = run, .options = o, .action = &run->action, .spec = spec};
     int status = RUN_ACTION_USAGE;
+    p.timeout_ms = o->timeout_ms + spec->extra_timeout_ms;
     memset(&run->action, 0, sizeof run->action);
     run->plan_printed = run->interrupted = false;
     run->message[0] = '\0';

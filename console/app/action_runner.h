@@ -12,9 +12,10 @@
 enum {
     /* The change was applied or already in effect, or --dry-run found it valid. */
     RUN_ACTION_DONE = 0,
-    RUN_ACTION_FAILED = 1, /* The change was not applied, or was only partly applied. */
-    RUN_ACTION_USAGE = 2,  /* The arguments are invalid. */
-    RUN_ACTION_UNKNOWN = 3 /* The cluster did not respond, or the outcome is unknown. */
+    RUN_ACTION_FAILED = 1,  /* The change was not applied, or was only partly applied. */
+    RUN_ACTION_USAGE = 2,   /* The arguments are invalid. */
+    RUN_ACTION_UNKNOWN = 3, /* The cluster did not respond, or the outcome is unknown. */
+    RUN_ACTION_DRIFT = 4    /* --dry-run found that the cluster differs from a valid manifest. */
 };
 
 struct action_run {

@@ -1,6 +1,7 @@
 #include "console/app/command_table.h"
 
 #include "console/app/change_commands.h"
+#include "console/app/cluster_export.h"
 #include "console/app/cluster_restart.h"
 #include "console/app/health_check.h"
 #include "console/app/help_text.h"
@@ -32,6 +33,7 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_topic_grow, action_topic_replicas, action_topic_truncate, action_unclean,
     action_uncordon, action_undo, action_unregister, action_upgrade_feature, action_user_create,
     action_user_delete, action_user_set_password;
+extern const struct action_ops action_apply;
 
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
@@ -87,6 +89,15 @@ static const struct command commands[] = {
      "change the default settings of all brokers; KEY without a value removes the override",
      .action = &action_cluster_config, .confirm = "cluster when reducing retention",
      .example = "min.insync.replicas=2"},
+    {"cluster export", "",
+     "print the topics, their settings, the ACLs and the quotas as YAML; exits with 3 if something "
+     "could not be read",
+     .run = cluster_export_run, .options = "prefix", .example = "--prefix shop."},
+    {"cluster apply", "FILE",
+     "make the cluster match a file in the format of cluster export; --dry-run exits with 0 (no "
+     "difference) or 4 (drift)",
+     .action = &action_apply, .prepare = options_merge_prune, .options = "prune prefix",
+     .confirm = "cluster for destructive changes", .example = "topics.yaml --dry-run"},
     {"cluster list-features", "", "list the feature levels, such as metadata.version",
      .view = &view_features},
     {"cluster upgrade-feature", "FEATURE=LEVEL...",

@@ -32,7 +32,8 @@ static const struct status_row {
      "broker responded in time, or the named object does not exist"},
     {"checks", "0: ok; 1: warning; 2: critical; 3: unknown, or invalid arguments"},
     {"changes", "0: the change was applied, was not needed, or passed --dry-run; 1: not applied "
-                "or partly applied; 2: invalid arguments; 3: outcome unknown"},
+                "or partly applied; 2: invalid arguments; 3: outcome unknown; 4: cluster apply "
+                "--dry-run found drift"},
 };
 
 static const char summary[] = "monitor and administer a Kafka-compatible cluster";

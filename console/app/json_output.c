@@ -329,7 +329,7 @@ static json_t *loads_of(const struct action_plan *plan)
 
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to)
 {
-    static const char *const results[] = {"done", "refused", "invalid", "unknown"};
+    static const char *const results[] = {"done", "refused", "invalid", "unknown", "drift"};
     ASSERT(status >= 0 && status < (int)(sizeof results / sizeof *results));
     bool ended = a->state == ACTION_OUTCOME;
     /* There is no plan to print if the action never started, for example because its topic was not

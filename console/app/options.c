@@ -172,6 +172,11 @@ static const struct option_row rows[] = {
      "also restart nodes without which a partition or the quorum has too few replicas, as with a "
      "replication factor of 1",
      OFFSET(restart.allows_outage)},
+    {"prune", 0, NULL,
+     "also delete the topics, topic settings, ACLs and quotas that the file's sections omit",
+     OFFSET(prune)},
+    {"prefix", 0, "PREFIX", "export or prune only the objects whose names start with PREFIX",
+     OFFSET(prefix)},
     {"commands", 0, NULL, "print all suggested moves as a shell script", OFFSET(prints_commands)},
     {"sample", 0, "SECONDS",
      "the longest time that groups and brokers are observed to determine their status (default: "
@@ -522,6 +527,15 @@ enum err options_merge_new_topic(struct options *o, struct err_text *text)
     }
     set_words(o, words, count);
     return ERR_NONE;
+}
+
+enum err options_merge_prune(struct options *o, struct err_text *text)
+{
+    if (o->prune) {
+        o->words[o->word_count++] = o->prefix == NULL ? "" : o->prefix;
+    }
+    err_set(text, "--prefix limits --prune, which is not given");
+    return o->prefix != NULL && !o->prune ? ERR_INVALID : ERR_NONE;
 }
 
 enum err options_take_replay_argument(struct options *o, struct err_text *text)

@@ -59,6 +59,8 @@ struct options {
         bool allows_outage;
     } restart;
     bool dry_run;
+    bool prune;
+    const char *prefix; /* --prefix, or NULL. */
     struct target target;
     const char *confirm[OPTIONS_MAX_CONFIRM]; /* Values of --confirm; unused entries are NULL. */
     bool details;                             /* A view also prints the details of its objects. */
@@ -100,6 +102,8 @@ enum err options_parse_prompt(const struct command_call *call, struct options *o
 /* Functions for a command's `prepare`. */
 /* Rewrites the options of "topic create" as the positional arguments that the prompt also uses. */
 enum err options_merge_new_topic(struct options *o, struct err_text *text);
+/* Rewrites --prune as a second argument, which is the prefix and may be empty. */
+enum err options_merge_prune(struct options *o, struct err_text *text);
 /* Treats the command's argument as the value of --replay. */
 enum err options_take_replay_argument(struct options *o, struct err_text *text);
 enum err options_require_dry_run_for_csv(struct options *o, struct err_text *text);

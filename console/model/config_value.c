@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 struct unit {
     int64_t factor;
@@ -76,4 +77,57 @@ int64_t config_value_number(const char *text)
     errno = 0;
     long long number = strtoll(text, NULL, 10);
     return errno == 0 ? number : -1;
+}
+
+static bool parse_number(const char *text, long double *out)
+{
+    char *end = NULL;
+    *out = strtold(text, &end);
+    return end != text && *end == '\0';
+}
+
+bool config_value_equal(const char *a, const char *b)
+{
+    long double x = 0;
+    long double y = 0;
+    if (a == NULL || b == NULL || strcmp(a, b) == 0) {
+        return (a == NULL) == (b == NULL);
+    }
+    if (parse_number(a, &x) && parse_number(b, &y)) {
+        /* A broker rounds a fraction to a double, which cannot hold every 64-bit integer. */
+        bool has_fraction = strchr(a, '.') != NULL && strchr(b, '.') != NULL;
+        return has_fraction ? strtod(a, NULL) == strtod(b, NULL) : x == y;
+    }
+    if (strcasecmp(a, "true") == 0 || strcasecmp(a, "false") == 0) {
+        return strcasecmp(a, b) == 0;
+    }
+    for (;; a++, b++) {
+        a += strspn(a, " ");
+        b += strspn(b, " ");
+        if (*a != *b || *a == '\0') {
+            return *a == *b;
+        }
+    }
+}
+
+/* Returns true if each item of the comma-separated list `items` is in `list`. */
+static bool contains_items(const char *list, const char *items)
+{
+    for (size_t size = 0; *(items += strspn(items, ", ")) != '\0'; items += size) {
+        const char *at = list;
+        size = strcspn(items, ", ");
+        while (strcspn(at, ", ") != size || strncmp(at, items, size) != 0) {
+            at += strcspn(at, ", ");
+            if (*at++ == '\0') {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+bool config_value_is_equivalent(const char *a, const char *b)
+{
+    return config_value_equal(a, b) ||
+           (a != NULL && b != NULL && contains_items(a, b) && contains_items(b, a));
 }

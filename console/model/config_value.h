@@ -13,5 +13,10 @@ enum config_unit config_value_unit(const char *name);
 bool config_value_format(const char *name, int64_t value, char out[TEXT_MAX]);
 /* Returns the non-negative integer that is the whole of `text`, or -1. `text` may be NULL. */
 int64_t config_value_number(const char *text);
+/* Compares a value as it was sent with one that a broker reports; either may be NULL. Kafka's
+ * ConfigDef.convertToString() reports 0.50 as 0.5, TRUE as true, and a list without spaces. */
+bool config_value_equal(const char *a, const char *b);
+/* Also ignores the order and repetition of a list's items, which matter in no topic config. */
+bool config_value_is_equivalent(const char *a, const char *b);
 
 #endif

@@ -56,6 +56,14 @@ foreach(case Users Acls Quotas Logins)
     ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 endforeach()
 
+# The long interoperability suite also runs the case Large.
+foreach(case Files Changes Rights)
+  string(TOLOWER ${case} name)
+  add_test(NAME console_apply_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_apply.py -v ${case})
+  set_tests_properties(console_apply_${name} PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77
+    ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
+endforeach()
+
 add_test(NAME console_tokens COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_tokens.py -v)
 set_tests_properties(console_tokens PROPERTIES TIMEOUT 300 LABELS slow
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")

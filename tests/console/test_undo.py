@@ -307,6 +307,7 @@ ACTIONS = {
     'group remove-member': Irreversible('readers one', 'only a consumer can join', join_group),
     'group delete': Irreversible('h --confirm h', "group's offsets", commands('group reset h 1 t')),
     'transaction abort': Irreversible('payments --confirm payments', 'cannot be committed', open_transaction),
+    'cluster apply': Elsewhere('tests/console/test_apply.py'),
     'partition skip-damage': Elsewhere('tests/integration/test_damage.py'),
     'token create': Elsewhere('tests/console/test_tokens.py'),
     'token renew': Elsewhere('tests/console/test_tokens.py'),

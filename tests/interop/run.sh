@@ -241,6 +241,8 @@ long_tests() {
     TIME_LIMIT=900 try console-unclean-bulk env PARTITIONS=2500 python3 -B tests/console/test_unclean_election.py
     TIME_LIMIT=900 try console-undo python3 -B tests/console/test_undo.py Undo
     TIME_LIMIT=900 try console-kafka-undo env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_undo.py Undo
+    TIME_LIMIT=900 try console-apply env TOPICS=5000 python3 -B tests/console/test_apply.py Large
+    TIME_LIMIT=900 try console-kafka-apply env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_apply.py
     try console-admin python3 -B tests/console/test_admin_commands.py
     TIME_LIMIT=600 try console-admin-kafka env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_admin_commands.py
     try data-dir-swap python3 -B $HERE/data_dir_compatibility.py

@@ -85,6 +85,7 @@ struct action_spec {
     bool undo;                   /* True to undo `entry`, false to resume it. */
     bool needs_password;         /* The operator must supply action.password. */
     int64_t now_ms;              /* When the command was given; the base of relative times. */
+    int64_t extra_timeout_ms;    /* Added to each wait for the cluster, for a large input. */
     struct journal *journal;     /* For kinds that look up earlier actions; borrowed. */
     /* The `data` of the latest query, if the kind has one. Set before plan() and verify() run. */
     const void *queried;
@@ -170,6 +171,7 @@ struct action_row {
      * for the election, and to_replicas afterwards. Otherwise it is empty. */
     struct action_brokers interim;
     bool cancel_first;     /* An ongoing reassignment must be cancelled first. */
+    bool joins_previous;   /* It must be in the same batch as the row before it. */
     bool rewrites;         /* `after` is sent even if it equals `before`. */
     bool copies_to_dir;    /* The replica is copied from log directory from_text to to_text. */
     int64_t size_bytes;    /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
@@ -190,6 +192,7 @@ struct action_omission {
 struct action_plan {
     bool possible;
     bool already_applied; /* The cluster is already in the requested state. */
+    bool is_drift;        /* The cluster differs from a declared state, which a dry run reports. */
     /* Why this plan cannot be resumed or undone although its kind can, or NULL. */
     const char *irreversible;
     bool pending; /* The plan needs cluster data that is still being fetched. */

@@ -251,6 +251,8 @@ void action_brokers_list(char text[TEXT_MAX], struct action_brokers b);
 /* Starts executing the plan: selects the first batch of partitions and sets the state to
  * ACTION_READY. The plan must contain at least one change. */
 void batch_begin(struct action *a, const struct model *m);
+/* Selects the next batch of rows to change. Returns false if the plan has no changes left. */
+bool batch_select_next(struct action *a);
 /* Returns true if the current admin request is the last one that the action needs to send. */
 bool batch_is_last_request(const struct action *a);
 /* Marks every unfinished partition in the current batch as done or failed, according to `state`. */

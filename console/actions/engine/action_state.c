@@ -43,7 +43,8 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
     }
     if (a->state == ACTION_OUTCOME) {
         /* After a failure the whole plan never becomes visible, so only a short wait helps. */
-        int watch_ms = action_progress(a).failed > 0 ? ACTION_WATCH_MS / 5 : ACTION_WATCH_MS;
+        int64_t watch_ms = action_progress(a).failed > 0 ? ACTION_WATCH_MS / 5 : ACTION_WATCH_MS;
+        watch_ms += a->result == ACTION_DONE ? a->spec.extra_timeout_ms : 0;
         return !a->verified && now_ms - a->response_ms < watch_ms &&
                (a->result == ACTION_DONE || a->result == ACTION_PARTIAL ||
                 a->result == ACTION_UNKNOWN);

@@ -40,16 +40,17 @@ static int phase_from(const struct action *a, int phase)
     return phase;
 }
 
-/* Selects the next batch of partitions to change. Returns false if the plan has no changes left. */
-static bool next_batch(struct action *a)
+bool batch_select_next(struct action *a)
 {
     const struct action_plan *plan = &a->plan;
-    /* Offset resets and topic, group or config changes are always applied all at once. */
-    bool whole = (plan->phases & (1u << ACTION_PHASE_OFFSETS | 1u << ACTION_PHASE_RESOURCE)) != 0;
+    /* Offset resets and topic, group or config changes are by default applied all at once. */
+    bool whole = plan->batch_rows == 0 &&
+                 (plan->phases & (1u << ACTION_PHASE_OFFSETS | 1u << ACTION_PHASE_RESOURCE)) != 0;
     int max_rows = plan->batch_rows > 0 ? plan->batch_rows : ACTION_BATCH_ROWS;
     int changes = 0;
     a->batch.from = a->batch.to;
-    while (a->batch.to < plan->row_count && (whole || changes < max_rows)) {
+    while (a->batch.to < plan->row_count &&
+           (whole || changes < max_rows || plan->rows[a->batch.to].joins_previous)) {
         changes += action_row_changes(plan, &plan->rows[a->batch.to++]);
     }
     return changes > 0;
@@ -72,7 +73,7 @@ void batch_begin(struct action *a, const struct model *m)
     a->health = model_count(m);
     a->health_status = known_severity(m);
     a->batch = (struct action_batch){0};
-    bool any = next_batch(a);
+    bool any = batch_select_next(a);
     ASSERT(any);
     a->batch.phase = (enum action_phase)phase_from(a, 0);
     ASSERT(a->batch.phase < ACTION_PHASE_COUNT);
@@ -426,7 +427,7 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
     bool applied = is_applied(a, m);
     if (applied && batch_is_last_request(a)) {
         batch_mark_rows(a, ACTION_ROW_DONE);
-        (void)next_batch(a);
+        (void)batch_select_next(a);
         return BATCH_STEP_END;
     }
     int phase = phase_from(a, (int)a->batch.phase + 1);
@@ -461,7 +462,7 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         return BATCH_STEP_SEND;
     }
     batch_mark_rows(a, ACTION_ROW_DONE);
-    bool any = next_batch(a);
+    bool any = batch_select_next(a);
     ASSERT(any);
     if (a->stop) {
         text_add(why, "requested by the operator");

@@ -3,9 +3,9 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "console/actions/engine/action_ops.h"
+#include "console/model/config_value.h"
 
 void action_leave_out(struct action_plan *plan, const char *name, int32_t partition,
                       const char *format, ...)
@@ -27,45 +27,14 @@ void action_leave_out(struct action_plan *plan, const char *name, int32_t partit
                                                       arena_strdup(&plan->arena, reason)};
 }
 
-static bool parse_number(const char *text, long double *out)
-{
-    char *end = NULL;
-    *out = strtold(text, &end);
-    return end != text && *end == '\0';
-}
-
-/* The journal has a value as it was sent, but Kafka's ConfigDef.convertToString() reports 0.50 as
- * 0.5, TRUE as true, and a list without spaces. */
-static bool same_value(const char *a, const char *b)
-{
-    long double x = 0;
-    long double y = 0;
-    if (a == NULL || b == NULL || strcmp(a, b) == 0) {
-        return action_same_text(a, b);
-    }
-    if (parse_number(a, &x) && parse_number(b, &y)) {
-        return x == y;
-    }
-    if (strcasecmp(a, "true") == 0 || strcasecmp(a, "false") == 0) {
-        return strcasecmp(a, b) == 0;
-    }
-    for (;; a++, b++) {
-        a += strspn(a, " ");
-        b += strspn(b, " ");
-        if (*a != *b || *a == '\0') {
-            return *a == *b;
-        }
-    }
-}
-
 static bool restores(struct action_plan *plan, const struct action_row *original, const char *old,
                      const char *set, const char *current)
 {
     if (original->skip_reason != NULL || original->state == ACTION_ROW_FAILED ||
-        same_value(old, set) || same_value(current, old)) {
+        config_value_equal(old, set) || config_value_equal(current, old)) {
         return false;
     }
-    bool untouched = same_value(current, set);
+    bool untouched = config_value_equal(current, set);
     if (!untouched) {
         action_leave_out(plan, original->topic, original->partition,
                          "it has changed since, from %.150s to %.150s",

@@ -4,6 +4,8 @@
  *
  * A row is named after its config, or "TOPIC CONFIG" if the spec has a pattern. A sensitive value
  * is only in the row's data, so that it reaches neither the screen nor the journal. */
+#include "console/actions/kinds/alter_configs.h"
+
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,11 +13,9 @@
 #include <sys/param.h>
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/kinds/config_list.h"
+#include "console/actions/kinds/resource_requests.h"
 #include "console/model/command.h"
 #include "console/model/config_value.h"
-
-enum { SET = 0, DELETE = 1 };
 
 #define HIDDEN "(hidden)"
 
@@ -218,10 +218,38 @@ static bool may_delete_records(const char *key, const char *from, const char *to
     return false;
 }
 
+bool alter_configs_changes_retention(const struct model_setting *now, const char *value)
+{
+    const char *key = now->name;
+    value = value == NULL ? now->fallback : value;
+    if (strcmp(key, "cleanup.policy") == 0) {
+        return !config_value_is_equivalent(now->value, value);
+    }
+    if (command_list_contains("local.retention.ms local.retention.bytes delete.retention.ms",
+                              key)) {
+        key = strchr(key, '.') + 1;
+    }
+    return may_delete_records(key, now->value, value);
+}
+
 /* Formats an inherited value with its source, as in "604800000 (default)". */
 static const char *inherited(struct action_plan *plan, const char *value, const char *source)
 {
     return value == NULL ? NULL : arena_printf(&plan->arena, "%s (%s)", value, source);
+}
+
+static void add_inherited_values(struct action_plan *plan, struct action_row *row,
+                                 struct config_row *data, const struct model_setting *now)
+{
+    if (row->from_text == NULL) {
+        data->inherited_before =
+            inherited(plan, now->value, now->source == NULL ? "inherited" : now->source);
+    }
+    if (row->to_text == NULL) {
+        data->inherited_after =
+            inherited(plan, row->from_text != NULL ? now->fallback : now->value, "inherited");
+    }
+    row->detail = row->from_text == NULL ? data->inherited_before : data->inherited_after;
 }
 
 /* Returns the config's value if it is a dynamic override on this topic or broker, otherwise NULL.
@@ -336,15 +364,7 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
     if (is_cluster_wide(pl->spec) && now->source != NULL && strcmp(now->source, "broker") == 0) {
         now = &shared;
     }
-    if (from == NULL) {
-        data->inherited_before =
-            inherited(plan, now->value, now->source == NULL ? "inherited" : now->source);
-    }
-    if (to == NULL) {
-        data->inherited_after =
-            inherited(plan, from != NULL ? now->fallback : now->value, "inherited");
-    }
-    row->detail = from == NULL ? data->inherited_before : data->inherited_after;
+    add_inherited_values(plan, row, data, now);
     /* Setting a store's path again makes the broker reload it (KIP-226). */
     bool reloads = to != NULL && !pl->spec->undo && strstr(change.key, "store.location") != NULL;
     if (action_same_text(from, to) && !reloads) {
@@ -616,6 +636,22 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
              r->skip_reason == NULL ? "" : r->skip_reason);
 }
 
+struct action_row *alter_configs_add_topic_row(struct action_plan *plan,
+                                               const struct model_topic *t,
+                                               const struct model_setting *now,
+                                               struct config_change change, char out[TEXT_MAX])
+{
+    struct action_row *row =
+        action_resource_row(plan, change.key, now->set ? now->value : NULL, change.value);
+    struct config_row *data = arena_alloc(&plan->arena, sizeof *data);
+    data->change = change;
+    row->data = data;
+    row->topic_id = t->id;
+    add_inherited_values(plan, row, data, now);
+    format_row(row, out);
+    return row;
+}
+
 static bool verify_config(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int matching = 0;
@@ -728,31 +764,20 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct incremental_alter_configs_request *body = arena_alloc(&r->arena, sizeof *body);
-    ADMIN_ARRAY(r, body->resources, a->plan.row_count);
-    body->resources.count = 0;
+    struct resource_change *resources =
+        arena_array(&r->arena, (size_t)a->plan.row_count, sizeof *resources);
+    int32_t count = 0;
     for (struct resource_rows rows = {0}; rows.end < a->plan.row_count;) {
         rows = collect_resource(a, rows.end, &r->arena);
-        struct incremental_alter_configs_request_resource *to =
-            &body->resources.items[body->resources.count];
-        body->resources.count += rows.changes.count > 0;
-        to->resource_type = (int8_t)resource_of(&a->spec);
-        to->resource_name = wire_str(rows.name);
-        ADMIN_ARRAY(r, to->configs, rows.changes.count);
-        for (int i = 0; i < rows.changes.count; i++) {
-            const struct config_change *c = &rows.changes.items[i];
-            to->configs.items[i] = (struct incremental_alter_configs_request_config){
-                .name = wire_str(c->key),
-                .config_operation = c->value == NULL ? DELETE : SET,
-                .value = c->value == NULL ? WIRE_STR_NULL : wire_str(c->value)};
+        if (rows.changes.count > 0) {
+            resources[count++] = (struct resource_change){rows.name, .configs = rows.changes};
         }
     }
-    body->validate_only = r->validate_only;
-    r->data = arena_dup(&r->arena, &body->resources.count, sizeof body->resources.count);
+    r->data = arena_dup(&r->arena, &count, sizeof count);
     /* A broker's configs and log levels must be sent to that broker. */
-    admin_request_send(
+    resource_requests_alter_configs(
         r, a->spec.broker != MODEL_NO_BROKER ? cluster_broker(a->spec.broker) : cluster_any(),
-        WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, body);
+        resource_of(&a->spec), resources, count);
 }
 
 /* The changes of one resource succeed or fail together. */

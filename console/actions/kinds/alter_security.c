@@ -3,6 +3,8 @@
  * A command or an undo yields the wanted value of each entry, and the plan is the difference from
  * the snapshot. A deletion therefore names exactly the previewed entries, never a broader filter.
  */
+#include "console/actions/kinds/alter_security.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -74,9 +76,8 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
     scope->parts |= SECURITY_ENTRY_PARTS;
 }
 
-/* Adds a row that gives the entry a new value, or deletes it if `value` is NULL. */
-static struct action_row *add_row(struct action_plan *plan, const struct model *m,
-                                  const struct security_entry *e, const char *value)
+struct action_row *alter_security_add_row(struct action_plan *plan, const struct model *m,
+                                          const struct security_entry *e, const char *value)
 {
     const struct security_entry *now = security_find(m->security.entries[e->kind], e);
     struct action_row *row =
@@ -106,7 +107,7 @@ static bool add_undo_rows(struct action_plan *plan, const struct action_spec *sp
         }
         const struct security_entry *now = security_find(m->security.entries[e.kind], &e);
         if (undo_restores_text(plan, original, now == NULL ? NULL : now->value)) {
-            add_row(plan, m, &e, original->from_text);
+            alter_security_add_row(plan, m, &e, original->from_text);
         }
     }
     return true;
@@ -121,7 +122,8 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
         security_sort(&c->entries);
         for (const struct security_entry *e = c->entries.items;
              e < c->entries.items + c->entries.count; e++) {
-            if (add_row(plan, m, e, e->value)->from_text != NULL && c->kind == SECURITY_USER) {
+            if (alter_security_add_row(plan, m, e, e->value)->from_text != NULL &&
+                c->kind == SECURITY_USER) {
                 err_set(text, "%.300s already exists; use `user set-password` to change it",
                         e->name);
                 return false;
@@ -132,10 +134,10 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
     const char *iterations = c->entries.items[0].value;
     for (int i = 0; i < now.count; i++) {
         if (security_command_selects(c, &now.items[i])) {
-            add_row(plan, m, &now.items[i],
-                    c->verb == SECURITY_DELETE ? NULL
-                    : iterations != NULL       ? iterations
-                                               : now.items[i].value);
+            alter_security_add_row(plan, m, &now.items[i],
+                                   c->verb == SECURITY_DELETE ? NULL
+                                   : iterations != NULL       ? iterations
+                                                              : now.items[i].value);
         }
     }
     for (int i = 0; c->kind == SECURITY_QUOTA && i < c->entries.count; i++) {
@@ -236,7 +238,7 @@ static struct acl numbered_acl(struct security_list list, const struct security_
     return acl;
 }
 
-static void review_acls(struct action_plan *plan, const struct model *m)
+bool alter_security_review_acls(struct action_plan *plan, int first, const struct model *m)
 {
     struct security_list now = m->security.entries[SECURITY_ACL];
     const char *self = m->security.principal;
@@ -247,7 +249,8 @@ static void review_acls(struct action_plan *plan, const struct model *m)
         acl_index_add(before, &acl);
         acl_index_add(after, &acl);
     }
-    for (const struct action_row *row = plan->rows; row < plan->rows + plan->row_count; row++) {
+    for (const struct action_row *row = plan->rows + first; row < plan->rows + plan->row_count;
+         row++) {
         const struct security_entry *old = security_find(now, entry_of(row));
         if (old == NULL && row->to_text != NULL) {
             acl_index_add(after, &entry_of(row)->acl);
@@ -258,9 +261,9 @@ static void review_acls(struct action_plan *plan, const struct model *m)
     }
     /* The console does not know the address that brokers see, so it tries all that ACLs name. */
     bool locks_out = self != NULL && loses_control(before, after, self, "*");
-    for (int i = 0; self != NULL && !locks_out && i < now.count + plan->row_count; i++) {
+    for (int i = 0; self != NULL && !locks_out && i < now.count + plan->row_count - first; i++) {
         const struct acl *acl =
-            i < now.count ? &now.items[i].acl : &entry_of(&plan->rows[i - now.count])->acl;
+            i < now.count ? &now.items[i].acl : &entry_of(&plan->rows[first + i - now.count])->acl;
         locks_out =
             acl->resource_type == ACL_CLUSTER && loses_control(before, after, self, acl->host);
     }
@@ -270,13 +273,20 @@ static void review_acls(struct action_plan *plan, const struct model *m)
                  "You may lock yourself out: %.100s could no longer manage ACLs, unless it is in "
                  "super.users.",
                  text_sanitize(self, safe));
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
     }
-    for (int i = 0; i < plan->row_count; i++) {
+    for (int i = first; i < plan->row_count; i++) {
         review_acl(plan, &plan->rows[i], before, after);
     }
     acl_index_free(before);
     acl_index_free(after);
+    return locks_out;
+}
+
+static void review_acls(struct action_plan *plan, const struct model *m)
+{
+    if (alter_security_review_acls(plan, 0, m)) {
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
+    }
 }
 
 static void review_quotas(struct action_plan *plan, const struct model *m)
@@ -370,7 +380,7 @@ static void add_limit(const struct action_row *row, const char *value, char out[
     }
 }
 
-static void format_row(const struct action_row *row, char out[TEXT_MAX])
+void alter_security_format_row(const struct action_row *row, char out[TEXT_MAX])
 {
     if (row->skip_reason != NULL) {
         text_add(out, "(%s)", row->skip_reason);
@@ -545,7 +555,7 @@ static void build_acl_deletions(struct step *s, struct arena *arena)
     s->body = r;
 }
 
-/* All quotas of a plan belong to one entity. */
+/* All quotas of a request belong to one entity. */
 static void build_quotas(struct step *s, struct arena *arena)
 {
     struct alter_client_quotas_request *r = arena_alloc(arena, sizeof *r);
@@ -574,32 +584,45 @@ static void build_quotas(struct step *s, struct arena *arena)
     s->body = r;
 }
 
-struct result {
-    int16_t code;
-    struct wire_str message;
-};
-
-#define RESULT_AT(array, index)                                                                    \
-    ((index) < (array).count                                                                       \
-         ? (struct result){(array).items[index].error_code, (array).items[index].error_message}    \
-         : (struct result){KAFKA_UNKNOWN_SERVER_ERROR, wire_str("the response omits a result")})
-
-static struct result result_of(const struct step *s, const void *body, int row)
+static void build_acls_or_quotas(struct step *s, struct arena *arena)
 {
-    if (s->api_key == WIRE_CREATE_ACLS) {
-        return RESULT_AT(((const struct create_acls_response *)body)->results, row);
+    if (entry_of(s->rows[0])->kind == SECURITY_QUOTA) {
+        build_quotas(s, arena);
+    } else if (s->rows[0]->to_text != NULL) {
+        build_acl_creations(s, arena);
+    } else {
+        build_acl_deletions(s, arena);
     }
-    if (s->api_key == WIRE_ALTER_CLIENT_QUOTAS) {
-        return RESULT_AT(((const struct alter_client_quotas_response *)body)->entries, 0);
+}
+
+int16_t alter_security_send_rows(struct admin_request *r, int from, int to)
+{
+    struct step s = {r, .rows = arena_array(&r->arena, (size_t)(to - from), sizeof *s.rows)};
+    for (int i = from; i < to; i++) {
+        s.rows[s.count++] = &r->plan->rows[i];
     }
-    if (s->api_key == WIRE_ALTER_USER_SCRAM_CREDENTIALS) {
-        return RESULT_AT(((const struct alter_user_scram_credentials_response *)body)->results, 0);
+    build_acls_or_quotas(&s, &r->arena);
+    admin_request_send(r, cluster_any(), s.api_key, INT16_MAX, s.body);
+    return s.api_key;
+}
+
+struct resource_result alter_security_result(int16_t api_key, const void *body, int row)
+{
+    if (api_key == WIRE_CREATE_ACLS) {
+        return RESOURCE_RESULT_AT(((const struct create_acls_response *)body)->results, row);
+    }
+    if (api_key == WIRE_ALTER_CLIENT_QUOTAS) {
+        return RESOURCE_RESULT_AT(((const struct alter_client_quotas_response *)body)->entries, 0);
+    }
+    if (api_key == WIRE_ALTER_USER_SCRAM_CREDENTIALS) {
+        return RESOURCE_RESULT_AT(
+            ((const struct alter_user_scram_credentials_response *)body)->results, 0);
     }
     const struct delete_acls_response *r = body;
-    struct result filter = RESULT_AT(r->filter_results, row);
+    struct resource_result filter = RESOURCE_RESULT_AT(r->filter_results, row);
     return filter.code != KAFKA_NONE || r->filter_results.items[row].matching_acls.count == 0
                ? filter
-               : RESULT_AT(r->filter_results.items[row].matching_acls, 0);
+               : RESOURCE_RESULT_AT(r->filter_results.items[row].matching_acls, 0);
 }
 
 static void send_step(struct step *s);
@@ -609,7 +632,7 @@ static void on_response(void *ctx, const struct client_result *from)
     struct step *s = ctx;
     struct admin_request *r = s->request;
     for (int i = 0; from->error == ERR_NONE && i < s->count; i++) {
-        struct result result = result_of(s, from->response, i);
+        struct resource_result result = alter_security_result(s->api_key, from->response, i);
         r->failed[s->rows[i] - r->plan->rows] = result.code != KAFKA_NONE;
         r->result.done += result.code == KAFKA_NONE;
         if (action_error_takes_priority(result.code, r->result.code)) {
@@ -667,12 +690,8 @@ static void send_changes(struct admin_request *r, const struct action *a)
                            .next = i + 1 < step_count ? s + 1 : NULL};
         if (kind == SECURITY_USER) {
             build_credential(s, &r->arena, a->password);
-        } else if (kind == SECURITY_QUOTA) {
-            build_quotas(s, &r->arena);
-        } else if (rows[0]->to_text != NULL) {
-            build_acl_creations(s, &r->arena);
         } else {
-            build_acl_deletions(s, &r->arena);
+            build_acls_or_quotas(s, &r->arena);
         }
     }
     send_step(steps);
@@ -704,7 +723,7 @@ static const char *advice(int16_t code)
 
 #define SHARED_OPERATIONS                                                                          \
     .name = "security", .data_size = sizeof(struct security_spec), .poll_scope = poll_scope,       \
-    .is_fresh = is_fresh, .plan = plan_security, .row = format_row,                                \
+    .is_fresh = is_fresh, .plan = plan_security, .row = alter_security_format_row,                 \
     .kafka_command = kafka_command, .send = send_changes, .verify = verify, .state_label = "now",  \
     .failed = "The change failed", .api = "changing users, ACLs or quotas", .advice = advice,      \
     .undo = undo

@@ -7,8 +7,7 @@
 #include "console/model/config_value.h"
 #include "console/model/units.h"
 
-/* Converts the value of a duration or size config, which its name identifies, to a plain number. */
-static bool convert_unit(struct config_change *c, struct arena *arena, struct err_text *text)
+bool config_list_convert_unit(struct config_change *c, struct arena *arena, struct err_text *text)
 {
     int64_t n = 0;
     bool duration = config_value_unit(c->key) == CONFIG_UNIT_MS;
@@ -45,7 +44,7 @@ enum err config_list_parse(struct config_list *list, struct arena *arena, const 
                 return ERR_INVALID;
             }
         }
-        if (rest != NULL && !convert_unit(c, arena, text)) {
+        if (rest != NULL && !config_list_convert_unit(c, arena, text)) {
             return ERR_INVALID;
         }
     }

@@ -19,6 +19,9 @@ struct config_list {
  * argument is malformed. */
 enum err config_list_parse(struct config_list *list, struct arena *arena, const char *const args[],
                            int count, bool may_delete, struct err_text *text);
+/* Converts the value of a duration or size config, which its name identifies, to a plain number.
+ * Returns false and sets `text` if it is malformed. */
+bool config_list_convert_unit(struct config_change *c, struct arena *arena, struct err_text *text);
 /* Appends a warning if the list sets min.insync.replicas so high that a topic with `replicas`
  * replicas cannot tolerate the loss of one. */
 void config_list_warn_min_isr(const struct config_list *list, int replicas, char notice[TEXT_MAX]);

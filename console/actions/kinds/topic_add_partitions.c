@@ -1,5 +1,6 @@
 /* Adds partitions to a topic (KIP-195). The spec's data is the new partition count. */
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/kinds/resource_requests.h"
 
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
                       struct err_text *text)
@@ -55,15 +56,8 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct create_partitions_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_create_partitions_request, body);
-    struct create_partitions_request_topic *topic = ADMIN_ARRAY(r, body->topics, 1);
-    topic->name = wire_str(a->spec.topic);
-    topic->count = *(const int32_t *)a->spec.data;
-    topic->assignments.count = -1; /* A null assignment lets the controller place the replicas. */
-    body->validate_only = r->validate_only;
-    body->timeout_ms = ADMIN_TIMEOUT_MS;
-    admin_request_send(r, cluster_any(), WIRE_CREATE_PARTITIONS, INT16_MAX, body);
+    struct resource_change topic = {a->spec.topic, .partitions = *(const int32_t *)a->spec.data};
+    resource_requests_add_partitions(r, &topic, 1);
 }
 
 static void read_response(struct admin_request *r, const void *body)

@@ -2,14 +2,7 @@
 #include <string.h>
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/kinds/config_list.h"
-
-/* As in CreateTopics, a count of -1 selects the cluster's default. */
-struct new_topic {
-    int32_t partitions;
-    int32_t replicas;
-    struct config_list configs;
-};
+#include "console/actions/kinds/resource_requests.h"
 
 static bool parse_count(const char *word, const char *what, int32_t max, int32_t *out,
                         struct err_text *text)
@@ -22,7 +15,7 @@ static bool parse_count(const char *word, const char *what, int32_t max, int32_t
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
                       struct err_text *text)
 {
-    struct new_topic *t = spec->data;
+    struct resource_change *t = spec->data;
     int first_config = 1;
     while (first_config < count && first_config < 3 && strchr(args[first_config], '=') == NULL) {
         first_config++;
@@ -40,7 +33,7 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
-    config_list_poll_scope(&((const struct new_topic *)spec->data)->configs, scope);
+    config_list_poll_scope(&((const struct resource_change *)spec->data)->configs, scope);
 }
 
 static bool is_legal(const char *topic)
@@ -66,7 +59,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
 {
     char safe[TEXT_MAX];
     char after[64];
-    const struct new_topic *t = spec->data;
+    const struct resource_change *t = spec->data;
     (void)previewed;
     (void)text;
     action_resource_begin(plan, 1);
@@ -104,7 +97,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
 
 static void kafka_command(const struct action *a, struct bytes *out)
 {
-    const struct new_topic *t = a->spec.data;
+    const struct resource_change *t = a->spec.data;
     struct arena scratch = {0};
     kafka_command_begin(out, a, "kafka-topics.sh");
     kafka_command_option(out, "--create --topic", a->spec.topic);
@@ -123,21 +116,9 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    const struct new_topic *t = a->spec.data;
-    struct create_topics_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_create_topics_request, body);
-    struct create_topics_request_topic *topic = ADMIN_ARRAY(r, body->topics, 1);
-    topic->name = wire_str(a->spec.topic);
-    topic->num_partitions = t->partitions;
-    topic->replication_factor = (int16_t)t->replicas;
-    ADMIN_ARRAY(r, topic->configs, t->configs.count);
-    for (int i = 0; i < t->configs.count; i++) {
-        topic->configs.items[i].name = wire_str(t->configs.items[i].key);
-        topic->configs.items[i].value = wire_str(t->configs.items[i].value);
-    }
-    body->validate_only = r->validate_only;
-    body->timeout_ms = ADMIN_TIMEOUT_MS;
-    admin_request_send(r, cluster_any(), WIRE_CREATE_TOPICS, INT16_MAX, body);
+    struct resource_change topic = *(const struct resource_change *)a->spec.data;
+    topic.name = a->spec.topic;
+    resource_requests_create_topics(r, &topic, 1);
 }
 
 static void read_response(struct admin_request *r, const void *body)
@@ -151,13 +132,13 @@ static void read_response(struct admin_request *r, const void *body)
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct new_topic *t = a->spec.data;
+    const struct resource_change *t = a->spec.data;
     return action_verify_partition_count(m, a->spec.topic, t->partitions, now);
 }
 
 const struct action_ops action_topic_create = {
     .name = "topic-create",
-    .data_size = sizeof(struct new_topic),
+    .data_size = sizeof(struct resource_change),
     .parse = parse,
     .poll_scope = poll_scope,
     .plan = plan_create,

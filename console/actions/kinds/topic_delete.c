@@ -1,7 +1,6 @@
 /* Deletes a topic. */
 #include "console/actions/engine/action_ops.h"
-
-enum { BY_NAME_MAX = 5 }; /* DeleteTopics identifies topics by id from version 6. */
+#include "console/actions/kinds/resource_requests.h"
 
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
                       struct err_text *text)
@@ -44,11 +43,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
 
 static void send_request(struct admin_request *r, const struct action *a)
 {
-    struct delete_topics_request *body = arena_alloc(&r->arena, sizeof *body);
-    wire_defaults(&wire_delete_topics_request, body);
-    *ADMIN_ARRAY(r, body->topic_names, 1) = wire_str(a->spec.topic);
-    body->timeout_ms = ADMIN_TIMEOUT_MS;
-    admin_request_send(r, cluster_any(), WIRE_DELETE_TOPICS, BY_NAME_MAX, body);
+    resource_requests_delete_topics(r, &(struct resource_change){.name = a->spec.topic}, 1);
 }
 
 static void read_response(struct admin_request *r, const void *body)

@@ -109,7 +109,7 @@ static bool ends_with(struct wire_str s, const char *end)
 
 /* Converts a synonym's value to the config's unit. For retention.ms, log.retention.hours=168
  * becomes 604800000. */
-static const char *convert_synonym(struct model *draft, struct wire_str name,
+static const char *convert_synonym(struct arena *arena, struct wire_str name,
                                    struct wire_str synonym, struct wire_str text)
 {
     int64_t unit_ms = !ends_with(name, ".ms")          ? 1
@@ -118,18 +118,18 @@ static const char *convert_synonym(struct model *draft, struct wire_str name,
                                                        : 1;
     int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : parse_number(text);
     if (!model_known(value) || value > INT64_MAX / unit_ms) {
-        return wire_str_dup(&draft->arena, text);
+        return wire_str_dup(arena, text);
     }
-    return arena_printf(&draft->arena, "%lld", (long long)(value * unit_ms));
+    return arena_printf(arena, "%lld", (long long)(value * unit_ms));
 }
 
 /* Copies one DescribeConfigs entry. Its synonyms are in precedence order, so the first one from a
  * different source is the value that would apply if the current one were removed. */
-static void read_setting(struct model *draft, struct model_setting *to, bool is_broker,
+static void read_setting(struct arena *arena, struct model_setting *to, bool is_broker,
                          const struct describe_configs_response_config *from)
 {
-    to->name = wire_str_dup(&draft->arena, from->name);
-    to->value = from->is_sensitive ? NULL : wire_str_dup(&draft->arena, from->value);
+    to->name = wire_str_dup(arena, from->name);
+    to->value = from->is_sensitive ? NULL : wire_str_dup(arena, from->value);
     to->source = source_name(from->config_source);
     to->set = is_broker
                   ? from->config_source >= SOURCE_BROKER && from->config_source <= SOURCE_FILE
@@ -140,13 +140,13 @@ static void read_setting(struct model *draft, struct model_setting *to, bool is_
     for (int32_t i = 0; is_broker && i < from->synonyms.count; i++) {
         const struct describe_configs_response_synonym *synonym = &from->synonyms.items[i];
         if (synonym->source == SOURCE_CLUSTER && wire_str_is(synonym->name, to->name)) {
-            to->cluster_value = wire_str_dup(&draft->arena, synonym->value);
+            to->cluster_value = wire_str_dup(arena, synonym->value);
         }
     }
     for (int32_t i = 0; i < from->synonyms.count; i++) {
         const struct describe_configs_response_synonym *synonym = &from->synonyms.items[i];
         if (synonym->source != from->config_source) {
-            to->fallback = convert_synonym(draft, from->name, synonym->name, synonym->value);
+            to->fallback = convert_synonym(arena, from->name, synonym->name, synonym->value);
             return;
         }
     }
@@ -195,23 +195,7 @@ static void read_resource(struct model *draft, const struct describe_configs_res
     } else {
         return;
     }
-    struct model_settings *s = settings_of(draft, &key);
-    if (from->error_code != KAFKA_NONE) {
-        s->error = arena_printf(&draft->arena, "DescribeConfigs %s: %s", name,
-                                kafka_error_name(from->error_code));
-        return;
-    }
-    int32_t count = from->configs.count > 0 ? from->configs.count : 0;
-    s->error = NULL;
-    s->read_ms = now_ms;
-    s->settings = arena_array(&draft->arena, (size_t)count + 1, sizeof *s->settings);
-    s->count = 0;
-    for (int32_t i = 0; i < count; i++) {
-        if (from->configs.items[i].name.size > 0) {
-            read_setting(draft, &s->settings[s->count++], is_broker, &from->configs.items[i]);
-        }
-    }
-    model_sort_settings(s);
+    read_resource_configs(&draft->arena, from, NULL, now_ms, settings_of(draft, &key));
 }
 
 /* DescribeConfigs lists no broker synonyms for these topic configs unless the first of them is
@@ -226,7 +210,7 @@ static const struct {
     {"segment.ms", {"log.roll.ms", "log.roll.hours"}},
 };
 
-static void inherit_fallbacks(struct model *draft, const struct model_settings *topic,
+static void inherit_fallbacks(struct arena *arena, const struct model_settings *topic,
                               const struct model_settings *broker)
 {
     for (size_t i = 0; i < sizeof unlisted_fallbacks / sizeof *unlisted_fallbacks; i++) {
@@ -235,10 +219,37 @@ static void inherit_fallbacks(struct model *draft, const struct model_settings *
              s != NULL && s->set && s->fallback == NULL && *name != NULL; name++) {
             const struct model_setting *from = model_find_setting(broker, *name);
             if (from != NULL && from->value != NULL) {
-                s->fallback = convert_synonym(draft, wire_str(s->name), wire_str(*name),
+                s->fallback = convert_synonym(arena, wire_str(s->name), wire_str(*name),
                                               wire_str(from->value));
             }
         }
+    }
+}
+
+void read_resource_configs(struct arena *arena, const struct describe_configs_response_result *from,
+                           const struct model_settings *broker, int64_t now_ms,
+                           struct model_settings *s)
+{
+    bool is_broker = from->resource_type == CONFIG_RESOURCE_BROKER;
+    if (from->error_code != KAFKA_NONE) {
+        s->error =
+            arena_printf(arena, "DescribeConfigs %s: %s", wire_str_dup(arena, from->resource_name),
+                         kafka_error_name(from->error_code));
+        return;
+    }
+    int32_t count = from->configs.count > 0 ? from->configs.count : 0;
+    s->error = NULL;
+    s->read_ms = now_ms;
+    s->settings = arena_array(arena, (size_t)count + 1, sizeof *s->settings);
+    s->count = 0;
+    for (int32_t i = 0; i < count; i++) {
+        if (from->configs.items[i].name.size > 0) {
+            read_setting(arena, &s->settings[s->count++], is_broker, &from->configs.items[i]);
+        }
+    }
+    model_sort_settings(s);
+    if (broker != NULL) {
+        inherit_fallbacks(arena, s, broker);
     }
 }
 
@@ -255,7 +266,7 @@ static void complete_fallbacks(struct model *draft)
     }
     for (int i = 0; broker != NULL && i < draft->settings_count; i++) {
         if (draft->settings[i].topic != NULL) {
-            inherit_fallbacks(draft, &draft->settings[i], broker);
+            inherit_fallbacks(&draft->arena, &draft->settings[i], broker);
         }
     }
 }
@@ -305,7 +316,7 @@ void apply_topic_overrides(struct model *draft, const struct describe_configs_re
         for (int32_t j = 0; j < from->configs.count; j++) {
             const struct describe_configs_response_config *c = &from->configs.items[j];
             if (c->config_source == SOURCE_TOPIC && c->name.size > 0) {
-                read_setting(draft, &s->settings[s->count++], false, c);
+                read_setting(&draft->arena, &s->settings[s->count++], false, c);
             }
         }
         model_sort_settings(s);

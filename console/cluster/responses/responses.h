@@ -57,6 +57,11 @@ void apply_static_voters(struct model *draft, const struct describe_configs_resp
 /* Applies a full DescribeConfigs listing of topics or brokers. */
 void apply_all_configs(struct model *draft, const struct describe_configs_response *r,
                        int64_t now_ms);
+/* Copies one resource's configs or error to `s`, without a snapshot. `broker`, which may be NULL,
+ * supplies the inherited values that a topic's synonyms omit. */
+void read_resource_configs(struct arena *arena, const struct describe_configs_response_result *from,
+                           const struct model_settings *broker, int64_t now_ms,
+                           struct model_settings *s);
 /* Applies a broker's configs that were requested only for the topics' fallback values. Errors are
  * ignored, because a user may be allowed to describe a topic but not the cluster. */
 void apply_inherited_configs(struct model *draft, const struct describe_configs_response *r,

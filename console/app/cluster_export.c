@@ -1,0 +1,154 @@
+/* Happy path: poll until the configs, ACLs and quotas have arrived, check that ACLs hide no topic,
+ * and print the manifest.
+ *
+ * Failure modes: without metadata, nothing is printed. Anything else that is missing is listed in
+ * the manifest and on standard error, and the exit status is 3. */
+#include "console/app/cluster_export.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "console/app/action_runner.h"
+#include "console/cluster/session.h"
+#include "console/manifest/export.h"
+#include "console/manifest/manifest.h"
+#include "console/model/json_strings.h"
+
+enum { TIMEOUT_PER_TOPIC_MS = 10, GAPS_SHOWN = 10 };
+
+#define MAY_HIDE_TOPICS "ACLs may hide topics from this user; it needs Describe on all of them"
+
+struct exporter {
+    struct session session;
+    int64_t timeout_ms;
+    bool has_metadata;
+    const char *gap; /* Why topics may be missing, or NULL. */
+};
+
+static void on_snapshot(void *ctx, const struct model *m)
+{
+    struct exporter *x = ctx;
+    if (!x->has_metadata && m->parts[MODEL_CLUSTER].state == MODEL_READ) {
+        x->has_metadata = true;
+        session_set_deadline(&x->session,
+                             x->timeout_ms + (int64_t)m->topic_count * TIMEOUT_PER_TOPIC_MS);
+    }
+}
+
+static bool is_final(const struct model_part *part)
+{
+    return part->state == MODEL_READ || part->state == MODEL_UNAUTHORIZED;
+}
+
+static void on_poll_end(void *ctx, const char *why)
+{
+    struct exporter *x = ctx;
+    const struct model *m = x->session.model;
+    bool is_done =
+        x->has_metadata && is_final(&m->parts[MODEL_ACLS]) && is_final(&m->parts[MODEL_QUOTAS]);
+    for (int i = 0; is_done && i < m->topic_count; i++) {
+        is_done = m->topics[i].overrides != NULL || m->topics[i].min_insync == MODEL_DENIED;
+    }
+    if (is_done || (why[0] != '\0' && poll_auth_failed(x->session.poll))) {
+        session_stop(&x->session);
+    }
+}
+
+static void on_probe(void *ctx, const struct client_result *result)
+{
+    struct exporter *x = ctx;
+    const struct metadata_response *r = result->response;
+    x->gap = result->error == ERR_NONE ? NULL : "could not check whether ACLs hide topics";
+    for (int i = 0; result->error == ERR_NONE && i < r->topics.count; i++) {
+        if (r->topics.items[i].error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+            x->gap = MAY_HIDE_TOPICS;
+        }
+    }
+}
+
+/* A listing omits hidden topics silently, but a request for a hidden name fails whether or not the
+ * topic exists. This asks for one name under each ACL's pattern, and for one under none. */
+static void probe_hidden_topics(struct exporter *x, const struct model *m, const char *prefix)
+{
+    static const char suffix[] = "0-barnabas-probe";
+    struct arena arena = {0};
+    struct security_list acls = m->security.entries[SECURITY_ACL];
+    struct metadata_request body = {.allow_auto_topic_creation = false};
+    body.topics.items = arena_array(&arena, (size_t)acls.count + 1, sizeof *body.topics.items);
+    body.topics.items[body.topics.count++].name =
+        wire_str(arena_printf(&arena, "%s%s", prefix, suffix));
+    for (int i = 0; i < acls.count; i++) {
+        const struct acl *acl = &acls.items[i].acl;
+        if (acl->resource_type == ACL_TOPIC && manifest_prefix_covers(prefix, acl->resource_name)) {
+            body.topics.items[body.topics.count++].name =
+                wire_str(arena_printf(&arena, "%.249s%s", acl->resource_name,
+                                      acl->pattern_type == ACL_PREFIXED ? suffix : ""));
+        }
+    }
+    struct client_request request =
+        client_request_of(WIRE_METADATA, &body, x->timeout_ms, on_probe, x);
+    request.min_version = 4; /* Earlier versions create the topics. */
+    session_call(&x->session, cluster_any(), request);
+    arena_free(&arena);
+}
+
+static int print_manifest(struct exporter *x, const struct options *o)
+{
+    char safe[TEXT_MAX];
+    const char *prefix = o->prefix == NULL ? "" : o->prefix;
+    const struct model *m = model_ref(x->session.model);
+    if (m->parts[MODEL_ACLS].state != MODEL_READ) {
+        x->gap = MAY_HIDE_TOPICS;
+    } else if (!m->security.no_authorizer) {
+        probe_hidden_topics(x, m, prefix);
+    }
+    json_t *manifest = export_manifest(m, prefix, x->gap);
+    model_unref(m);
+    if (o->format == FORMAT_JSON) {
+        json_text_print(manifest, stdout);
+    }
+    bool written = (o->format == FORMAT_JSON || export_print_yaml(manifest, stdout)) &&
+                   fflush(stdout) == 0 && !ferror(stdout);
+    if (!written) {
+        fprintf(stderr, "barnabas: cannot write the export: %s\n", strerror(errno));
+    }
+    const json_t *gaps = json_object_get(manifest, "incomplete");
+    size_t gap_count = json_array_size(gaps);
+    for (size_t i = 0; i < gap_count && i < GAPS_SHOWN; i++) {
+        fprintf(stderr, "barnabas: the export is incomplete (%zu of %zu): %s\n", i + 1, gap_count,
+                text_sanitize(json_string_value(json_array_get(gaps, i)), safe));
+    }
+    json_decref(manifest);
+    return written && gap_count == 0 ? RUN_ACTION_DONE : RUN_ACTION_UNKNOWN;
+}
+
+int cluster_export_run(const struct options *o)
+{
+    static const struct session_events events = {on_snapshot, on_poll_end, NULL, NULL};
+    char safe[TEXT_MAX];
+    struct exporter x = {.timeout_ms = o->timeout_ms};
+    struct session *s = &x.session;
+    struct err_text why;
+    struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS |
+                                        1u << MODEL_ACLS | 1u << MODEL_QUOTAS,
+                               .topic_settings = true,
+                               .standard_apis = true};
+    int status = RUN_ACTION_USAGE;
+    session_open(s, &events, &x);
+    if (session_start_poller(s, &o->target, options_stage_ms(o), o->timeout_ms + ADMIN_TIMEOUT_MS,
+                             &why) == ERR_NONE &&
+        session_connect(s, &o->target, &why) == ERR_NONE) {
+        session_set_deadline(s, o->timeout_ms);
+        poll_set_scope(s->poll, &scope);
+        session_run(s);
+        poll_set_paused(s->poll, true);
+        err_set(&why, "%s",
+                s->poll_error[0] != '\0' ? s->poll_error : "no broker sent metadata in time");
+        status = x.has_metadata ? print_manifest(&x, o) : RUN_ACTION_UNKNOWN;
+    }
+    if (!x.has_metadata) {
+        fprintf(stderr, "barnabas: nothing was exported: %s\n", text_sanitize(why.text, safe));
+    }
+    session_close(s);
+    return status;
+}

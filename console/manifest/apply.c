@@ -1,0 +1,253 @@
+/* `cluster apply`: makes the cluster match a manifest.
+ *
+ * Happy path: the configs of the manifest's topics are read, the difference is previewed, the
+ * brokers validate all of it, and it is sent in batches.
+ *
+ * Failure modes: an error in the file, an object that cannot be read and a change that fails
+ * validation are reported with their line, and nothing is applied. A later failure stops the
+ * action; applying the file again continues it. */
+#include "console/manifest/apply.h"
+
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "console/cluster/responses/responses.h"
+#include "console/model/freshness.h"
+#include "console/model/security_syntax.h"
+
+enum { TOPICS_PER_QUERY = 500, TIMEOUT_PER_OBJECT_MS = 30, MAX_EXTRA_TIMEOUT_MS = 60000 };
+
+static void extend_timeout(struct action_spec *spec, int64_t objects)
+{
+    spec->extra_timeout_ms = MIN(objects * TIMEOUT_PER_OBJECT_MS, MAX_EXTRA_TIMEOUT_MS);
+}
+
+/* The arguments are FILE and, for pruning, a prefix; see options_merge_prune(). */
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    struct apply_spec *s = spec->data;
+    bool is_piped = strcmp(args[0], "-") == 0 && !isatty(STDIN_FILENO);
+    if (!manifest_read(&s->wanted, &spec->arena, is_piped ? "/dev/stdin" : args[0], text)) {
+        return ERR_INVALID;
+    }
+    extend_timeout(spec, s->wanted.topic_count + s->wanted.entry_count);
+    if (count == 1) {
+        return ERR_NONE;
+    }
+    s->prune_prefix = args[1][0] == '\0' ? s->wanted.prefix : arena_strdup(&spec->arena, args[1]);
+    if (s->wanted.incomplete_line != 0) {
+        err_set(text,
+                "%s:%d: cannot prune with an incomplete export; add what it lacks and remove "
+                "the key `incomplete`",
+                args[0], s->wanted.incomplete_line);
+    } else if (!manifest_prefix_covers(s->wanted.prefix, s->prune_prefix)) {
+        err_set(text, "--prefix %s: %s covers only the names that start with %s", args[1], args[0],
+                s->wanted.prefix);
+    } else {
+        return ERR_NONE;
+    }
+    return ERR_INVALID;
+}
+
+/* Builds a manifest of the old values of configs, ACLs and quotas. */
+static enum err undo(struct action_spec *spec, struct err_text *text)
+{
+    struct manifest *old = &((struct apply_spec *)spec->data)->wanted;
+    size_t capacity = (size_t)spec->entry->row_count + 1;
+    struct manifest_config *config = arena_array(&spec->arena, capacity, sizeof *config);
+    struct manifest_topic *t = NULL;
+    old->topics = arena_array(&spec->arena, capacity, sizeof *old->topics);
+    old->entries = arena_array(&spec->arena, capacity, sizeof *old->entries);
+    extend_timeout(spec, spec->entry->row_count);
+    for (int i = 0; i < spec->entry->row_count; i++) {
+        const struct action_row *row = &spec->entry->rows[i];
+        struct security_entry e;
+        if (manifest_prefix_covers(APPLY_CONFIG_ROW, row->topic)) {
+            char *key = arena_strdup(&spec->arena, row->topic + strlen(APPLY_CONFIG_ROW));
+            const char *name = strsep(&key, " ");
+            /* The rows of a new topic have no id. The topic stays, so it keeps its configs. */
+            if (key == NULL || uuid_is_zero(&row->topic_id)) {
+                continue;
+            }
+            if (t == NULL || strcmp(t->name, name) != 0) {
+                t = &old->topics[old->topic_count++];
+                *t = (struct manifest_topic){name, i, {-1, i}, {-1, i}, config, 0};
+            }
+            *config++ = (struct manifest_config){{key, row->from_text}, i};
+            t->config_count++;
+        } else if (security_parse_name(&spec->arena, row->topic, &e) && e.kind != SECURITY_USER) {
+            e.value = row->from_text;
+            old->entries[old->entry_count++] = (struct manifest_entry){e, i};
+            old->security_lines[e.kind] = 1;
+        } else if (!manifest_prefix_covers(APPLY_TOPIC_ROW, row->topic)) {
+            err_set(text, "the journal's entry for %.300s cannot be restored", row->topic);
+            return ERR_UNSUPPORTED;
+        }
+    }
+    return ERR_NONE;
+}
+
+static const struct manifest *wanted_of(const struct action_spec *spec)
+{
+    return &((const struct apply_spec *)spec->data)->wanted;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    const struct manifest *wanted = wanted_of(spec);
+    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
+        scope->parts |= wanted->security_lines[kind] != 0 ? 1u << security_kinds[kind].part : 0;
+    }
+    for (int i = 0; i < wanted->topic_count; i++) {
+        for (int k = 0; k < wanted->topics[i].config_count; k++) {
+            struct config_list one = {&wanted->topics[i].configs[k].change, 1};
+            config_list_poll_scope(&one, scope);
+        }
+    }
+}
+
+/* A listing that has failed counts as fresh, because the plan reports the failure. */
+static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                     char why[TEXT_MAX])
+{
+    for (int kind = 0; kind < SECURITY_KINDS; kind++) {
+        const struct model_part *part = &m->parts[security_kinds[kind].part];
+        if (wanted_of(spec)->security_lines[kind] != 0 && part->error == NULL &&
+            part->read_ms < since_ms) {
+            return false;
+        }
+    }
+    return action_cluster_fresh(spec, m, since_ms, why);
+}
+
+/* Snapshots hold the full configs of too few topics, so a query reads them, a page at a time. */
+struct config_pages {
+    const struct manifest *wanted;
+    struct model_settings broker; /* The values that topics inherit; empty if they are hidden. */
+    int from;                     /* The page is wanted->topics[from, to). */
+    int to;
+};
+
+static struct describe_configs_request *new_request(struct action_query *q, int8_t type, int count)
+{
+    struct describe_configs_request *body = arena_alloc(&q->arena, sizeof *body);
+    body->include_synonyms = true;
+    ADMIN_ARRAY(q, body->resources, count);
+    for (int i = 0; i < count; i++) {
+        body->resources.items[i].resource_type = type;
+        body->resources.items[i].configuration_keys.count = -1;
+    }
+    return body;
+}
+
+/* Stores the configs of the broker or of a page, and requests the next page. */
+static void read_page(struct action_query *q, const void *response, void *item)
+{
+    const struct describe_configs_response *r = response;
+    struct config_pages *p = item;
+    struct model_settings *settings = q->data;
+    for (int i = 0; i < r->results.count; i++) {
+        const struct describe_configs_response_result *from = &r->results.items[i];
+        int at = p->from;
+        while (at < p->to && !wire_str_is(from->resource_name, p->wanted->topics[at].name)) {
+            at++;
+        }
+        if (from->resource_type == CONFIG_RESOURCE_BROKER) {
+            read_resource_configs(&q->arena, from, NULL, q->started_ms, &p->broker);
+        } else if (at < p->to && from->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
+            read_resource_configs(&q->arena, from, &p->broker, q->started_ms, &settings[at]);
+        }
+    }
+    p->from = p->to;
+    p->to = MIN(p->from + TOPICS_PER_QUERY, p->wanted->topic_count);
+    struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_TOPIC, p->to - p->from);
+    for (int i = p->from; i < p->to; i++) {
+        body->resources.items[i - p->from].resource_name =
+            wire_str(arena_strdup(&q->arena, p->wanted->topics[i].name));
+    }
+    if (p->to > p->from) {
+        action_query_send(q, cluster_any(), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body, read_page, p);
+    }
+}
+
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    struct config_pages *p = arena_alloc(&q->arena, sizeof *p);
+    p->wanted = wanted_of(spec);
+    q->data =
+        arena_array(&q->arena, (size_t)p->wanted->topic_count + 1, sizeof(struct model_settings));
+    /* Nothing uses the configs between two batches. */
+    for (int i = 0; !action_is_running(q->action) && i < m->broker_count; i++) {
+        int id = m->brokers[i].id;
+        if (model_broker_responds(m, id)) {
+            struct describe_configs_request *body = new_request(q, CONFIG_RESOURCE_BROKER, 1);
+            body->resources.items->resource_name = wire_str(arena_printf(&q->arena, "%d", id));
+            action_query_send(q, cluster_broker(id), WIRE_DESCRIBE_CONFIGS, INT16_MAX, body,
+                              read_page, p);
+            return;
+        }
+    }
+}
+
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    char safe[TEXT_MAX];
+    const struct apply_row *data = row->data;
+    text_add(out, "%s%s", text_sanitize(data->description, safe),
+             data->is_destructive ? "  [destructive]" : "");
+}
+
+static enum batch_step advance(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    if (a->stop) {
+        text_add(why, "requested by the operator");
+        return BATCH_STEP_STOP;
+    }
+    /* The controller accepts topics much faster than Kafka's brokers create their logs. */
+    const struct apply_row *last = a->plan.rows[a->batch.to - 1].data;
+    if (last->step == APPLY_CREATE_TOPICS && model_find_topic(m, last->topic) == NULL &&
+        m->taken_ms - a->response_ms < ACTION_VERIFY_TIMEOUT_MS) {
+        return BATCH_STEP_WAIT;
+    }
+    return batch_select_next(a) ? BATCH_STEP_SEND : BATCH_STEP_END;
+}
+
+/* The change has taken effect once a new plan is empty. */
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    struct action_plan rest = {0};
+    apply_plan(&rest, &a->spec, m, NULL, NULL);
+    if (rest.possible) {
+        text_add(now, "%d difference%s left", rest.row_count, action_plural(rest.row_count));
+    } else if (!rest.already_applied) {
+        text_add(now, "the cluster cannot be compared with the plan");
+    } else {
+        text_add(now, "%s", a->spec.undo ? "as planned" : "the cluster matches the file");
+    }
+    arena_free(&rest.arena);
+    return rest.already_applied;
+}
+
+const struct action_ops action_apply = {
+    .name = "apply",
+    .data_size = sizeof(struct apply_spec),
+    .parse = parse,
+    .poll_scope = poll_scope,
+    .query = query,
+    .is_fresh = is_fresh,
+    .plan = apply_plan,
+    .row = format_row,
+    .send = apply_send,
+    .can_validate = true,
+    .advance = advance,
+    .verify = verify,
+    .state_label = "now",
+    .failed = "Nothing was applied",
+    .api = "one of these changes",
+    .unknown = "Some changes may have been made. Run the command again to make the others.",
+    .undo = undo,
+    .checks_topic_ids = true,
+};
+ACTION_REGISTER(action_apply);

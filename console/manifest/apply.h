@@ -1,0 +1,56 @@
+/* What the three files of `cluster apply` share: apply.c has the action and reads the configs,
+ * apply_plan.c computes the difference, and apply_requests.c validates and sends it. */
+#ifndef CONSOLE_MANIFEST_APPLY_H
+#define CONSOLE_MANIFEST_APPLY_H
+
+#include "console/manifest/manifest.h"
+
+/* A row is named "topic NAME", "config TOPIC KEY", or like its ACL or quota. */
+#define APPLY_TOPIC_ROW  "topic "
+#define APPLY_CONFIG_ROW "config "
+
+/* spec->queried is an array of struct model_settings, parallel to wanted.topics. */
+struct apply_spec {
+    /* An undo wants the journal's old values. A `line` is then an index of spec->entry->rows. */
+    struct manifest wanted;
+    const char *prune_prefix; /* NULL unless pruning. */
+};
+
+/* The order of a plan's rows and requests. Quotas and ACLs come last because they may restrict the
+ * operator, and the ACLs on the cluster last of all because they decide who may change ACLs. No
+ * other access is granted in between that neither the old nor the new deny rules would permit. */
+enum apply_step {
+    APPLY_CREATE_TOPICS,
+    APPLY_ALTER_CONFIGS,
+    APPLY_ADD_PARTITIONS,
+    APPLY_DELETE_TOPICS,
+    APPLY_SET_QUOTAS,
+    APPLY_DELETE_QUOTAS,
+    APPLY_CREATE_DENY_ACLS,
+    APPLY_CREATE_ALLOW_ACLS,
+    APPLY_DELETE_ALLOW_ACLS,
+    APPLY_DELETE_DENY_ACLS,
+    APPLY_CREATE_CLUSTER_ACLS,
+    APPLY_DELETE_CLUSTER_ACLS,
+    APPLY_STEPS
+};
+
+/* The `data` of a row. */
+struct apply_row {
+    struct security_entry entry; /* Comes first, so that the row suits alter_security.h. */
+    enum apply_step step;
+    int line;
+    const char *topic;                   /* NULL for an ACL or a quota. */
+    const struct manifest_topic *wanted; /* Also NULL for a topic that is deleted. */
+    struct config_change change;         /* The key is NULL unless the row is a config. */
+    const char *description;
+    bool is_destructive;
+    bool may_be_denied; /* The operator's right to delete the topic must be checked. */
+};
+
+/* The action's `plan` and `send` operations. */
+bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
+                const struct action_plan *previewed, struct err_text *text);
+void apply_send(struct admin_request *r, const struct action *a);
+
+#endif

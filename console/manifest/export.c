@@ -1,0 +1,209 @@
+#include "console/manifest/export.h"
+
+#include <ctype.h>
+#include <strings.h>
+#include <yaml.h>
+
+#include "common/base/assert.h"
+#include "console/manifest/manifest.h"
+#include "console/model/json_strings.h"
+#include "console/model/security_syntax.h"
+
+static void set_text(json_t *object, const char *key, const char *text)
+{
+    json_object_set_new(object, key, json_text_encode(text));
+}
+
+/* Returns the member `key`, which becomes the result of `create` if it is absent. */
+static json_t *ensure_member(json_t *object, const char *key, json_t *(*create)(void))
+{
+    if (json_object_get(object, key) == NULL) {
+        json_object_set_new(object, key, create());
+    }
+    return json_object_get(object, key);
+}
+
+static void add_gap(json_t *gaps, const struct model_topic *t, const char *what, const char *why)
+{
+    char text[TEXT_MAX] = "";
+    text_add(text, "topic %s: %s %s", t->name, what, why);
+    json_array_append_new(gaps, json_text_encode(text));
+}
+
+static json_t *encode_topic(const struct model_topic *t, json_t *gaps)
+{
+    json_t *o = json_object();
+    set_text(o, "name", t->name);
+    if (t->partition_count == 0) {
+        add_gap(gaps, t, "its partitions", "could not be read");
+        return o;
+    }
+    int factor = model_replication_factor(t->partitions);
+    for (int i = 1; i < t->partition_count; i++) {
+        factor = model_replication_factor(&t->partitions[i]) == factor ? factor : 0;
+    }
+    json_object_set_new(o, "partitions", json_integer(t->partition_count));
+    if (factor > 0) {
+        json_object_set_new(o, "replication_factor", json_integer(factor));
+    } else {
+        add_gap(gaps, t, "its partitions", "have different replication factors");
+    }
+    if (t->overrides == NULL) {
+        add_gap(gaps, t, "its configs",
+                t->min_insync == MODEL_DENIED ? "require DescribeConfigs" : "could not be read");
+    }
+    for (int i = 0; t->overrides != NULL && i < t->overrides->count; i++) {
+        const struct model_setting *s = &t->overrides->settings[i];
+        if (s->value == NULL) {
+            add_gap(gaps, t, s->name, "is sensitive");
+        } else if (!manifest_ignores_config(s)) {
+            set_text(ensure_member(o, "configs", json_object), s->name, s->value);
+        }
+    }
+    return o;
+}
+
+/* Encodes an ACL without its operation, or a quota's entity. */
+static json_t *encode_subject(const struct security_entry *e)
+{
+    struct arena arena = {0};
+    json_t *o = json_object();
+    if (e->kind == SECURITY_ACL) {
+        set_text(o, "principal", e->acl.principal);
+        set_text(o, "resource", security_resource_word(&arena, &e->acl));
+        set_text(o, "permission", e->acl.permission_type == ACL_ALLOW ? "allow" : "deny");
+        set_text(o, "host", e->acl.host);
+    }
+    for (int i = 0; i < QUOTA_ENTITIES; i++) {
+        if (e->entity[i] != NULL) {
+            set_text(o, quota_entities[i].word, e->entity[i]);
+        }
+    }
+    arena_free(&arena);
+    return o;
+}
+
+/* Consecutive entries with the same subject share one item. */
+static json_t *encode_entries(struct security_list entries, const char *prefix)
+{
+    json_t *list = json_array();
+    json_t *previous = NULL;
+    for (int i = 0; i < entries.count; i++) {
+        const struct security_entry *e = &entries.items[i];
+        if (!manifest_prefix_covers_entry(prefix, e)) {
+            continue;
+        }
+        json_t *subject = encode_subject(e);
+        if (!json_equal(subject, previous)) {
+            json_array_append_new(list, json_copy(subject));
+        }
+        json_decref(previous);
+        previous = subject;
+        json_t *item = json_array_get(list, json_array_size(list) - 1);
+        if (e->kind == SECURITY_ACL) {
+            json_array_append_new(ensure_member(item, "operations", json_array),
+                                  json_string(acl_operation_name(e->acl.operation)));
+        } else {
+            set_text(ensure_member(item, "limits", json_object), e->quota, e->value);
+        }
+    }
+    json_decref(previous);
+    return list;
+}
+
+json_t *export_manifest(const struct model *m, const char *prefix, const char *known_gap)
+{
+    json_t *root = json_object();
+    json_t *gaps = ensure_member(root, "incomplete", json_array);
+    if (known_gap != NULL) {
+        json_array_append_new(gaps, json_text_encode(known_gap));
+    }
+    if (prefix[0] != '\0') {
+        set_text(root, "prefix", prefix);
+    }
+    json_t *topics = ensure_member(root, "topics", json_array);
+    for (int i = 0; i < m->topic_count; i++) {
+        if (!m->topics[i].internal && manifest_prefix_covers(prefix, m->topics[i].name)) {
+            json_array_append_new(topics, encode_topic(&m->topics[i], gaps));
+        }
+    }
+    for (enum security_kind kind = SECURITY_ACL; kind <= SECURITY_QUOTA; kind++) {
+        char why[TEXT_MAX];
+        if (m->parts[security_kinds[kind].part].state != MODEL_READ) {
+            if (security_unavailable(m, kind, why) == NULL) {
+                text_add(why, "%ss could not be read in time", security_kinds[kind].noun);
+            }
+            json_array_append_new(gaps, json_text_encode(why));
+        } else if (kind != SECURITY_ACL || !m->security.no_authorizer) {
+            json_object_set_new(root, kind == SECURITY_ACL ? "acls" : "quotas",
+                                encode_entries(m->security.entries[kind], prefix));
+        }
+    }
+    if (json_array_size(gaps) == 0) {
+        json_object_del(root, "incomplete");
+    }
+    return root;
+}
+
+/* libyaml quotes what the syntax requires, but not text that other tools would take for a number,
+ * a date, a Boolean or null. */
+static int add_string(yaml_document_t *document, const char *text, size_t size)
+{
+    static const char *const typed[] = {"y",   "n",    "yes",   "no",  "on",
+                                        "off", "true", "false", "null"};
+    bool is_plain = isalpha((unsigned char)text[0]);
+    for (size_t i = 0; i < sizeof typed / sizeof *typed; i++) {
+        is_plain = is_plain && strcasecmp(text, typed[i]) != 0;
+    }
+    return yaml_document_add_scalar(document, NULL, (const yaml_char_t *)text, (int)size,
+                                    is_plain ? YAML_ANY_SCALAR_STYLE
+                                             : YAML_DOUBLE_QUOTED_SCALAR_STYLE);
+}
+
+/* Adds the value of `key` to the document, and returns the id of its node. */
+static int add_node(yaml_document_t *document, const char *key, json_t *value)
+{
+    if (json_is_string(value)) {
+        return add_string(document, json_string_value(value), json_string_length(value));
+    }
+    if (json_is_integer(value)) {
+        char digits[TEXT_MAX] = "";
+        text_add(digits, "%lld", json_integer_value(value));
+        return yaml_document_add_scalar(document, NULL, (yaml_char_t *)digits, -1,
+                                        YAML_PLAIN_SCALAR_STYLE);
+    }
+    if (json_is_array(value)) {
+        bool is_short = strcmp(key, "operations") == 0;
+        int list = yaml_document_add_sequence(
+            document, NULL, is_short ? YAML_FLOW_SEQUENCE_STYLE : YAML_BLOCK_SEQUENCE_STYLE);
+        for (size_t i = 0; i < json_array_size(value); i++) {
+            int item = add_node(document, key, json_array_get(value, i));
+            yaml_document_append_sequence_item(document, list, item);
+        }
+        return list;
+    }
+    int mapping = yaml_document_add_mapping(document, NULL, YAML_BLOCK_MAPPING_STYLE);
+    for (void *at = json_object_iter(value); at != NULL; at = json_object_iter_next(value, at)) {
+        const char *name = json_object_iter_key(at);
+        int member = add_node(document, name, json_object_iter_value(at));
+        yaml_document_append_mapping_pair(document, mapping,
+                                          add_string(document, name, strlen(name)), member);
+    }
+    return mapping;
+}
+
+bool export_print_yaml(json_t *manifest, FILE *to)
+{
+    yaml_document_t document;
+    yaml_emitter_t emitter;
+    bool initialized = yaml_document_initialize(&document, NULL, NULL, NULL, 1, 1) &&
+                       yaml_emitter_initialize(&emitter);
+    ASSERT(initialized);
+    add_node(&document, "", manifest);
+    yaml_emitter_set_output_file(&emitter, to);
+    yaml_emitter_set_width(&emitter, -1);
+    /* Dumping frees the document, even if it fails. */
+    bool written = yaml_emitter_dump(&emitter, &document) && yaml_emitter_close(&emitter);
+    yaml_emitter_delete(&emitter);
+    return written;
+}
