@@ -14,6 +14,7 @@
 #include "console/actions/action_executor.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
+#include "console/app/plan_files.h"
 #include "console/app/print_action.h"
 #include "console/cluster/session.h"
 #include "console/model/clock.h"
@@ -122,6 +123,12 @@ static void start(struct runner *p)
 {
     struct action *a = p->action;
     p->planned = true;
+    if ((a->plan.possible || a->plan.already_applied) &&
+        (!plan_files_save(a, true, p->options->rollback_path, &p->start_error) ||
+         !plan_files_save(a, false, p->options->plan_path, &p->start_error))) {
+        finish(p);
+        return;
+    }
     if (!p->options->dry_run) {
         executor_advance(&p->executor);
     } else if (a->plan.possible && executor_validate(&p->executor, on_validated)) {
@@ -167,6 +174,11 @@ static bool open_action(struct runner *p, const struct model *m)
         return false;
     }
     p->start_error.text[0] = '\0';
+    if (action_ops_of(p->action)->extra_timeout_ms > spec->ops->extra_timeout_ms) {
+        /* Opening the action has changed it to a kind that takes longer to plan. */
+        session_set_deadline(&p->session,
+                             p->options->timeout_ms + action_ops_of(p->action)->extra_timeout_ms);
+    }
     p->action->command_config = p->options->target.command_config;
     p->action->protected_name = target.is_protected ? target.context : NULL;
     return true;

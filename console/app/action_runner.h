@@ -19,7 +19,7 @@ enum {
 };
 
 struct action_run {
-    /* In. Of the options, only target, timeout_ms, dry_run and confirm are used. */
+    /* In. Of the options, only target, timeout_ms, dry_run, confirm and the paths are used. */
     const struct options *options;
     struct journal *journal;
     bool confirmed;       /* The caller has checked --confirm, so no names are required. */

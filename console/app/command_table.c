@@ -26,15 +26,19 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_cluster_config, action_cordon, action_create_share_group, action_downgrade_feature,
     action_drain, action_elect, action_empty_dir, action_evacuate, action_group_config,
     action_group_delete, action_group_remove_member, action_log_levels, action_move_dir,
-    action_quorum_voter, action_quota_delete, action_quota_set, action_reassign, action_reset,
-    action_restore, action_resume, action_set_leader, action_skip_damage, action_spread,
-    action_subscription_config, action_throttle, action_token_create, action_token_expire,
-    action_token_renew, action_topic_config, action_topic_create, action_topic_delete,
-    action_topic_grow, action_topic_replicas, action_topic_truncate, action_unclean,
-    action_uncordon, action_undo, action_unregister, action_upgrade_feature, action_user_create,
-    action_user_delete, action_user_set_password;
-extern const struct action_ops action_apply;
+    action_quorum_voter, action_quota_delete, action_quota_set, action_reassign,
+    action_reset_matching, action_restore, action_resume, action_set_leader, action_skip_damage,
+    action_spread, action_subscription_config, action_throttle, action_token_create,
+    action_token_expire, action_token_renew, action_topic_config, action_topic_create,
+    action_topic_delete, action_topic_grow, action_topic_replicas, action_topic_truncate,
+    action_unclean, action_uncordon, action_undo, action_unregister, action_upgrade_feature,
+    action_user_create, action_user_delete, action_user_set_password;
 
+extern const struct action_ops action_apply, action_elect_file, action_reassign_file,
+    action_reset_file, action_unclean_file;
+
+#define SAVE_OPTIONS    "save-plan save-rollback"
+#define MOVE_OPTIONS    SAVE_OPTIONS " throttle"
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
 #define DISPLAY_OPTIONS "interval theme no-mouse"
 #define PROTO_OPTIONS   "proto-file proto-path key-message value-message"
@@ -108,9 +112,9 @@ static const struct command commands[] = {
      "lower feature levels; level 0 disables a feature", .action = &action_downgrade_feature,
      .confirm = "cluster", .example = "group.version=0 --confirm cluster"},
     {"cluster balance-leaders", "", "even out partition leaders across brokers",
-     .action = &action_balance_leaders, .example = "--dry-run"},
+     .action = &action_balance_leaders, .options = SAVE_OPTIONS, .example = "--dry-run"},
     {"cluster balance-bytes", "", "move replicas to even out disk usage across brokers",
-     .action = &action_balance_bytes, .example = "--dry-run"},
+     .action = &action_balance_bytes, .options = MOVE_OPTIONS, .example = "--dry-run"},
     {"cluster throttle", "RATE|off",
      "limit replication to RATE per second, such as 20MB; off removes all throttles",
      .action = &action_throttle, .example = "20MB"},
@@ -141,13 +145,13 @@ static const struct command commands[] = {
      "change a broker's log level until it restarts; LEVEL is ERROR, WARN, INFO or DEBUG",
      .action = &action_log_levels, .example = "2 DEBUG"},
     {"broker evacuate", "BROKER", "move leadership off a broker without moving data",
-     .action = &action_evacuate, .example = "2"},
+     .action = &action_evacuate, .options = SAVE_OPTIONS, .example = "2"},
     {"broker restore", "BROKER", "move leadership back to an evacuated broker",
-     .action = &action_restore, .example = "2"},
+     .action = &action_restore, .options = SAVE_OPTIONS, .example = "2"},
     {"broker drain", "BROKER", "move all replicas off a broker", .action = &action_drain,
-     .example = "4 --dry-run"},
+     .options = MOVE_OPTIONS, .example = "4 --dry-run"},
     {"broker fill", "BROKER", "move replicas to a new broker until it has an even share",
-     .action = &action_spread, .example = "4 --dry-run"},
+     .action = &action_spread, .options = MOVE_OPTIONS, .example = "4 --dry-run"},
     {"broker unregister", "BROKER", "remove the registration of a stopped broker",
      .action = &action_unregister, .confirm = "BROKER", .example = "4 --confirm 4"},
     {"broker list-dirs", "", "list the log directories of all brokers", .view = &view_log_dirs},
@@ -172,11 +176,14 @@ static const struct command commands[] = {
     {"topic truncate", "TOPIC[-PARTITION] [TO]",
      "delete the records before TO, which is an offset, a time such as 14:30 or 7d (ago), or by "
      "default latest",
-     .action = &action_topic_truncate, .confirm = "TOPIC", .example = "orders 7d --confirm orders"},
+     .action = &action_topic_truncate, .file_action = &action_topic_truncate,
+     .file_help = "FILE lists offsets, as for kafka-delete-records.sh", .file_synopsis = "@FILE",
+     .options = "save-plan", .confirm = "TOPIC, or cluster for several",
+     .example = "orders 7d --confirm orders"},
     {"topic add-partitions", "TOPIC TOTAL", "increase a topic's partition count to TOTAL",
      .action = &action_topic_grow, .confirm = "TOPIC", .example = "orders 12 --confirm orders"},
     {"topic set-replicas", "TOPIC COUNT", "change a topic's replication factor",
-     .action = &action_topic_replicas, .example = "orders 3"},
+     .action = &action_topic_replicas, .options = MOVE_OPTIONS, .example = "orders 3"},
     {"topic describe-config", "TOPIC", "show a topic's settings", .view = &view_configs,
      .example = "orders"},
     {"topic alter-config", "TOPIC KEY[=VALUE]...",
@@ -207,18 +214,29 @@ static const struct command commands[] = {
      .view = &view_partitions},
     {"partition elect", "[TOPIC[-PARTITION]]",
      "elect preferred leaders for a partition, a topic or the whole cluster",
-     .action = &action_elect, .example = "orders"},
+     .action = &action_elect, .file_action = &action_elect_file,
+     .file_help = "FILE lists partitions, as for kafka-leader-election.sh",
+     .file_synopsis = "@FILE", .options = "save-plan", .example = "orders"},
     {"partition elect-unclean", "[TOPIC[-PARTITION] [BROKER]]",
      "give offline partitions, by default all, a leader from outside the ISR: the most complete "
      "live replica, or BROKER. Records may be lost",
-     .action = &action_unclean, .confirm = "TOPIC[-PARTITION], or cluster for all",
-     .example = "orders-0 --dry-run"},
+     .action = &action_unclean, .file_action = &action_unclean_file,
+     .file_help = "FILE lists partitions, as for kafka-leader-election.sh",
+     .file_synopsis = "@FILE", .options = "save-plan",
+     .confirm = "TOPIC[-PARTITION], or cluster for all", .example = "orders-0 --dry-run"},
     {"partition lead", "TOPIC-PARTITION BROKER",
      "make a broker the preferred leader of a partition and elect it", .action = &action_set_leader,
-     .example = "orders-0 3"},
+     .options = SAVE_OPTIONS, .example = "orders-0 3"},
     {"partition reassign", "TOPIC-PARTITION BROKERS|cancel",
      "reassign replicas; BROKERS is a list such as 2,3,1 (preferred leader first)",
-     .action = &action_reassign, .example = "orders-0 2,3,1"},
+     .action = &action_reassign, .file_action = &action_reassign_file,
+     .file_help = "FILE is a reassignment file of kafka-reassign-partitions.sh, or with BROKERS "
+                  "its file of topics to move. verify exits with 1 until the cluster matches the "
+                  "file, and then removes the throttles",
+     .file_synopsis = "@FILE [verify|cancel|BROKERS]",
+     .options =
+         MOVE_OPTIONS " replica-alter-log-dirs-throttle disallow-replication-factor-change no-wait",
+     .example = "orders-0 2,3,1"},
     {"partition list-reassignments", "", "list the reassignments in progress",
      .view = &view_reassignments},
     {"partition move-dir", "TOPIC-PARTITION BROKER DIR|cancel",
@@ -249,9 +267,12 @@ static const struct command commands[] = {
      "an offset, a shift (+N or -N), a "
      "time such as 14:30 or 2h (ago), current (latest where there is no commit), @FILE to read "
      "offsets from a CSV file, or none to delete the offsets. With a topic, the reset covers all "
-     "its partitions, or those in TOPIC:0,1,2, and the group may be new",
-     .action = &action_reset, .formats = "csv", .prepare = options_require_dry_run_for_csv,
-     .example = "billing 2h orders"},
+     "its partitions, or those in TOPIC:0,1,2, and the group may be new. GROUP may be a pattern "
+     "such as '*'",
+     .action = &action_reset_matching, .file_action = &action_reset_file,
+     .file_help = "FILE has the lines group,topic,partition,offset, and all its groups are reset",
+     .file_synopsis = "@FILE", .options = SAVE_OPTIONS, .formats = "csv",
+     .prepare = options_require_dry_run_for_csv, .example = "billing 2h orders"},
     {"group create-share", "NAME TO TOPIC[-PARTITION]",
      "create a share group that starts at TO, which is as in `group reset`",
      .action = &action_create_share_group, .example = "workers earliest jobs"},
@@ -360,7 +381,7 @@ static const struct command commands[] = {
      .access = COMMAND_LOCAL, .example = "last"},
     {"change undo", "ID|last",
      "undo a change; exits with 1 if an object has changed again or cannot be restored",
-     .action = &action_undo, .example = "last"},
+     .action = &action_undo, .options = "save-plan", .example = "last"},
     {"change resume", "ID|last", "resume an interrupted change", .action = &action_resume,
      .run = cluster_restart_resume, .prepare = cluster_restart_prepare, .options = RESTART_OPTIONS,
      .example = "last"},

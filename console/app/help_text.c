@@ -106,10 +106,17 @@ static void print_command_help(FILE *to, const struct command *c)
     char help[TEXT_MAX];
     char *usage = TEXT_FORMAT("Usage: barnabas %s", command_usage(c, help));
     print_paragraph(to, usage);
+    if (c->file_synopsis != NULL) {
+        fprintf(to, "   or: barnabas %s %s\n", c->name, c->file_synopsis);
+    }
     help_of_command(c, help);
     help[0] = (char)toupper((unsigned char)help[0]);
     fputc('\n', to);
     print_paragraph(to, help);
+    if (c->file_help != NULL) {
+        fputc('\n', to);
+        print_paragraph(to, c->file_help);
+    }
     if (c->example != NULL) {
         fprintf(to, "\nExample:\n  barnabas %s %s\n", c->name, c->example);
     }
@@ -274,6 +281,9 @@ static void man_commands(struct bytes *to, bool in_shell)
             }
         }
         man_term(to, command_usage(c, usage), help);
+        if (c->file_help != NULL) {
+            man_term(to, TEXT_FORMAT("%s %s", c->name, c->file_synopsis), c->file_help);
+        }
     }
 }
 

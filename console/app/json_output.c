@@ -290,6 +290,7 @@ static json_t *changes_of(const struct action *a)
         json_t *o = json_object();
         set(o, "topic", json_text_encode(plan->rows[i].topic));
         set(o, "partition", json_integer(plan->rows[i].partition));
+        journal_set_group_and_dirs(o, &plan->rows[i]);
         if (action_copies_locally(a)) {
             set(o, "before", json_text_encode(plan->rows[i].from_text));
             set(o, "after", json_text_encode(plan->rows[i].to_text));

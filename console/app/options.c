@@ -125,6 +125,26 @@ static const char *parse_limit(struct options *o, const char *value)
     return *end == '\0' && o->records.limit > 0 ? NULL : "a positive number of records";
 }
 
+/* Kafka's tools take a plain number of bytes. */
+static const char *parse_rate(const char *value, int64_t *rate)
+{
+    char *end = NULL;
+    *rate = strtoll(value, &end, 10);
+    return (*end == '\0' || text_parse_size(value, rate)) && *rate > 0
+               ? NULL
+               : "bytes per second, such as 50000000 or 50MB";
+}
+
+static const char *parse_throttle(struct options *o, const char *value)
+{
+    return parse_rate(value, &o->copy.rate);
+}
+
+static const char *parse_dir_throttle(struct options *o, const char *value)
+{
+    return parse_rate(value, &o->copy.dir_rate);
+}
+
 #define OFFSET(member) .field_offset = offsetof(struct options, member)
 
 static const struct option_row rows[] = {
@@ -187,6 +207,19 @@ static const struct option_row rows[] = {
      "preview a change without making it; the broker validates new topics, partitions, settings "
      "and quotas",
      OFFSET(dry_run)},
+    {"save-plan", 0, "FILE", "write the plan as a file for Kafka's tools or for @FILE",
+     OFFSET(plan_path)},
+    {"save-rollback", 0, "FILE", "first write the current state as such a file",
+     OFFSET(rollback_path)},
+    {"throttle", 0, "RATE", "first limit replication to RATE per second, like cluster throttle",
+     .parse = parse_throttle},
+    {"replica-alter-log-dirs-throttle", 0, "RATE",
+     "first limit moves between log directories to RATE per second", .parse = parse_dir_throttle},
+    {"disallow-replication-factor-change", 0, NULL,
+     "refuse to change a partition's number of replicas", OFFSET(copy.keeps_factor)},
+    {"no-wait", 0, NULL,
+     "start all reassignments at once and exit, instead of running them in batches",
+     OFFSET(copy.no_wait)},
     {"confirm", 0, "NAME",
      "confirm a destructive command by repeating the name of its topic, group or broker. If "
      "console.ini marks the cluster as protected, first pass another --confirm with the cluster's "
@@ -561,7 +594,8 @@ bool options_format_applies(enum output_format format, const struct command *c)
 static enum err prepare_command(struct options *o, struct err_text *text)
 {
     const struct command *c = o->command;
-    if (!command_check_count(c, o->word_count, text)) {
+    struct command form = command_form(c, o->words, o->word_count);
+    if (!command_check_count(&form, o->word_count, text)) {
         return ERR_INVALID;
     }
     if (!options_format_applies(o->format, c)) {

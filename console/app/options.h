@@ -61,6 +61,9 @@ struct options {
     bool dry_run;
     bool prune;
     const char *prefix; /* --prefix, or NULL. */
+    struct action_copy_options copy;
+    const char *plan_path;     /* --save-plan, or NULL. */
+    const char *rollback_path; /* --save-rollback, or NULL. */
     struct target target;
     const char *confirm[OPTIONS_MAX_CONFIRM]; /* Values of --confirm; unused entries are NULL. */
     bool details;                             /* A view also prints the details of its objects. */

@@ -1,7 +1,9 @@
 #include "console/app/run_action.h"
 
 #include <string.h>
+#include <unistd.h>
 
+#include "common/base/mem.h"
 #include "common/secrets/secrets.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/app/json_output.h"
@@ -33,6 +35,21 @@ int run_action_fail(const struct options *o, int status, const char *message)
     return status;
 }
 
+static void print_csv(const struct action *a)
+{
+    char *csv = action_kafka_file(a, false);
+    /* A file needs the exact group ids, but a terminal must not get their control characters. */
+    bool is_terminal = isatty(STDOUT_FILENO);
+    for (char *rest = csv; rest != NULL && *rest != '\0';) {
+        const char *line = strsep(&rest, "\n");
+        puts(is_terminal ? TEXT_SAFE(line) : line);
+    }
+    mem_free(csv);
+    for (int i = a->plan.row_count; i < action_listed_count(a); i++) {
+        fprintf(stderr, "barnabas: %s\n", action_row_text(a, i, TEXT_BUFFER));
+    }
+}
+
 static int report(const struct action_run *run, int status)
 {
     const struct options *o = run->options;
@@ -40,8 +57,9 @@ static int report(const struct action_run *run, int status)
     if (a->state == ACTION_CLOSED) {
         return run_action_fail(o, status, run->message);
     }
-    if (o->format == FORMAT_CSV && status == RUN_ACTION_DONE) {
-        action_ops_of(a)->print_csv(&a->plan, stdout);
+    if (o->format == FORMAT_CSV &&
+        (status == RUN_ACTION_DONE || (a->plan.omission_count > 0 && !run->refused))) {
+        print_csv(a);
     } else if (o->format == FORMAT_JSON) {
         json_print_action(a, status, run->message, stdout);
         if (action_resumable(a)) {
@@ -106,12 +124,13 @@ static int run_command(const struct options *o, struct journal *journal)
                                "console.ini); use --dry-run to preview the action");
     }
     const struct command *c = o->command;
-    enum err e =
-        action_parse(&spec, c->action, o->words, o->word_count, clock_ms(), journal, &text);
+    enum err e = action_parse(&spec, command_form(c, o->words, o->word_count).action, o->words,
+                              o->word_count, clock_ms(), journal, &text);
     if (e != ERR_NONE) {
         return run_action_fail(o, e == ERR_INVALID ? RUN_ACTION_USAGE : RUN_ACTION_FAILED,
                                text.text);
     }
+    spec.copy = o->copy;
     return run_spec(o, journal, &spec);
 }
 

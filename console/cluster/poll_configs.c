@@ -241,7 +241,7 @@ void poll_request_settings(struct poll *p)
 
 static bool wants_dir_contents(const struct poll *p, int32_t broker)
 {
-    bool wanted = false;
+    bool wanted = p->scope.all_dir_contents;
     for (int i = 0; i < p->scope.dir_contents_count; i++) {
         wanted = wanted || p->scope.dir_contents[i] == broker;
     }

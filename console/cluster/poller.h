@@ -107,8 +107,9 @@ struct poll_scope {
      * view, and one for the action. */
     int32_t dir_contents[2];
     int dir_contents_count;
-    bool current_damage; /* Read all log directories often, to follow their damaged ranges. */
-    bool topic_settings; /* Poll the config overrides of every topic. */
+    bool all_dir_contents; /* The same for every broker. */
+    bool current_damage;   /* Read all log directories often, to follow their damaged ranges. */
+    bool topic_settings;   /* Poll the config overrides of every topic. */
     /* The result decides whether a broker may restart, so poll_now() rereads all of its inputs. */
     bool restart_safety;
     bool standard_apis;       /* Treat every broker as Apache Kafka: send no DescribeStatistics. */

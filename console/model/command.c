@@ -110,6 +110,18 @@ void command_append_aliases(const struct grammar *g, const struct command *c, ch
     }
 }
 
+struct command command_form(const struct command *c, const char *const words[], int count)
+{
+    struct command form = *c;
+    /* A group id may start with @ too. */
+    bool is_group = count > 1 && strncmp(c->synopsis, "GROUP", strlen("GROUP")) == 0;
+    if (c->file_action != NULL && count > 0 && words[0][0] == '@' && !is_group) {
+        form.action = c->file_action;
+        form.synopsis = c->file_synopsis;
+    }
+    return form;
+}
+
 bool command_check_count(const struct command *c, int count, struct err_text *text)
 {
     int min = 0;

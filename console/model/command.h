@@ -39,6 +39,11 @@ struct command {
     /* What the command does. `action` and `view` work both in the shell and at the prompt, unless
      * `run` (for the shell) or `prompt` replaces them. */
     const struct action_ops *action;
+    /* These replace `action`, `synopsis` and `help` if the first argument is @FILE; they may be
+     * NULL. */
+    const struct action_ops *file_action;
+    const char *file_synopsis;
+    const char *file_help;
     const struct view_ops *view;
     int (*run)(const struct options *o); /* Returns the exit status. */
     void (*prompt)(struct ui *ui, const struct command_call *call);
@@ -93,6 +98,8 @@ bool command_resolve(const struct grammar *g, const char *const words[], int cou
 const struct command *command_named(const struct grammar *g, const char *name);
 const struct command_noun *command_noun_named(const struct grammar *g, const char *name);
 
+/* Returns the row as it applies to these arguments: in its form for a file if they name one. */
+struct command command_form(const struct command *c, const char *const words[], int count);
 bool command_is_available(const struct command *c, enum command_where where);
 bool command_is_action(const struct command *c);
 /* Returns the command's verb if its noun is `noun`, otherwise NULL. */

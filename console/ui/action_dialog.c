@@ -442,6 +442,10 @@ static void start_command(struct ui *ui, const struct command *c, const char *co
     char name[PROMPT_MAX_BYTES];
     struct action_spec spec;
     bool of_rows = false;
+    /* On a group's screen, @FILE is the target of that group. */
+    struct command form =
+        command_form(c, words, takes(c, "GROUP TO") && ui_view(ui)->ops->resets ? 0 : count);
+    c = &form;
     bool needs_group = takes(c, "GROUP TO") && omits_group(ui, words, count);
     bool needs_broker = count == 0 && strcmp(c->synopsis, "BROKER") == 0;
     if (count == 0 && takes(c, "ID|last")) {

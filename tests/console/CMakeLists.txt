@@ -12,7 +12,7 @@ add_test(NAME console_command_line COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURR
 set_tests_properties(console_command_line PROPERTIES TIMEOUT 300
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
-foreach(name bootstrap)
+foreach(name bootstrap kafka_files)
   add_test(NAME console_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py -v)
   set_tests_properties(console_${name} PROPERTIES TIMEOUT 600 SKIP_RETURN_CODE 77
     ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")

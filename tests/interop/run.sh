@@ -222,6 +222,9 @@ long_tests() {
     TIME_LIMIT=600 try migration "$CACHE/python/bin/python" -B $HERE/migration.py dynamic
     TIME_LIMIT=600 try migration-static "$CACHE/python/bin/python" -B $HERE/migration.py static
     TIME_LIMIT=1800 try console-commands-vs-tools python3 -B $HERE/compare_commands_with_kafka_tools.py
+    TIME_LIMIT=600 try console-files python3 -B $HERE/console_files.py
+    try console-file-formats env ALL_VARIANTS=1 python3 -B tests/console/test_kafka_files.py
+    TIME_LIMIT=600 try console-kafka-file-formats env ALL_VARIANTS=1 APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_kafka_files.py
     try console-group-types python3 -B $HERE/console_group_types.py barnabas
     try console-kafka-group-types python3 -B $HERE/console_group_types.py kafka
     try client-telemetry "$CACHE/python/bin/python" -B $HERE/client_telemetry.py

@@ -36,8 +36,13 @@ static bool same_rows(const struct action_plan *a, const struct action_plan *b)
                action_same_text(x->to_text, y->to_text) && action_same_text(x->detail, y->detail) &&
                action_brokers_equal(x->replicas, y->replicas) &&
                action_brokers_equal(x->to_replicas, y->to_replicas) &&
-               x->cancel_first == y->cancel_first &&
+               x->cancel_first == y->cancel_first && x->dir_count == y->dir_count &&
+               action_same_text(x->group, y->group) &&
                (x->skip_reason == NULL) == (y->skip_reason == NULL);
+        for (int k = 0; same && k < x->dir_count; k++) {
+            same = action_same_text(x->dirs[k].from, y->dirs[k].from) &&
+                   action_same_text(x->dirs[k].to, y->dirs[k].to);
+        }
     }
     return same;
 }

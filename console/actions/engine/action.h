@@ -67,6 +67,14 @@ struct action_mark {
     int32_t number;
 };
 
+/* The options of a command that moves replicas. Rates are in bytes per second; 0 changes none. */
+struct action_copy_options {
+    int64_t rate;
+    int64_t dir_rate;  /* For moves between the log directories of a broker. */
+    bool no_wait;      /* Submit all reassignments at once, and leave them to the cluster. */
+    bool keeps_factor; /* Refuse to change a replication factor. */
+};
+
 /* The parameters of a requested action. Release it with action_spec_free(), or pass it to
  * action_open(). */
 struct action_spec {
@@ -81,6 +89,8 @@ struct action_spec {
     /* The rows that the operator marked in a view; NULL if the command names its target. */
     struct action_mark *marks;
     int mark_count;
+    const char *marks_path; /* The file that lists the marks, or NULL. */
+    struct action_copy_options copy;
     struct journal_entry *entry; /* The earlier action to resume or undo, or NULL; owned. */
     bool undo;                   /* True to undo `entry`, false to resume it. */
     bool needs_password;         /* The operator must supply action.password. */
@@ -133,6 +143,7 @@ struct action_detail {
 /* The types of admin request that an action can send, in the order in which they are sent. For
  * example, a reassignment precedes the leader election that depends on it. */
 enum action_phase {
+    ACTION_PHASE_DIRS,     /* Sends AlterReplicaLogDirs; see replica_dirs.h. */
     ACTION_PHASE_REPLICAS, /* Sends AlterPartitionReassignments. */
     ACTION_PHASE_LEADERS,  /* Sends ElectLeaders. */
     ACTION_PHASE_ORDER,    /* Sends AlterPartitionReassignments again; see action_row.interim. */
@@ -150,6 +161,13 @@ struct action_brokers {
     int count;
 };
 
+/* The log directory of one replica before and after a reassignment. */
+struct action_dir_move {
+    int32_t broker;
+    const char *from; /* NULL for a new replica. */
+    const char *to;   /* NULL for a replica that is removed. */
+};
+
 /* One planned change of a partition or, if `partition` is -1, of the object that `topic` names.
  * Pointers refer to the plan's arena, or to memory that outlives it. */
 struct action_row {
@@ -165,6 +183,9 @@ struct action_row {
     struct action_brokers to_replicas; /* The target assignment; empty to cancel a reassignment. */
     const char *detail;      /* Anything else that the kind compares or needs for undo, or NULL. */
     const char *skip_reason; /* Why this change will be skipped, or NULL if it will be applied. */
+    const char *group; /* The group of an offset, in a plan for several groups; otherwise NULL. */
+    const struct action_dir_move *dirs;
+    int dir_count;
 
     const void *data; /* The kind's own values; neither journaled nor compared. */
     /* Kafka elects only the first replica. To elect another, the partition gets this assignment
@@ -172,6 +193,7 @@ struct action_row {
     struct action_brokers interim;
     bool cancel_first;     /* An ongoing reassignment must be cancelled first. */
     bool joins_previous;   /* It must be in the same batch as the row before it. */
+    bool sets_dirs;        /* One of `dirs` has a destination. */
     bool rewrites;         /* `after` is sent even if it equals `before`. */
     bool copies_to_dir;    /* The replica is copied from log directory from_text to to_text. */
     int64_t size_bytes;    /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
@@ -222,8 +244,9 @@ struct action_plan {
     /* If true, a successful response is not enough: the action completes only once the change
      * appears in the cluster metadata. */
     bool needs_verification;
-    bool unclean;     /* The election type is UNCLEAN. */
-    bool copies_data; /* The plan adds replicas, whose data can take a long time to copy. */
+    bool exact_replicas; /* The operator chose the replicas, so in-sync ones may be removed. */
+    bool unclean;        /* The election type is UNCLEAN. */
+    bool copies_data;    /* The plan adds replicas, whose data can take a long time to copy. */
     int batch_rows; /* The number of partitions to change at a time; 0 selects ACTION_BATCH_ROWS. */
     struct broker_load *loads; /* The data of the preview's chart, or NULL; allocated in `arena`. */
     int load_count;
@@ -322,9 +345,10 @@ struct action_throttle {
     int to;
     bool change_requested; /* The operator has asked for `requested_rate`. */
     int64_t requested_rate;
-    int64_t changed_ms; /* When this action last changed the rate, or 0. */
-    int64_t visible_ms; /* When all brokers should report the last update. */
-    bool updating;      /* The current request is `update`, after which `suspended` resumes. */
+    int64_t requested_dir_rate; /* The rate to set for moves between log directories, or 0. */
+    int64_t changed_ms;         /* When this action last changed the rate, or 0. */
+    int64_t visible_ms;         /* When all brokers should report the last update. */
+    bool updating; /* The current request is `update`, after which `suspended` resumes. */
     enum action_state suspended;
     struct action_plan update;
     int64_t update_rate;          /* The rate that `update` sets, or MODEL_NONE. */

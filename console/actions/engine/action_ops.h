@@ -62,8 +62,9 @@ struct action_ops {
     /* Appends the equivalent command of Kafka's tools; see kafka_command.h. Default: the plan's
      * reassignments and elections, or "(none)". */
     void (*kafka_command)(const struct action *a, struct bytes *out);
-    /* Prints the plan for --output csv. Default: the format is refused. */
-    void (*print_csv)(const struct action_plan *plan, FILE *to);
+    /* Appends the plan, or else the state before it, as a file of Kafka's tools. Default: its
+     * reassignments or elections, unless the kind has send(). */
+    void (*kafka_file)(const struct action_plan *plan, bool rollback, struct bytes *out);
     const char *confirm_hint; /* Such as "y: elect". Default: "y: apply". */
 
     /* Sends the rows of r->batch in one or more requests; see admin_request.h. Default:
@@ -133,6 +134,8 @@ enum err action_spec_set_group(struct action_spec *spec, const char *group, stru
  */
 enum err action_parse_number(const char *word, const char *what, int32_t min, int32_t max,
                              int32_t *out, struct err_text *text);
+/* Parses distinct broker ids, such as "2,3,1", into spec->arena. */
+bool action_parse_brokers(struct action_spec *spec, const char *word, struct action_brokers *out);
 /* A `parse` operation for commands whose only argument is BROKER. */
 enum err action_parse_broker(struct action_spec *spec, const char *const args[], int count,
                              struct err_text *text);
@@ -181,6 +184,8 @@ struct action_row *action_add_partition(struct action_plan *plan, const struct m
 /* Appends to `out` a partition's planned leader and replica changes, or why they will be
  * skipped. */
 void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX]);
+/* Appends the row's moves to log directories, each after a semicolon. */
+void action_format_dirs(const struct action_row *r, char out[TEXT_MAX]);
 /* Fills in a single-partition plan, which changes the leader of `p` to broker `after`. The caller
  * must set plan->possible first. */
 struct action_row *action_add_single_row(struct action_plan *plan, const struct model_partition *p,

@@ -124,6 +124,20 @@ enum err action_parse_broker(struct action_spec *spec, const char *const args[],
     return action_spec_set_broker(spec, args[0], text);
 }
 
+bool action_parse_brokers(struct action_spec *spec, const char *word, struct action_brokers *out)
+{
+    int32_t *ids = arena_array(&spec->arena, strlen(word) + 1, sizeof *ids);
+    *out = (struct action_brokers){ids, 0};
+    for (char *rest = arena_strdup(&spec->arena, word); rest != NULL; out->count++) {
+        int32_t *id = &ids[out->count];
+        if (action_parse_number(strsep(&rest, ","), "", 0, INT32_MAX, id, NULL) != ERR_NONE ||
+            action_brokers_contain(*out, *id)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 bool action_spec_split_topic(struct action_spec *spec, const struct model *m)
 {
     char topic[ACTION_TOPIC_BYTES];

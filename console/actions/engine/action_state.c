@@ -90,6 +90,9 @@ char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
         return out;
     }
     const struct action_row *r = &a->plan.rows[row];
+    if (r->group != NULL) {
+        text_add(out, "%s  ", TEXT_SAFE(r->group));
+    }
     text_add(out, "%s", TEXT_SAFE(r->topic));
     if (r->partition >= 0) {
         text_add(out, "-%d", (int)r->partition);

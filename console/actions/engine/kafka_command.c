@@ -53,6 +53,60 @@ void kafka_command_begin(struct bytes *out, const struct action *a, const char *
     }
 }
 
+static void add_replicas(struct bytes *json, const struct action_row *row, struct action_brokers b,
+                         bool rollback)
+{
+    for (int i = 0; i < b.count; i++) {
+        bytes_printf(json, "%s%d", i == 0 ? ",\"replicas\":[" : ",", (int)b.ids[i]);
+    }
+    for (int i = 0; i < b.count && row->dir_count > 0; i++) {
+        const char *path = NULL;
+        FOR_EACH(move, row->dirs, row->dir_count) {
+            path = move->broker != b.ids[i] ? path : rollback ? move->from : move->to;
+        }
+        bytes_printf(json, "%s\"", i == 0 ? "],\"log_dirs\":[" : ",");
+        for (const char *c = path == NULL ? "any" : path; *c != '\0'; c++) {
+            bytes_printf(json,
+                         (unsigned char)*c < ' ' || *c == '"' || *c == '\\' ? "\\u%04x" : "%c", *c);
+        }
+        bytes_printf(json, "\"");
+    }
+    bytes_printf(json, "]");
+}
+
+/* Writes one partition per line, including those that do not change, so that it is easy to edit. */
+static void format_partitions(const struct action_plan *plan, bool rollback, struct bytes *json)
+{
+    bool moves = (plan->phases >> ACTION_PHASE_REPLICAS & 1) != 0 && !plan->unclean;
+    int count = 0;
+    bytes_printf(json, "{\"version\":1,\"partitions\":[");
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        if (row->skip_reason != NULL) {
+            continue;
+        }
+        bytes_printf(json, "%s\n  {\"topic\":\"%s\",\"partition\":%d", count++ == 0 ? "" : ",",
+                     row->topic, (int)row->partition);
+        if (moves) {
+            add_replicas(json, row,
+                         rollback || row->to_replicas.count == 0 ? row->replicas : row->to_replicas,
+                         rollback);
+        }
+        bytes_printf(json, "}");
+    }
+    bytes_printf(json, "\n]}\n");
+}
+
+char *action_kafka_file(const struct action *a, bool rollback)
+{
+    const struct action_ops *ops = action_ops_of(a);
+    struct bytes out = {0};
+    if (ops->kafka_file != NULL || ops->send == NULL) {
+        (ops->kafka_file != NULL ? ops->kafka_file : format_partitions)(&a->plan, rollback, &out);
+        bytes_append(&out, "", 1);
+    }
+    return (char *)out.data;
+}
+
 /* Lists the partitions that need `phase` in the JSON format of Kafka's tools, and returns their
  * number. Topic names have no characters that JSON escapes. */
 static int list_partitions(const struct action_plan *plan, enum action_phase phase,
@@ -62,7 +116,8 @@ static int list_partitions(const struct action_plan *plan, enum action_phase pha
     int count = 0;
     bytes_printf(json, "{%s\"partitions\":[", moves ? "\"version\":1," : "");
     FOR_EACH(row, plan->rows, plan->row_count) {
-        if (!action_row_needs(plan, row, phase)) {
+        if (!action_row_needs(plan, row, phase) &&
+            !(phase == ACTION_PHASE_REPLICAS && action_row_needs(plan, row, ACTION_PHASE_DIRS))) {
             continue;
         }
         bytes_printf(json, "%s{\"topic\":\"%s\",\"partition\":%d", count++ == 0 ? "" : ",",
@@ -70,10 +125,10 @@ static int list_partitions(const struct action_plan *plan, enum action_phase pha
         /* Even --cancel requires a replica list. */
         struct action_brokers b =
             row->to_replicas.count > 0 ? action_row_assignment(row, phase) : row->replicas;
-        for (int k = 0; moves && k < b.count; k++) {
-            bytes_printf(json, "%s%d", k == 0 ? ",\"replicas\":[" : ",", (int)b.ids[k]);
+        if (moves) {
+            add_replicas(json, row, b, false);
         }
-        bytes_printf(json, "%s}", moves ? "]" : "");
+        bytes_printf(json, "}");
     }
     bytes_printf(json, "]}");
     return count;
@@ -83,9 +138,19 @@ static void add_reassignments(const struct action *a, enum action_phase phase, s
 {
     struct bytes moves = {0};
     if (list_partitions(&a->plan, phase, &moves) > 0) {
-        bool cancels = a->plan.row_count == 1 && a->plan.rows[0].to_replicas.count == 0;
+        bool cancels = false;
+        FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+            cancels |= row->skip_reason == NULL && row->to_replicas.count == 0;
+        }
         kafka_command_begin(out, a, "kafka-reassign-partitions.sh");
         bytes_printf(out, cancels ? " --cancel" : " --execute");
+        if (!cancels && a->spec.copy.rate > 0) {
+            bytes_printf(out, " --throttle %lld", (long long)a->spec.copy.rate);
+        }
+        if (!cancels && a->spec.copy.dir_rate > 0) {
+            bytes_printf(out, " --replica-alter-log-dirs-throttle %lld",
+                         (long long)a->spec.copy.dir_rate);
+        }
         kafka_command_file(out, "--reassignment-json-file", (char *)moves.data);
     }
     bytes_free(&moves);

@@ -8,6 +8,9 @@
 
 /* Returns the command for the action's plan. The caller releases it with mem_free(). */
 char *action_kafka_command(const struct action *a);
+/* Returns the plan, or else the state before it, as the file that Kafka's tool would read. Returns
+ * NULL if there is no such format. The caller releases it with mem_free(). */
+char *action_kafka_file(const struct action *a, bool rollback);
 
 /* Appends `tool`, such as "kafka-topics.sh", with --bootstrap-server and --command-config. If `out`
  * already holds a command, the two are joined by "&&". */

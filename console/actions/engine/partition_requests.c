@@ -1,6 +1,7 @@
 /* Sends the requests of the partition phases, or calls the kind's own send(). */
 #include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/replica_dirs.h"
 
 enum { CANCEL = -1 }; /* A null replica list cancels the reassignment. */
 enum { PREFERRED = 0, UNCLEAN = 1 };
@@ -31,7 +32,7 @@ static void add_reassignment(struct admin_request *r,
     /* If cancel_first is set, this request only cancels the ongoing reassignment. Otherwise Apache
      * Kafka would make the new reassignment wait for the replicas that the old one added. */
     p.replicas.count = target.count > 0 && !row->cancel_first ? target.count : CANCEL;
-    ADMIN_ADD_PARTITION(r, body->topics, name, row->topic, r->batch.to - index, p);
+    ADMIN_ADD_PARTITION(r, body->topics, name, row->topic, action_rows_of_topic(r->plan, index), p);
 }
 
 void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
@@ -104,6 +105,11 @@ void admin_request_start(struct admin_request *r, struct admin_client *client,
 {
     const struct action_ops *ops = action_ops_of(a);
     struct action_batch whole = {ACTION_PHASE_RESOURCE, 0, a->plan.row_count};
+    if (ops->send == NULL && a->batch.phase == ACTION_PHASE_DIRS) {
+        admin_request_init(r, client, &a->plan, a->batch, done, ctx);
+        replica_dirs_send(r);
+        return;
+    }
     if (ops->send == NULL) {
         (a->batch.phase != ACTION_PHASE_LEADERS ? admin_send_reassignments : admin_send_elections)(
             r, client, &a->plan, a->batch, done, ctx);

@@ -279,6 +279,16 @@ void action_format_leader_row(const struct action_row *r, char out[TEXT_MAX])
         text_add(out, " -> ");
         action_brokers_list(out, r->to_replicas);
     }
+    action_format_dirs(r, out);
+}
+
+void action_format_dirs(const struct action_row *r, char out[TEXT_MAX])
+{
+    FOR_EACH(move, r->dirs, r->dir_count) {
+        if (move->to != NULL) {
+            text_add(out, "; to %s on broker %d", TEXT_SAFE(move->to), (int)move->broker);
+        }
+    }
 }
 
 bool action_brokers_contain(struct action_brokers b, int32_t broker)
@@ -477,6 +487,9 @@ bool action_row_needs(const struct action_plan *plan, const struct action_row *r
     }
     if (phase == ACTION_PHASE_RESOURCE) {
         return true;
+    }
+    if (phase == ACTION_PHASE_DIRS) {
+        return row->sets_dirs;
     }
     if (phase == ACTION_PHASE_REPLICAS) {
         return !action_brokers_equal(row->replicas, action_row_assignment(row, phase));

@@ -10,6 +10,13 @@
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };
 
+/* The data of a broker's row. The replication rate is in to_text, and the other in detail. */
+struct broker_change {
+    int32_t broker;
+    bool sets_rates;
+    bool sets_dir_rate;
+};
+
 int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_side side)
 {
     const struct model_settings *s = model_find_settings(m, NULL, broker);
@@ -36,7 +43,19 @@ void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_
         action_resource_row(plan, arena_printf(arena, "%d", (int)broker),
                             model_known(old) ? arena_printf(arena, "%" PRId64, old) : NULL,
                             rate > 0 ? arena_printf(arena, "%" PRId64, rate) : NULL);
-    row->data = arena_dup(arena, &broker, sizeof broker);
+    struct broker_change change = {broker, .sets_rates = true};
+    row->data = arena_dup(arena, &change, sizeof change);
+}
+
+void throttle_add_dir_rate(struct action_plan *plan, int32_t broker, int64_t rate)
+{
+    const char *name = TEXT_FORMAT("%d", (int)broker);
+    bool has_row = plan->row_count > 0 && strcmp(plan->rows[plan->row_count - 1].topic, name) == 0;
+    struct broker_change change = {broker, .sets_rates = has_row, .sets_dir_rate = true};
+    struct action_row *row =
+        has_row ? &plan->rows[plan->row_count - 1] : action_resource_row(plan, name, NULL, NULL);
+    row->detail = rate > 0 ? arena_printf(&plan->arena, "%" PRId64, rate) : NULL;
+    row->data = arena_dup(&plan->arena, &change, sizeof change);
 }
 
 bool throttle_row_is_broker(const struct action_row *row)
@@ -166,6 +185,14 @@ static void read_response(struct admin_request *r, const void *body)
     }
 }
 
+static void add_config(struct incremental_alter_configs_request_resource *to, const char *name,
+                       const char *value)
+{
+    to->configs.items[to->configs.count].name = wire_str(name);
+    to->configs.items[to->configs.count].config_operation = value == NULL ? DELETE : SET;
+    to->configs.items[to->configs.count++].value = value == NULL ? WIRE_STR_NULL : wire_str(value);
+}
+
 /* Sends the leader and follower configs of `count` rows, which are one broker or all topics. */
 static void send_rows(struct admin_request *r, const struct action_row *rows, int count)
 {
@@ -173,22 +200,23 @@ static void send_rows(struct admin_request *r, const struct action_row *rows, in
         {"leader.replication.throttled.replicas", "follower.replication.throttled.replicas"},
         {"leader.replication.throttled.rate", "follower.replication.throttled.rate"}};
     bool broker = throttle_row_is_broker(rows);
+    const struct broker_change *change = rows->data;
     struct incremental_alter_configs_request *body = arena_alloc(&r->arena, sizeof *body);
     ITEMS_NEW(&r->arena, body->resources, count);
     for (int i = 0; i < count; i++) {
         struct incremental_alter_configs_request_resource *to = &body->resources.items[i];
         to->resource_type = broker ? RESOURCE_BROKER : RESOURCE_TOPIC;
         to->resource_name = wire_str(rows[i].topic);
-        ITEMS_NEW(&r->arena, to->configs, THROTTLE_SIDES);
-        for (int side = 0; side < THROTTLE_SIDES; side++) {
-            const char *value =
-                broker || side == THROTTLE_LEADER ? rows[i].to_text : rows[i].detail;
-            to->configs.items[side].name = wire_str(names[broker][side]);
-            to->configs.items[side].config_operation = value == NULL ? DELETE : SET;
-            to->configs.items[side].value = value == NULL ? WIRE_STR_NULL : wire_str(value);
+        ITEMS_RESERVE(&r->arena, to->configs, THROTTLE_SIDES + 1);
+        for (int side = 0; side < THROTTLE_SIDES && (!broker || change->sets_rates); side++) {
+            add_config(to, names[broker][side],
+                       broker || side == THROTTLE_LEADER ? rows[i].to_text : rows[i].detail);
+        }
+        if (broker && change->sets_dir_rate) {
+            add_config(to, DIR_MOVE_THROTTLE_CONFIG, rows[i].detail);
         }
     }
-    admin_request_send(r, broker ? cluster_broker(*(const int32_t *)rows->data) : cluster_any(),
+    admin_request_send(r, broker ? cluster_broker(change->broker) : cluster_any(),
                        WIRE_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, body);
 }
 

@@ -21,6 +21,9 @@ int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_si
  * added before topics. */
 void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_t broker,
                          int64_t rate);
+/* Does the same for the rate of moves between the broker's log directories. If both rates change,
+ * this call must directly follow throttle_add_broker(). */
+void throttle_add_dir_rate(struct action_plan *plan, int32_t broker, int64_t rate);
 /* Any other row is a topic's, with the list of leaders in to_text and of followers in detail. */
 bool throttle_row_is_broker(const struct action_row *row);
 /* Sends such rows of r->plan: one request to each broker, and one for all topics. */

@@ -11,6 +11,7 @@
 
 #include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/replication_throttle.h"
 
 bool action_has_more(const struct action *a)
@@ -73,6 +74,9 @@ void batch_begin(struct action *a, const struct model *m)
     a->health = model_count(m);
     a->health_status = known_severity(m);
     a->batch = (struct action_batch){0};
+    a->throttle.change_requested = a->plan.copies_data && a->spec.copy.rate > 0;
+    a->throttle.requested_rate = a->spec.copy.rate;
+    a->throttle.requested_dir_rate = a->plan.exact_replicas ? a->spec.copy.dir_rate : 0;
     bool any = batch_select_next(a);
     ASSERT(any);
     a->batch.phase = (enum action_phase)phase_from(a, 0);
@@ -174,14 +178,17 @@ static bool is_reassigned(const struct action_row *row, const struct model_parti
 static void track_copies(struct action *a, const struct model *m)
 {
     a->copy.moving = 0;
-    for (int i = a->batch.from; i < a->batch.to && a->plan.copies_data; i++) {
+    for (int i = a->batch.from; i < a->batch.to; i++) {
         struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
+        if (!a->plan.copies_data && !row->sets_dirs) {
+            continue;
+        }
         if (p == NULL) {
             row->state = ACTION_ROW_PENDING;
         } else if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row)) {
-            a->copy.moving += model_is_reassigning(p);
-            if (is_reassigned(row, p, ACTION_PHASE_ORDER) &&
+            a->copy.moving += model_is_reassigning(p) || replica_dirs_copying(row, m);
+            if (is_reassigned(row, p, ACTION_PHASE_ORDER) && replica_dirs_reached(row, m, true) &&
                 (row->before == row->after || p->leader == row->after)) {
                 row->state = ACTION_ROW_DONE;
             }
@@ -201,6 +208,13 @@ static bool is_applied(const struct action *a, const struct model *m)
             (a->plan.copies_data && row->state == ACTION_ROW_DONE)) {
             continue;
         }
+        if (a->plan.needs_verification &&
+            !replica_dirs_reached(row, m, a->batch.phase != ACTION_PHASE_DIRS)) {
+            return false;
+        }
+        if (a->batch.phase == ACTION_PHASE_DIRS) {
+            continue;
+        }
         if (p == NULL || (a->batch.phase == ACTION_PHASE_LEADERS && p->leader != row->after) ||
             (a->batch.phase != ACTION_PHASE_LEADERS && !is_reassigned(row, p, a->batch.phase))) {
             return false;
@@ -217,11 +231,12 @@ static void mark_from_snapshot(struct action *a, const struct model *m)
     for (int i = a->batch.from; i < a->batch.to; i++) {
         struct action_row *row = &a->plan.rows[i];
         const struct model_partition *p = partition_of(row, m);
-        bool copying = a->plan.copies_data && p != NULL && model_is_reassigning(p);
+        bool copying = (a->plan.copies_data && p != NULL && model_is_reassigning(p)) ||
+                       replica_dirs_copying(row, m);
         if (row->state == ACTION_ROW_PENDING && action_row_changes(&a->plan, row) && !copying) {
             bool led = row->before == row->after || (p != NULL && p->leader == row->after);
-            bool applied =
-                p != NULL && led && (row->replicas.count == 0 || order_is(p, row->to_replicas));
+            bool applied = p != NULL && led && replica_dirs_reached(row, m, true) &&
+                           (row->replicas.count == 0 || order_is(p, row->to_replicas));
             row->state = applied ? ACTION_ROW_DONE : ACTION_ROW_FAILED;
         }
     }
@@ -250,12 +265,16 @@ static bool matches_preview(const struct action_plan *plan, const struct action_
     if (p == NULL) {
         return false;
     }
+    if (plan->exact_replicas && !row->cancel_first && row->before == row->after &&
+        action_has_target_replicas(p, row->to_replicas)) {
+        return true; /* The plan takes over a reassignment to the same target. */
+    }
     int64_t leader = p->leader == MODEL_NO_BROKER ? MODEL_NONE : p->leader;
     /* Leaders may change during the hours that copying takes. */
     if ((row->before != row->after && leader != row->before && action_row_copies(row) == 0) ||
         (row->replicas.count > 0 && (row->cancel_first != model_is_reassigning(p) ||
                                      !action_has_target_replicas(p, row->replicas))) ||
-        batch_removes_needed_replica(row, p)) {
+        (!plan->exact_replicas && batch_removes_needed_replica(row, p))) {
         return false;
     }
     const struct model_replica *to = model_find_replica(p, (int32_t)row->after);

@@ -33,6 +33,9 @@ void throttle_observe(struct action *a, const struct model *m)
             }
         }
     }
+    if (a->spec.copy.rate > 0 && t->changed_ms == 0) {
+        t->rate = a->spec.copy.rate; /* The action is about to set this rate. */
+    }
 }
 
 bool throttle_wants_rates(const struct action *a)
@@ -96,7 +99,7 @@ void throttle_reconcile(struct action *a, const struct model *m)
 {
     struct action_throttle *t = &a->throttle;
     bool due = (t->enabled || t->listed) && (a->state == ACTION_OUTCOME || t->to != a->batch.to);
-    if (m == NULL || !(due || t->change_requested)) {
+    if (m == NULL || !(due || t->change_requested || t->requested_dir_rate > 0)) {
         report_remaining_lists(a);
         return;
     }
@@ -104,11 +107,15 @@ void throttle_reconcile(struct action *a, const struct model *m)
     memset(&t->update, 0, sizeof t->update);
     action_resource_begin(&t->update, m->broker_count + m->topic_count + 1);
     t->update_rate = t->change_requested ? t->requested_rate : MODEL_NONE;
-    for (int i = 0; i < m->broker_count && t->change_requested; i++) {
-        if (m->brokers[i].alive) {
-            throttle_add_broker(&t->update, m, m->brokers[i].id, t->requested_rate);
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        if (b->alive && t->change_requested) {
+            throttle_add_broker(&t->update, m, b->id, t->requested_rate);
+        }
+        if (b->alive && t->requested_dir_rate > 0) {
+            throttle_add_dir_rate(&t->update, b->id, t->requested_dir_rate);
         }
     }
+    t->requested_dir_rate = 0;
     add_topics(a, m, t->change_requested ? t->requested_rate > 0 : t->enabled);
     t->change_requested = false;
     if (t->update.row_count > 0) {

@@ -119,6 +119,7 @@ static json_t *object_json(const struct action_row *row)
         journal_set(o, "replicas_before", journal_brokers(row->replicas));
         journal_set(o, "replicas_after", journal_brokers(row->to_replicas));
     }
+    journal_set_group_and_dirs(o, row);
     journal_set(o, "skip_reason", json_text_encode(row->skip_reason));
     journal_set(o, "failed", json_boolean(row->state == ACTION_ROW_FAILED));
     return o;

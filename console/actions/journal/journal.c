@@ -148,6 +148,7 @@ static json_t *row_of(const struct action *a, int i)
     journal_set(o, "topic", json_text_encode(row->topic));
     journal_set(o, "topic_id", json_text_encode(uuid_format(&row->topic_id, id)));
     journal_set(o, "partition", json_integer(row->partition));
+    journal_set_group_and_dirs(o, row);
     journal_set(o, "before", journal_number(row->before));
     journal_set(o, "after", journal_number(row->after));
     if ((a->plan.phases >> ACTION_PHASE_RESOURCE & 1) != 0) {
@@ -254,6 +255,7 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
     }
     journal_set(o, "topic", json_text_encode(row->topic));
     journal_set(o, "partition", json_integer(row->partition));
+    journal_set_group_and_dirs(o, row);
     journal_set(o, "old",
                 replicas ? journal_brokers(reorders ? row->interim : row->replicas)
                          : journal_number(row->before));

@@ -43,6 +43,22 @@ json_t *journal_omissions(const struct action_omission *omissions, int count)
     return list;
 }
 
+void journal_set_group_and_dirs(json_t *o, const struct action_row *row)
+{
+    if (row->group != NULL) {
+        journal_set(o, "group", json_text_encode(row->group));
+    }
+    if (row->dir_count > 0) {
+        json_t *list = json_array();
+        FOR_EACH(move, row->dirs, row->dir_count) {
+            json_array_append_new(list, json_pack("{si so so}", "broker", (int)move->broker,
+                                                  "before", json_text_encode(move->from), "after",
+                                                  json_text_encode(move->to)));
+        }
+        journal_set(o, "log_dirs", list);
+    }
+}
+
 json_t *journal_brokers(struct action_brokers b)
 {
     json_t *list = json_array();
@@ -57,7 +73,7 @@ const char *journal_phase_name(enum action_phase phase)
     static const char *const names[ACTION_PHASE_COUNT] = {
         [ACTION_PHASE_REPLICAS] = "replicas",  [ACTION_PHASE_LEADERS] = "leaders",
         [ACTION_PHASE_ORDER] = "order",        [ACTION_PHASE_OFFSETS] = "offsets",
-        [ACTION_PHASE_RESOURCE] = "resources",
+        [ACTION_PHASE_RESOURCE] = "resources", [ACTION_PHASE_DIRS] = "log_dirs",
     };
     ASSERT(phase < ACTION_PHASE_COUNT);
     return names[phase];
@@ -345,7 +361,18 @@ static void read_row(struct journal_entry *r, const json_t *o)
         .skip_reason = text_or_null(&r->arena, o, "skip_reason"),
         .replicas = brokers_of(&r->arena, o, "replicas_before"),
         .to_replicas = brokers_of(&r->arena, o, "replicas_after"),
+        .group = text_or_null(&r->arena, o, "group"),
     };
+    const json_t *dirs = json_object_get(o, "log_dirs");
+    struct action_dir_move *moves =
+        arena_array(&r->arena, json_array_size(dirs) + 1, sizeof *moves);
+    for (size_t i = 0; i < json_array_size(dirs); i++) {
+        const json_t *move = json_array_get(dirs, i);
+        moves[row->dir_count++] = (struct action_dir_move){id_of(number_of(move, "broker")),
+                                                           text_or_null(&r->arena, move, "before"),
+                                                           text_or_null(&r->arena, move, "after")};
+    }
+    row->dirs = moves;
     const char *id = json_string_value(json_object_get(o, "topic_id"));
     if (id != NULL && !uuid_parse(id, &row->topic_id)) {
         row->topic_id = (struct uuid){0};

@@ -44,5 +44,7 @@ json_t *journal_number(int64_t n);
 json_t *journal_omissions(const struct action_omission *omissions, int count);
 json_t *journal_brokers(struct action_brokers b);
 void journal_set(json_t *o, const char *name, json_t *value);
+/* Adds the members "group" and "log_dirs" to `o`, if the row has them. */
+void journal_set_group_and_dirs(json_t *o, const struct action_row *row);
 
 #endif

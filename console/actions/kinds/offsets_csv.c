@@ -6,13 +6,14 @@
 #include <string.h>
 
 #include "common/base/mem.h"
-#include "console/model/text_format.h"
+#include "common/secrets/read_file.h"
 
-enum { LINE_BYTES = 512 };
+enum { MAX_FIELDS = 4 };
 
 static int compare_partitions(const struct partition_offset *x, const struct partition_offset *y)
 {
-    int order = strcmp(x->topic, y->topic);
+    int order = x->group == NULL ? 0 : strcmp(x->group, y->group);
+    order = order != 0 ? order : strcmp(x->topic, y->topic);
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
@@ -45,64 +46,150 @@ void offset_list_sort(struct offset_list *list)
     arena_free(&scratch);
 }
 
-static bool read_line(const char *line, char topic[ACTION_TOPIC_BYTES], int32_t *partition,
-                      int64_t *offset)
+struct offset_list offset_list_of_group(struct offset_list list, const char *group)
 {
-    char end = '\0';
-    int quoted = line[0] == '"';
-    int fields = quoted ? sscanf(line, "\"%249[^\"]\",%" SCNd32 ",%" SCNd64 " %c", topic, partition,
-                                 offset, &end)
-                        : sscanf(line, "%249[^,],%" SCNd32 ",%" SCNd64 " %c", topic, partition,
-                                 offset, &end);
-    return fields == 3 && *partition >= 0 && *offset >= 0;
+    struct offset_list part = {0};
+    for (int i = list.count - 1; i >= 0; i--) {
+        if (list.items[i].group == NULL || strcmp(list.items[i].group, group) == 0) {
+            part = (struct offset_list){&list.items[i], part.count + 1};
+        }
+    }
+    return part;
+}
+
+struct reader {
+    char *at;
+    int line;
+};
+
+/* Unquotes and terminates the next field in place. Returns the character that followed it, which is
+ * a newline at the end of the file too, or a quote if the field is never closed. */
+static char read_field(struct reader *r)
+{
+    char *end = r->at;
+    if (*r->at == '"') {
+        for (r->at++; r->at[0] != '"' || r->at[1] == '"'; r->at += *r->at == '"' ? 2 : 1) {
+            if (*r->at == '\0') {
+                return '"';
+            }
+            r->line += *r->at == '\n';
+            *end++ = *r->at;
+        }
+        r->at += 1 + strspn(r->at + 1, " \t");
+    } else {
+        end = r->at += strcspn(r->at, ",\r\n");
+    }
+    r->at += *r->at == '\r';
+    char next = (char)(*r->at == '\0' ? '\n' : *r->at++);
+    r->line += next == '\n';
+    *end = '\0';
+    return next;
+}
+
+/* Returns a negative number unless the field is an offset or an index. */
+static int64_t parse_number(const char *field)
+{
+    char *end = NULL;
+    errno = 0;
+    int64_t number = strtoll(field, &end, 10);
+    return end != field && errno == 0 && end[strspn(end, " \t")] == '\0' ? number : -1;
+}
+
+/* Returns why the line is invalid, or NULL. An empty line leaves out->topic NULL. */
+static const char *read_line(struct reader *r, struct partition_offset *out)
+{
+    const char *fields[MAX_FIELDS + 1];
+    int count = 0;
+    char next = ',';
+    *out = (struct partition_offset){.line = r->line};
+    for (r->at += strspn(r->at, " \t"); next == ',' && count <= MAX_FIELDS; next = read_field(r)) {
+        fields[count++] = r->at;
+    }
+    if (next != '\n' && next != ',') {
+        return "a quoted field must end with a quote, before a comma or the end of the line";
+    }
+    count -= next == '\n' && fields[count - 1][0] == '\0'; /* Kafka allows a final comma. */
+    if (count < MAX_FIELDS - 1 || count > MAX_FIELDS) {
+        return count == 0 ? NULL
+                          : "expected topic,partition,offset or group,topic,partition,offset";
+    }
+    int64_t partition = parse_number(fields[count - 2]);
+    out->group = count == MAX_FIELDS ? fields[0] : NULL;
+    out->topic = fields[count - 3];
+    out->partition = (int32_t)partition;
+    out->offset = parse_number(fields[count - 1]);
+    if (out->group != NULL && (out->group[0] == '\0' || strlen(out->group) >= ACTION_GROUP_BYTES)) {
+        return "the group id is empty or too long";
+    }
+    return partition < 0 || partition > INT32_MAX ? "the partition must be an integer of 0 or more"
+           : out->offset < 0                      ? "the offset must be an integer of 0 or more"
+                                                  : NULL;
 }
 
 enum err offsets_csv_read(const char *path, struct arena *arena, struct offset_list *out,
                           struct err_text *text)
 {
-    char line[LINE_BYTES];
-    char topic[ACTION_TOPIC_BYTES];
+    static const char byte_order_mark[] = "\xef\xbb\xbf"; /* Spreadsheets write one. */
     struct partition_offset *rows = NULL;
+    struct partition_offset row = {0};
     size_t count = 0;
     size_t capacity = 0;
-    FILE *in = fopen(path, "re");
-    if (in == NULL) {
-        err_set(text, "read %.300s: %s", path, strerror(errno));
+    size_t size = 0;
+    char *data = NULL;
+    const char *reason = NULL;
+    if (file_read(path, &data, &size, text) != ERR_NONE) {
         return ERR_INVALID;
     }
-    enum err e = ERR_NONE;
-    for (int number = 1; e == ERR_NONE && fgets(line, sizeof line, in) != NULL; number++) {
-        int32_t partition = 0;
-        int64_t offset = 0;
-        if (line[strspn(line, " \t\r\n")] == '\0') {
-            continue;
+    struct reader r = {arena_strdup(arena, data), 1};
+    r.at +=
+        strncmp(data, byte_order_mark, strlen(byte_order_mark)) == 0 ? strlen(byte_order_mark) : 0;
+    while (reason == NULL && *r.at != '\0') {
+        reason = read_line(&r, &row);
+        if (reason == NULL && row.topic != NULL) {
+            *MEM_PUSH(rows, count, capacity) = row;
+            reason = (row.group == NULL) != (rows->group == NULL)
+                         ? "the number of fields differs from the first line"
+                         : NULL;
         }
-        if (!read_line(line, topic, &partition, &offset)) {
-            err_set(text, "%.300s:%d: expected topic,partition,offset", path, number);
-            e = ERR_INVALID;
-            break;
-        }
-        *MEM_PUSH(rows, count, capacity) =
-            (struct partition_offset){arena_strdup(arena, topic), partition, offset};
     }
-    fclose(in);
-    if (e == ERR_NONE && count == 0) {
+    bool valid = false;
+    if (strlen(data) < size) {
+        err_set(text, "%.300s contains a NUL byte; expected text in UTF-8", path);
+    } else if (reason != NULL) {
+        err_set(text, "%.300s:%d: %s", path, row.line, reason);
+    } else if (count == 0) {
         err_set(text, "%.300s contains no offsets", path);
-        e = ERR_INVALID;
-    }
-    if (e == ERR_NONE) {
+    } else {
         *out = (struct offset_list){arena_dup(arena, rows, count * sizeof *rows), (int)count};
+        offset_list_sort(out);
+        valid = true;
     }
     mem_free(rows);
-    return e;
+    mem_free(data);
+    return valid ? ERR_NONE : ERR_INVALID;
 }
 
-void offsets_csv_write(const struct action_plan *plan, FILE *to)
+static void write_group(struct bytes *out, const char *group)
 {
-    for (int i = 0; i < plan->row_count; i++) {
-        if (model_known(plan->rows[i].after)) {
-            fprintf(to, "%s,%d,%" PRId64 "\n", TEXT_SAFE(plan->rows[i].topic),
-                    (int)plan->rows[i].partition, plan->rows[i].after);
+    const char *quote = strpbrk(group, "\", \t\r\n") != NULL ? "\"" : "";
+    bytes_printf(out, "%s", quote);
+    for (const char *c = group; *c != '\0'; c++) {
+        bytes_printf(out, "%s%c", *c == '"' ? quote : "", *c);
+    }
+    bytes_printf(out, "%s,", quote);
+}
+
+void offsets_csv_write(const struct action_plan *plan, bool rollback, struct bytes *out)
+{
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        int64_t offset = rollback ? row->before : row->after;
+        if (!model_known(offset)) {
+            continue;
         }
+        if (row->group != NULL) {
+            write_group(out, row->group);
+        }
+        bytes_printf(out, "%s,%d,%" PRId64 "\n", TEXT_SAFE(row->topic), (int)row->partition,
+                     offset);
     }
 }

@@ -1,16 +1,18 @@
-/* Reads and writes the "topic,partition,offset" files that kafka-consumer-groups.sh uses for
- * --export and --from-file. */
+/* Reads and writes the "[group,]topic,partition,offset" files that Kafka's tools for consumer,
+ * share and streams groups use for --export and --from-file (Kafka's CsvUtils; quotes as in RFC
+ * 4180). */
 #ifndef CONSOLE_ACTIONS_KINDS_OFFSETS_CSV_H
 #define CONSOLE_ACTIONS_KINDS_OFFSETS_CSV_H
 
-#include <stdio.h>
-
+#include "common/base/buf.h"
 #include "console/actions/engine/action.h"
 
 struct partition_offset {
     const char *topic;
     int32_t partition;
     int64_t offset;
+    const char *group; /* NULL in a file without that column. */
+    int line;
 };
 
 struct offset_list {
@@ -18,13 +20,15 @@ struct offset_list {
     int count;
 };
 
-/* Sorts by topic and partition. Of several entries for one partition, the last one stays. */
+/* Sorts by group, topic and partition. Of several entries for one partition, the last one stays. */
 void offset_list_sort(struct offset_list *list);
-/* Reads the CSV file at `path` into `arena`. Returns ERR_INVALID if the file is unreadable,
+/* Returns the part of a sorted list that applies to the group. */
+struct offset_list offset_list_of_group(struct offset_list list, const char *group);
+/* Reads the CSV file at `path` into `arena`, sorted. Returns ERR_INVALID if the file is unreadable,
  * malformed or empty. */
 enum err offsets_csv_read(const char *path, struct arena *arena, struct offset_list *out,
                           struct err_text *text);
-/* Writes the new offsets of an offset reset plan as "topic,partition,offset" lines. */
-void offsets_csv_write(const struct action_plan *plan, FILE *to);
+/* Appends the new offsets of a reset's plan, or the old ones if `rollback` is set. */
+void offsets_csv_write(const struct action_plan *plan, bool rollback, struct bytes *out);
 
 #endif

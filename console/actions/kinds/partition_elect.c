@@ -163,7 +163,10 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
                            struct err_text *text)
 {
     (void)previewed;
-    if (spec->marks != NULL) {
+    if (spec->marks_path != NULL) {
+        text_add(plan->title, "Elect the preferred leaders of the partitions in %s",
+                 TEXT_SAFE(spec->marks_path));
+    } else if (spec->marks != NULL) {
         text_add(plan->title, "Elect the preferred leaders of the marked rows");
         describe_marks(plan, spec);
     } else if (spec->topic[0] != '\0') {

@@ -19,18 +19,12 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
                       struct err_text *text)
 {
     struct action_brokers *target = spec->data;
-    int32_t *ids = arena_array(&spec->arena, ACTION_MAX_REPLICAS, sizeof *ids);
-    char *rest = strcmp(args[1], "cancel") == 0 ? NULL : arena_strdup(&spec->arena, args[1]);
     (void)count;
-    for (target->ids = ids; rest != NULL; target->count++) {
-        int32_t *id = &ids[target->count];
-        if (target->count == ACTION_MAX_REPLICAS ||
-            action_parse_number(strsep(&rest, ","), "", 0, INT32_MAX, id, text) != ERR_NONE ||
-            action_brokers_contain(*target, *id)) {
-            err_set(text, "expected distinct broker ids with the preferred leader first (2,3,1), "
-                          "or 'cancel'");
-            return ERR_INVALID;
-        }
+    if (strcmp(args[1], "cancel") != 0 &&
+        (!action_parse_brokers(spec, args[1], target) || target->count > ACTION_MAX_REPLICAS)) {
+        err_set(text, "expected distinct broker ids with the preferred leader first (2,3,1), "
+                      "or 'cancel'");
+        return ERR_INVALID;
     }
     return action_spec_set_partition(spec, args[0], text);
 }
@@ -237,6 +231,11 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
     int adds = target.count > 0 ? describe_changes(plan, target, p, bytes) : 0;
     validate(plan, target, m, p, adds);
     add_row(plan, target, p);
+    if (spec->copy.keeps_factor && target.count > 0 && target.count != plan->rows->replicas.count) {
+        err_set(text, "the replication factor would change from %d to %d",
+                plan->rows->replicas.count, target.count);
+        return false;
+    }
     plan->copies_data = adds > 0;
     plan->irreversible = target.count == 0 ? "the copied data is discarded; reassign again" : NULL;
     return true;

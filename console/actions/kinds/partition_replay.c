@@ -6,6 +6,7 @@
 #include "console/actions/kinds/partition_replay.h"
 
 #include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/replica_dirs.h"
 
 enum { MOVES = 1 << ACTION_PHASE_REPLICAS, REORDERS = 1 << ACTION_PHASE_ORDER };
 
@@ -130,6 +131,48 @@ static bool was_elected_since(const struct action_row *original, const struct ac
            row->before == original->to_replicas.ids[0] && row->before != row->to_replicas.ids[0];
 }
 
+static bool has_dirs(const struct journal_entry *entry)
+{
+    bool any = false;
+    FOR_EACH(row, entry->rows, entry->row_count) {
+        any |= row->dir_count > 0;
+    }
+    return any;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    action_poll_replica_sizes(spec, scope);
+    scope->all_dir_contents = has_dirs(spec->entry);
+}
+
+static void plan_dirs(struct action_plan *plan, bool undo, const struct model *m,
+                      const struct action_row *original, struct action_row *row)
+{
+    FOR_EACH(move, original->dirs, original->dir_count) {
+        struct err_text why;
+        struct replica_location at = replica_dirs_locate(row, m, move->broker);
+        const struct model_dir *now = at.future != NULL ? at.future_dir : at.dir;
+        const char *path = undo ? move->from : move->to;
+        if (path != NULL && move->from != NULL && now != NULL &&
+            !action_same_text(now->path, move->from) && !action_same_text(now->path, move->to)) {
+            action_leave_out(plan, row->topic, row->partition,
+                             "its log directory, because broker %d has since moved it to %s",
+                             (int)move->broker, now->path);
+        } else if (!replica_dirs_add(plan, row, m, move->broker, path, &why)) {
+            action_leave_out(plan, row->topic, row->partition, "its log directory, because %s",
+                             why.text);
+        }
+    }
+}
+
+/* A plan from a file also lists the partitions that it leaves as they are. */
+static bool is_change(const struct action_row *row)
+{
+    return row->before != row->after || row->dir_count > 0 ||
+           !action_brokers_equal(row->replicas, row->to_replicas);
+}
+
 static void add_row(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                     const struct action_row *original)
 {
@@ -149,6 +192,7 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
         return;
     }
     broker_load_size_row(row, m, p);
+    plan_dirs(plan, spec->undo, m, original, row);
     if (spec->undo && original->to_replicas.count > 0 && was_elected_since(original, row)) {
         action_leave_out(plan, original->topic, original->partition,
                          "its leader, because broker %d has been elected since", (int)row->before);
@@ -196,14 +240,20 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
         text_add(plan->notice, "Waiting for the reassignments in progress.");
         return true;
     }
-    plan->phases = MOVES | 1u << ACTION_PHASE_LEADERS | REORDERS;
+    if (has_dirs(entry) && replica_dirs_await(plan, m)) {
+        return true;
+    }
+    /* Only a reassignment file has this phase. */
+    unsigned dirs_phase = entry->phases & 1u << ACTION_PHASE_DIRS;
+    plan->exact_replicas = dirs_phase != 0;
+    plan->phases = dirs_phase | MOVES | 1u << ACTION_PHASE_LEADERS | REORDERS;
     plan->needs_verification = true;
     text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id, TEXT_SAFE(entry->user),
              entry->status[0] == '\0' ? ", unfinished" : ", status: ", entry->status);
     int total = 0;
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);
     for (int i = 0; i < entry->row_count; i++) {
-        if (entry->rows[i].skip_reason == NULL) {
+        if (entry->rows[i].skip_reason == NULL && is_change(&entry->rows[i])) {
             add_row(plan, spec, m, &entry->rows[i]);
             total++;
         }
@@ -241,7 +291,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 static const struct action_ops replay = {
     .name = "replay",
-    .poll_scope = action_poll_replica_sizes,
+    .poll_scope = poll_scope,
     .plan = plan_replay,
     .row = action_format_leader_row,
     .verify = verify,

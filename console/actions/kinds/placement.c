@@ -132,6 +132,19 @@ static void move_replica(struct planner *p, struct item *it, int from, int to)
     count_replica(p, it, to, 1);
 }
 
+/* Returns true if the goal moves replicas off the broker. */
+static bool is_excluded(const struct planner *p, int broker)
+{
+    return p->goal.kind == PLACEMENT_TOPICS
+               ? !p->goal.brokers[broker]
+               : p->goal.kind == PLACEMENT_DRAIN && broker == p->subject;
+}
+
+static bool is_in_scope(const struct planner *p, const struct item *it)
+{
+    return p->goal.kind != PLACEMENT_TOPICS || p->goal.topics[it->topic - p->topics];
+}
+
 static void load_brokers(struct planner *p)
 {
     const struct model_broker *b = p->m->brokers;
@@ -139,8 +152,7 @@ static void load_brokers(struct planner *p)
     for (int i = 0; i < p->m->broker_count; i++) {
         struct node *n = &p->nodes[i];
         bool cordoned = p->goal.kind != PLACEMENT_LEADERS && model_broker_is_cordoned(&b[i]);
-        n->usable =
-            b[i].alive && !cordoned && !(p->goal.kind == PLACEMENT_DRAIN && i == p->subject);
+        n->usable = b[i].alive && !cordoned && !is_excluded(p, i);
         n->responsive = b[i].unresponsive_since_ms == 0;
         /* A broker that has replicas but leads none may have been evacuated for maintenance. */
         bool evacuated = b[i].replicas > 0 && b[i].leaders == 0;
@@ -245,8 +257,9 @@ static int in_rack(const struct planner *p, const struct item *it, int broker, i
 {
     int count = 0;
     for (int i = 0; i < it->count; i++) {
-        count +=
-            it->brokers[i] != ignored && p->nodes[it->brokers[i]].rack == p->nodes[broker].rack;
+        count += it->brokers[i] != ignored &&
+                 (p->goal.kind != PLACEMENT_TOPICS || !is_excluded(p, it->brokers[i])) &&
+                 p->nodes[it->brokers[i]].rack == p->nodes[broker].rack;
     }
     return count;
 }
@@ -313,7 +326,11 @@ static void remove_least_needed(struct planner *p, struct item *it)
 static const char *make_required_change(struct planner *p, struct item *it)
 {
     int wanted = p->goal.replication_factor;
-    bool drains = p->goal.kind == PLACEMENT_DRAIN && has_replica(it, p->subject);
+    int leaving = 0;
+    for (int i = 0; i < it->count && is_in_scope(p, it); i++) {
+        leaving += is_excluded(p, it->brokers[i]);
+    }
+    bool drains = leaving > 0;
     bool resizes = it->partition->topic == p->goal.topic &&
                    (it->count != wanted || model_is_reassigning(it->partition));
     if (!drains && !resizes) {
@@ -327,11 +344,13 @@ static const char *make_required_change(struct planner *p, struct item *it)
     for (int b = 0; b < p->m->broker_count; b++) {
         available += p->nodes[b].usable && !has_replica(it, b);
     }
-    if (available < (drains ? 1 : wanted - it->count)) {
+    if (available < (drains ? leaving : wanted - it->count)) {
         return drains ? "every live broker already has a replica" : "not enough live brokers";
     }
-    if (drains) {
-        move_replica(p, it, p->subject, choose_destination(p, it, p->subject));
+    for (int i = 0; i < it->count && drains; i++) {
+        if (is_excluded(p, it->brokers[i])) {
+            move_replica(p, it, it->brokers[i], choose_destination(p, it, it->brokers[i]));
+        }
     }
     while (resizes && it->count > wanted) {
         remove_least_needed(p, it);
@@ -346,7 +365,8 @@ static const char *make_required_change(struct planner *p, struct item *it)
 
 static bool may_leave(const struct planner *p, const struct item *it, int from)
 {
-    bool any = p->goal.kind == PLACEMENT_SPREAD || p->goal.kind == PLACEMENT_BYTES;
+    bool any = p->goal.kind == PLACEMENT_SPREAD || p->goal.kind == PLACEMENT_BYTES ||
+               (p->goal.kind == PLACEMENT_TOPICS && is_in_scope(p, it));
     return !it->fixed && (any || !had_replica(it, from));
 }
 
@@ -549,11 +569,23 @@ static void balance_leaders(struct planner *p)
     search(p, rules, sizeof rules / sizeof *rules, improve_leader);
 }
 
+static int count_racks(const struct planner *p, const int *brokers, int count)
+{
+    int racks = 0;
+    for (int i = 0; i < count; i++) {
+        int first = 0;
+        while (p->nodes[brokers[first]].rack != p->nodes[brokers[i]].rack) {
+            first++;
+        }
+        racks += first == i;
+    }
+    return racks;
+}
+
 static bool loses_rack(const struct planner *p, const struct item *it)
 {
-    int at = position(it->original, it->original_count, p->subject);
-    return p->goal.kind == PLACEMENT_DRAIN && at != NONE && in_rack(p, it, p->subject, NONE) == 0 &&
-           in_rack(p, it, it->brokers[at], NONE) > 1;
+    return it->count == it->original_count &&
+           count_racks(p, it->brokers, it->count) < count_racks(p, it->original, it->count);
 }
 
 static struct placement collect_changes(const struct planner *p, struct arena *arena)
@@ -570,7 +602,9 @@ static struct placement collect_changes(const struct planner *p, struct arena *a
             it->brokers[0] = it->leader;
             leader = p->m->brokers[it->leader].id;
         }
-        if (is_changed(it) || leader != it->partition->leader || it->skip_reason != NULL) {
+        if (is_changed(it) || leader != it->partition->leader || it->skip_reason != NULL ||
+            (p->goal.kind == PLACEMENT_TOPICS && is_in_scope(p, it) &&
+             !model_is_reassigning(it->partition))) {
             int32_t *ids = arena_array(arena, (size_t)it->count + 1, sizeof *ids);
             for (int k = 0; k < it->count; k++) {
                 ids[k] = p->m->brokers[it->brokers[k]].id;

@@ -15,6 +15,7 @@ enum placement_kind {
     PLACEMENT_BYTES,  /* Evens out bytes, if necessary at the cost of a topic's balance. */
     /* Only reorders replicas. If `broker` is set, no other broker gains a leadership. */
     PLACEMENT_LEADERS,
+    PLACEMENT_TOPICS, /* Spreads `topics` over `brokers`, and lists all their partitions. */
     PLACEMENT_REPLICATION_FACTOR /* Adds or removes replicas of `topic`, and keeps its leaders. */
 };
 
@@ -23,6 +24,8 @@ struct placement_goal {
     int32_t broker; /* The id of a broker in the snapshot, or MODEL_NO_BROKER. */
     const struct model_topic *topic;
     int replication_factor;
+    const bool *topics;  /* For PLACEMENT_TOPICS, a flag for each topic of the snapshot. */
+    const bool *brokers; /* The same for each broker. */
 };
 
 struct placement_change {

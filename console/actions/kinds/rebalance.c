@@ -14,7 +14,7 @@ static void add_rows(struct action_plan *plan, const struct model *m,
         row->skip_reason = change->skip_reason;
         if (row->skip_reason == NULL) {
             row->after = change->leader;
-            plan->change_count++;
+            plan->change_count += action_row_changes(plan, row);
         }
     }
 }
@@ -25,7 +25,9 @@ static void describe_changes(struct action_plan *plan)
     struct broker_totals deletes = {0};
     int64_t skipped_bytes = 0;
     const char *bound = "";
+    bool sets_dirs = false;
     FOR_EACH(row, plan->rows, plan->row_count) {
+        sets_dirs |= row->sets_dirs;
         copies.replicas += action_row_copies(row);
         copies.bytes = model_sum(copies.bytes, action_row_copy_bytes(row));
         for (int k = 0; k < action_row_copies(row); k++) {
@@ -45,11 +47,11 @@ static void describe_changes(struct action_plan *plan)
     }
     char *text = action_add_detail(plan, "copies");
     if (copies.replicas == 0) {
-        text_add(text, "none; no data is copied");
+        text_add(text, "%s",
+                 sets_dirs ? "only between log directories" : "none; no data is copied");
     } else {
         text_add(text, "%d replica%s, %s%s in total, %d partitions per batch", copies.replicas,
-                 action_plural(copies.replicas), bound, TEXT_SIZE(copies.bytes),
-                 ACTION_BATCH_COPIES);
+                 action_plural(copies.replicas), bound, TEXT_SIZE(copies.bytes), plan->batch_rows);
     }
     if (skipped_bytes > 0) {
         text_add(action_add_detail(plan, "skips"), "%s of local data that is in remote storage",
@@ -64,8 +66,7 @@ static void warn_blocked(struct action_plan *plan, const struct model *m)
     for (int i = 0; i < plan->row_count && plan->copies_data; i++) {
         const struct action_row *row = &plan->rows[i];
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
-        blocked += row->to_replicas.count >= row->replicas.count && action_row_changes(plan, row) &&
-                   action_copy_blocks_writes(p);
+        blocked += action_row_copies(row) > 0 && action_copy_blocks_writes(p);
     }
     if (blocked > 0) {
         text_add(action_add_notice(plan),
@@ -106,15 +107,18 @@ bool rebalance_refuses_broker(struct action_plan *plan, const struct model_broke
 static void validate(struct action_plan *plan, const struct model *m)
 {
     plan->possible = plan->change_count > 0;
-    if (plan->row_count == 0) {
+    int skipped = 0;
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        skipped += row->skip_reason != NULL;
+    }
+    if (plan->change_count + skipped == 0) {
         text_add(plan->notice, "Nothing to do: no partition needs to be reassigned.");
         plan->already_applied = true;
     } else if (plan->change_count == 0) {
         text_add(plan->notice, "Cannot reassign any partition; see the reasons above.");
-    } else if (plan->change_count < plan->row_count) {
-        text_add(plan->notice, "%d partition%s will be skipped; see the reasons above.",
-                 plan->row_count - plan->change_count,
-                 action_plural(plan->row_count - plan->change_count));
+    } else if (skipped > 0) {
+        text_add(plan->notice, "%d partition%s will be skipped; see the reasons above.", skipped,
+                 action_plural(skipped));
     }
     warn_blocked(plan, m);
 }
@@ -161,6 +165,15 @@ bool rebalance_reuse(struct action_plan *plan, const struct model *m,
     return true;
 }
 
+void rebalance_review(struct action_plan *plan, const struct model *m, bool refused)
+{
+    describe_changes(plan);
+    broker_load_project(plan, m);
+    if (!refused && !fills_disk(plan, m)) {
+        validate(plan, m);
+    }
+}
+
 void rebalance_plan(struct action_plan *plan, const struct model *m, struct placement_goal goal,
                     bool refused)
 {
@@ -171,11 +184,7 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct plac
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
     struct placement placement = placement_plan(m, goal, &plan->arena);
     add_rows(plan, m, &placement);
-    describe_changes(plan);
-    broker_load_project(plan, m);
-    if (!refused && !fills_disk(plan, m)) {
-        validate(plan, m);
-    }
+    rebalance_review(plan, m, refused);
     if (placement.fewer_racks > 0) {
         text_add(action_add_notice(plan),
                  "%d partition%s will span fewer racks, because no unused rack has an available "
@@ -191,6 +200,15 @@ void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])
         text_add(out, ", skipped: %s", r->skip_reason);
         return;
     }
+    if (r->before == r->after && action_brokers_equal(r->replicas, r->to_replicas)) {
+        text_add(out, "%s", r->sets_dirs ? "" : " (unchanged)");
+        action_format_dirs(r, out);
+        return;
+    }
+    if (r->to_replicas.count == 0) {
+        text_add(out, " -> the original replicas");
+        return;
+    }
     text_add(out, " -> ");
     action_brokers_list(out, r->to_replicas);
     if (action_row_copies(r) > 0 || r->to_replicas.count != r->replicas.count) {
@@ -199,21 +217,29 @@ void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])
     if (r->before != r->after) {
         text_add(out, "; leader %d -> %d", (int)r->before, (int)r->after);
     }
+    action_format_dirs(r, out);
 }
 
 void rebalance_done(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "Done: %d partition%s reassigned.", action_progress(a).done,
-             action_plural(action_progress(a).done));
+    text_add(headline,
+             a->plan.needs_verification ? "Done: %d partition%s reassigned."
+                                        : "The cluster accepted the request for %d partition%s.",
+             action_progress(a).done, action_plural(action_progress(a).done));
 }
 
 bool rebalance_verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     int moving = 0;
+    int awaited = 0;
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         moving += p != NULL && model_is_reassigning(p);
+        /* An action that does not wait for its copies only needs to see that they have started. */
+        bool only_starts = !a->plan.needs_verification && row->to_replicas.count > 0;
+        awaited += p != NULL && (only_starts ? !action_has_target_replicas(p, row->to_replicas)
+                                             : model_is_reassigning(p));
     }
     text_add(now, "%d reassignment%s in progress", moving, action_plural(moving));
-    return moving == 0;
+    return awaited == 0;
 }

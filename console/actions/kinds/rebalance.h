@@ -12,6 +12,8 @@ bool rebalance_reuse(struct action_plan *plan, const struct model *m,
 /* Plans `goal`. If `refused`, plan->notice already says why the plan cannot run. */
 void rebalance_plan(struct action_plan *plan, const struct model *m, struct placement_goal goal,
                     bool refused);
+/* Completes a plan whose rows are set: adds its totals and warnings, and decides if it can run. */
+void rebalance_review(struct action_plan *plan, const struct model *m, bool refused);
 /* Returns true, and sets plan->notice, if the broker cannot take over replicas or leaders. */
 bool rebalance_refuses_broker(struct action_plan *plan, const struct model_broker *b);
 
@@ -19,9 +21,10 @@ void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX]);
 void rebalance_done(const struct action *a, char headline[TEXT_MAX]);
 bool rebalance_verify(const struct action *a, const struct model *m, char now[TEXT_MAX]);
 
-#define REBALANCE_OPS                                                                              \
-    .poll_scope = action_poll_replica_sizes, .row = rebalance_format_row,                          \
-    .confirm_hint = "y: start", .verify = rebalance_verify, .state_label = "partitions",           \
-    .done = rebalance_done, .failed = "Reassignment failed", PARTITION_REPLAY_OPS
+#define REBALANCE_PLAN_OPS                                                                         \
+    .row = rebalance_format_row, .confirm_hint = "y: start", .verify = rebalance_verify,           \
+    .state_label = "partitions", .done = rebalance_done, .failed = "Reassignment failed",          \
+    PARTITION_REPLAY_OPS
+#define REBALANCE_OPS .poll_scope = action_poll_replica_sizes, REBALANCE_PLAN_OPS
 
 #endif

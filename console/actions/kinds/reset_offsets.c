@@ -6,6 +6,7 @@
  * A share group's start offsets are reset in the same way. Its rows have the detail "share", so
  * that an undo recreates a deleted group with the right type. */
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +15,7 @@
 #include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/committed_offsets.h"
-#include "console/actions/kinds/offsets_csv.h"
+#include "console/actions/kinds/reset_offsets.h"
 #include "console/actions/kinds/share_offsets.h"
 #include "console/model/group_type.h"
 #include "console/model/time_format.h"
@@ -22,32 +23,12 @@
 
 enum { COORDINATOR_RETRY_MS = 100 };
 
-enum reset_target {
-    TO_EARLIEST,
-    TO_LATEST,
-    TO_OFFSET,
-    TO_SHIFT,
-    TO_CURRENT, /* Commits the latest offset only where there is none. */
-    TO_TIME,    /* The first record at or after a timestamp. */
-    TO_NOTHING, /* The committed offsets are deleted. */
-    TO_LIST     /* The offsets of a CSV file, or those from before the reset that is undone. */
-};
-
-struct reset {
-    enum reset_target target;
-    int64_t value; /* The offset, the shift, or a Unix time in milliseconds. */
-    struct offset_list list;
-    bool is_share; /* The group must be a share group, and is created as one. */
-};
-
 /* The data of a plan. */
 struct reset_plan {
     const struct group_type *type;
     bool creates_group;
     bool deletes_topics; /* All offsets of the rows' topics are deleted. */
 };
-
-extern const struct action_ops action_reset;
 
 static bool parse_number(const char *word, int64_t *out)
 {
@@ -120,6 +101,7 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
         err_set(text, "%.300s: expected TOPIC, TOPIC-PARTITION or TOPIC:0,1,2", args[2]);
         return ERR_INVALID;
     }
+    reset->path = is_file ? arena_strdup(&spec->arena, args[1] + 1) : NULL;
     return is_file ? offsets_csv_read(args[1] + 1, &spec->arena, &reset->list, text) : ERR_NONE;
 }
 
@@ -131,8 +113,21 @@ static enum err parse_share(struct action_spec *spec, const char *const args[], 
     return parse(spec, args, count, text);
 }
 
-static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
+/* A topic on the command line restricts a file to that topic or its named partitions. */
+static bool is_in_scope(const struct action_spec *spec, const struct partition_offset *line)
 {
+    bool is_named =
+        spec->mark_count == 0 && (spec->partition < 0 || spec->partition == line->partition);
+    for (int i = 0; i < spec->mark_count; i++) {
+        is_named = is_named || spec->marks[i].number == line->partition;
+    }
+    return spec->topic[0] == '\0' || (is_named && strcmp(spec->topic, line->topic) == 0);
+}
+
+enum err reset_offsets_check_scope(struct action_spec *spec, const struct model *m,
+                                   struct err_text *text)
+{
+    const struct reset *reset = spec->data;
     if (spec->mark_count == 0) {
         action_spec_split_topic(spec, m);
     }
@@ -140,7 +135,26 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
         err_set(text, "topic %s does not exist", spec->topic);
         return ERR_NOT_FOUND;
     }
+    FOR_EACH(o, reset->list.items, reset->list.count) {
+        if ((reset->groups == NULL || fnmatch(spec->group, o->group, 0) == 0) &&
+            is_in_scope(spec, o) && model_find_partition(m, o->topic, o->partition) == NULL) {
+            err_set(text, "%.200s:%d: partition %.249s-%d does not exist", reset->path, o->line,
+                    o->topic, (int)o->partition);
+            return ERR_NOT_FOUND;
+        }
+    }
     return ERR_NONE;
+}
+
+static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
+{
+    struct reset *reset = spec->data;
+    reset->list = offset_list_of_group(reset->list, spec->group);
+    if (reset->path != NULL && reset->list.count == 0) {
+        err_set(text, "%.200s has no offsets of group %.249s", reset->path, spec->group);
+        return ERR_NOT_FOUND;
+    }
+    return reset_offsets_check_scope(spec, m, text);
 }
 
 static enum err undo(struct action_spec *spec, struct err_text *text)
@@ -349,20 +363,9 @@ static void add_undo_rows(struct planner *pl)
             action_leave_out(pl->plan, row->topic, row->partition,
                              "its old offset, %" PRId64 ", is outside the log", old);
         } else {
-            add_row(pl, &(struct partition_offset){row->topic, row->partition, old});
+            add_row(pl, &(struct partition_offset){row->topic, row->partition, .offset = old});
         }
     }
-}
-
-/* A topic on the command line restricts a file to that topic or its named partitions. */
-static bool is_in_scope(const struct action_spec *spec, const struct partition_offset *line)
-{
-    bool is_named =
-        spec->mark_count == 0 && (spec->partition < 0 || spec->partition == line->partition);
-    for (int i = 0; i < spec->mark_count; i++) {
-        is_named = is_named || spec->marks[i].number == line->partition;
-    }
-    return spec->topic[0] == '\0' || (is_named && strcmp(spec->topic, line->topic) == 0);
 }
 
 /* Lists the partitions that the command selects, with the offsets from its file. */
@@ -385,21 +388,22 @@ static struct offset_list select_partitions(const struct planner *pl)
     } else if (spec->mark_count > 0) {
         for (int i = 0; i < spec->mark_count; i++) {
             list.items[list.count] =
-                (struct partition_offset){spec->marks[i].topic, spec->marks[i].number, 0};
+                (struct partition_offset){spec->marks[i].topic, spec->marks[i].number, .offset = 0};
             list.count += spec->marks[i].number >= 0; /* Other rows are members. */
         }
     } else if (spec->partition >= 0) {
-        list.items[list.count++] = (struct partition_offset){spec->topic, spec->partition, 0};
+        list.items[list.count++] =
+            (struct partition_offset){spec->topic, spec->partition, .offset = 0};
     } else if (spec->topic[0] != '\0') {
         for (int i = 0; t != NULL && i < t->partition_count; i++) {
             list.items[list.count++] =
-                (struct partition_offset){t->name, t->partitions[i].partition, 0};
+                (struct partition_offset){t->name, t->partitions[i].partition, .offset = 0};
         }
     } else {
         bool is_input = true;
         for (int i = 0; i < g->offset_count; i++) {
-            list.items[list.count] =
-                (struct partition_offset){g->offsets[i].topic, g->offsets[i].partition, 0};
+            list.items[list.count] = (struct partition_offset){
+                g->offsets[i].topic, g->offsets[i].partition, .offset = 0};
             if (i == 0 || strcmp(g->offsets[i].topic, g->offsets[i - 1].topic) != 0) {
                 is_input =
                     g->topology == NULL || topology_has_source(g->topology, g->offsets[i].topic);
@@ -568,7 +572,7 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-static void format_row(const struct action_row *r, char out[TEXT_MAX])
+void reset_offsets_format_row(const struct action_row *r, char out[TEXT_MAX])
 {
     /* The data of a row is the high watermark. */
     int64_t end = r->data == NULL ? MODEL_UNKNOWN : *(const int64_t *)r->data;
@@ -733,7 +737,7 @@ static const char unknown_advice[] =
     "The reset may have succeeded and will not be retried. Check the group's "
     "committed offsets.";
 
-static const char *advice(int16_t code)
+const char *reset_offsets_advice(int16_t code)
 {
     switch (code) {
     case KAFKA_UNKNOWN_MEMBER_ID:
@@ -755,11 +759,12 @@ static const char *advice(int16_t code)
     }
 }
 
-static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+bool reset_offsets_verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    const struct model_group *g = model_find_group(m, a->spec.group);
     int matching = 0;
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        const struct model_group *g =
+            model_find_group(m, row->group != NULL ? row->group : a->spec.group);
         matching += committed_offset(g, row->topic, row->partition) == row->after;
     }
     text_add(now, "%d of %d partition%s at the target offset", matching, a->plan.row_count,
@@ -769,26 +774,17 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_reset = {
     .name = "reset",
-    .data_size = sizeof(struct reset),
     .parse = parse,
     .resolve = resolve,
     .poll_scope = poll_scope,
     .plan = plan_reset,
     .is_fresh = action_group_fresh,
-    .confirm_hint = "y: reset",
-    .failed = "Offset reset failed",
-    .api = "OffsetCommit or, for a share group, AlterShareGroupOffsets",
-    .state_label = "committed",
-    .row = format_row,
     .kafka_command = kafka_command,
-    .print_csv = offsets_csv_write,
     .send = send_request,
     .done = format_success,
     .unknown = unknown_advice,
-    .advice = advice,
-    .verify = verify,
     .undo = undo,
-    .checks_topic_ids = true,
+    RESET_OFFSETS_OPS,
 };
 ACTION_REGISTER(action_reset);
 

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/kinds/json_file.h"
 #include "console/model/config_value.h"
 #include "console/model/time_format.h"
 
@@ -12,13 +13,18 @@
 struct truncation {
     int64_t offset;
     int64_t time_ms;
+    struct json_file
+        file; /* If it has a path, it names the partitions and their offsets instead. */
 };
 
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
                       struct err_text *text)
 {
     struct truncation *to = spec->data;
-    *to = (struct truncation){MODEL_NONE, MODEL_NONE};
+    *to = (struct truncation){.offset = MODEL_NONE, .time_ms = MODEL_NONE};
+    if (args[0][0] == '@') {
+        return json_file_read(args[0] + 1, JSON_FILE_OFFSETS, &spec->arena, &to->file, text);
+    }
     if (count > 1 && config_value_number(args[1]) >= 0) {
         to->offset = config_value_number(args[1]);
     } else if (count > 1 && strcmp(args[1], "latest") != 0 &&
@@ -41,8 +47,16 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
     const struct truncation *to = spec->data;
     scope->parts |= 1u << MODEL_SETTINGS;
-    poll_scope_add_settings(scope, spec->topic, MODEL_NO_BROKER);
-    poll_scope_add_partition(scope, spec->topic, spec->partition);
+    FOR_EACH(e, to->file.entries, to->file.count) {
+        if (e == to->file.entries || strcmp(e->topic, e[-1].topic) != 0) {
+            poll_scope_add_settings(scope, e->topic, MODEL_NO_BROKER);
+            poll_scope_add_partition(scope, e->topic, POLL_ALL_PARTITIONS);
+        }
+    }
+    if (to->file.path == NULL) {
+        poll_scope_add_settings(scope, spec->topic, MODEL_NO_BROKER);
+        poll_scope_add_partition(scope, spec->topic, spec->partition);
+    }
     scope->at_ms = model_known(to->time_ms) ? to->time_ms : 0;
 }
 
@@ -113,11 +127,56 @@ static bool is_blocked(struct action_plan *plan, const struct model *m, const st
     return plan->notice[0] != '\0';
 }
 
+static void conclude(struct action_plan *plan, const char *confirm_name)
+{
+    if (plan->notice[0] != '\0') {
+        plan->row_count = plan->change_count = 0;
+    } else if (plan->change_count == 0) {
+        plan->already_applied = true;
+        text_add(plan->notice, "Nothing to do: no record precedes this position.");
+    } else {
+        plan->possible = true;
+        text_add(plan->notice, "The records will be deleted permanently, even if a consumer has "
+                               "not read them.");
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", confirm_name);
+    }
+}
+
+static bool plan_file(struct action_plan *plan, const struct json_file *f, const struct model *m,
+                      const struct action_plan *previewed, struct err_text *text)
+{
+    int topics = 0;
+    text_add(plan->title, "Delete records of the partitions in %s", TEXT_SAFE(f->path));
+    plan->phases = 1u << ACTION_PHASE_OFFSETS;
+    plan->rows = arena_array(&plan->arena, (size_t)f->count + 1, sizeof *plan->rows);
+    for (int i = 0; i < f->count && !plan->pending; i++) {
+        const struct json_file_entry *e = &f->entries[i];
+        const struct model_partition *p = model_find_partition(m, e->topic, e->partition);
+        struct truncation to = {e->offset < 0 ? MODEL_NONE : e->offset, .time_ms = MODEL_NONE};
+        topics += i == 0 || strcmp(e->topic, e[-1].topic) != 0;
+        if (topics > POLL_MAX_TOPIC_SETTINGS) {
+            text_add(plan->notice, "A file may name %d topics; split it.", POLL_MAX_TOPIC_SETTINGS);
+        } else if (!is_blocked(plan, m, p->topic)) {
+            add_partition(plan, &to, p, previewed);
+        }
+        if (plan->notice[0] != '\0' && !plan->pending) {
+            err_set(text, "%s", plan->notice);
+            return json_file_reject(f, e, text);
+        }
+    }
+    conclude(plan, topics == 1 ? f->entries->topic : "cluster");
+    return true;
+}
+
 static bool plan_truncation(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, const struct action_plan *previewed,
                             struct err_text *text)
 {
     const struct truncation *to = spec->data;
+    if (to->file.path != NULL) {
+        return json_file_check(&to->file, m, text) &&
+               plan_file(plan, &to->file, m, previewed, text);
+    }
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
     if (t == NULL) {
         return false;
@@ -146,17 +205,7 @@ static bool plan_truncation(struct action_plan *plan, const struct action_spec *
             add_partition(plan, to, &t->partitions[i], previewed);
         }
     }
-    if (plan->notice[0] != '\0') {
-        plan->row_count = plan->change_count = 0;
-    } else if (plan->change_count == 0) {
-        plan->already_applied = true;
-        text_add(plan->notice, "Nothing to do: no record precedes this position.");
-    } else {
-        plan->possible = true;
-        text_add(plan->notice, "The records will be deleted permanently, even if a consumer has "
-                               "not read them.");
-        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", t->name);
-    }
+    conclude(plan, t->name);
     return true;
 }
 
@@ -170,18 +219,25 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
     }
 }
 
+static void kafka_file(const struct action_plan *plan, bool rollback, struct bytes *json)
+{
+    int count = 0;
+    (void)rollback;
+    bytes_printf(json, "{\"version\":1,\"partitions\":[");
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        if (row->after != row->before) {
+            bytes_printf(json, "%s{\"topic\":\"%s\",\"partition\":%d,\"offset\":%" PRId64 "}",
+                         count++ == 0 ? "" : ",", row->topic, (int)row->partition, row->after);
+        }
+    }
+    bytes_printf(json, "]}");
+}
+
 static void kafka_command(const struct action *a, struct bytes *out)
 {
     struct bytes json = {0};
-    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
-        if (row->after != row->before) {
-            bytes_printf(&json, "%s{\"topic\":\"%s\",\"partition\":%d,\"offset\":%" PRId64 "}",
-                         json.size == 0 ? "{\"version\":1,\"partitions\":[" : ",", row->topic,
-                         (int)row->partition, row->after);
-        }
-    }
-    if (json.size > 0) {
-        bytes_printf(&json, "]}");
+    if (a->plan.change_count > 0) {
+        kafka_file(&a->plan, false, &json);
         kafka_command_begin(out, a, "kafka-delete-records.sh");
         kafka_command_file(out, "--offset-json-file", (const char *)json.data);
     }
@@ -203,18 +259,15 @@ static void send_requests(struct admin_request *r, const struct action *a)
             continue;
         }
         struct delete_records_request *body = arena_alloc(&r->arena, sizeof *body);
-        struct delete_records_request_topic *topic = ADMIN_ARRAY(r, body->topics, 1);
-        int count = 0;
-        ADMIN_ARRAY(r, topic->partitions, a->plan.row_count - first);
+        ITEMS_RESERVE(&r->arena, body->topics, a->plan.row_count - first);
         for (int i = first; i < a->plan.row_count; i++) {
             if (rows[i].before != rows[i].after && leader_of(&rows[i]) == leader_of(&rows[first])) {
                 is_sent[i] = true;
-                topic->partitions.items[count++] =
-                    (struct delete_records_request_partition){rows[i].partition, rows[i].after};
+                struct delete_records_request_partition p = {rows[i].partition, rows[i].after};
+                ADMIN_ADD_PARTITION(r, body->topics, name, rows[i].topic,
+                                    action_rows_of_topic(&a->plan, i), p);
             }
         }
-        topic->name = wire_str(a->spec.topic);
-        topic->partitions.count = count;
         body->timeout_ms = ADMIN_TIMEOUT_MS;
         admin_request_send(r, cluster_broker(leader_of(&rows[first])), WIRE_DELETE_RECORDS,
                            INT16_MAX, body);
@@ -265,6 +318,7 @@ const struct action_ops action_topic_truncate = {
     .plan = plan_truncation,
     .row = format_row,
     .kafka_command = kafka_command,
+    .kafka_file = kafka_file,
     .confirm_hint = "y: delete",
     .send = send_requests,
     .read_response = read_response,

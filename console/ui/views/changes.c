@@ -90,6 +90,9 @@ static void object_value(const struct row *row, struct cell *c)
     if (partition >= 0) {
         text_add(c->text, "-%d", (int)partition);
     }
+    if (planned != NULL && planned->group != NULL) {
+        text_add(c->text, " of %s", planned->group);
+    }
 }
 
 static void describe_state(const struct row *row, bool after, struct cell *c)
@@ -127,6 +130,9 @@ static void before_value(const struct row *row, struct cell *c)
 static void after_value(const struct row *row, struct cell *c)
 {
     describe_state(row, true, c);
+    if (row->item != NULL) {
+        action_format_dirs(row->item, c->text);
+    }
 }
 
 static void note_value(const struct row *row, struct cell *c)

@@ -23,6 +23,10 @@ unit_test(test_console_migration_rules
   SOURCES test_console_migration_rules.c
   USES console_migration controller config wire base)
 
+unit_test(test_console_kafka_files
+  SOURCES test_console_kafka_files.c
+  USES console_kinds base)
+
 unit_test(test_console_options
   SOURCES test_console_options.c
   USES console_app base)

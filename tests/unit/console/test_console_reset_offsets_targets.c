@@ -63,13 +63,10 @@ static void test_reset_from_file(void **state)
     /* The file's offset for b-0 is past the end of the log, so it is clamped to the high
      * watermark. */
     assert_true(panel_contains(&a, "b-0  offset 50 -> 100, new lag 0"));
-    char *text = NULL;
-    size_t size = 0;
-    to = open_memstream(&text, &size);
-    offsets_csv_write(&a.plan, to);
-    fclose(to);
-    assert_string_equal(text, "a,1,20\nb,0,100\n");
-    free(text);
+    struct bytes text = {0};
+    offsets_csv_write(&a.plan, false, &text);
+    assert_string_equal((char *)text.data, "a,1,20\nb,0,100\n");
+    bytes_free(&text);
     action_free(&a);
     to = fopen(path, "we");
     fputs("a,1,20\na,1\n", to);

@@ -1,0 +1,400 @@
+/* What kafka-reassign-partitions.sh does with a file: --execute, --generate, --cancel and --verify
+ * (KIP-455).
+ *
+ * Happy path: the whole file is checked against the cluster, and then runs in batches like a drain.
+ * As with Kafka's tool, a file elects no leaders.
+ *
+ * Failure modes: an entry that the cluster cannot satisfy rejects the whole file. An offline
+ * partition is skipped, because its batch would never end. */
+#include <string.h>
+
+#include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/replica_dirs.h"
+#include "console/actions/engine/replication_throttle.h"
+#include "console/actions/kinds/json_file.h"
+#include "console/actions/kinds/rebalance.h"
+
+enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };
+
+struct request {
+    struct json_file file;
+    struct action_brokers brokers; /* The destinations for a file of topics. */
+};
+
+static const struct json_file *file_of(const struct action_spec *spec)
+{
+    return &((const struct request *)spec->data)->file;
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    scope->parts |= 1u << MODEL_LOG_DIRS;
+    scope->all_dir_contents = file_of(spec)->names_dirs;
+}
+
+/* Sets the title and reserves the rows. Returns false if the plan lacks the cluster's state. */
+static bool begin_plan(struct action_plan *plan, const struct json_file *f, const struct model *m,
+                       const char *title)
+{
+    const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
+    text_add(plan->title, "%s in %s", title, TEXT_SAFE(f->path));
+    plan->phases = PHASES;
+    plan->rows = arena_array(&plan->arena, (size_t)f->count + 1, sizeof *plan->rows);
+    if (moves->state != MODEL_READ) {
+        plan->pending = moves->state != MODEL_UNAUTHORIZED;
+        text_add(plan->notice, "%s the reassignments in progress.",
+                 plan->pending ? "Waiting for" : "This user may not list");
+        return false;
+    }
+    return !f->names_dirs || !replica_dirs_await(plan, m);
+}
+
+static struct action_brokers replicas_before_copy(struct action_plan *plan,
+                                                  const struct model_partition *p)
+{
+    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
+    int count = 0;
+    FOR_EACH(r, p->replicas, p->replica_count) {
+        if (!r->adding) {
+            ids[count++] = r->broker;
+        }
+    }
+    return (struct action_brokers){ids, count};
+}
+
+static bool add_reassignment(struct action_plan *plan, const struct json_file *f,
+                             const struct json_file_entry *e, const struct model *m,
+                             struct err_text *text)
+{
+    const struct model_partition *p = model_find_partition(m, e->topic, e->partition);
+    struct action_row *row = action_add_partition(plan, p);
+    /* A reassignment to the same target continues, and any other is cancelled. */
+    row->cancel_first = model_is_reassigning(p) && !action_has_target_replicas(p, e->replicas);
+    row->replicas = (row->cancel_first ? action_target_replicas : replicas_before_copy)(plan, p);
+    row->to_replicas = e->replicas;
+    broker_load_size_row(row, m, p);
+    for (int i = 0; i < e->replicas.count; i++) {
+        int32_t id = e->replicas.ids[i];
+        const struct model_broker *b = model_find_broker(m, id);
+        if (model_find_replica(p, id) == NULL && (b == NULL || !b->alive)) {
+            err_set(text, "broker %d %s", (int)id, b == NULL ? "does not exist" : "is down");
+            return false;
+        }
+        if (e->log_dirs[i] != NULL && !replica_dirs_add(plan, row, m, id, e->log_dirs[i], text)) {
+            return false;
+        }
+    }
+    FOR_EACH(r, p->replicas, p->replica_count) {
+        if (f->names_dirs && !action_brokers_contain(e->replicas, r->broker)) {
+            replica_dirs_add(plan, row, m, r->broker, NULL, NULL);
+        }
+    }
+    if (p->leader == MODEL_NO_BROKER && action_row_copies(row) > 0 && plan->needs_verification) {
+        row->skip_reason = "the partition is offline";
+    }
+    plan->change_count += action_row_changes(plan, row);
+    plan->copies_data |= model_is_reassigning(p) || action_row_copies(row) > 0;
+    return true;
+}
+
+static bool plan_execution(struct action_plan *plan, const struct action_spec *spec,
+                           const struct model *m, const struct action_plan *previewed,
+                           struct err_text *text)
+{
+    const struct json_file *f = file_of(spec);
+    int replaced = 0;
+    int resized = 0;
+    bool valid = json_file_check(f, m, text);
+    if (!valid || !begin_plan(plan, f, m, "Reassign the partitions")) {
+        return valid;
+    }
+    plan->needs_verification = !spec->copy.no_wait;
+    plan->exact_replicas = true;
+    for (int i = 0; i < f->count; i++) {
+        struct action_row *row = &plan->rows[i];
+        if (!add_reassignment(plan, f, &f->entries[i], m, text)) {
+            return json_file_reject(f, &f->entries[i], text);
+        }
+        if (spec->copy.keeps_factor && row->replicas.count != row->to_replicas.count) {
+            err_set(text, "the replication factor would change from %d to %d", row->replicas.count,
+                    row->to_replicas.count);
+            return json_file_reject(f, &f->entries[i], text);
+        }
+        if (previewed != NULL && i < previewed->row_count) {
+            row->size_bytes = previewed->rows[i].size_bytes;
+            row->skipped_bytes = previewed->rows[i].skipped_bytes;
+        }
+        replaced += row->cancel_first;
+        resized += row->replicas.count != row->to_replicas.count;
+    }
+    plan->batch_rows = spec->copy.no_wait ? f->count : plan->copies_data ? ACTION_BATCH_COPIES : 0;
+    rebalance_review(plan, m, false);
+    if (resized > 0) {
+        text_add(action_add_notice(plan), "The replication factor of %d partition%s changes.",
+                 resized, action_plural(resized));
+    }
+    if (replaced > 0) {
+        text_add(action_add_notice(plan), "%d reassignment%s in progress will be cancelled first.",
+                 replaced, action_plural(replaced));
+    }
+    return true;
+}
+
+static bool plan_generation(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model *m, const struct action_plan *previewed,
+                            struct err_text *text)
+{
+    const struct request *request = spec->data;
+    const struct json_file *f = &request->file;
+    bool *topics = arena_array(&plan->arena, (size_t)m->topic_count + 1, sizeof *topics);
+    bool *brokers = arena_array(&plan->arena, (size_t)m->broker_count + 1, sizeof *brokers);
+    bool valid = json_file_check(f, m, text);
+    if (!valid || rebalance_reuse(plan, m, previewed)) {
+        return valid;
+    }
+    if (spec->copy.no_wait) {
+        err_set(text, "--no-wait needs a file of partitions; write one with --dry-run --save-plan");
+        return false;
+    }
+    FOR_EACH(id, request->brokers.ids, request->brokers.count) {
+        const struct model_broker *b = model_find_broker(m, *id);
+        if (b == NULL || !b->alive || model_broker_is_cordoned(b)) {
+            err_set(text, "broker %d %s", (int)*id,
+                    b == NULL  ? "does not exist"
+                    : b->alive ? "is cordoned"
+                               : "is down");
+            return false;
+        }
+        brokers[b - m->brokers] = true;
+    }
+    FOR_EACH(e, f->entries, f->count) {
+        const struct model_topic *t = model_find_topic(m, e->topic);
+        topics[t - m->topics] = true;
+        FOR_EACH(p, t->partitions, t->partition_count) {
+            if (!model_is_reassigning(p) && p->replica_count > request->brokers.count) {
+                err_set(text, "its replication factor needs %d brokers", p->replica_count);
+                return json_file_reject(f, e, text);
+            }
+        }
+    }
+    text_add(plan->title, "Move the topics in %s to brokers ", TEXT_SAFE(f->path));
+    action_brokers_list(plan->title, request->brokers);
+    rebalance_plan(plan, m,
+                   (struct placement_goal){PLACEMENT_TOPICS, MODEL_NO_BROKER, .topics = topics,
+                                           .brokers = brokers},
+                   false);
+    return true;
+}
+
+static bool plan_cancellation(struct action_plan *plan, const struct action_spec *spec,
+                              const struct model *m, const struct action_plan *previewed,
+                              struct err_text *text)
+{
+    const struct json_file *f = file_of(spec);
+    (void)previewed;
+    if (!begin_plan(plan, f, m, "Cancel the reassignments")) {
+        return true;
+    }
+    FOR_EACH(e, f->entries, f->count) {
+        const struct model_partition *p = model_find_partition(m, e->topic, e->partition);
+        if (p == NULL) {
+            continue; /* A topic that was deleted meanwhile must not prevent the cancellation. */
+        }
+        struct action_row *row = action_add_partition(plan, p);
+        row->replicas = action_target_replicas(plan, p);
+        row->to_replicas = model_is_reassigning(p) ? (struct action_brokers){0} : row->replicas;
+        for (int i = 0; i < e->replicas.count; i++) {
+            struct replica_location at = replica_dirs_locate(row, m, e->replicas.ids[i]);
+            if (e->log_dirs[i] != NULL && at.dir != NULL) {
+                replica_dirs_add(plan, row, m, e->replicas.ids[i], at.dir->path, text);
+            }
+        }
+        plan->row_count -= !action_row_changes(plan, row);
+    }
+    plan->batch_rows = plan->change_count = plan->row_count;
+    plan->volatile_rows = true; /* Reassignments finish all the time. */
+    plan->irreversible = "the copied data is discarded; reassign again";
+    plan->possible = plan->change_count > 0;
+    plan->already_applied = !plan->possible;
+    text_add(plan->notice, "%s",
+             plan->possible ? "Throttles stay until `cluster throttle off`."
+                            : "Nothing to do: none of the partitions is being moved.");
+    return true;
+}
+
+/* Returns how the partition differs from its entry, or NULL. */
+static const char *find_difference(struct action_plan *plan, struct action_row *row,
+                                   const struct json_file_entry *e, const struct model *m)
+{
+    const struct model_partition *p = model_find_partition(m, e->topic, e->partition);
+    if (!action_has_target_replicas(p, e->replicas)) {
+        char *difference =
+            TEXT_FORMAT("%s ", model_is_reassigning(p) ? "is moving to" : "has the replicas");
+        action_brokers_list(difference, action_target_replicas(plan, p));
+        text_add(difference, " instead of ");
+        action_brokers_list(difference, e->replicas);
+        return arena_strdup(&plan->arena, difference);
+    }
+    for (int i = 0; i < e->replicas.count; i++) {
+        struct replica_location at = replica_dirs_locate(row, m, e->replicas.ids[i]);
+        if (model_is_reassigning(p) || (e->log_dirs[i] != NULL && at.future != NULL)) {
+            return "is still in progress";
+        }
+        if (e->log_dirs[i] != NULL &&
+            (at.dir == NULL || strcmp(at.dir->path, e->log_dirs[i]) != 0)) {
+            return arena_printf(&plan->arena, "was not found in %s on broker %d",
+                                TEXT_SAFE(e->log_dirs[i]), (int)e->replicas.ids[i]);
+        }
+    }
+    return NULL;
+}
+
+/* Plans the removal of the brokers' rates and of the lists of the file's topics. Returns false if
+ * the rates are unknown. */
+static bool add_throttle_removal(struct action_plan *plan, const struct json_file *f,
+                                 const struct model *m)
+{
+    action_resource_begin(plan, m->broker_count + f->count + 1);
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const struct model_settings *s = model_find_settings(m, NULL, b->id);
+        if (!b->alive) {
+            continue;
+        }
+        if (s == NULL || s->read_ms == 0) {
+            action_await_settings(plan, s, TEXT_FORMAT("broker %d", (int)b->id));
+            return false;
+        }
+        if (throttle_rate_of(m, b->id, THROTTLE_LEADER) != MODEL_NONE ||
+            throttle_rate_of(m, b->id, THROTTLE_FOLLOWER) != MODEL_NONE) {
+            throttle_add_broker(plan, m, b->id, 0);
+        }
+        const struct model_setting *dir_rate = model_find_setting(s, DIR_MOVE_THROTTLE_CONFIG);
+        if (dir_rate != NULL && dir_rate->set) {
+            throttle_add_dir_rate(plan, b->id, 0);
+        }
+    }
+    FOR_EACH(e, f->entries, f->count) {
+        const struct model_topic *t = model_find_topic(m, e->topic);
+        if (t != NULL && t->throttled && (e == f->entries || strcmp(e->topic, e[-1].topic) != 0)) {
+            action_resource_row(plan, t->name, "throttled", NULL);
+        }
+    }
+    return true;
+}
+
+static bool plan_verification(struct action_plan *plan, const struct action_spec *spec,
+                              const struct model *m, const struct action_plan *previewed,
+                              struct err_text *text)
+{
+    const struct json_file *f = file_of(spec);
+    bool is_busy = false;
+    bool valid = json_file_check(f, m, text);
+    (void)previewed;
+    if (!valid || !begin_plan(plan, f, m, "Verify the reassignments")) {
+        return valid;
+    }
+    FOR_EACH(e, f->entries, f->count) {
+        struct action_row *row =
+            action_add_partition(plan, model_find_partition(m, e->topic, e->partition));
+        row->skip_reason = find_difference(plan, row, e, m);
+        plan->row_count -= row->skip_reason == NULL;
+    }
+    FOR_EACH(t, m->topics, m->topic_count) {
+        FOR_EACH(p, t->partitions, t->partition_count) {
+            is_busy |= model_is_reassigning(p);
+        }
+    }
+    text_add(action_add_detail(plan, "partitions"), "%d of %d completed",
+             f->count - plan->row_count, f->count);
+    if (plan->row_count > 0) {
+        text_add(plan->notice, "The cluster does not match the file, so any throttles stay.");
+    } else if (is_busy) {
+        plan->already_applied = true;
+        text_add(plan->notice, "Other partitions are being reassigned, so any throttles stay.");
+    } else if (add_throttle_removal(plan, f, m)) {
+        plan->volatile_rows = true;
+        plan->possible = plan->change_count > 0;
+        plan->already_applied = !plan->possible;
+    }
+    return true;
+}
+
+static void poll_throttles(const struct action_spec *spec, struct poll_scope *scope)
+{
+    poll_scope(spec, scope);
+    scope->parts |= 1u << MODEL_SETTINGS;
+    scope->broker_settings = true;
+}
+
+static void format_verified_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    if (throttle_row_is_broker(row)) {
+        text_format(out, "broker %s  ", row->topic);
+    }
+    text_add(out, "%s", row->skip_reason != NULL ? row->skip_reason : "throttled -> not throttled");
+}
+
+static void format_verify_command(const struct action *a, struct bytes *out)
+{
+    kafka_command_begin(out, a, "kafka-reassign-partitions.sh");
+    kafka_command_option(out, "--verify --reassignment-json-file", file_of(&a->spec)->path);
+}
+
+static bool verify_throttle_removal(const struct action *a, const struct model *m,
+                                    char now[TEXT_MAX])
+{
+    struct action_plan rest = {0};
+    bool removed = add_throttle_removal(&rest, file_of(&a->spec), m) && rest.row_count == 0;
+    text_add(now, "%s", removed ? "the throttles are removed" : "some throttles may remain");
+    arena_free(&rest.arena);
+    return removed;
+}
+
+static const struct action_ops execution = {
+    .name = "reassign-file", .poll_scope = poll_scope, .plan = plan_execution, REBALANCE_PLAN_OPS};
+ACTION_REGISTER(execution);
+
+static const struct action_ops generation = {
+    .name = "move-topics", .plan = plan_generation, REBALANCE_OPS};
+ACTION_REGISTER(generation);
+
+static const struct action_ops cancellation = {
+    .name = "cancel-file", .poll_scope = poll_scope, .plan = plan_cancellation, REBALANCE_PLAN_OPS};
+ACTION_REGISTER(cancellation);
+
+static const struct action_ops verification = {
+    .name = "verify-file",
+    .poll_scope = poll_throttles,
+    .is_fresh = action_reassignments_fresh,
+    .plan = plan_verification,
+    .row = format_verified_row,
+    .kafka_command = format_verify_command,
+    .send = throttle_send,
+    .verify = verify_throttle_removal,
+    .state_label = "throttles",
+    .failed = "Throttle change failed",
+    .api = "IncrementalAlterConfigs",
+    .irreversible = "the old lists of throttled replicas are not kept; set the rate again instead",
+};
+ACTION_REGISTER(verification);
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    struct request *request = spec->data;
+    spec->ops = count == 1                       ? &execution
+                : strcmp(args[1], "cancel") == 0 ? &cancellation
+                : strcmp(args[1], "verify") == 0 ? &verification
+                                                 : &generation;
+    if (spec->ops == &generation && !action_parse_brokers(spec, args[1], &request->brokers)) {
+        err_set(text, "%.300s: expected verify, cancel, or distinct broker ids such as 4,5,6",
+                args[1]);
+        return ERR_INVALID;
+    }
+    return json_file_read(args[0] + 1,
+                          spec->ops == &generation ? JSON_FILE_TOPICS : JSON_FILE_REASSIGNMENT,
+                          &spec->arena, &request->file, text);
+}
+
+const struct action_ops action_reassign_file = {.data_size = sizeof(struct request),
+                                                .parse = parse};

@@ -1,0 +1,92 @@
+#!/usr/bin/env python3
+"""Passes files in both directions between the console and Kafka's tools. The environment is that of
+compare_console_with_kafka_tools.py.
+"""
+import json
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+from compare_console_with_kafka_tools import Tools  # noqa: E402
+from test_kafka_files import Fixture, entry  # noqa: E402
+
+REASSIGN, GROUPS = 'reassign.ReassignPartitionsCommand', 'consumer.group.ConsumerGroupCommand'
+
+
+class Exchange(Fixture):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.tools = Tools()
+        cls.addClassCleanup(cls.tools.close)
+
+    def tool(self, name, *args, expected=''):
+        return self.tools(expected, name, '--bootstrap-server', self.servers.bootstrap, *args)
+
+    def reassign(self, mode, name, expected=''):
+        return self.tool(REASSIGN, mode, '--reassignment-json-file', self.path(name), expected=expected)
+
+    def test_reassignment(self):
+        self.create('moved', [1, 2], [2, 1], records=b'x\n')
+        topics = self.file('{"topics": [{"topic": "moved"}]}', 'topics')
+        output = self.tool(REASSIGN, '--generate', '--topics-to-move-json-file', topics[1:], '--broker-list', '2,3')
+        current, proposed = [line for line in output.splitlines() if line.startswith('{')]
+        for text in (proposed, current):  # The current assignment names log directories.
+            self.console('partition', 'reassign', self.file(text))
+            self.expect_replicas('moved', *[p['replicas'] for p in json.loads(text)['partitions']])
+            self.assertNotRegex(self.reassign('--verify', 'input', 'moved-1 is completed'), 'rather than|instead of|in progress')
+        other_dir = self.file([entry('moved', 0, replicas=[1, 2], log_dirs=[*self.dirs(1, 'moved-0', holding=False), 'any'])])
+        commands = [('partition', 'reassign', other_dir), ('partition', 'reassign', topics, '2,3'), ('topic', 'set-replicas', 'moved', '3')]
+        for number, command in enumerate(commands):
+            back = 'back%d' % number
+            self.console(*command, '--dry-run', '--save-plan', self.path('plan'), '--save-rollback', self.path(back))
+            for name in ('plan', back):
+                verify = ('partition', 'reassign', '@' + self.path(name), 'verify')
+                self.console(*verify, status=1)
+                self.reassign('--execute', name, 'Successfully started')
+                self.expect(lambda: self.attempt(*verify).returncode, 0)
+            self.expect_replicas('moved', [1, 2], [2, 1])
+
+    def test_cancellation(self):
+        self.create('slow', [1], [1], records=(b'x' * 999 + b'\n') * 8000)
+        file = self.file([entry('slow', 0, replicas=[2]), entry('slow', 1, replicas=[3])])
+        for cancel in (lambda: self.console('partition', 'reassign', file, 'cancel'), lambda: self.reassign('--cancel', 'input')):
+            self.console('partition', 'reassign', file, '--no-wait', '--throttle', '1000')
+            self.reassign('--verify', 'input', 'slow-1 is still in progress')
+            self.assertIn('slow-1  is still in progress', self.console('partition', 'reassign', file, 'verify', status=1))
+            cancel()
+            self.expect_replicas('slow', [1], [1])
+        # Another file takes over one reassignment, and replaces the other.
+        self.console('partition', 'reassign', file, '--no-wait', '--throttle', '1000')
+        self.console('partition', 'reassign', self.file([entry('slow', i, replicas=[2]) for i in (0, 1)]), '--throttle', '1MB')
+        self.expect_replicas('slow', [2], [2])
+        self.console('partition', 'reassign', file, 'verify')
+
+    def test_election_and_deletion(self):
+        self.create('led', [1], records=b'x\n' * 10)
+        self.console('partition', 'reassign', self.file([entry('led', 0, replicas=[2, 1])]))
+        self.console('partition', 'elect', 'led', '--dry-run', '--save-plan', self.path('plan'))
+        self.tool('LeaderElectionCommand', '--election-type', 'preferred', '--path-to-json-file', self.path('plan'))
+        self.expect_leaders('led', 2)
+        self.console('topic', 'truncate', 'led', '4', '--dry-run', '--save-plan', self.path('plan'))
+        self.tool('DeleteRecordsCommand', '--offset-json-file', self.path('plan'), expected='low_watermark: 4')
+
+    def test_offsets(self):
+        topic = 'a-name-that-is-long-enough-for-quotes'
+        self.create(topic, [1], records=b'x\n' * 10)
+        self.console('group', 'create-share', 'workers', '1', topic)
+        for tool, pattern, groups in [(GROUPS, 'one', ['one']), (GROUPS, 'g*', ['g 1', 'g,"2"']),
+                                      ('consumer.group.ShareGroupCommand', 'workers', ['workers'])]:
+            reset = (tool, '--reset-offsets', *[word for group in groups for word in ('--group', group)])
+            exported = self.tool(*reset, '--topic', topic, '--to-offset', '3', '--dry-run', '--export')
+            self.console('group', 'reset', pattern, self.file(exported))
+            for group in groups:
+                self.expect_offsets(group, topic + ',0,3\n')
+            self.console('group', 'reset', pattern, '7', '--dry-run', '--save-plan', self.path('plan'))
+            self.tool(*reset, '--from-file', self.path('plan'), '--execute')
+            for group in groups:
+                self.expect_offsets(group, topic + ',0,7\n')
+
+
+if __name__ == '__main__':
+    unittest.main()
