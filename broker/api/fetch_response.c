@@ -2,6 +2,7 @@
 #include "broker/api/fetch.h"
 
 #include "broker/api/request_metrics.h"
+#include "broker/metrics/counters.h"
 #include "broker/replica/statistics.h"
 #include "common/base/assert.h"
 
@@ -50,6 +51,14 @@ static void add_leader_hints(struct request *request, struct fetch_response *res
     }
 }
 
+/* DescribeStatistics omits the console's fetches from the traffic to consumers. Any client can use
+ * its client id, so quotas, the metrics and the list of clients still count them. */
+static bool is_from_console(const struct request *request)
+{
+    return wire_str_is(request->header.client_id, "barnabas") &&
+           api_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
 static void count_consumed(const struct request *request, const struct fetch_part *part)
 {
     struct replica *replica =
@@ -86,6 +95,8 @@ static struct fetch_response_partition put_part(struct request *request, struct 
     if (part->range.size > 0 && fetch_replica_id(request) >= 0) {
         replicas_note_served(request->api->replicas, &part->topic_id, part->requested.partition,
                              &part->follower);
+    } else if (part->range.size > 0 && is_from_console(request)) {
+        counters_add(request->api->counters, COUNTER_CONSOLE_BYTES_OUT, part->range.size);
     } else if (part->range.size > 0) {
         count_consumed(request, part);
     }

@@ -1,6 +1,7 @@
 /* Tests DescribeStatistics against the rules in broker/docs/statistics-api.md. The simulator checks
  * that no change goes unmarked (tests/sim/checkers/statistics.c). */
 #include "broker/coordinator/group/group_statistics.h"
+#include "broker/metrics/counters.h"
 #include "broker/server/server_internal.h"
 #include "common/base/version.h"
 #include "common/wire/statistics.h"
@@ -382,6 +383,27 @@ static void allow_alice(struct raw_conn *admin, int8_t operation, int8_t type, c
     assert_int_equal(out->results.items->error_code, KAFKA_NONE);
 }
 
+static void test_console_fetches_are_not_consumer_traffic(void **state)
+{
+    (void)state;
+    struct one_broker *b =
+        one_broker_new(1, (const char *[]){AUTHORIZER, "super.users=User:ANONYMOUS", NULL});
+    struct raw_conn *conns[] = {raw_conn_new(b), raw_conn_new_as(b, 9092, "alice")};
+    allow_alice(conns[0], ACL_READ, ACL_TOPIC, "t");
+    int64_t bytes = produce_one(conns[0], "t", 0);
+    /* Alice may not describe the cluster, so the console's client id does not hide her fetch. */
+    for (int i = 0; i < 2; i++) {
+        conns[i]->client_id = "barnabas";
+        raw_conn_call(conns[i], WIRE_FETCH, 12, new_fetch_request(&arena, 0, 0, 1), &arena);
+        const struct describe_statistics_response *r = ask(&(struct console){.broker = b}, ALL);
+        assert_int_equal(r->broker->bytes_out, i * bytes);
+        assert_int_equal(partition_in(r, "t", 0)->bytes_out, i * bytes);
+        assert_int_equal(b->broker->env->counters->totals[COUNTER_BYTES_OUT], (i + 1) * bytes);
+        raw_conn_free(conns[i]);
+    }
+    one_broker_free(b);
+}
+
 static void test_authorization(void **state)
 {
     (void)state;
@@ -596,6 +618,7 @@ int main(void)
         cmocka_unit_test(test_consumer_group_membership),
         cmocka_unit_test(test_classic_group_membership),
         cmocka_unit_test(test_authorization),
+        cmocka_unit_test(test_console_fetches_are_not_consumer_traffic),
         cmocka_unit_test(test_follower_lag),
         cmocka_unit_test(test_leader_change_and_restart),
         cmocka_unit_test(test_slow_loop_and_disk),

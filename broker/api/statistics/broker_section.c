@@ -194,7 +194,7 @@ void statistics_begin_broker(struct statistics_call *call)
         .version = wire_str(version_string()),
         .bytes_in = totals[COUNTER_BYTES_IN],
         .records_in = totals[COUNTER_MESSAGES_IN],
-        .bytes_out = totals[COUNTER_BYTES_OUT],
+        .bytes_out = totals[COUNTER_BYTES_OUT] - totals[COUNTER_CONSOLE_BYTES_OUT],
         .records_out = totals[COUNTER_MESSAGES_OUT],
         .replication_bytes_in = totals[COUNTER_REPLICATION_BYTES_IN],
         .replication_bytes_out = totals[COUNTER_REPLICATION_BYTES_OUT],
