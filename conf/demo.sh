@@ -324,7 +324,7 @@ demo() {
         return
     fi
     await_steady
-    print_line; console --sample 0 cluster describe || exit 1
+    print_line; console --sample 0 cluster describe || [ $? = 3 ] || exit 1  # 3: a broker was slow to respond
     print_line; console partition list || exit 1
     print_line; console --sample 0 group list --details || exit 1
     ! is_secure || { print_line; console acl list; }

@@ -10,6 +10,7 @@
 #include "console/term/screen.h"
 #include "console/app/change_commands.h"
 #include "console/app/json_output.h"
+#include "console/app/listing_gaps.h"
 #include "console/app/record_output.h"
 
 static bool ends_in(const char *path, const char *ending)
@@ -37,6 +38,7 @@ static void print_records(const struct view *v, const char *path, FILE *to)
 static void print_rows(struct ui *ui, const char *path, FILE *to)
 {
     struct view *v = ui_view(ui);
+    struct gaps gaps = listing_gaps_find(ui_displayed_model(ui), &v->scope, 0);
     if (v->ops->shows_records) {
         print_records(v, path, to);
     } else if (v->id == VIEW_CONTEXTS && ends_in(path, ".json")) {
@@ -44,11 +46,12 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
     } else if (v->history != NULL && ends_in(path, ".json")) {
         change_commands_print_json(v, to);
     } else if (ends_in(path, ".csv")) {
-        table_print_csv(&v->table, to);
+        table_print_csv(&v->table, gaps.texts[GAP_INCOMPLETE], to);
     } else if (ends_in(path, ".json")) {
-        json_print(ui_displayed_model(ui), &v->scope, to);
+        json_print(ui_displayed_model(ui), &v->scope, &gaps, to);
     } else {
         table_print(&v->table, to);
+        listing_gaps_print_footer(&gaps, to);
     }
 }
 

@@ -29,7 +29,7 @@ static const struct status_row {
 } statuses[] = {
     {"the console, and commands that list or describe",
      "0: success; 1: terminal lost; 2: invalid arguments or no terminal; 3: no "
-     "broker responded in time, or the named object does not exist"},
+     "broker responded in time, the output is incomplete, or the named object does not exist"},
     {"checks", "0: ok; 1: warning; 2: critical; 3: unknown, or invalid arguments"},
     {"changes", "0: the change was applied, was not needed, or passed --dry-run; 1: not applied "
                 "or partly applied; 2: invalid arguments; 3: outcome unknown; 4: cluster apply "

@@ -46,12 +46,12 @@ static json_t *encode_entries(struct field_value value, bool is_map)
 static json_t *encode_struct(const struct field_table *t, const struct field *outer,
                              const struct field_source *at);
 
-static json_t *encode_field(const struct field *f, const struct field_source *at)
+static json_t *encode_value(const struct field *f, const struct field_source *at,
+                            struct field_value value)
 {
-    struct field_value value = field_read(f, at);
     struct field_source inner = {at->model, at->item, value.items, at->arena};
     json_t *result = NULL;
-    if (!model_known(value.number) || value.is_lower_bound) {
+    if (!model_known(value_unmarked(value)) || (value.is_lower_bound && f->is_exact_in_json)) {
         return json_null();
     }
     switch (f->unit) {
@@ -83,14 +83,36 @@ static json_t *encode_field(const struct field *f, const struct field_source *at
     }
 }
 
+static json_t *encode_field(const struct field *f, const struct field_source *at)
+{
+    return encode_value(f, at, field_read(f, at));
+}
+
+/* Adds a number to the map `name` of an object, and creates the map if necessary. */
+static void annotate(json_t *object, const char *name, const char *key, int64_t number)
+{
+    if (json_object_get(object, name) == NULL) {
+        set(object, name, json_object());
+    }
+    set(json_object_get(object, name), key, json_integer(number));
+}
+
 static json_t *encode_struct(const struct field_table *t, const struct field *outer,
                              const struct field_source *at)
 {
     json_t *object = json_object();
     for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
         const char *key = field_json_key(f, outer);
-        if (key != NULL) {
-            set(object, key, encode_field(f, at));
+        if (key == NULL) {
+            continue;
+        }
+        struct field_value value = field_read(f, at);
+        set(object, key, encode_value(f, at, value));
+        if (model_known(value.number) && value.is_lower_bound) {
+            annotate(object, "lower_bounds", key, value.number);
+        }
+        if (value.stale_ms > 0) {
+            annotate(object, "stale_ms", key, value.stale_ms);
         }
     }
     return object;
@@ -210,9 +232,35 @@ json_t *json_document(const struct model *m, const struct view_target *target)
     }
 }
 
-void json_print(const struct model *m, const struct view_target *target, FILE *to)
+static void add_gaps(json_t *object, const struct gaps *gaps)
 {
-    print(json_document(m, target), to);
+    static const char *const keys[GAP_KINDS] = {"incomplete", "not_checked"};
+    for (int kind = 0; kind < GAP_KINDS; kind++) {
+        if (gaps->counts[kind] > 0) {
+            set(object, keys[kind], json_text_encode(gaps->texts[kind]));
+        }
+    }
+    if (gaps->counts[GAP_INCOMPLETE] > 0 && json_object_get(object, "complete") != NULL) {
+        set(object, "complete", json_false());
+    }
+}
+
+void json_print(const struct model *m, const struct view_target *target, const struct gaps *gaps,
+                FILE *to)
+{
+    json_t *document = json_document(m, target);
+    const struct field_table *fields = view_ops_of(target->id)->fields;
+    if (json_is_object(document)) {
+        add_gaps(document, gaps);
+    } else if (json_array_size(document) == 0 && gaps->counts[GAP_INCOMPLETE] > 0) {
+        /* An empty array would pass for "there are none". */
+        json_array_append_new(document,
+                              fields != NULL ? encode(fields, m, NULL, NULL) : json_object());
+    }
+    for (size_t i = 0; i < json_array_size(document); i++) {
+        add_gaps(json_array_get(document, i), gaps);
+    }
+    print(document, to);
 }
 
 void json_print_contexts(const struct view_contexts *c, FILE *to)

@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "console/actions/engine/action.h"
-#include "console/model/model.h"
+#include "console/model/gaps.h"
 #include "console/ui/views/view.h"
 
 struct json_t;
@@ -15,7 +15,8 @@ struct json_t;
  * group or broker. The caller releases it with json_decref. */
 struct json_t *json_document(const struct model *m, const struct view_target *target);
 /* Each of these prints one JSON document followed by a newline. */
-void json_print(const struct model *m, const struct view_target *target, FILE *to);
+void json_print(const struct model *m, const struct view_target *target, const struct gaps *gaps,
+                FILE *to);
 void json_print_contexts(const struct view_contexts *c, FILE *to);
 /* Prints the result of cluster check. */
 void json_print_check(const struct model *m, enum model_health health, const char *summary,

@@ -13,9 +13,9 @@
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
 #include "console/app/recording_playback.h"
-#include "console/model/damage.h"
 #include "console/model/text_format.h"
 #include "console/app/json_output.h"
+#include "console/app/listing_gaps.h"
 #include "console/app/poll_priorities.h"
 #include "console/model/freshness.h"
 #include "console/model/group_obstacle.h"
@@ -33,11 +33,12 @@ struct once {
     bool rejected; /* True if authentication failed, so retrying is pointless. */
 };
 
-static void print_csv(const struct model *m, const struct view_target *target, FILE *out)
+static void print_csv(const struct model *m, const struct view_target *target,
+                      const struct gaps *gaps, FILE *out)
 {
     struct view *v = view_new(target);
     view_show(v, m);
-    table_print_csv(&v->table, out);
+    table_print_csv(&v->table, gaps->texts[GAP_INCOMPLETE], out);
     view_free(v);
 }
 
@@ -58,44 +59,13 @@ static void print_view(const struct model *m, const struct view_target *target, 
     view_free(v);
 }
 
-/* A lag is withheld if its two offsets were read seconds apart; see derive_group(). */
-static bool lacks_group_lag(const struct model *m)
+static void report_gaps(const struct gaps *gaps)
 {
-    for (int k = 0; k < m->group_count; k++) {
-        const struct model_group *g = &m->groups[k];
-        for (int i = 0; i < g->offset_count; i++) {
-            const struct model_offset *o = &g->offsets[i];
-            if (!model_known(o->end_offset) && o->ends_read_ms != 0 &&
-                g->offsets_read_ms - o->ends_read_ms > MODEL_UNRESPONSIVE_MS) {
-                return true;
-            }
+    static const char *const labels[GAP_KINDS] = {"the output is incomplete", "not checked"};
+    for (int kind = 0; kind < GAP_KINDS; kind++) {
+        if (gaps->counts[kind] > 0) {
+            fprintf(stderr, "barnabas: %s: %s\n", labels[kind], gaps->texts[kind]);
         }
-    }
-    return false;
-}
-
-static void print_errors(const struct model *m, unsigned parts, FILE *out)
-{
-    char safe[TEXT_MAX];
-    const char *why = model_freshness_of(m, parts).why;
-    for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        if ((parts >> i & 1) != 0 && m->parts[i].error != NULL) {
-            fprintf(out, "barnabas: %s\n", text_sanitize(m->parts[i].error, safe));
-            why = why == m->parts[i].error ? NULL : why;
-        }
-    }
-    char hidden[TEXT_MAX];
-    if (security_hidden(m, parts, hidden) != NULL) {
-        fprintf(out, "barnabas: %s\n", text_sanitize(hidden, safe));
-    }
-    if ((parts & 1u << MODEL_TRANSACTIONS) != 0 && m->transactions.unchecked > 0 && why == NULL) {
-        why = "some partitions could not be checked for hanging transactions";
-    }
-    if ((parts & 1u << MODEL_GROUPS) != 0 && why == NULL && lacks_group_lag(m)) {
-        why = "a slow broker left some lags unknown; --standard-apis reads them in another order";
-    }
-    if (why != NULL) {
-        fprintf(out, "barnabas: the output is incomplete: %s\n", why);
     }
 }
 
@@ -128,16 +98,16 @@ static void print_overrides(const struct model_settings *s, FILE *to)
 
 /* Prints one view of cluster state `m` as a table, JSON or CSV. */
 static void print_model(const struct model *m, const struct view_target *target,
-                        const struct options *o, FILE *to)
+                        const struct options *o, const struct gaps *gaps, FILE *to)
 {
     enum output_format format = o->format;
     char safe[TEXT_MAX];
     if (format == FORMAT_JSON) {
-        json_print(m, target, to);
+        json_print(m, target, gaps, to);
         return;
     }
     if (format == FORMAT_CSV) {
-        print_csv(m, target, to);
+        print_csv(m, target, gaps, to);
         return;
     }
     if (target->id == VIEW_OVERVIEW) {
@@ -153,6 +123,10 @@ static void print_model(const struct model *m, const struct view_target *target,
             .id = VIEW_GROUP, .group = m->groups[i].group, .broker = MODEL_NO_BROKER};
         fprintf(to, "\ngroup %s\n", text_sanitize(m->groups[i].group, safe));
         print_view(m, &group, to);
+    }
+    /* A terminal shows the same line from standard error. */
+    if (!isatty(fileno(to)) || !isatty(STDERR_FILENO)) {
+        listing_gaps_print_footer(gaps, to);
     }
 }
 
@@ -267,6 +241,21 @@ static int64_t view_duration_ms(const struct options *o, const struct model *m)
         return MAX(o->sample_ms, once_sampling_ms(o, m, NULL));
     }
     return once_sampling_ms(o, m, o->view == VIEW_GROUP ? o->words[0] : NULL);
+}
+
+/* While all brokers are up, a gap is usually brief: a new partition's leader or a coordinator is
+ * still loading. */
+static int64_t listing_duration_ms(const struct options *o, const struct model *m)
+{
+    enum { RETRY_MS = 2000 };
+    struct command_target target;
+    struct err_text text;
+    bool retries = model_count(m).brokers_missing == 0 &&
+                   m->counted[MODEL_REASON_UNRESPONSIVE] == 0 &&
+                   command_target_parse(&target, o->command, o->words, o->word_count, &text) &&
+                   listing_gaps_find(m, &target.view, 0).counts[GAP_INCOMPLETE] > 0;
+    int64_t duration_ms = view_duration_ms(o, m);
+    return retries ? MAX(duration_ms, MIN(o->sample_ms, RETRY_MS)) : duration_ms;
 }
 
 static void continue_or_stop(struct once *o)
@@ -385,7 +374,7 @@ static int security_status(const struct model *m, const struct view_target *targ
 }
 
 static int print_snapshot(const struct options *o, const struct model *m,
-                          struct view_target *target)
+                          struct view_target *target, const struct gaps *gaps)
 {
     struct err_text text;
     if (!command_target_exists(target, m, &text)) {
@@ -393,13 +382,17 @@ static int print_snapshot(const struct options *o, const struct model *m,
         fprintf(stderr, "barnabas: %s\n", text_sanitize(text.text, safe));
         return 3;
     }
-    print_model(m, target, o, stdout);
-    if (target->id == VIEW_GROUPS && fflush(stdout) == 0) {
+    print_model(m, target, o, gaps, stdout);
+    if (fflush(stdout) != 0) {
+        return 1;
+    }
+    if (target->id == VIEW_GROUPS) {
         explain_undecided_groups(o, m);
     }
-    if (target->id == VIEW_TRANSACTIONS && m->parts[MODEL_TRANSACTIONS].state != MODEL_READ) {
+    if (gaps->counts[GAP_INCOMPLETE] > 0) {
         return 3;
     }
+    /* The commands below have nothing to show if their one request is refused. */
     if ((target->id == VIEW_CONFIGS || target->id == VIEW_LOGGERS || target->id == VIEW_FEATURES) &&
         m->parts[MODEL_SETTINGS].state != MODEL_READ) {
         return 3;
@@ -410,19 +403,7 @@ static int print_snapshot(const struct options *o, const struct model *m,
     if (g != NULL && target->id != VIEW_GROUP && g->members_state != MODEL_READ) {
         return 3;
     }
-    char gap[TEXT_MAX] = "";
-    if (target->id == VIEW_CLIENTS && o->format != FORMAT_TABLE && clients_describe_gap(m, gap)) {
-        fprintf(stderr, "barnabas: the output is incomplete. %s\n", gap);
-    }
-    if (target->id == VIEW_CLIENTS && clients_of(m)->denied) {
-        return 3;
-    }
-    if (target->id == VIEW_DAMAGE && !damage_is_complete(m)) {
-        fprintf(stderr, "barnabas: the output is incomplete: a broker is down, runs Apache Kafka, "
-                        "or has more damaged ranges than it lists\n");
-        return 3;
-    }
-    return fflush(stdout) != 0 ? 1 : security_is_view(target->id) ? security_status(m, target) : 0;
+    return security_is_view(target->id) ? security_status(m, target) : 0;
 }
 
 struct context_poll {
@@ -452,16 +433,21 @@ int print_contexts_run(const struct options *o)
         v->contexts = multi_cluster_monitor_rows(r.contexts);
         view_reload(v);
         if (o->format == FORMAT_CSV) {
-            table_print_csv(&v->table, stdout);
+            table_print_csv(&v->table, "", stdout);
         } else {
             table_print(&v->table, stdout);
         }
         view_free(v);
     }
+    int status = 0;
+    const struct view_contexts *rows = multi_cluster_monitor_rows(r.contexts);
+    for (int i = 0; i < rows->count; i++) {
+        status = model_known(rows->items[i].age_ms) ? status : 3;
+    }
     multi_cluster_monitor_stop(r.contexts);
     session_close(&r.session);
     multi_cluster_monitor_free(r.contexts);
-    return fflush(stdout) == 0 ? 0 : 1;
+    return fflush(stdout) == 0 ? status : 1;
 }
 
 int print_view_run(const struct options *options)
@@ -494,7 +480,7 @@ int print_view_run(const struct options *options)
     }
     int load_status = options->replay != NULL
                           ? load_last_snapshot(options, &m)
-                          : poll_snapshot_once(options, &scope, view_duration_ms, &m, why);
+                          : poll_snapshot_once(options, &scope, listing_duration_ms, &m, why);
     if (load_status != 0) {
         return load_status;
     }
@@ -502,13 +488,11 @@ int print_view_run(const struct options *options)
         fprintf(stderr, "barnabas: %s\n", why);
         return 3;
     }
-    print_errors(m, parts, stderr);
-    if (model_quorum_is_lost(m)) {
-        fprintf(stderr, "barnabas: %s\n", model_freshness_of(m, 1u << MODEL_CLUSTER).why);
-    }
+    struct gaps gaps = listing_gaps_find(m, &target, parts);
     /* A controller endpoint reports only the quorum, not cluster metadata. */
     bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || target.id == VIEW_QUORUM;
-    int status = has_data ? print_snapshot(options, m, &target) : 3;
+    int status = has_data ? print_snapshot(options, m, &target, &gaps) : 3;
+    report_gaps(&gaps);
     model_unref(m);
     return status;
 }

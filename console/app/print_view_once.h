@@ -9,9 +9,10 @@
 enum { ONCE_ERROR_BYTES = 700 };
 
 /* Returns the exit status: 0 on success, 1 if the output cannot be written, 2 for invalid
- * arguments, or 3 if the cluster did not respond in time or the named object does not exist. */
+ * arguments, or 3 if the output is incomplete (model/gaps.h) or the named object does not exist. */
 int print_view_run(const struct options *o);
-/* Prints the health of every cluster in console.ini. Returns 0, or 1 if writing fails. */
+/* Prints the health of every cluster in console.ini. Returns 0, 1 if writing fails, or 3 if a
+ * cluster did not respond. */
 int print_contexts_run(const struct options *o);
 /* Makes a view of one topic include its config overrides. Never fails. */
 enum err print_view_prepare_details(struct options *o, struct err_text *text);

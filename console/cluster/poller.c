@@ -37,6 +37,25 @@ static void format_call_error(const struct call *c, const char *why, char out[CA
     }
 }
 
+/* Keeps a category's first error of this poll. `refusals` is the set of denied or unsupported parts
+ * that the error belongs in, or NULL for a failure, which a refusal must not hide. */
+static void set_part_error(struct poll *p, enum model_part_id part, const char *text,
+                           unsigned *refusals)
+{
+    unsigned bit = 1u << part;
+    if (p->part_errors[part] != NULL &&
+        (refusals != NULL || ((p->denied_parts | p->unsupported_parts) & bit) == 0)) {
+        return;
+    }
+    mem_free(p->part_errors[part]);
+    p->part_errors[part] = mem_strdup(text);
+    p->denied_parts &= ~bit;
+    p->unsupported_parts &= ~bit;
+    if (refusals != NULL) {
+        *refusals |= bit;
+    }
+}
+
 static size_t late_index(const struct poll *p, int32_t broker)
 {
     size_t i = 0;
@@ -57,9 +76,9 @@ static void report_first_timeout(const struct call *c)
 {
     struct poll *p = c->poll;
     char text[CALL_ERROR_BYTES];
-    if (p->round == 1 && !c->optional && p->part_errors[c->part] == NULL) {
+    if (p->round == 1 && !c->optional) {
         format_call_error(c, "request timed out", text);
-        p->part_errors[c->part] = mem_strdup(text);
+        set_part_error(p, c->part, text, NULL);
     }
 }
 
@@ -93,9 +112,9 @@ void poll_keep_error(const struct call *c)
 {
     struct poll *p = c->poll;
     const struct model_part *part = &p->draft->parts[c->part];
-    if (c->round == p->round && part->state != MODEL_READ && p->part_errors[c->part] == NULL) {
-        p->part_errors[c->part] = mem_strdup(part->error);
-        p->denied_parts |= (unsigned)(part->state == MODEL_UNAUTHORIZED) << c->part;
+    if (c->round == p->round && part->state != MODEL_READ) {
+        set_part_error(p, c->part, part->error,
+                       part->state == MODEL_UNAUTHORIZED ? &p->denied_parts : NULL);
     }
 }
 
@@ -128,6 +147,7 @@ static void record_late_failure(const struct call *c, const char *why)
     struct model_part *part = &c->poll->draft->parts[c->part];
     if (part->read_ms < c->sent_ms && part->state != MODEL_UNAUTHORIZED) {
         part->state = MODEL_FAILED;
+        part->is_unsupported = false;
         part->error = arena_strdup(&c->poll->draft->arena, why);
     }
 }
@@ -194,9 +214,9 @@ static void report_overdue_calls(struct poll *p)
     LIST_FOREACH(node, &p->calls) {
         const struct call *c = CONTAINER_OF(node, struct call, link);
         bool overdue = c->round < p->round || (!c->awaited && p->stage == STAGE_COUNT);
-        if (overdue && c->broker != ANY_BROKER && !c->optional && p->part_errors[c->part] == NULL) {
+        if (overdue && c->broker != ANY_BROKER && !c->optional) {
             format_call_error(c, "no response yet", text);
-            p->part_errors[c->part] = mem_strdup(text);
+            set_part_error(p, c->part, text, NULL);
         }
     }
 }
@@ -225,8 +245,8 @@ static void publish(struct poll *p)
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         if (p->part_errors[i] != NULL) {
             p->draft->parts[i].error = arena_strdup(&p->draft->arena, p->part_errors[i]);
-            bool denied =
-                (p->denied_parts >> i & 1) != 0 || p->draft->parts[i].state == MODEL_UNAUTHORIZED;
+            p->draft->parts[i].is_unsupported = (p->unsupported_parts >> i & 1) != 0;
+            bool denied = (p->denied_parts >> i & 1) != 0;
             p->draft->parts[i].state = denied ? MODEL_UNAUTHORIZED : MODEL_FAILED;
         }
     }
@@ -406,7 +426,7 @@ static void start_round(struct poll *p)
             p->draft->parts[i].error = NULL;
         }
     }
-    p->denied_parts = 0;
+    p->denied_parts = p->unsupported_parts = 0;
     p->round_error[0] = '\0';
     p->draft->unreachable_ms = 0;
     p->draft->unreachable_error = NULL;
@@ -489,9 +509,7 @@ static void record_failure(struct call *c, enum err error, const char *why)
     if (c->part == MODEL_CLUSTER) {
         snprintf(p->round_error, sizeof p->round_error, "%s", why);
     }
-    if (p->part_errors[c->part] == NULL) {
-        p->part_errors[c->part] = mem_strdup(text);
-    }
+    set_part_error(p, c->part, text, error == ERR_UNSUPPORTED ? &p->unsupported_parts : NULL);
     for (int i = 0; c->groups != NULL && c->groups[i] != NULL; i++) {
         apply_group_error(p->draft, c->groups[i], text);
     }
@@ -541,6 +559,7 @@ static void on_response(void *ctx, const struct client_result *result)
                (c->part == MODEL_QUORUM || c->part == MODEL_REASSIGNMENTS)) {
         /* Older clusters lack DescribeQuorum and ListPartitionReassignments. Show the error, but do
          * not let it affect the health status. */
+        p->draft->parts[c->part].is_unsupported = true;
         p->draft->parts[c->part].error =
             arena_printf(&p->draft->arena, "%s: %s", c->api->name, result->error_message);
     } else {

@@ -124,7 +124,8 @@ struct poll {
     char *part_errors[MODEL_PART_COUNT];
     /* The categories of data that the user may not read, with one bit per enum model_part_id. */
     unsigned denied_parts;
-    char round_error[512]; /* Why this poll could not read metadata, or "". */
+    unsigned unsupported_parts; /* Likewise, those for which a broker lacks the API. */
+    char round_error[512];      /* Why this poll could not read metadata, or "". */
 };
 
 enum { ANY_BROKER = -1, CALL_ERROR_BYTES = 600 };

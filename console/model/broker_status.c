@@ -202,7 +202,7 @@ void broker_status_update(struct model *draft, const struct model *previous)
         if (broker_status_of(b)->read_ms == 0) {
             struct model_throughput sum = model_broker_throughput(draft, b->id);
             broker_status_set(draft, b)->bytes_per_s[TRAFFIC_IN] =
-                sum.complete && b->alive ? sum.bytes_per_s : MODEL_UNKNOWN;
+                value_is_complete(sum.bytes_in) && b->alive ? sum.bytes_in.number : MODEL_UNKNOWN;
         }
     }
 }

@@ -340,6 +340,7 @@ static void add_hidden_cause(struct diagnosis *d)
         add_cause(d, MODEL_REASON_UNREAD, MODEL_HEALTH_UNKNOWN,
                   "allow Describe and DescribeConfigs on the cluster, topics and groups");
     security_hidden(d->m, ~(unsigned)MODEL_SECURITY_PARTS, c->what);
+    text_add(c->symptoms, "not checked");
 }
 
 /* A broker that owes responses makes several kinds of data incomplete. Returns true if `r` is the

@@ -62,15 +62,6 @@ int64_t damage_count_unlisted(const struct model *m)
     return count;
 }
 
-bool damage_is_complete(const struct model *m)
-{
-    bool is_complete = m->broker_count > 0 && damage_count_unlisted(m) == 0;
-    for (int i = 0; i < m->broker_count; i++) {
-        is_complete = is_complete && m->brokers[i].alive && damage_is_reported_by(&m->brokers[i]);
-    }
-    return is_complete;
-}
-
 enum model_reason_id damage_reason(const struct damaged_range *r)
 {
     return r->state == DAMAGE_REPAIRING ? MODEL_REASON_REPAIRING : MODEL_REASON_UNREPAIRABLE;

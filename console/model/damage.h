@@ -74,8 +74,6 @@ int64_t damage_scrub_percent(const struct dir_integrity *v);
 bool damage_is_reported_by(const struct model_broker *b);
 /* Returns the number of ranges that live brokers have left out of their responses. */
 int64_t damage_count_unlisted(const struct model *m);
-/* Returns true if every broker is up and has listed all of its ranges. */
-bool damage_is_complete(const struct model *m);
 
 /* Returns the health condition that the range raises. */
 enum model_reason_id damage_reason(const struct damaged_range *r);

@@ -9,6 +9,7 @@
 #include "console/model/group_progress.h"
 #include "console/model/group_type.h"
 #include "console/model/outage.h"
+#include "console/model/totals.h"
 
 static int64_t lag_behind(int64_t end, int64_t own)
 {
@@ -317,61 +318,20 @@ struct model_lag model_lag_of(const struct model_partition *p, const struct mode
     return lag;
 }
 
-/* Returns the larger of two follower lags. An unknown lag takes priority over a lag of 0, so that
- * missing data is not shown as "caught up". MODEL_NONE (no follower) is ignored. */
-static int64_t worse_lag(int64_t a, int64_t b)
-{
-    int64_t larger = a > b ? a : b;
-    int64_t smaller = a > b ? b : a;
-    bool hidden = larger <= 0 && !model_known(smaller) && smaller != MODEL_NONE;
-    return hidden ? smaller : larger;
-}
-
-int64_t model_worst_lag(const struct model_partition *p)
-{
-    int64_t worst = MODEL_NONE;
-    for (int i = 0; i < p->replica_count; i++) {
-        if (p->replicas[i].broker != p->leader) {
-            worst = worse_lag(worst, model_lag_of(p, &p->replicas[i]).records);
-        }
-    }
-    return worst;
-}
-
-int64_t model_worst_lag_of_topic(const struct model_topic *t)
-{
-    int64_t worst = t->partition_count == 0 ? MODEL_UNKNOWN : MODEL_NONE;
-    for (int i = 0; i < t->partition_count; i++) {
-        worst = worse_lag(worst, model_worst_lag(&t->partitions[i]));
-    }
-    return worst;
-}
-
 bool model_group_is_rebalancing(const struct model_group *g)
 {
     return g->state != NULL && (strcmp(g->state, "PreparingRebalance") == 0 ||
                                 strcmp(g->state, "CompletingRebalance") == 0);
 }
 
+int64_t model_worst_lag(const struct model_partition *p)
+{
+    return value_unmarked(totals_follower_lag(p, 1));
+}
+
 int64_t model_group_lag(const struct model_group *g)
 {
-    int64_t sum = 0;
-    bool any = false;
-    bool all = true;
-    for (int i = 0; i < g->offset_count; i++) {
-        if (model_known(g->offsets[i].lag)) {
-            sum = model_sum(sum, g->offsets[i].lag);
-            any = true;
-        }
-        all = all && (model_known(g->offsets[i].lag) || g->offsets[i].lag == MODEL_NONE);
-    }
-    if (any && (all || sum > 0)) {
-        return sum;
-    }
-    if (g->offsets_state == MODEL_UNAUTHORIZED) {
-        return MODEL_DENIED;
-    }
-    return g->offsets_state == MODEL_READ && g->offset_count == 0 ? MODEL_NONE : MODEL_UNKNOWN;
+    return value_unmarked(totals_group_lag(g));
 }
 
 static int64_t unread_sentinel(const struct model *m, enum model_part_id part)

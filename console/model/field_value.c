@@ -1,8 +1,10 @@
 #include "console/model/field_value.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/assert.h"
+#include "console/model/freshness.h"
 
 static struct field_value read_member(const struct field *f, const struct field_source *at)
 {
@@ -82,20 +84,49 @@ struct field_value value_list(const void *items, int64_t count)
     return (struct field_value){count, .items = items};
 }
 
-struct field_value value_record_rate(struct model_throughput t)
+struct field_value value_read_at(struct field_value value, const struct model *m, int64_t read_ms)
 {
-    return value_sum(t.rate_milli, t.complete);
+    if (model_known(value.number) && model_is_stale(m, read_ms)) {
+        value.stale_ms = model_age_ms(m, read_ms);
+    }
+    return value;
 }
 
-struct field_value value_bytes_in(struct model_throughput t)
+struct field_value value_sampled_at(int64_t number, const struct model *m, int64_t read_ms)
 {
-    return (struct field_value){t.bytes_per_s, .is_lower_bound = !t.complete,
-                                .is_estimate = !t.exact && t.bytes_per_s > 0};
+    return value_read_at(value_number(number), m, model_sample_is_stale(m, read_ms) ? read_ms : 0);
 }
 
-struct field_value value_bytes_out(struct model_throughput t)
+static void combine(struct field_value *total, const struct field_value *part, int64_t number)
 {
-    return value_sum(t.bytes_out_per_s, t.complete);
+    if (total->number == MODEL_NONE) {
+        *total = *part;
+    } else if (part->number != MODEL_NONE) {
+        total->is_lower_bound = !value_is_complete(*total) || !value_is_complete(*part);
+        total->is_estimate = total->is_estimate || part->is_estimate;
+        total->stale_ms = MAX(total->stale_ms, part->stale_ms);
+        total->number = number;
+    }
+}
+
+void value_add(struct field_value *total, struct field_value part)
+{
+    combine(total, &part, model_sum(total->number, part.number));
+}
+
+void value_raise(struct field_value *maximum, struct field_value part)
+{
+    combine(maximum, &part, MAX(maximum->number, part.number));
+}
+
+bool value_is_complete(struct field_value value)
+{
+    return model_known(value.number) && !value.is_lower_bound;
+}
+
+int64_t value_unmarked(struct field_value value)
+{
+    return value.number == 0 && value.is_lower_bound ? MODEL_UNKNOWN : value.number;
 }
 
 struct field_entry *value_append(struct arena *arena, struct field_value *list)

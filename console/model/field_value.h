@@ -4,7 +4,6 @@
 #define CONSOLE_MODEL_FIELD_VALUE_H
 
 #include "console/model/fields.h"
-#include "console/model/throughput.h"
 
 struct field_source {
     const struct model *model;
@@ -19,7 +18,8 @@ struct field_value {
     const char *text;  /* NULL unless the unit is a text and the value is known. */
     const void *items; /* The structs of a list, an object or a section. */
     struct field_entry *entries;
-    bool is_lower_bound; /* A cell has the prefix ">=", and JSON has null. */
+    int64_t stale_ms;    /* The value's age if it is out of date, or 0. */
+    bool is_lower_bound; /* A cell has the prefix ">=", and JSON lists it in `lower_bounds`. */
     bool is_estimate;    /* A cell has the prefix "~". */
 };
 
@@ -43,9 +43,20 @@ struct field_value value_text(const char *text);
 struct field_value value_sum(int64_t sum, bool is_complete);
 struct field_value value_object(const void *item);               /* NULL is MODEL_NONE. */
 struct field_value value_list(const void *items, int64_t count); /* `count` may be a sentinel. */
-struct field_value value_record_rate(struct model_throughput t);
-struct field_value value_bytes_in(struct model_throughput t);
-struct field_value value_bytes_out(struct model_throughput t);
+/* These give a value its age if model_is_stale() or model_sample_is_stale() holds for `read_ms`. */
+struct field_value value_read_at(struct field_value value, const struct model *m, int64_t read_ms);
+struct field_value value_sampled_at(int64_t number, const struct model *m, int64_t read_ms);
+
+/* These combine a part with a sum or a maximum, which starts as MODEL_NONE. The result is unknown
+ * while no part is known, and a lower bound if a part is unknown, denied or a lower bound. It is as
+ * old as its oldest part, and an estimate if a part is one. */
+void value_add(struct field_value *total, struct field_value part);
+void value_raise(struct field_value *maximum, struct field_value part);
+bool value_is_complete(struct field_value value); /* It is known, and no lower bound. */
+/* Returns the number for a reader that cannot mark a lower bound, to which "at least 0" is
+ * MODEL_UNKNOWN. */
+int64_t value_unmarked(struct field_value value);
+
 /* Adds an entry without a value to `list`, which starts as zero. */
 struct field_entry *value_append(struct arena *arena, struct field_value *list);
 

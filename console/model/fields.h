@@ -90,6 +90,7 @@ struct field {
     const char *heading;     /* Of its column, or NULL. */
     const char *description; /* For docs/json.md. JSON has the field only if this is set. */
     struct field_value (*get)(const struct field_source *at); /* If NULL, the member is read. */
+    bool is_exact_in_json; /* Its key has null in place of a lower bound. */
 };
 
 struct field_table {

@@ -56,6 +56,20 @@ static bool is_expected(const struct model *m, enum model_part_id part)
                                    : part != MODEL_OFFSETS && part != MODEL_SETTINGS;
 }
 
+const char *model_part_error(const struct model *m, enum model_part_id part)
+{
+    const struct model_part *p = &m->parts[part];
+    return p->state == MODEL_READ ? NULL
+           : p->error != NULL     ? p->error
+           : is_expected(m, part) ? "not loaded yet"
+                                  : NULL;
+}
+
+bool model_part_is_refused(const struct model_part *p)
+{
+    return p->state == MODEL_UNAUTHORIZED || (p->is_unsupported && p->error != NULL);
+}
+
 static int64_t older(int64_t a_ms, int64_t b_ms)
 {
     return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
@@ -70,9 +84,7 @@ struct model_freshness model_freshness_of(const struct model *m, unsigned parts)
         const struct model_part *p = &m->parts[i];
         if ((parts >> i & 1) != 0 && (p->error != NULL || is_expected(m, (enum model_part_id)i))) {
             f.read_ms = older(f.read_ms, p->read_ms);
-            if (f.why == NULL && p->state != MODEL_READ) {
-                f.why = p->error != NULL ? p->error : "not loaded yet";
-            }
+            f.why = f.why != NULL ? f.why : model_part_error(m, (enum model_part_id)i);
         }
     }
     if (m->unreachable_ms != 0) {
@@ -104,16 +116,6 @@ bool model_leader_is_unresponsive(const struct model *m, const struct model_part
 enum model_progress model_current_progress(const struct model *m, const struct model_group *g)
 {
     return model_sample_is_stale(m, g->offsets_read_ms) ? MODEL_PROGRESS_UNKNOWN : g->progress;
-}
-
-bool model_group_lag_is_complete(const struct model_group *g)
-{
-    for (int i = 0; i < g->offset_count; i++) {
-        if (!model_known(g->offsets[i].lag) && g->offsets[i].lag != MODEL_NONE) {
-            return false;
-        }
-    }
-    return g->offsets_state == MODEL_READ;
 }
 
 bool model_has_hidden_replicas(const struct model *m, const struct model_broker *b)

@@ -17,6 +17,11 @@ bool model_sample_is_stale(const struct model *m, int64_t read_ms);
  * Offline partitions, followers on stopped brokers and unauthorized groups do not count. */
 int64_t model_oldest_lag_age_ms(const struct model *m);
 
+/* Returns why a category of data is missing or out of date, or NULL. */
+const char *model_part_error(const struct model *m, enum model_part_id part);
+/* Returns true if that is because the server does not offer it, or the user may not read it. */
+bool model_part_is_refused(const struct model_part *p);
+
 struct model_freshness {
     int64_t
         read_ms;   /* When the oldest of the categories was last current, or 0 if none was read. */
@@ -32,8 +37,6 @@ bool model_broker_responds(const struct model *m, int32_t broker);
 bool model_leader_is_unresponsive(const struct model *m, const struct model_partition *p);
 /* Returns the group's status, or MODEL_PROGRESS_UNKNOWN if its offsets are stale. */
 enum model_progress model_current_progress(const struct model *m, const struct model_group *g);
-/* Returns false if model_group_lag() omits a partition and is therefore only a lower bound. */
-bool model_group_lag_is_complete(const struct model_group *g);
 
 /* Returns true if the broker's log directories count replicas that ACLs hide from Metadata. */
 bool model_has_hidden_replicas(const struct model *m, const struct model_broker *b);

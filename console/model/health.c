@@ -245,7 +245,9 @@ static int add_unread(const struct model *m, struct model_reason *out)
                 .id = MODEL_REASON_UNREAD,
                 .severity = MODEL_HEALTH_UNKNOWN,
                 .what = what,
-                .cause = denied ? "this user lacks a required ACL" : "",
+                .cause = denied ? "not checked, because this user lacks a required ACL"
+                         : model_part_is_refused(p) ? "not checked"
+                                                    : "",
                 .advice = denied ? "see barnabas --help=man" : "",
             };
         }
@@ -327,7 +329,8 @@ enum model_health model_evaluate_health_without(const struct model *m, enum mode
     bool complete = !m->loading;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
         complete =
-            complete && ((MODEL_HEALTH_PARTS >> i & 1) == 0 || m->parts[i].state < MODEL_FAILED);
+            complete && ((MODEL_HEALTH_PARTS >> i & 1) == 0 || m->parts[i].state != MODEL_FAILED ||
+                         model_part_is_refused(&m->parts[i]));
     }
     if (worst == MODEL_HEALTH_OK && !complete) {
         return MODEL_HEALTH_UNKNOWN;

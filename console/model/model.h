@@ -144,8 +144,9 @@ enum model_reason_id {
 
 struct model_part {
     enum model_state state;
-    int64_t read_ms;   /* Time of the last successful response, or 0. */
-    const char *error; /* Why the latest request failed, or NULL. */
+    int64_t read_ms;     /* Time of the last successful response, or 0. */
+    const char *error;   /* Why the latest request failed, or NULL. */
+    bool is_unsupported; /* That error is only that a broker lacks the API. */
 };
 
 /* A replica as DescribeLogDirs reports it. */
@@ -544,6 +545,7 @@ struct model_transactions {
     int64_t scanned_ms;         /* No request behind this data was sent before this time. */
     int64_t coordinator_epochs; /* The sum of the leader epochs of __transaction_state. */
     int32_t unchecked;          /* Partitions whose producers could not be read. */
+    int32_t denied;             /* Those of them that the user may not read. */
     bool idle_omitted;          /* There are too many idle transactional ids to poll. */
 };
 
@@ -737,10 +739,9 @@ struct model_lag {
 };
 /* Returns how far replica `r` is behind the partition's leader. */
 struct model_lag model_lag_of(const struct model_partition *p, const struct model_replica *r);
-/* These return the largest follower lag in a partition or topic. They return 0 only if every
+/* Returns the largest follower lag in a partition. It returns 0 only if every
  * follower is known to be caught up. The result may be unavailable; check it with model_known(). */
 int64_t model_worst_lag(const struct model_partition *p);
-int64_t model_worst_lag_of_topic(const struct model_topic *t);
 
 /* Returns the group's total lag over all partitions. It returns 0 only if every partition is known
  * to have no lag. The result may be unavailable; check it with model_known(). */

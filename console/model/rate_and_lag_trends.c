@@ -425,13 +425,15 @@ static void update_topics(struct trends *h, struct model *draft)
         }
     }
     struct model_throughput sum = model_broker_throughput(draft, MODEL_NO_BROKER);
-    draft->rate_milli = sum.rate_milli;
+    int64_t rate_milli = value_unmarked(sum.rate_milli);
+    int64_t bytes_per_s = value_unmarked(sum.bytes_in);
+    draft->rate_milli = rate_milli;
     /* While no broker returns offsets, the graphs get a gap instead of repeating the last rate. */
     int64_t read_ms = draft->parts[MODEL_OFFSETS].read_ms;
     if (read_ms != 0 && draft->taken_ms - read_ms > MODEL_UNRESPONSIVE_MS) {
-        sum.rate_milli = sum.bytes_per_s = MODEL_UNKNOWN;
+        rate_milli = bytes_per_s = MODEL_UNKNOWN;
     }
-    bool started = draft->spark_count > 0 || model_known(sum.rate_milli);
+    bool started = draft->spark_count > 0 || model_known(rate_milli);
     if (!started || draft->taken_ms - h->spark_ms < SPARK_EVERY_MS) {
         return;
     }
@@ -444,8 +446,8 @@ static void update_topics(struct trends *h, struct model *draft)
                 sizeof *draft->spark_ms * (MODEL_SPARK_POINTS - 1));
     }
     draft->spark_ms[draft->spark_count] = draft->taken_ms;
-    draft->spark_bytes[draft->spark_count] = sum.bytes_per_s;
-    draft->spark[draft->spark_count++] = sum.rate_milli;
+    draft->spark_bytes[draft->spark_count] = bytes_per_s;
+    draft->spark[draft->spark_count++] = rate_milli;
     h->spark_ms = draft->taken_ms;
 }
 

@@ -7,16 +7,12 @@
 #ifndef CONSOLE_MODEL_THROUGHPUT_H
 #define CONSOLE_MODEL_THROUGHPUT_H
 
-#include "console/model/model.h"
+#include "console/model/field_value.h"
 
 struct model_throughput {
-    int64_t rate_milli;  /* Thousandths of a record per second, or MODEL_UNKNOWN. */
-    int64_t bytes_per_s; /* MODEL_UNKNOWN if no partition with traffic has a known record size. */
-    bool complete;       /* False if a partition is missing from a sum, which is then too low. */
-    bool exact;          /* No part of bytes_per_s is an estimate. */
-    /* Bytes per second to consumers. MODEL_UNKNOWN unless every online partition's leader counts.
-     */
-    int64_t bytes_out_per_s;
+    struct field_value rate_milli; /* Thousandths of a record per second. */
+    struct field_value bytes_in;   /* Per second, from producers. */
+    struct field_value bytes_out;  /* Per second, to consumers. Apache Kafka does not report it. */
 };
 
 struct model_throughput model_partition_throughput(const struct model_partition *p);

@@ -82,15 +82,11 @@ int64_t tiering_bytes_to_copy(const struct model *m, const struct model_partitio
 
 struct tiering_totals tiering_totals_of(const struct model_topic *t)
 {
-    if (t->partition_count == 0 || !tiering_applies(t->partitions)) {
-        return (struct tiering_totals){MODEL_NONE, MODEL_NONE, .is_complete = true};
-    }
-    struct tiering_totals sum = {MODEL_UNKNOWN, MODEL_UNKNOWN, .is_complete = true};
-    for (int i = 0; i < t->partition_count; i++) {
+    struct tiering_totals sum = {value_number(MODEL_NONE), value_number(MODEL_NONE), 0};
+    for (int i = 0; i < t->partition_count && tiering_applies(t->partitions); i++) {
         const struct partition_tiering *part = tiering_of(&t->partitions[i]);
-        sum.remote_bytes = model_sum(sum.remote_bytes, part->remote_bytes);
-        sum.copy_lag_bytes = model_sum(sum.copy_lag_bytes, part->copy_lag_bytes);
-        sum.is_complete = sum.is_complete && model_known(part->remote_bytes);
+        value_add(&sum.remote_bytes, value_number(part->remote_bytes));
+        value_add(&sum.copy_lag_bytes, value_number(part->copy_lag_bytes));
         sum.failing_count += tiering_partition_is_failing(&t->partitions[i]);
     }
     return sum;

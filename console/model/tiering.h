@@ -4,6 +4,7 @@
 #ifndef CONSOLE_MODEL_TIERING_H
 #define CONSOLE_MODEL_TIERING_H
 
+#include "console/model/field_value.h"
 #include "console/model/causes.h"
 
 /* IsInternal is false for this topic, but the remote records of all topics depend on it. */
@@ -53,9 +54,8 @@ int64_t tiering_bytes_to_copy(const struct model *m, const struct model_partitio
 
 /* Sums over a topic's partitions. They are MODEL_NONE unless the topic is tiered. */
 struct tiering_totals {
-    int64_t remote_bytes;
-    int64_t copy_lag_bytes;
-    bool is_complete; /* False if a partition is missing from the sums. */
+    struct field_value remote_bytes;
+    struct field_value copy_lag_bytes;
     int failing_count;
 };
 

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "common/base/mem.h"
+#include "console/model/totals.h"
 
 enum { AMBIGUOUS = -1 };
 
@@ -128,17 +129,16 @@ void topology_derive(const struct model *m, struct model_topology *t)
     mem_free(writers);
 }
 
-int64_t topology_task_lag(const struct model_group *g, const struct model_task *task)
+struct field_value topology_task_lag(const struct model_group *g, const struct model_task *task)
 {
     const struct subtopology *s = &g->topology->subtopologies[task->subtopology];
-    int64_t lag = MODEL_NONE;
+    struct field_value lag = value_number(MODEL_NONE);
     for (int i = task->role == TASK_ACTIVE ? topology_input_count(s) - 1 : -1; i >= 0; i--) {
         const struct model_offset *o =
             model_find_offset(g, g->offset_count, s->topics[i].name, task->partition);
-        if (o != NULL && !model_known(o->lag) && o->lag != MODEL_NONE) {
-            return o->lag;
+        if (o != NULL) {
+            value_add(&lag, totals_offset_lag(o));
         }
-        lag = o == NULL ? lag : model_sum(lag, o->lag);
     }
     return lag;
 }

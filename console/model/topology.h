@@ -3,7 +3,7 @@
 #ifndef CONSOLE_MODEL_TOPOLOGY_H
 #define CONSOLE_MODEL_TOPOLOGY_H
 
-#include "console/model/model.h"
+#include "console/model/field_value.h"
 
 /* How a subtopology uses a topic. The first two are its inputs. */
 enum topic_role { TOPIC_SOURCE, TOPIC_REPARTITION_SOURCE, TOPIC_REPARTITION_SINK, TOPIC_CHANGELOG };
@@ -58,7 +58,7 @@ int32_t topology_partition_count(const struct model *m, const char *topic);
 void topology_derive(const struct model *m, struct model_topology *t);
 
 /* Returns the lag of an active task on its input partitions, and MODEL_NONE for another role. */
-int64_t topology_task_lag(const struct model_group *g, const struct model_task *task);
+struct field_value topology_task_lag(const struct model_group *g, const struct model_task *task);
 /* Returns the changelog records that the member has yet to apply, or MODEL_UNKNOWN. */
 int64_t topology_changelog_lag(const struct model_task *task);
 

@@ -52,6 +52,11 @@ void column_fill(const struct column *column, const struct model *m, const struc
     if (column->value != NULL) {
         column->value(row, c);
     }
+    if (c->stale_ms > 0) {
+        char age[TEXT_MAX];
+        text_add(c->text, " (%s ago)", text_age(c->stale_ms, age));
+        c->style = STYLE_WARNING;
+    }
 }
 
 /* Shows a list as "1,2", and a map as "cleanup.policy=compact, retention.ms=3600000". */
@@ -141,8 +146,9 @@ void cell_value(struct cell *c, enum field_unit unit, struct field_value value)
     }
     if (model_known(value.number) && (value.is_lower_bound || value.is_estimate)) {
         char text[TEXT_MAX] = "";
-        text_add(text, "%s%s", value.is_lower_bound ? ">=" : "~", c->text);
+        text_add(text, "%s%s", value.is_lower_bound ? ">=" : "~", c->text + (c->text[0] == '~'));
         memcpy(c->text, text, sizeof text);
-        c->plain = c->plain && !value.is_lower_bound;
     }
+    c->is_lower_bound = value.is_lower_bound;
+    c->stale_ms = value.stale_ms;
 }

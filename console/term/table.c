@@ -468,24 +468,49 @@ static void print_cell(FILE *to, const struct cell *cell)
     } else if (!model_known(cell->number)) {
         return; /* An unknown number is an empty field. */
     } else if (cell->milli) {
-        fprintf(to, "%.3f", (double)cell->number / 1000);
+        fprintf(to, "%s%.3f", cell->is_lower_bound ? ">=" : "", (double)cell->number / 1000);
     } else {
-        fprintf(to, "%" PRId64, cell->number);
+        fprintf(to, "%s%" PRId64, cell->is_lower_bound ? ">=" : "", cell->number);
     }
 }
 
-void table_print_csv(struct table *t, FILE *to)
+/* Returns the age of the oldest stale value in a shown row, or 0. */
+static int64_t row_stale_ms(struct table *t, size_t index)
 {
     struct cell cell;
-    for (size_t i = 0; i <= t->shown_count; i++) {
+    int64_t stale_ms = 0;
+    for (int c = 0; c < t->column_count; c++) {
+        table_get_cell(t, c, &t->rows[t->shown[index]], &cell);
+        stale_ms = MAX(stale_ms, cell.stale_ms);
+    }
+    return stale_ms;
+}
+
+void table_print_csv(struct table *t, const char *incomplete, FILE *to)
+{
+    struct cell cell;
+    bool has_stale = false;
+    for (size_t i = 0; i < t->shown_count && !has_stale; i++) {
+        has_stale = row_stale_ms(t, i) > 0;
+    }
+    for (size_t i = 0; i <= t->shown_count || (i == 1 && incomplete[0] != '\0'); i++) {
         for (int c = 0; c < t->column_count; c++) {
             fputs(c == 0 ? "" : ",", to);
             if (i == 0) {
                 table_print_csv_field(to, t->columns[c].title);
-            } else {
+            } else if (i <= t->shown_count) {
                 table_get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
                 print_cell(to, &cell);
             }
+        }
+        if (has_stale && i == 0) {
+            fputs(",stale_ms", to);
+        } else if (has_stale) {
+            fprintf(to, ",%" PRId64, row_stale_ms(t, i - 1));
+        }
+        if (incomplete[0] != '\0') {
+            fputc(',', to);
+            table_print_csv_field(to, i == 0 ? "incomplete" : incomplete);
         }
         fputs("\r\n", to);
     }

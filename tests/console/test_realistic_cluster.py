@@ -3,14 +3,13 @@
 The expected values come from the workload, which knows what it wrote and committed. With APACHE_KAFKA_JARS set, the
 brokers are Apache Kafka.
 """
-import json
 import re
 import signal
 import subprocess
 import unittest
 
 from apache_kafka_fixture import JARS
-from cluster_fixture import BARNABAS, need, view_command, wait_for
+from cluster_fixture import BARNABAS, need, parse_listing, view_command, wait_for
 from realistic_cluster_fixture import HOT_PARTITION, TOPICS, RealisticCluster, partitions_of
 from record_batch_builder import batch_of
 from tmux_driver import Terminal
@@ -26,7 +25,7 @@ KAFKA_SETTINGS = 'log.cleaner.dedupe.buffer.size=8388608', 'controller.quorum.fe
 def replay(view):
     """Returns the last snapshot that the running console has recorded."""
     done = subprocess.run([BARNABAS, '--replay', 'last', *view_command(view), '--format', 'json'], capture_output=True, timeout=60)
-    return json.loads(done.stdout) if done.returncode == 0 else []
+    return parse_listing(done.stdout) or []
 
 
 class WholeCluster(unittest.TestCase):

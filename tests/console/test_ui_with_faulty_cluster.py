@@ -74,11 +74,12 @@ class ConsoleOnAMock(unittest.TestCase):
     def test_every_view_in_every_format(self):
         with Mock() as mock:
             for view in VIEWS:
-                # Like Apache Kafka, the mock does not report its clients. A table says so itself.
-                gap = '^barnabas: the output is incomplete. Only barnabasd reports' if view == 'clients' else '^$'
+                # Like Apache Kafka, the mock does not report its clients. The user may not describe the topic "audit".
+                gap = {'clients': '^barnabas: not checked: Only barnabasd reports.*\n$',
+                       **dict.fromkeys(('overview', 'topics', 'partitions'), '^barnabas: not checked: .*AUTHORIZATION_FAILED\n$')}.get(view, '^$')
                 status, table, errors = once(mock, view)
                 self.assertEqual(status, 0, view)
-                self.assertRegex(errors, '^(barnabas: the status of [0-9]+ groups? .*\n)?$' if view == 'groups' else '^$')
+                self.assertRegex(errors, '^(barnabas: the status of [0-9]+ groups? .*\n)?$' if view == 'groups' else gap)
                 status, document, errors = once(mock, view, '--format', 'json')
                 self.assertEqual(status, 0, view)
                 self.assertRegex(errors, gap)
@@ -163,7 +164,7 @@ class ConsoleOnAMock(unittest.TestCase):
             with Mock(faults=[{'api': 'ListPartitionReassignments', **fault}]) as mock:
                 status, table, errors = once(mock, 'reassignments')
                 self.assertIn('reassignment status is unknown', table)
-                self.assertIn('barnabas: ListPartitionReassignments: ', errors)
+                self.assertIn('barnabas: not checked: ListPartitionReassignments: ', errors)
 
     def test_partial_size_is_a_lower_bound(self):
         topics = [{'name': 'orders', 'partitions': 3, 'replicas': 3, 'min_insync': 2}]
@@ -249,11 +250,11 @@ class ConsoleOnAMock(unittest.TestCase):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]
         for broker in 1, 3:
             for fault, message in (({'mute': True}, 'DescribeLogDirs, broker %d: ' % broker),
-                                ({'error': 31}, 'DescribeLogDirs: CLUSTER_AUTHORIZATION_FAILED: this user lacks a required ACL')):
+                                ({'error': 31}, 'DescribeLogDirs: CLUSTER_AUTHORIZATION_FAILED: not checked, because this user lacks')):
                 with Mock(topics=topics, groups=[], faults=[{'api': 'DescribeLogDirs', 'broker': broker, **fault}]) as mock, \
                         tempfile.TemporaryDirectory() as folder:
                     done = command(mock, folder, 'cluster', 'check')
-                    self.assertEqual((done.returncode, message in done.stdout), (3, True), (broker, fault, done.stdout))
+                    self.assertEqual((done.returncode, message in done.stdout), (3 if 'mute' in fault else 0, True), (broker, fault, done.stdout))
 
     def test_context_health_matches_overview(self):
         topics = [{'name': 'orders', 'partitions': 3, 'min_insync': 2}]

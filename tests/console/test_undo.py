@@ -54,7 +54,9 @@ def execute(line, operator='ann', status=0):
     state = STATE.name if operator == 'ann' else os.path.join(STATE.name, operator)
     done = subprocess.run([BARNABAS, '-b', cluster.bootstrap, '--timeout', '60', *shlex.split(line)], input='secret\n',
                           capture_output=True, text=True, timeout=180, env=dict(os.environ, XDG_STATE_HOME=state))
-    assert done.returncode == status, '%s: status %d\n%s%s' % (line, done.returncode, done.stdout, done.stderr)
+    # These listings are polled while brokers stop and coordinators load.
+    is_incomplete = done.stdout and 'the output is incomplete' in done.stderr and re.match('(partition|broker|group|transaction) ', line)
+    assert done.returncode == (3 if is_incomplete else status), '%s: status %d\n%s%s' % (line, done.returncode, done.stdout, done.stderr)
     return done.stdout
 
 

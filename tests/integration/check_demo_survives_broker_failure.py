@@ -53,14 +53,14 @@ def second_terminal(*args, code=0):
 def orders(console):
     """Returns [(leader, ISR)] for the topic `orders`, or [] if the cluster is unreachable."""
     done = subprocess.run(console + ['partition', 'list', '--format', 'json'], capture_output=True, timeout=60)
-    rows = json.loads(done.stdout) if done.returncode == 0 else []
+    rows = json.loads(done.stdout or '[]')
     return [(row['leader'], {r['broker'] for r in row['replicas'] if r['in_sync']}) for row in rows if row['topic'] == 'orders']
 
 
 def check_security(demo, console):
     """The reader can consume the writer's records but cannot write, and a client without credentials gets nothing."""
     def has_committed():
-        groups = json.loads(subprocess.check_output(console + ['--sample', '0', 'group', 'list', '--format', 'json']))
+        groups = json.loads(subprocess.run(console + ['--sample', '0', 'group', 'list', '--format', 'json'], capture_output=True).stdout)
         return any(offset['committed'] for group in groups for offset in group['offsets'] or [])
     until('the readers commit an offset', has_committed)
     write = re.search(rb'deny a write: (.*)\r', demo.output).group(1)

@@ -71,6 +71,14 @@ def view_command(view):
     return VIEW_COMMANDS.get(view, view).split()
 
 
+def parse_listing(output):
+    """Returns what a listing could read, without the element that stands for the unknown rows of an empty, incomplete one."""
+    document = json.loads(output or 'null')
+    if not isinstance(document, list):
+        return document
+    return [row for row in document if any(row[key] is not None for key in row.keys() - {'incomplete', 'not_checked'})]
+
+
 def no_sampling(view):
     """Rates and response times take a second poll, which a test asks for with its own --sample."""
     return ['--sample', '0'] if view == 'brokers' else []
@@ -179,9 +187,9 @@ class Broker:
     def console(self, view, *args, seconds=30):
         done = subprocess.run([BARNABAS, '-b', self.address, *view_command(view), '--format', 'json', *no_sampling(view), *args],
                               capture_output=True, timeout=seconds)
-        if done.returncode != 0:
+        if done.returncode not in (0, 3) or not done.stdout:
             raise AssertionError('barnabas, view %s: %s' % (view, done.stderr.decode()))
-        return json.loads(done.stdout)
+        return parse_listing(done.stdout)
 
 
 class Cluster:
@@ -227,12 +235,14 @@ class Cluster:
         return done.stdout
 
     def console(self, view, *args):
-        """Returns the JSON output of the command for a view, or None if the cluster is unreachable."""
+        """Returns the JSON output of the command for a view, even if it is incomplete, or None if the cluster is unreachable."""
         done = subprocess.run([BARNABAS, '-b', self.bootstrap, *self.console_options, *view_command(view), '--format', 'json', *no_sampling(view), *args],
                               capture_output=True, timeout=60)
         if done.returncode not in (0, 3):
             raise AssertionError('barnabas, view %s: %s' % (view, done.stderr.decode()))
-        return json.loads(done.stdout) if done.returncode == 0 else None
+        if done.returncode == 3 and view in ('damage', 'transactions'):
+            return None  # Tests rely on what these lists do not contain.
+        return parse_listing(done.stdout)
 
     def command(self, *args, data=''):
         """Runs a console command, which must succeed, and returns its output."""

@@ -88,7 +88,8 @@ class DamageTest(unittest.TestCase):
         def ranges():
             done = subprocess.run([BARNABAS, '-b', self.cluster.bootstrap, 'partition', 'list-damage', '--format', 'json'],
                                   capture_output=True, timeout=60)
-            return [(row['broker'], row['first_offset'], row['next_offset'], row['state']) for row in json.loads(done.stdout or '[]')]
+            return [(row['broker'], row['first_offset'], row['next_offset'], row['state']) for row in json.loads(done.stdout or '[]')
+                    if row['state'] is not None]
         self.cluster.until('the damaged ranges %s' % expected, lambda: ranges() == expected)
 
     def totals(self, name):

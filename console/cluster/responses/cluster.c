@@ -25,6 +25,7 @@ void apply_part_status(struct model *draft, enum model_part_id part, const char 
 {
     struct model_part *p = &draft->parts[part];
     ASSERT(!draft->frozen && part < MODEL_PART_COUNT);
+    p->is_unsupported = false;
     if (error_code == KAFKA_NONE) {
         p->state = MODEL_READ;
         p->read_ms = now_ms;

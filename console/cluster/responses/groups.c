@@ -186,8 +186,8 @@ size_t group_update_estimate(const struct wire_message *message, const void *res
 
 static void set_too_large(struct model *draft, struct model_group *g, const char *what)
 {
-    g->error =
-        arena_printf(&draft->arena, "the %s of this group exceed the console's memory limit", what);
+    g->error = arena_printf(
+        &draft->arena, "the %s of group %.100s exceed the console's memory limit", what, g->group);
     group_update_merge(draft, g);
 }
 

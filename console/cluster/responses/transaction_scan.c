@@ -108,7 +108,9 @@ void transaction_scan_add_producers(struct transaction_scan *s,
         const struct describe_producers_response_topic *t = &r->topics.items[i];
         const char *topic = wire_str_dup(&s->arena, t->name);
         for (int32_t j = 0; j < t->partitions.count; j++) {
-            if (t->partitions.items[j].error_code == KAFKA_NONE) {
+            int16_t error_code = t->partitions.items[j].error_code;
+            s->denied += !repeated && error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED;
+            if (error_code == KAFKA_NONE) {
                 add_open_transactions(s, topic, &t->partitions.items[j], repeated);
             }
         }
@@ -294,8 +296,10 @@ static void name_blocking_transaction(struct model *draft, struct model_offset *
 void transaction_scan_finish(struct transaction_scan *s, struct model *draft)
 {
     const struct model_topic *log = model_find_topic(draft, TRANSACTION_STATE_TOPIC);
-    struct model_transactions all = {
-        .scanned_ms = s->began_ms, .unchecked = s->unchecked, .idle_omitted = s->omit_idle};
+    struct model_transactions all = {.scanned_ms = s->began_ms,
+                                     .unchecked = s->unchecked,
+                                     .denied = s->denied,
+                                     .idle_omitted = s->omit_idle};
     for (int i = 0; log != NULL && i < log->partition_count; i++) {
         all.coordinator_epochs = model_sum(all.coordinator_epochs, log->partitions[i].leader_epoch);
     }

@@ -45,6 +45,7 @@ struct transaction_scan {
     size_t listed_count;
     size_t listed_capacity;
     int unchecked; /* The caller counts the partitions of step 1, and responses count them down. */
+    int denied;    /* Those of them that the user may not read. */
     /* The caller has established that no ACL hides a transactional id from ListTransactions. */
     bool sees_all_ids;
     bool omit_idle; /* Idle producers are left out, because there are too many. */

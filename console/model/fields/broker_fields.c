@@ -34,6 +34,15 @@ static struct field_value latency_of(const struct field_source *at, int kind)
     return value_object(arena_dup(at->arena, &latency, sizeof latency));
 }
 
+static struct field_value sum_sizes(const struct model_broker *b)
+{
+    struct field_value size = value_number(b->size_bytes);
+    for (int i = 0; i < b->dir_count; i++) {
+        size.is_lower_bound |= b->dirs[i].error != NULL;
+    }
+    return size;
+}
+
 static int64_t is_safe(struct outage_verdict verdict)
 {
     return verdict.safety == OUTAGE_UNKNOWN ? MODEL_UNKNOWN : verdict.safety == OUTAGE_SAFE;
@@ -202,6 +211,7 @@ GETTER(get_restart_reason, arena_strdup(at->arena, outage_judge_broker(m, it).wh
 GETTER(get_stop_under_min_isr, it->stop.unknown == 0 ? it->stop.unwritable : MODEL_UNKNOWN)
 GETTER(get_stop_no_quorum,
        m->parts[MODEL_QUORUM].state == MODEL_READ ? it->stop.loses_quorum : MODEL_UNKNOWN)
+GETTER(get_size, value_read_at(sum_sizes(it), m, it->dirs_read_ms))
 GETTER(get_version, broker_status_of(it)->version)
 GETTER(get_uptime, model_age_ms(m, current_status(at)->started_ms))
 GETTER(get_restart_settings, split_names(at->arena, current_status(at)->restart_settings))
@@ -239,7 +249,7 @@ struct field_table broker_fields = TABLE(
         "Further partitions that would reject `acks=all` writes")},
     {DERIVED(get_stop_no_quorum),
         JSON("stop_no_quorum", FLAG, "True if the metadata quorum would lose its majority")},
-    {9, AT(size_bytes), FIELD_NUMBER, MODEL_UNKNOWN,
+    {9, AT(size_bytes), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_size,
         OUTPUT("size_bytes", BYTES, "size", "Total size of the broker's logs")},
     {10, AT(total_bytes), FIELD_NUMBER, MODEL_UNKNOWN,
         JSON("disk_total_bytes", BYTES, "Disk capacity")},

@@ -3,6 +3,7 @@
 #include "console/model/causes.h"
 #include "console/model/fields/rows.h"
 #include "console/model/freshness.h"
+#include "console/model/throughput.h"
 
 static struct field_value list_nodes(const struct field_source *at, bool voters)
 {
@@ -129,6 +130,7 @@ static struct field_table part_fields = TABLE(
     {1, AT(state), FIELD_BOUNDED, .max = MODEL_UNAUTHORIZED},
     {2, AT(read_ms), FIELD_TIME},
     {3, AT(error), FIELD_TEXT},
+    {4, AT(is_unsupported), FIELD_FLAG},
 );
 #undef OWNER
 
@@ -185,8 +187,9 @@ GETTER(get_offline_partitions, model_count(m).offline)
 GETTER(get_under_min_isr_partitions, model_count(m).under_min_isr)
 GETTER(get_under_replicated_partitions, model_count(m).under_replicated)
 GETTER(get_non_preferred_leader_partitions, model_count(m).not_preferred)
-GETTER(get_groups, model_count(m).groups)
-GETTER(get_bytes, model_broker_throughput(m, MODEL_NO_BROKER).bytes_per_s)
+GETTER(get_groups, value_sum(model_count(m).groups, m->parts[MODEL_GROUPS].state == MODEL_READ))
+GETTER(get_rate, model_broker_throughput(m, MODEL_NO_BROKER).rate_milli)
+GETTER(get_bytes, model_broker_throughput(m, MODEL_NO_BROKER).bytes_in)
 GETTER(get_oldest_lag_age, model_oldest_lag_age_ms(m))
 GETTER(get_complete, model_freshness_of(m, MODEL_OVERVIEW_PARTS).complete)
 struct field_table model_fields = TABLE(
@@ -215,7 +218,7 @@ struct field_table model_fields = TABLE(
     {DERIVED(get_non_preferred_leader_partitions), JSON("non_preferred_leader_partitions", COUNT,
         "Partitions whose leader is not the first replica")},
     {DERIVED(get_groups), JSON("groups", COUNT, "Number of groups")},
-    {10, AT(rate_milli), FIELD_NUMBER, MODEL_UNKNOWN,
+    {10, AT(rate_milli), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_rate,
         JSON("rate_milli", RECORD_RATE, "Produce rate of the whole cluster")},
     {DERIVED(get_bytes), JSON("bytes_per_second", BYTE_RATE,
         "The same in bytes, which on Apache Kafka are estimated from log sizes")},

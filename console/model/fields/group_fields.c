@@ -6,6 +6,7 @@
 #include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
+#include "console/model/totals.h"
 
 static int64_t if_positive(int64_t value)
 {
@@ -133,7 +134,8 @@ struct field_table task_fields = TABLE(
     {3, AT(role), FIELD_BOUNDED, .max = TASK_WARMUP, .get = get_task_role,
         OUTPUT("role", TEXT, "role", "`active`, `standby` or `warm-up`")},
     {4, AT(member), FIELD_BOUNDED, .max = INT32_MAX, JSON("member", ID, "An index into `members`")},
-    {DERIVED(get_task_lag), OUTPUT("lag", COUNT, "lag", "The lag on its input partitions")},
+    {DERIVED(get_task_lag), .is_exact_in_json = true,
+        OUTPUT("lag", COUNT, "lag", "The lag on its input partitions")},
     {DERIVED(get_task_state_lag),
         OUTPUT("state_lag", COUNT, "state lag", "The lag on its changelogs")},
     {5, AT(changelog_offset), FIELD_NUMBER, MODEL_UNKNOWN},
@@ -180,7 +182,9 @@ struct field_table backlog_fields = TABLE(
 #undef OWNER
 
 #define OWNER struct model_offset /* Its parent is a model_group. */
-GETTER(get_offset_lag, lag_in_offsets(at->parent, it))
+GETTER(get_offset_lag,
+       value_sampled_at(lag_in_offsets(at->parent, it), m, PARENT(model_group)->offsets_read_ms))
+GETTER(get_offset_unread, totals_unread_records(it))
 GETTER(get_offset_progress, progress_name(it->progress))
 GETTER(get_offset_below_log_start, model_below_log_start(it))
 GETTER(get_offset_at_marker, model_at_marker(at->parent, it))
@@ -202,6 +206,8 @@ struct field_table offset_fields = TABLE(
     {10, AT(lag), FIELD_NUMBER, MODEL_UNKNOWN, OUTPUT("consumable_lag", COUNT, "lag",
         "`lag` without the deleted records, markers and aborted records before the next "
         "consumable record")},
+    {DERIVED(get_offset_unread), JSON("unread_records", COUNT,
+        "Only without a commit: the offsets in the log, which the group may all have to read")},
     {13, AT(lag_ms), FIELD_NUMBER, MODEL_UNKNOWN,
         OUTPUT("lag_ms", ESTIMATE, "behind", "The lag as a time")},
     {12, AT(rate_milli), FIELD_NUMBER, MODEL_UNKNOWN, OUTPUT("rate_milli", RECORD_RATE, "rec/s",
@@ -242,9 +248,13 @@ GETTER(get_topology_epoch, it->topology != NULL ? it->topology->epoch : MODEL_NO
 GETTER(get_subtopologies,
        streams_list(it, topology_of(it)->subtopologies, topology_of(it)->subtopology_count))
 GETTER(get_tasks, streams_list(it, topology_of(it)->tasks, topology_of(it)->task_count))
+GETTER(get_lag, value_read_at(totals_group_lag(it), m, it->offsets_read_ms))
+GETTER(get_unread, totals_group_unread(it))
 GETTER(get_rate, if_current(m, it, it->rate_milli))
-GETTER(get_lag_ms, if_current(m, it, it->lag_ms))
-GETTER(get_eta, if_current(m, it, it->eta_ms))
+GETTER(get_lag_ms,
+       value_sum(if_current(m, it, it->lag_ms), value_is_complete(totals_group_lag(it))))
+GETTER(get_eta,
+       totals_group_lag(it).is_lower_bound ? MODEL_UNKNOWN : if_current(m, it, it->eta_ms))
 struct field_table group_fields = TABLE(
     {1, AT(group), FIELD_NAME, HASHED("group"), OUTPUT("group", TEXT, "group", "The group's id")},
     {2, AT(state), FIELD_TEXT, PUBLIC, OUTPUT("state", TEXT, "state", "Its state")},
@@ -261,6 +271,9 @@ struct field_table group_fields = TABLE(
         OUTPUT("coordinator", BROKER, "coordinator", "The coordinator")},
     {20, AT(progress), FIELD_BOUNDED, .max = MODEL_NOT_READY, .get = get_progress,
         JSON("progress", TEXT, "The worst `progress` of any partition, or `not ready`")},
+    {DERIVED(get_lag), OUTPUT("lag", COUNT, "lag",
+        "The sum of `consumable_lag`; a lower bound if a partition has records but no commit")},
+    {DERIVED(get_unread), OUTPUT("unread_records", COUNT, "unread", "The sum over its partitions")},
     {21, AT(commit_interval_ms), FIELD_QUANTITY, .get = get_commit_interval,
         JSON("commit_interval_ms", DURATION,
         "The longest recent time between two commits, or `null` if it is not known yet")},

@@ -1,6 +1,8 @@
 /* The fields of topics, partitions and replicas. See rows.h for the notation. */
 #include "console/model/fields/rows.h"
+#include "console/model/throughput.h"
 #include "console/model/tiering.h"
+#include "console/model/totals.h"
 
 /* Estimates the largest follower lag in bytes from the average record size. */
 static struct field_value estimate_lag_bytes(const struct model_partition *p)
@@ -24,18 +26,9 @@ static struct field_value list_reassigned(const struct field_source *at, bool ad
     return brokers;
 }
 
-static struct field_value sum_sizes(const struct model_topic *t)
+static struct field_value unless_estimated(struct field_value value)
 {
-    int64_t sum = MODEL_UNKNOWN;
-    bool is_complete = true;
-    for (int i = 0; i < t->partition_count; i++) {
-        for (int j = 0; j < t->partitions[i].replica_count; j++) {
-            int64_t size = t->partitions[i].replicas[j].size_bytes;
-            is_complete &= model_known(size);
-            sum = model_sum(sum, size == MODEL_NONE ? MODEL_UNKNOWN : size);
-        }
-    }
-    return value_sum(sum, is_complete);
+    return value.is_estimate ? value_number(MODEL_UNKNOWN) : value;
 }
 
 static struct field_value list_overrides(struct arena *arena, const struct model_settings *s)
@@ -66,7 +59,8 @@ struct field_table progress_fields = TABLE(
 #undef OWNER
 
 #define OWNER struct model_replica /* Its parent is a model_partition. */
-GETTER(get_replica_lag, model_lag_of(at->parent, it).records)
+GETTER(get_replica_end, value_sampled_at(it->end_offset, m, it->sampled_ms))
+GETTER(get_replica_lag, value_sampled_at(model_lag_of(at->parent, it).records, m, it->sampled_ms))
 GETTER(get_replica_lag_taken, model_lag_of(at->parent, it).taken_ms)
 GETTER(get_replica_lag_noise, model_lag_of(at->parent, it).noise)
 GETTER(get_replica_lag_ms, model_replica_progress_of(it)->lag_ms)
@@ -76,7 +70,8 @@ struct field_table replica_fields = TABLE(
     {2, AT(in_sync), FIELD_FLAG, JSON("in_sync", FLAG, "True if the replica is in the ISR")},
     {4, AT(adding), FIELD_FLAG, JSON("adding", FLAG, "True while a reassignment adds it")},
     {6, AT(removing), FIELD_FLAG, JSON("removing", FLAG, "True while a reassignment removes it")},
-    {10, AT(end_offset), FIELD_NUMBER, MODEL_UNKNOWN, JSON("end_offset", COUNT, "Log end offset")},
+    {10, AT(end_offset), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_replica_end,
+        JSON("end_offset", COUNT, "Log end offset")},
     {DERIVED(get_replica_lag),
         JSON("lag", COUNT, "The leader's log end offset minus `end_offset`, but never negative")},
     {DERIVED(get_replica_lag_taken),
@@ -131,9 +126,10 @@ struct field_table tiering_fields = TABLE(
 GETTER(get_partition_topic, it->topic->name)
 GETTER(get_partition_leader, it->leader != MODEL_NO_BROKER ? it->leader : MODEL_NONE)
 GETTER(get_partition_preferred_leader, it->replica_count > 0 ? it->replicas[0].broker : MODEL_NONE)
+GETTER(get_partition_high_watermark, value_sampled_at(it->high_watermark, m, it->sampled_ms))
 GETTER(get_partition_tiering, value_object(tiering_applies(it) ? tiering_of(it) : NULL))
-GETTER(get_partition_traffic_in, value_bytes_in(model_partition_throughput(it)))
-GETTER(get_partition_traffic_out, value_bytes_out(model_partition_throughput(it)))
+GETTER(get_partition_traffic_in, model_partition_throughput(it).bytes_in)
+GETTER(get_partition_traffic_out, model_partition_throughput(it).bytes_out)
 GETTER(get_partition_lag_bytes, estimate_lag_bytes(it))
 GETTER(get_partition_local_start, tiering_local_start(it))
 GETTER(get_partition_age, it->sampled_ms != 0 ? model_now_ms(m) - it->sampled_ms : MODEL_UNKNOWN)
@@ -152,7 +148,7 @@ struct field_table partition_fields = TABLE(
         OUTPUT("log_start_offset", COUNT, "log start", "The leader's log start offset")},
     {6, AT(stable_offset), FIELD_NUMBER, MODEL_UNKNOWN,
         OUTPUT("last_stable_offset", COUNT, "LSO", "The leader's last stable offset")},
-    {5, AT(high_watermark), FIELD_NUMBER, MODEL_UNKNOWN,
+    {5, AT(high_watermark), FIELD_NUMBER, MODEL_UNKNOWN, .get = get_partition_high_watermark,
         OUTPUT("high_watermark", COUNT, "HW", "The leader's high watermark")},
     {8, AT(rate_milli), FIELD_NUMBER, MODEL_UNKNOWN,
         OUTPUT("rate_milli", RECORD_RATE, "rec/s", "Produce rate")},
@@ -199,23 +195,19 @@ GETTER(get_topic_partitions,
        it->error == NULL ? it->partition_count : it->denied ? MODEL_DENIED : MODEL_UNKNOWN)
 GETTER(get_topic_replication_factor,
        it->partition_count > 0 ? model_replication_factor(it->partitions) : MODEL_UNKNOWN)
-GETTER(get_topic_size_bytes, sum_sizes(it))
+GETTER(get_topic_size_bytes, totals_topic_size(m, it))
 GETTER(get_topic_tiering,
-       value_object(tiering_totals_of(it).remote_bytes != MODEL_NONE ? it : NULL))
-GETTER(get_topic_remote_bytes,
-       value_sum(tiering_totals_of(it).remote_bytes, tiering_totals_of(it).is_complete))
-GETTER(get_topic_copy_lag_bytes,
-       value_sum(tiering_totals_of(it).copy_lag_bytes, tiering_totals_of(it).is_complete))
-GETTER(get_topic_bytes_in,
-       model_topic_throughput(it).exact ? model_topic_throughput(it).bytes_per_s : MODEL_UNKNOWN)
-GETTER(get_topic_bytes_out, model_topic_throughput(it).bytes_out_per_s)
-GETTER(get_topic_worst_lag, model_worst_lag_of_topic(it))
+       value_object(tiering_totals_of(it).remote_bytes.number != MODEL_NONE ? it : NULL))
+GETTER(get_topic_remote_bytes, tiering_totals_of(it).remote_bytes)
+GETTER(get_topic_copy_lag_bytes, tiering_totals_of(it).copy_lag_bytes)
+GETTER(get_topic_bytes_in, unless_estimated(model_topic_throughput(it).bytes_in))
+GETTER(get_topic_bytes_out, model_topic_throughput(it).bytes_out)
+GETTER(get_topic_worst_lag, totals_follower_lag(it->partitions, it->partition_count))
 GETTER(get_topic_overrides, list_overrides(at->arena, it->overrides))
 GETTER(get_topic_state,
        it->error == NULL ? model_fault_name(model_worst_fault(it, &(int){0})) : NULL)
-GETTER(get_topic_rate, value_record_rate(model_topic_throughput(it)))
-GETTER(get_topic_traffic_in, value_bytes_in(model_topic_throughput(it)))
-GETTER(get_topic_traffic_out, value_bytes_out(model_topic_throughput(it)))
+GETTER(get_topic_rate, model_topic_throughput(it).rate_milli)
+GETTER(get_topic_traffic_in, model_topic_throughput(it).bytes_in)
 struct field_table topic_fields = TABLE(
     {1, AT(name), FIELD_NAME, TOPIC, OUTPUT("topic", TEXT, "topic", "The name")},
     {2, AT(id), FIELD_BYTES, JSON("topic_id", UUID, "The id")},
@@ -225,13 +217,13 @@ struct field_table topic_fields = TABLE(
         "Replica count of the first partition, excluding replicas that are being added")},
     {6, AT(min_insync), FIELD_NUMBER, MODEL_UNKNOWN,
         OUTPUT("min_insync_replicas", COUNT, "min ISR", "The value of `min.insync.replicas`")},
-    {DERIVED(get_topic_size_bytes), OUTPUT("size_bytes", BYTES, "size",
+    {DERIVED(get_topic_size_bytes), .is_exact_in_json = true, OUTPUT("size_bytes", BYTES, "size",
         "Total size of all replicas on the brokers' disks; `null` if any size is unknown")},
     {DERIVED(get_topic_tiering), .of = &topic_fields,
         JSON("tiering", SECTION, "`null` unless the topic is tiered")},
-    {DERIVED(get_topic_remote_bytes),
+    {DERIVED(get_topic_remote_bytes), .is_exact_in_json = true,
         OUTPUT("tiering.remote_bytes", BYTES, "remote", "The sum over its partitions")},
-    {DERIVED(get_topic_copy_lag_bytes),
+    {DERIVED(get_topic_copy_lag_bytes), .is_exact_in_json = true,
         OUTPUT("tiering.copy_lag_bytes", BYTES, "copy lag", "The sum over its partitions")},
     {DERIVED(get_topic_bytes_in),
         JSON("bytes_in_per_second", BYTE_RATE, "The sum over its partitions")},
@@ -247,7 +239,7 @@ struct field_table topic_fields = TABLE(
         JSON("error", TEXT, "Kafka's error name, if the topic is listed but cannot be described")},
     {DERIVED(get_topic_rate), COLUMN("rate_milli", RECORD_RATE, "rec/s")},
     {DERIVED(get_topic_traffic_in), COLUMN("traffic_in", BYTE_RATE, "bytes/s")},
-    {DERIVED(get_topic_traffic_out), COLUMN("traffic_out", BYTE_RATE, "bytes out")},
+    {DERIVED(get_topic_bytes_out), COLUMN("traffic_out", BYTE_RATE, "bytes out")},
     {5, AT(denied), FIELD_FLAG},
     {7, AT(throttled), FIELD_FLAG},
     {8, LIST(partitions, partition_count), .of = &partition_fields},

@@ -71,6 +71,7 @@ struct field_table transaction_list_fields = TABLE(
     {1, LIST(items, count), .of = &transaction_fields},
     {2, AT(unchecked), FIELD_BOUNDED, .max = INT32_MAX / 2},
     {3, AT(idle_omitted), FIELD_FLAG},
+    {4, AT(denied), FIELD_BOUNDED, .max = INT32_MAX},
     {0, AT(scanned_ms), FIELD_TIME},
     {0, AT(coordinator_epochs), FIELD_NUMBER},
 );

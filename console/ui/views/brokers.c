@@ -126,7 +126,7 @@ static const struct column columns[] = {
     {FIELD(broker, "bytes_in_per_second"), 8, 0, TEXT_RIGHT, 2},
     {FIELD(broker, "bytes_out_per_second"), 9, 0, TEXT_RIGHT, 3},
     {FIELD(broker, "response_us"), 8, 0, TEXT_RIGHT, 1, style_response},
-    {FIELD(broker, "size_bytes"), 9, 0, TEXT_RIGHT, 9, add_age},
+    {FIELD(broker, "size_bytes"), 9, 0, TEXT_RIGHT, 9},
     {FIELD(broker, "disk_usable_bytes"), 9, 0, TEXT_RIGHT, 8, add_age},
     {"disks used", 10, 40, TEXT_LEFT, 5, .value = dirs_value},
     {FIELD(broker, "version"), 7, 24, TEXT_LEFT, 5},

@@ -8,6 +8,7 @@
 #include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
+#include "console/model/totals.h"
 
 struct line {
     const struct model_offset *offset; /* NULL for a member without partitions. */
@@ -25,6 +26,18 @@ static void style_topic(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     c->style = l->offset == NULL ? STYLE_DIM : STYLE_NORMAL;
+}
+
+/* Without a commit, the lag is at most the whole log. */
+static void show_unread(const struct row *row, struct cell *c)
+{
+    const struct model_offset *o = offset_of(row);
+    if (o != NULL && totals_unread_records(o) > 0) {
+        cell_number(c, totals_unread_records(o));
+        cell_text(c, "<=");
+        text_add(c->text, "%lld", (long long)c->number);
+        c->style = STYLE_NOTICE;
+    }
 }
 
 static void mark_measured(const struct row *row, struct cell *c)
@@ -103,7 +116,7 @@ static const struct column columns[] = {
     {FIELD(offset, "partition"), 4, 0, TEXT_RIGHT, 0, .item = offset_of},
     {FIELD(offset, "committed"), 9, 0, TEXT_RIGHT, 0, .item = offset_of},
     {FIELD(offset, "end_offset"), 9, 0, TEXT_RIGHT, 4, .item = offset_of},
-    {FIELD(offset, "consumable_lag"), 6, 0, TEXT_RIGHT, 0, .item = offset_of},
+    {FIELD(offset, "consumable_lag"), 6, 0, TEXT_RIGHT, 0, show_unread, .item = offset_of},
     {FIELD(offset, "lag_ms"), 6, 0, TEXT_RIGHT, 2, mark_measured, .item = offset_of},
     {FIELD(offset, "rate_milli"), 5, 0, TEXT_RIGHT, 4, .item = offset_of},
     {"status", 12, 48, TEXT_LEFT, 0, .value = status_value},
@@ -117,7 +130,7 @@ static const struct column share_columns[] = {
     {FIELD(offset, "partition"), 4, 0, TEXT_RIGHT, 0, .item = offset_of},
     {FIELD_AS("start", offset, "committed"), 9, 0, TEXT_RIGHT, 0, .item = offset_of},
     {FIELD(offset, "end_offset"), 9, 0, TEXT_RIGHT, 4, .item = offset_of},
-    {FIELD(offset, "consumable_lag"), 6, 0, TEXT_RIGHT, 0, .item = offset_of},
+    {FIELD(offset, "consumable_lag"), 6, 0, TEXT_RIGHT, 0, show_unread, .item = offset_of},
     {FIELD(offset, "lag_ms"), 6, 0, TEXT_RIGHT, 2, mark_measured, .item = offset_of},
     {FIELD(offset, "rate_milli"), 5, 0, TEXT_RIGHT, 4, .item = offset_of},
     {"status", 12, 48, TEXT_LEFT, 0, .value = status_value},
@@ -238,9 +251,9 @@ static void summarize(const struct model_group *g, struct cell *line)
     if (g->topology != NULL) {
         text_add(line->text, ", processes %s", TEXT_COUNT(g->topology->process_count));
     }
-    text_add(line->text, ", lag %s%s",
-             model_group_lag(g) > 0 && !model_group_lag_is_complete(g) ? ">=" : "",
-             TEXT_COUNT(model_group_lag(g)));
+    struct cell lag = {0};
+    cell_value(&lag, UNIT_COUNT, totals_group_lag(g));
+    text_add(line->text, ", lag %s", text_group_digits(lag.text));
     if (g->muted) {
         text_add(line->text, ", muted");
     }

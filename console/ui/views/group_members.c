@@ -3,11 +3,12 @@
 
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
+#include "console/model/totals.h"
 #include "console/ui/views/group_detail.h"
 
 struct line {
     const struct model_member *member;
-    int64_t lag; /* Of its partitions, which it may share with other members. */
+    struct field_value lag; /* Of its partitions, which it may share with other members. */
     int active_tasks;
     int standby_tasks; /* With the warm-up tasks. */
 };
@@ -20,6 +21,11 @@ static const void *member_of(const struct row *row)
 static void client_value(const struct row *row, struct cell *c)
 {
     group_detail_client(c, row->owner, member_of(row));
+}
+
+static void lag_value(const struct row *row, struct cell *c)
+{
+    cell_value(c, UNIT_COUNT, ((const struct line *)row->item)->lag);
 }
 
 static bool follows(const struct model_assigned *a, const struct model_assigned *previous)
@@ -58,7 +64,7 @@ static const struct column columns[] = {
     {FIELD(member, "host"), 10, 32, TEXT_LEFT, 1, .item = member_of},
     {FIELD(member, "epoch"), 5, 0, TEXT_RIGHT, 5, .item = member_of},
     {FIELD(member, "partitions"), 5, 0, TEXT_RIGHT, 0, .item = member_of},
-    {"lag", 6, 0, TEXT_RIGHT, 0, SHOW(line, lag, COUNT)},
+    {"lag", 6, 0, TEXT_RIGHT, 0, .value = lag_value},
     {"assignment", 12, 60, TEXT_NAME, 2, .value = assignment_value},
     {FIELD(member, "instance_id"), 8, 32, TEXT_NAME, 8, .item = member_of},
     {FIELD(member, "member_id"), 8, 64, TEXT_NAME, 9, .item = member_of},
@@ -71,23 +77,20 @@ static const struct column streams_columns[] = {
     {FIELD(member, "epoch"), 5, 0, TEXT_RIGHT, 5, .item = member_of},
     {"active", 6, 0, TEXT_RIGHT, 0, SHOW(line, active_tasks, COUNT)},
     {"standby", 7, 0, TEXT_RIGHT, 0, SHOW(line, standby_tasks, COUNT)},
-    {"lag", 6, 0, TEXT_RIGHT, 0, SHOW(line, lag, COUNT)},
+    {"lag", 6, 0, TEXT_RIGHT, 0, .value = lag_value},
     {FIELD(member, "endpoint"), 8, 40, TEXT_NAME, 7, .item = member_of},
     {FIELD(member, "instance_id"), 8, 32, TEXT_NAME, 8, .item = member_of},
     {FIELD(member, "member_id"), 8, 64, TEXT_NAME, 9, .item = member_of},
 };
 
-static int64_t lag_of(const struct model_group *g, const struct model_member *m)
+static struct field_value lag_of(const struct model_group *g, const struct model_member *m)
 {
-    int64_t lag = MODEL_NONE;
+    struct field_value lag = value_number(MODEL_NONE);
     for (int i = 0; i < m->partition_count; i++) {
         const struct model_assigned *a = &m->partitions[i];
         const struct model_offset *o =
             model_find_offset(g, g->offset_count, a->topic, a->partition);
-        if (o == NULL || (!model_known(o->lag) && o->lag != MODEL_NONE)) {
-            return MODEL_UNKNOWN;
-        }
-        lag = model_sum(lag, o->lag);
+        value_add(&lag, o == NULL ? value_number(MODEL_UNKNOWN) : totals_offset_lag(o));
     }
     return lag;
 }

@@ -60,7 +60,8 @@ static void load(struct view *v)
 
 static bool has_lag(const struct row *row)
 {
-    return topology_task_lag(row->owner, row->item) > 0 || topology_changelog_lag(row->item) > 0;
+    return topology_task_lag(row->owner, row->item).number > 0 ||
+           topology_changelog_lag(row->item) > 0;
 }
 
 const struct view_ops view_group_tasks = {

@@ -3,6 +3,7 @@
 #include "console/model/freshness.h"
 #include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"
+#include "console/model/totals.h"
 
 static void protocol_value(const struct row *row, struct cell *c)
 {
@@ -13,17 +14,7 @@ static void protocol_value(const struct row *row, struct cell *c)
 static void lag_value(const struct row *row, struct cell *c)
 {
     const struct model_group *g = row->item;
-    cell_number(c, model_group_lag(g));
-    if (model_known(c->number) && c->number > 0) {
-        if (!model_group_lag_is_complete(g)) {
-            c->text[0] = '\0';
-            text_add(c->text, ">=%lld", (long long)c->number);
-        }
-        text_add(c->text, "%s", view_trend_arrow(g->lag_trend));
-    }
-    if (model_known(c->number)) {
-        view_add_age(c, g->offsets_read_ms, row->owner);
-    }
+    text_add(c->text, "%s", c->number > 0 ? view_trend_arrow(g->lag_trend) : "");
 }
 
 static void progress_value(const struct row *row, struct cell *c)
@@ -57,7 +48,7 @@ static const struct column columns[] = {
     {FIELD(group, "protocol"), 8, 24, TEXT_LEFT, 8, protocol_value},
     {FIELD(group, "coordinator"), 11, 0, TEXT_RIGHT, 6},
     {FIELD(group, "members"), 7, 0, TEXT_RIGHT, 0},
-    {"lag", 8, 0, TEXT_RIGHT, 0, .value = lag_value},
+    {FIELD(group, "lag"), 8, 0, TEXT_RIGHT, 0, lag_value},
     {FIELD(group, "lag_ms"), 6, 0, TEXT_RIGHT, 2},
     {FIELD(group, "rate_milli"), 5, 0, TEXT_RIGHT, 5},
     {FIELD(group, "eta_ms"), 4, 0, TEXT_RIGHT, 5},
@@ -65,12 +56,17 @@ static const struct column columns[] = {
 };
 enum { TYPE_COLUMN = 2 };
 
+static const struct column unread_column = {FIELD(group, "unread_records"), 6, 0, TEXT_RIGHT, 4};
+
 static void load(struct view *v)
 {
     v->table.columns[TYPE_COLUMN].rank = columns[TYPE_COLUMN].rank;
     FOR_EACH(g, v->model->groups, v->model->group_count) {
         if (model_reason_of_group(v->scope.reason, g)) {
             table_add(&v->table, (struct row){{g->group, 0}, g, v->model});
+        }
+        if (totals_group_unread(g).number > 0) {
+            view_insert_columns(v, "status", &unread_column, 1);
         }
         if (group_type_of(g)->has_share_state || group_type_of(g)->has_topology) {
             /* The type explains such a row, so it stays on a narrow screen. */

@@ -8,6 +8,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/model/freshness.h"
+#include "console/model/totals.h"
 #include "console/model/health_conditions.h"
 #include "console/ui/views/overview_internal.h"
 
@@ -124,12 +125,13 @@ static void rank_objects(const struct view *v, struct overview *o)
     }
     for (int i = 0; i < m->topic_count; i++) {
         if (!m->topics[i].internal) {
-            rank(&o->topics, &m->topics[i], model_topic_throughput(&m->topics[i]).rate_milli);
+            rank(&o->topics, &m->topics[i],
+                 model_topic_throughput(&m->topics[i]).rate_milli.number);
         }
     }
     for (int i = 0; i < m->group_count; i++) {
         const struct model_group *g = &m->groups[i];
-        rank(&o->groups, g, g->muted ? MODEL_UNKNOWN : model_group_lag(g));
+        rank(&o->groups, g, g->muted ? MODEL_UNKNOWN : totals_group_lag(g).number);
     }
 }
 

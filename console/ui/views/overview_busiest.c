@@ -83,7 +83,8 @@ static void summarize_partition(const struct view *v, int name_cells, struct sum
     const struct model_partition *p = b->partition;
     const char *dot = glyph(GLYPH_DOT);
     if (p == NULL) {
-        text_add(out->name, "%s", o->throughput.complete ? "no traffic" : "unknown");
+        text_add(out->name, "%s",
+                 value_is_complete(o->throughput.rate_milli) ? "no traffic" : "unknown");
         return;
     }
     out->line = &b->partition_line;
@@ -93,7 +94,7 @@ static void summarize_partition(const struct view *v, int name_cells, struct sum
              number);
     text_add(out->rate, "%s rec/s", text_group_digits(text_rate(p->rate_milli, text)));
     text_add(out->details[0], "%s %s %d%% %s broker %d", out->rate, dot,
-             percent_of(p->rate_milli, o->throughput.rate_milli), dot, (int)p->leader);
+             percent_of(p->rate_milli, o->throughput.rate_milli.number), dot, (int)p->leader);
     if (b->writer != NULL) {
         text_add(out->details[1], "%d%% from %s", percent_of(b->writer_rate_milli, p->rate_milli),
                  client_label(b->writer->client_id, text));

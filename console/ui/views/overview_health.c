@@ -5,6 +5,7 @@
 
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"
+#include "console/model/totals.h"
 #include "console/ui/views/short_names.h"
 
 enum {
@@ -99,7 +100,8 @@ static void shorten_group_cause(const struct model *m, struct model_cause *c, in
                  short_names_topic(m, worst->topic, BRIEF_NAME_CELLS, text));
     if (text_cells(cause_text(c, text)) > cells) {
         c->symptoms[0] = '\0';
-        text_add(c->symptoms, "lag %s", text_count(model_group_lag(g), text));
+        text_add(c->symptoms, "lag %s%s", totals_group_lag(g).is_lower_bound ? ">=" : "",
+                 text_count(model_group_lag(g), text));
     }
     if (text_cells(cause_text(c, text)) > cells || !model_known(model_group_lag(g))) {
         c->symptoms[0] = '\0';

@@ -188,7 +188,7 @@ static void draw_rate(const struct view *v, struct screen *s, struct area area, 
                           .format = bytes ? text_size : text_rate,
                           .style = bytes ? STYLE_SECOND_GRAPH : STYLE_METER};
     cell_value(&now, bytes ? UNIT_BYTE_RATE : UNIT_RECORD_RATE,
-               bytes ? value_bytes_in(o->throughput) : value_record_rate(o->throughput));
+               bytes ? o->throughput.bytes_in : o->throughput.rate_milli);
     cell_group_digits(&now);
     bool current = m->unreachable_ms == 0 && model_known(now.number);
     char title[TEXT_MAX] = "";
@@ -197,7 +197,7 @@ static void draw_rate(const struct view *v, struct screen *s, struct area area, 
     text_add(title, "%s, %s", bytes ? "Bytes/s" : "Records/s",
              area.columns >= LONG_TITLE_COLUMNS ? "including internal topics" : "all topics");
     struct panel_frame frame = {title, current ? now.text : "unknown",
-                                current && o->throughput.complete ? STYLE_EMPHASIS : STYLE_WARNING,
+                                current && !now.is_lower_bound ? STYLE_EMPHASIS : STYLE_WARNING,
                                 boxed};
     if (text_cells(title) > panel_title_cells(area, frame)) {
         title[strcspn(title, ",")] = '\0';
@@ -220,7 +220,7 @@ void overview_draw_byte_rate(const struct view *v, struct screen *s, struct area
 
 static void topic_meter(const struct row *row, struct cell *c)
 {
-    cell_meter(c, model_topic_throughput(row->item).rate_milli, row->id.number);
+    cell_meter(c, model_topic_throughput(row->item).rate_milli.number, row->id.number);
 }
 
 void overview_draw_topics(const struct view *v, struct screen *s, struct area area, bool boxed)

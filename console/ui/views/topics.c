@@ -3,15 +3,15 @@
 #include "common/base/mem.h"
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"
+#include "console/model/totals.h"
 #include "console/ui/views/view.h"
 
 /* The groups that have committed offsets for a topic. This is the owner of the topic's row. */
 struct consumers {
     const struct model *m;
     const struct model_group *slowest; /* The group with the most lag on this topic, or NULL. */
-    int64_t lag;
+    struct field_value lag;
     int count;
-    bool partial; /* Some offsets are unknown, so the lag may be larger. */
 };
 
 static void style_topic(const struct row *row, struct cell *c)
@@ -67,11 +67,7 @@ static void state_value(const struct row *row, struct cell *c)
 static void consumer_lag_value(const struct row *row, struct cell *c)
 {
     const struct consumers *of = row->owner;
-    int64_t lag = of->slowest != NULL ? of->lag : of->partial ? MODEL_UNKNOWN : MODEL_NONE;
-    cell_value(c, UNIT_COUNT, value_sum(lag, !of->partial));
-    if (of->slowest != NULL) {
-        view_add_age(c, of->slowest->offsets_read_ms, of->m);
-    }
+    cell_value(c, UNIT_COUNT, of->lag);
 }
 
 static void groups_value(const struct row *row, struct cell *c)
@@ -110,21 +106,16 @@ static void add_group(const struct model *m, const struct model_group *g,
 {
     for (int i = 0; i < g->offset_count;) {
         const char *topic = g->offsets[i].topic;
-        int64_t lag = MODEL_UNKNOWN;
-        bool partial = false;
+        struct field_value lag = value_number(MODEL_NONE);
         for (; i < g->offset_count && strcmp(g->offsets[i].topic, topic) == 0; i++) {
-            lag = model_sum(lag, g->offsets[i].lag);
-            partial = partial || g->offsets[i].lag < MODEL_NONE;
+            value_add(&lag, totals_offset_lag(&g->offsets[i]));
         }
         const struct model_topic *t = model_find_topic(m, topic);
         if (t != NULL) {
             struct consumers *of = &by_topic[t - m->topics];
             of->count++;
-            of->partial = of->partial || partial;
-            if (of->slowest == NULL || lag > of->lag) {
-                of->slowest = g;
-                of->lag = lag;
-            }
+            of->slowest = of->slowest == NULL || lag.number > of->lag.number ? g : of->slowest;
+            value_raise(&of->lag, value_read_at(lag, m, g->offsets_read_ms));
         }
     }
 }
@@ -135,12 +126,14 @@ static struct consumers *find_consumers(const struct model *m)
     struct consumers *by_topic = mem_array((size_t)m->topic_count + 1, sizeof *by_topic);
     bool all_read = model_freshness_of(m, 1u << MODEL_GROUPS).complete;
     for (int i = 0; i < m->group_count; i++) {
-        add_group(m, &m->groups[i], by_topic);
         all_read = all_read && m->groups[i].offsets_state == MODEL_READ;
     }
     for (int i = 0; i < m->topic_count; i++) {
         by_topic[i].m = m;
-        by_topic[i].partial = by_topic[i].partial || !all_read;
+        by_topic[i].lag = value_number(all_read ? MODEL_NONE : MODEL_UNKNOWN);
+    }
+    for (int i = 0; i < m->group_count; i++) {
+        add_group(m, &m->groups[i], by_topic);
     }
     return by_topic;
 }

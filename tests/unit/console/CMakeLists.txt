@@ -35,7 +35,7 @@ unit_test(test_console_navigation
   SOURCES test_console_navigation.c screen_fixture.c cluster_snapshot_fixture.c
   USES console_app console_ui console_views console_term console_model base)
 
-foreach(test test_console_clients test_console_group_types)
+foreach(test test_console_values test_console_clients test_console_group_types)
   unit_test(${test}
     SOURCES ${test}.c screen_fixture.c cluster_snapshot_fixture.c
     USES console_app console_ui console_views console_responses console_recording console_model base)

@@ -63,7 +63,7 @@ const struct model *bulk_snapshot(const struct cluster_state *s)
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
     m->taken_ms = s->read_ms;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        m->parts[i] = (struct model_part){MODEL_READ, s->read_ms, NULL};
+        m->parts[i] = (struct model_part){MODEL_READ, s->read_ms, .error = NULL};
     }
     m->parts[MODEL_REASSIGNMENTS].state = s->no_controller ? MODEL_FAILED : MODEL_READ;
     m->parts[MODEL_QUORUM].state = s->health_unknown ? MODEL_FAILED : MODEL_READ;

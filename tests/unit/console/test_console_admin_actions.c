@@ -63,7 +63,7 @@ static const struct model *model_of(struct cluster_state s)
     struct model *m = model_new();
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        m->parts[i] = (struct model_part){MODEL_READ, s.read_ms, NULL};
+        m->parts[i] = (struct model_part){MODEL_READ, s.read_ms, .error = NULL};
     }
     struct model_broker *b = model_set_brokers(m, 4);
     for (int i = 0; i < 4; i++) {

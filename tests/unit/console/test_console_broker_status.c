@@ -20,7 +20,7 @@ static struct model *new_cluster(void)
     struct model *m = model_new();
     m->taken_ms = START_MS;
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        m->parts[i] = (struct model_part){MODEL_READ, START_MS, NULL};
+        m->parts[i] = (struct model_part){MODEL_READ, START_MS, .error = NULL};
     }
     m->quorum.leader = 1;
     struct model_broker *b = model_set_brokers(m, BROKERS);
@@ -84,10 +84,10 @@ static void test_a_mostly_frozen_broker_is_one_steady_warning(void **state)
     /* A request arrives at any point of a freeze of 2.5 s. */
     static const int64_t waits_ms[] = {2500, 1800, 1100, 400, 1, 2400, 700, 100, 1600, 900};
     struct model *m = new_cluster();
-    m->parts[MODEL_OFFSETS] =
-        (struct model_part){MODEL_FAILED, START_MS, "ListOffsets, broker 2: no response yet"};
-    m->parts[MODEL_LOG_DIRS] =
-        (struct model_part){MODEL_FAILED, START_MS, "DescribeLogDirs, broker 2: no response yet"};
+    m->parts[MODEL_OFFSETS] = (struct model_part){
+        MODEL_FAILED, START_MS, .error = "ListOffsets, broker 2: no response yet"};
+    m->parts[MODEL_LOG_DIRS] = (struct model_part){
+        MODEL_FAILED, START_MS, .error = "DescribeLogDirs, broker 2: no response yet"};
     broker_status_set(m, &m->brokers[1])->waiting_ms = 1500;
     assert_string_equal(causes_of(m), "ListOffsets, broker 2: no response yet");
     for (int i = 0; i < 100; i++) {

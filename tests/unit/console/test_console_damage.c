@@ -8,6 +8,7 @@
 #include "console/actions/engine/action.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/damage.h"
+#include "console/model/gaps.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
 
@@ -97,6 +98,8 @@ static void assert_contains(const char *text, const char *part)
     }
 }
 
+static const struct gap_scope damage_scope = {.needs = NEEDS_DAMAGE, .broker = MODEL_NO_BROKER};
+
 static void test_health(void **state)
 {
     (void)state;
@@ -156,7 +159,7 @@ static void test_many_ranges_are_counted(void **state)
     assert_true(model_causes(m, causes) >= MODEL_MAX_DAMAGE_CAUSES);
     assert_string_equal(causes[MODEL_MAX_DAMAGE_CAUSES - 1].what,
                         "other ranges damaged beyond repair: 4 or more");
-    assert_false(damage_is_complete(m));
+    assert_int_equal(gaps_find(m, &damage_scope).counts[GAP_INCOMPLETE], 1);
     model_unref(m);
 }
 
@@ -166,7 +169,8 @@ static void test_apache_kafka_is_unknown(void **state)
     const struct model *m = observe(&(struct cluster){.is_apache_kafka = true});
     const struct dir_integrity *v = damage_integrity_of(m->brokers[0].dirs);
     assert_false(model_known(v->found_count) || model_known(damage_scrub_percent(v)));
-    assert_false(damage_is_complete(m));
+    assert_int_equal(gaps_find(m, &damage_scope).counts[GAP_INCOMPLETE], 0);
+    assert_true(gaps_find(m, &damage_scope).counts[GAP_NOT_CHECKED] > 0);
     assert_int_equal(model_evaluate_health(m), MODEL_HEALTH_OK);
     model_unref(m);
 }

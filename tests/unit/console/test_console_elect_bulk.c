@@ -24,7 +24,7 @@ static const struct cluster_state defaults = {.read_ms = BEFORE_MS, .leaders = {
 static const struct model *model_of(struct cluster_state s)
 {
     struct model *m = model_new();
-    m->parts[MODEL_CLUSTER] = (struct model_part){MODEL_READ, s.read_ms, NULL};
+    m->parts[MODEL_CLUSTER] = (struct model_part){MODEL_READ, s.read_ms, .error = NULL};
     m->parts[MODEL_REASSIGNMENTS] = m->parts[MODEL_CLUSTER];
     struct model_broker *b = model_set_brokers(m, 3);
     for (int i = 0; i < 3; i++) {

@@ -228,7 +228,8 @@ static void test_json_holds_null_for_the_unknown(void **state)
     char *text = NULL;
     size_t size = 0;
     FILE *to = open_memstream(&text, &size);
-    json_print(m, &(struct view_target){.id = VIEW_PARTITIONS, .broker = MODEL_NO_BROKER}, to);
+    json_print(m, &(struct view_target){.id = VIEW_PARTITIONS, .broker = MODEL_NO_BROKER},
+               &(struct gaps){0}, to);
     fclose(to);
     assert_non_null(strstr(text, "\"leader\": null"));
     assert_non_null(strstr(text, "\"high_watermark\": null"));
@@ -236,20 +237,23 @@ static void test_json_holds_null_for_the_unknown(void **state)
     assert_null(strstr(text, "-92233720"));
     free(text);
     to = open_memstream(&text, &size);
-    json_print(m, &(struct view_target){.id = VIEW_GROUPS, .broker = MODEL_NO_BROKER}, to);
+    json_print(m, &(struct view_target){.id = VIEW_GROUPS, .broker = MODEL_NO_BROKER},
+               &(struct gaps){0}, to);
     fclose(to);
     assert_non_null(strstr(text, "\"members\": null"));
     assert_non_null(strstr(text, "\"committed\": null"));
     assert_non_null(strstr(text, "\"committed\": 60"));
     free(text);
     to = open_memstream(&text, &size);
-    json_print(m, &(struct view_target){.id = VIEW_TOPICS, .broker = MODEL_NO_BROKER}, to);
+    json_print(m, &(struct view_target){.id = VIEW_TOPICS, .broker = MODEL_NO_BROKER},
+               &(struct gaps){0}, to);
     fclose(to);
     assert_non_null(strstr(text, "evil\\u001B[2Jname\xef\xbf\xbd"));
     free(text);
     for (int id = 0; id < VIEW_NAMED_COUNT; id++) {
         to = open_memstream(&text, &size);
-        json_print(m, &(struct view_target){.id = (enum view_id)id, .broker = MODEL_NO_BROKER}, to);
+        json_print(m, &(struct view_target){.id = (enum view_id)id, .broker = MODEL_NO_BROKER},
+                   &(struct gaps){0}, to);
         fclose(to);
         free(text);
     }
@@ -297,7 +301,7 @@ static void test_csv_quoting(void **state)
     table_add(&t, (struct row){{"say \"a,b\"", 0}, NULL, NULL});
     table_add(&t, (struct row){{"up\nand\033[2J", 0}, NULL, NULL});
     table_end(&t);
-    table_print_csv(&t, to);
+    table_print_csv(&t, "", to);
     fclose(to);
     assert_string_equal(text, "name,\"a, b\"\r\nplain,plain\r\n"
                               "\"say \"\"a,b\"\"\",\"say \"\"a,b\"\"\"\r\n"
@@ -336,7 +340,7 @@ static void test_csv_holds_numbers_in_full(void **state)
     table_add(&t, (struct row){{"", 1468006}, NULL, NULL});
     table_add(&t, (struct row){{"", MODEL_DENIED}, NULL, NULL});
     table_end(&t);
-    table_print_csv(&t, to);
+    table_print_csv(&t, "", to);
     fclose(to);
     assert_string_equal(text, "size,rec/s,ETA\r\n1468006,1468.006,1468006\r\n"
                               ",,\r\n");

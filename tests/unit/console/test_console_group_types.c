@@ -192,7 +192,7 @@ static const struct model_group *show(struct scenario s)
     for (int poll = 0; poll < 2; poll++) {
         m->taken_ms = FIXTURE_NOW_MS - (poll == 0 ? s.observed_ms : 0);
         for (int i = 0; i < MODEL_PART_COUNT; i++) {
-            m->parts[i] = (struct model_part){MODEL_READ, m->taken_ms, NULL};
+            m->parts[i] = (struct model_part){MODEL_READ, m->taken_ms, .error = NULL};
         }
         describe_streams_group(m, &s);
         describe_share_group(m, &s);
@@ -243,7 +243,7 @@ static void test_tasks(void **state)
     assert_int_equal(g->members[0].partition_count, 300);
     assert_int_equal(g->offset_count, 600);
     assert_string_equal(t->subtopologies[t->tasks[0].subtopology].id, "2");
-    assert_int_equal(topology_task_lag(g, &t->tasks[0]), 40);
+    assert_int_equal(topology_task_lag(g, &t->tasks[0]).number, 40);
     assert_int_equal(topology_changelog_lag(&t->tasks[200]), MODEL_UNKNOWN);
     assert_int_equal(t->tasks[201].role, TASK_STANDBY);
     assert_int_equal(t->tasks[201].member, 1);
@@ -378,7 +378,7 @@ static void test_recording_and_redaction(void **state)
         const struct model_group *g = &decoded->groups[decoded->groups->topology == NULL];
         assert_int_equal(g->topology->task_count, original->topology->task_count);
         assert_int_equal(g->progress, original->progress);
-        assert_true(i == 0 ? topology_task_lag(g, g->topology->tasks) == 40
+        assert_true(i == 0 ? topology_task_lag(g, g->topology->tasks).number == 40
                            : g->obstacle->kind == OBSTACLE_MISSING_SOURCE);
         model_unref(decoded);
 

@@ -11,6 +11,7 @@
 #include "console/model/freshness.h"
 #include "console/model/outage.h"
 #include "console/model/throughput.h"
+#include "console/model/totals.h"
 
 static void test_model_order_and_search(void **state)
 {
@@ -122,15 +123,17 @@ static void test_an_unknown_lag_is_not_0(void **state)
     assert_int_equal(model_worst_lag(p), 0);
     model_find_replica(p, 2)->end_offset = MODEL_UNKNOWN;
     assert_int_equal(model_worst_lag(p), MODEL_UNKNOWN);
-    assert_int_equal(model_worst_lag_of_topic(t), 60);
+    assert_int_equal(value_unmarked(totals_follower_lag(t->partitions, t->partition_count)), 60);
     model_find_replica(&t->partitions[1], 1)->end_offset = 150;
     assert_int_equal(model_worst_lag(&t->partitions[1]), 0);
-    assert_int_equal(model_worst_lag_of_topic(t), MODEL_UNKNOWN);
+    assert_int_equal(value_unmarked(totals_follower_lag(t->partitions, t->partition_count)),
+                     MODEL_UNKNOWN);
     t->partitions[0].replica_count = 1; /* A partition with no followers has no follower lag. */
     assert_int_equal(model_worst_lag(p), MODEL_NONE);
-    assert_int_equal(model_worst_lag_of_topic(t), 0);
+    assert_int_equal(value_unmarked(totals_follower_lag(t->partitions, t->partition_count)), 0);
     t->partition_count = 1;
-    assert_int_equal(model_worst_lag_of_topic(t), MODEL_NONE);
+    assert_int_equal(value_unmarked(totals_follower_lag(t->partitions, t->partition_count)),
+                     MODEL_NONE);
     model_unref(m);
     model_unref(before);
 }
@@ -285,10 +288,11 @@ static void test_quorum_problems_and_missing_data(void **state)
     draft->parts[MODEL_CONFIGS].error = "DescribeConfigs: no";
     assert_int_equal(model_reasons(draft, r), 1);
     assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "DescribeConfigs: no"));
-    /* Without min.insync.replicas, a critical problem could go unnoticed. */
+    assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK); /* It is only not checked. */
+    draft->parts[MODEL_CONFIGS].state = MODEL_FAILED;
     assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_UNKNOWN);
     draft->parts[MODEL_CONFIGS].state = MODEL_READ;
-    draft->parts[MODEL_QUORUM] = (struct model_part){MODEL_UNREAD, 0, NULL};
+    draft->parts[MODEL_QUORUM] = (struct model_part){MODEL_UNREAD, 0, .error = NULL};
     assert_int_equal(model_reasons(draft, r), 1);
     assert_true(reason_is(&r[0], MODEL_HEALTH_UNKNOWN, 0, "no quorum status yet"));
     assert_int_equal(model_evaluate_health(draft), MODEL_HEALTH_OK);
@@ -411,13 +415,13 @@ static void test_throughput_omits_unreachable_leaders(void **state)
         t->partitions[i].rate_milli = 30000;
         t->partitions[i].record_bytes = 100;
     }
-    assert_int_equal(model_topic_throughput(t).bytes_per_s, 9000);
-    assert_true(model_topic_throughput(t).complete);
+    assert_int_equal(model_topic_throughput(t).bytes_in.number, 9000);
+    assert_true(value_is_complete(model_topic_throughput(t).rate_milli));
     m->brokers[2].unresponsive_since_ms = FIXTURE_NOW_MS;
     model_derive(m);
-    assert_int_equal(model_topic_throughput(t).rate_milli, 30000);
-    assert_false(model_topic_throughput(t).complete);
-    assert_int_equal(model_broker_throughput(m, 3).bytes_per_s, MODEL_UNKNOWN);
+    assert_int_equal(model_topic_throughput(t).rate_milli.number, 30000);
+    assert_false(value_is_complete(model_topic_throughput(t).rate_milli));
+    assert_int_equal(model_broker_throughput(m, 3).bytes_in.number, MODEL_UNKNOWN);
     model_unref(m);
 }
 

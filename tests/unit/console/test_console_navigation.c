@@ -188,7 +188,7 @@ static void test_topics_show_consumer_lag(void **state)
     assert_line("consumer lag");
     assert_line("^orders .* >=40 ");
     model_find_group(m, "audit")->offsets_state = MODEL_READ;
-    model_find_group(m, "workers")->offset_count = 2;
+    model_find_group(m, "workers")->offset_count = 1;
     show(m);
     assert_line("^orders .* 40 ");
     assert_line("^__consu.* none ");

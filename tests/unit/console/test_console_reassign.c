@@ -51,11 +51,11 @@ static struct model *draft_of(const struct cluster_state *s)
 {
     struct model *m = model_new();
     m->cluster_id = "5L6g3nShT-eMCtK--X86sw";
-    m->parts[MODEL_CLUSTER] = (struct model_part){MODEL_READ, s->read_ms, NULL};
-    m->parts[MODEL_REASSIGNMENTS] = (struct model_part){MODEL_READ, s->moves_ms, NULL};
+    m->parts[MODEL_CLUSTER] = (struct model_part){MODEL_READ, s->read_ms, .error = NULL};
+    m->parts[MODEL_REASSIGNMENTS] = (struct model_part){MODEL_READ, s->moves_ms, .error = NULL};
     if (s->denied) {
-        m->parts[MODEL_REASSIGNMENTS] =
-            (struct model_part){MODEL_UNAUTHORIZED, BEFORE_MS, "reassignments: not authorized"};
+        m->parts[MODEL_REASSIGNMENTS] = (struct model_part){
+            MODEL_UNAUTHORIZED, BEFORE_MS, .error = "reassignments: not authorized"};
     }
     struct model_broker *b = model_set_brokers(m, 5);
     for (int i = 0; i < 5; i++) {

@@ -46,7 +46,8 @@ static char *render(const struct model *m)
     for (int i = 0; i < VIEW_NAMED_COUNT; i++) {
         struct view_target all = {.id = (enum view_id)i, .broker = MODEL_NO_BROKER};
         struct view *v = view_new(&all);
-        json_print(m, &(struct view_target){.id = (enum view_id)i, .broker = MODEL_NO_BROKER}, to);
+        json_print(m, &(struct view_target){.id = (enum view_id)i, .broker = MODEL_NO_BROKER},
+                   &(struct gaps){0}, to);
         view_show(v, m);
         table_print(&v->table, to);
         view_free(v);

@@ -70,7 +70,7 @@ static struct model *new_cluster(void)
 {
     struct model *m = model_new();
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        m->parts[i] = (struct model_part){MODEL_READ, NOW_MS, NULL};
+        m->parts[i] = (struct model_part){MODEL_READ, NOW_MS, .error = NULL};
     }
     m->quorum.leader = 1;
     apply_cluster(m);
@@ -197,7 +197,7 @@ static void test_views_show_remote_sizes_only_with_tiering(void **state)
     /* A leader that does not report must not inherit its predecessor's sizes. */
     forget_statistics(m, 1, ~0);
     apply_offset(m, TIMESTAMP_EARLIEST_LOCAL, 9000);
-    assert_false(model_known(tiering_totals_of(orders(m)->topic).remote_bytes));
+    assert_false(model_known(tiering_totals_of(orders(m)->topic).remote_bytes.number));
     apply_health_configs(m, config_response(m, "remote.storage.enable", "false"), NOW_MS);
     assert_string_equal(cell_of(m, VIEW_TOPICS, "remote"), "no column");
     assert_string_equal(cell_of(m, VIEW_PARTITIONS, "remote"), "no column");

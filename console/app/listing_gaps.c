@@ -1,0 +1,38 @@
+#include "console/app/listing_gaps.h"
+
+/* What each view needs besides the success of the requests for its view_ops.parts. */
+static const unsigned needs[VIEW_COUNT] = {
+    [VIEW_OVERVIEW] = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS | NEEDS_GROUPS,
+    [VIEW_BROKERS] = NEEDS_LIVE_BROKERS,
+    [VIEW_TOPICS] = NEEDS_REPLICAS | NEEDS_PARTITIONS | NEEDS_GROUPS,
+    [VIEW_PARTITIONS] = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS,
+    [VIEW_GROUPS] = NEEDS_GROUPS,
+    [VIEW_GROUP] = NEEDS_GROUPS,
+    [VIEW_GROUP_MEMBERS] = NEEDS_GROUPS,
+    [VIEW_GROUP_TASKS] = NEEDS_GROUPS,
+    [VIEW_GROUP_TOPOLOGY] = NEEDS_GROUPS,
+    [VIEW_REASSIGNMENTS] = NEEDS_LIVE_BROKERS,
+    [VIEW_TRANSACTIONS] = NEEDS_LIVE_BROKERS,
+    [VIEW_CONFIGS] = NEEDS_ALL_BROKERS,
+    [VIEW_LOGGERS] = NEEDS_ALL_BROKERS,
+    [VIEW_LOG_DIRS] = NEEDS_ALL_BROKERS,
+    [VIEW_DIR_REPLICAS] = NEEDS_ALL_BROKERS,
+    [VIEW_CERTIFICATES] = NEEDS_ALL_BROKERS,
+    [VIEW_DAMAGE] = NEEDS_ALL_BROKERS | NEEDS_DAMAGE,
+    [VIEW_CLIENTS] = NEEDS_LIVE_BROKERS | NEEDS_GROUPS | NEEDS_CLIENTS,
+};
+
+struct gaps listing_gaps_find(const struct model *m, const struct view_target *target,
+                              unsigned more_parts)
+{
+    struct gap_scope scope = {view_ops_of(target->id)->parts | more_parts, needs[target->id],
+                              target->topic, target->group, target->broker};
+    return m != NULL && scope.parts != 0 ? gaps_find(m, &scope) : (struct gaps){0};
+}
+
+void listing_gaps_print_footer(const struct gaps *gaps, FILE *to)
+{
+    if (gaps->counts[GAP_INCOMPLETE] > 0) {
+        fprintf(to, "incomplete: %s\n", gaps->texts[GAP_INCOMPLETE]);
+    }
+}

@@ -1,0 +1,142 @@
+/* Tests that lower bounds, ages and gaps reach totals, every format and recordings. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <cmocka.h>
+
+#include "console/app/json_output.h"
+#include "console/app/listing_gaps.h"
+#include "console/model/recording/codec.h"
+#include "console/model/totals.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
+
+static void test_totals_inherit_from_their_parts(void **state)
+{
+    (void)state;
+    static const struct {
+        int64_t parts[2];
+        int64_t sum;
+        int64_t maximum;
+        bool is_complete;
+    } cases[] = {
+        {{2, 3}, 5, 3, true},
+        {{2, MODEL_NONE}, 2, 2, true},
+        {{2, MODEL_UNKNOWN}, 2, 2, false},
+        {{2, MODEL_DENIED}, 2, 2, false},
+        {{0, MODEL_UNKNOWN}, MODEL_UNKNOWN, MODEL_UNKNOWN, false},
+        {{MODEL_NONE, MODEL_UNKNOWN}, MODEL_UNKNOWN, MODEL_UNKNOWN, false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        for (int first = 0; first < 2; first++) {
+            struct field_value sum = value_number(cases[i].parts[first]);
+            struct field_value maximum = sum;
+            value_add(&sum, value_number(cases[i].parts[1 - first]));
+            value_raise(&maximum, value_number(cases[i].parts[1 - first]));
+            assert_int_equal(value_unmarked(sum), cases[i].sum);
+            assert_int_equal(value_unmarked(maximum), cases[i].maximum);
+            assert_int_equal(value_is_complete(sum), cases[i].is_complete);
+            assert_int_equal(value_is_complete(maximum), cases[i].is_complete);
+        }
+    }
+    struct field_value total = {1, .stale_ms = 5000};
+    value_add(&total, (struct field_value){1, .stale_ms = 9000, .is_estimate = true});
+    value_add(&total, value_number(1));
+    assert_true(total.stale_ms == 9000 && total.is_estimate);
+}
+
+/* Checks that the view's table, CSV or JSON has each text, after the snapshot was recorded. */
+static void assert_replay_has(const struct model *live, enum view_id id, const char *const *texts)
+{
+    const struct model *m = NULL;
+    struct bytes encoded = {0};
+    recording_encode(live, &encoded);
+    assert_int_equal(recording_decode(encoded.data, encoded.size, &m), ERR_NONE);
+    struct view_target target = {.id = id, .group = "workers", .broker = MODEL_NO_BROKER};
+    struct gaps gaps = listing_gaps_find(m, &target, 0);
+    char *output = NULL;
+    size_t size = 0;
+    FILE *to = open_memstream(&output, &size);
+    struct view *v = view_new(&target);
+    view_show(v, m);
+    table_print(&v->table, to);
+    table_print_csv(&v->table, gaps.texts[GAP_INCOMPLETE], to);
+    json_print(m, &target, &gaps, to);
+    fclose(to);
+    for (; *texts != NULL; texts++) {
+        if (strstr(output, *texts) == NULL) {
+            fail_msg("%s is not in:\n%s", *texts, output);
+        }
+    }
+    free(output);
+    view_free(v);
+    model_unref(m);
+    bytes_free(&encoded);
+}
+
+static struct model *fixture_draft(void)
+{
+    const struct model *m = fixture_model();
+    struct model *draft = model_copy(m);
+    model_unref(m);
+    return draft;
+}
+
+static void test_partition_without_a_commit(void **state)
+{
+    (void)state;
+    struct model *m = fixture_draft();
+    struct model_group *g = model_find_group(m, "workers");
+    struct model_partition *uncommitted = model_find_partition(m, "orders", 1);
+    g->offset_count = 2;
+    g->offsets[0].committed = g->offsets[0].end_offset;
+    uncommitted->log_start_offset = uncommitted->high_watermark = 70;
+    model_update_lag(m, g);
+    assert_int_equal(model_group_lag(g), 0); /* An empty log hides no lag. */
+    uncommitted->high_watermark += 500;
+    model_update_lag(m, g);
+    model_freeze(m);
+    assert_int_equal(model_group_lag(g), MODEL_UNKNOWN);
+    assert_replay_has(m, VIEW_GROUPS,
+                      (const char *[]){" >=0 ", " 500\n", ",>=0,", "\"lower_bounds\"",
+                                       "\"unread_records\": 500", NULL});
+    assert_replay_has(m, VIEW_GROUP, (const char *[]){" <=500 ", ",<=500,", NULL});
+    model_unref(m);
+}
+
+static void test_stale_lower_bound(void **state)
+{
+    (void)state;
+    struct model *m = fixture_draft();
+    model_find_group(m, "workers")->offsets_read_ms = m->taken_ms - 12000;
+    model_freeze(m);
+    assert_replay_has(m, VIEW_GROUPS,
+                      (const char *[]){"(12s ago)", ",>=40,", ",stale_ms,incomplete\r",
+                                       ",12000,orders-2 has no leader\r", "\"lag\": 12000", NULL});
+    model_unref(m);
+}
+
+static void test_limits_of_the_snapshot_are_gaps(void **state)
+{
+    (void)state;
+    struct model *m = fixture_draft();
+    model_find_group(m, "workers")->offsets_state = MODEL_FAILED;
+    model_find_group(m, "workers")->error = "too large";
+    m->transactions.idle_omitted = true;
+    model_freeze(m);
+    assert_replay_has(m, VIEW_GROUPS, (const char *[]){"\"incomplete\": \"too large\"", NULL});
+    assert_replay_has(m, VIEW_TRANSACTIONS, (const char *[]){"ids to list\"", NULL});
+    model_unref(m);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_totals_inherit_from_their_parts),
+        cmocka_unit_test(test_partition_without_a_commit),
+        cmocka_unit_test(test_stale_lower_bound),
+        cmocka_unit_test(test_limits_of_the_snapshot_are_gaps),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
