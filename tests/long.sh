@@ -88,6 +88,8 @@ run_sim() {
         build/release/tests/sim/sim --link-faults --servers "$servers" --seed "$SIM_FIRST" --count $((SIM_SEEDS / 100 + 11))
         record_result $? "sim --link-faults --servers $servers --seed $SIM_FIRST"
     done
+    build/release/tests/console/simulation/test_console_verdicts 1 1000
+    record_result $? "test_console_verdicts 1 1000"
     build/release/tests/sim/sim --hung-disk --seed "$SIM_FIRST" --count $((SIM_SEEDS / 10))
     record_result $? "sim --hung-disk --seed $SIM_FIRST --count $((SIM_SEEDS / 10))"
 }

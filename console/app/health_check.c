@@ -6,6 +6,8 @@
 
 #include "console/app/json_output.h"
 #include "console/app/print_view_once.h"
+#include "console/model/broker_pauses.h"
+#include "console/model/broker_status.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
 #include "console/model/group_progress.h"
@@ -40,6 +42,15 @@ static enum model_health check_group(const struct model *m, const char *name,
 {
     const struct model_group *g = model_find_group(m, name);
     struct model_cause cause;
+    const struct model_offset *uncommitted = g == NULL ? NULL : group_find_uncommitted(g);
+    if (uncommitted != NULL && g->progress == MODEL_PROGRESS_UNKNOWN && !g->in_outage) {
+        text_add(summary,
+                 "group %s has committed nothing of %s-%d, which holds up to %s records; check "
+                 "whether its consumer fails on the first record, or started at the end",
+                 name, uncommitted->topic, (int)uncommitted->partition,
+                 TEXT_COUNT(uncommitted->end_offset - MAX(uncommitted->log_start_offset, 0)));
+        return MODEL_HEALTH_UNKNOWN;
+    }
     if (g == NULL || (model_current_progress(m, g) == MODEL_PROGRESS_UNKNOWN && !g->in_outage)) {
         struct model_freshness f = model_freshness_of(m, 1u << MODEL_GROUPS);
         text_add(summary, "group %s: %s", name,
@@ -81,6 +92,36 @@ static int32_t find_joining_controller(const struct model *m)
     return MODEL_NO_BROKER;
 }
 
+/* A check that ends while a broker is in doubt must not report that all is well. */
+static enum model_health confirm_health(const struct options *o, const struct model *m,
+                                        enum model_health health, char summary[TEXT_MAX])
+{
+    for (int i = 0; health == MODEL_HEALTH_OK && o->sample_ms > 0 && i < m->broker_count; i++) {
+        if (broker_is_suspect(m, &m->brokers[i])) {
+            text_add(summary,
+                     ": broker %d was slow to respond; to observe it for longer, run: barnabas "
+                     "cluster check --sample 30",
+                     (int)m->brokers[i].id);
+            return MODEL_HEALTH_UNKNOWN;
+        }
+    }
+    return health;
+}
+
+/* Returns true if a broker's earlier pauses are unknown. --wait usually follows a start, so it
+ * accepts the short history of a broker that has just started. */
+static bool lacks_pause_history(const struct options *o, const struct model *m)
+{
+    for (int i = 0; i < m->broker_count; i++) {
+        const struct model_broker *b = &m->brokers[i];
+        if (broker_pauses_need_samples(m, b) &&
+            !(o->wait_healthy && broker_pauses_of(b)->is_self_reported)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns the result for the broker, group or cluster that the options select. */
 static enum model_health check(const struct options *o, const struct model *m,
                                char summary[TEXT_MAX])
@@ -94,7 +135,7 @@ static enum model_health check(const struct options *o, const struct model *m,
     }
     text_add(summary, "cluster %s", m->cluster_id == NULL ? glyph(GLYPH_MISSING) : m->cluster_id);
     if (!o->wait_healthy) {
-        return model_evaluate_health(m);
+        return confirm_health(o, m, model_evaluate_health(m), summary);
     }
     /* Waiting does not add replicas, and their number is the same before and after a restart. */
     enum model_health health = model_evaluate_health_without(m, MODEL_REASON_FEW_REPLICAS);
@@ -105,7 +146,7 @@ static enum model_health check(const struct options *o, const struct model *m,
         text_add(summary, ": controller %d is not a voter yet", (int)node);
         return MODEL_HEALTH_WARNING;
     }
-    return health;
+    return confirm_health(o, m, health, summary);
 }
 
 static int64_t poll_duration_ms(const struct options *o, const struct model *m)
@@ -114,10 +155,18 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
     enum model_health health = check(o, m, summary);
     bool of_cluster = o->check_broker == MODEL_NO_BROKER && o->check_group == NULL;
     int64_t broker_ms = of_cluster ? once_broker_sampling_ms(o, m) : 0;
+    if (of_cluster && health == MODEL_HEALTH_OK && lacks_pause_history(o, m)) {
+        broker_ms = o->sample_ms;
+    }
     if (o->wait_healthy) {
         bool awaits_voter = of_cluster && find_joining_controller(m) != MODEL_NO_BROKER;
         return health == MODEL_HEALTH_OK && !awaits_voter ? MIN(broker_ms, o->timeout_ms)
                                                           : o->timeout_ms;
+    }
+    const struct model_group *g =
+        o->check_group == NULL ? NULL : model_find_group(m, o->check_group);
+    if (health == MODEL_HEALTH_UNKNOWN && g != NULL && group_find_uncommitted(g) != NULL) {
+        return o->sample_ms;
     }
     /* Sampling the groups must not delay the report of an outage. */
     int64_t sample_ms = health == MODEL_HEALTH_CRITICAL && m->quorum.unanswered_ms == 0

@@ -4,17 +4,28 @@
  * a broker nothing, and the connection is idle unless the broker is late with the previous poll. So
  * its round trip measures the broker and not the size of the cluster. A fenced
  * broker is missing from the metadata, so it is asked for its log directories at its last address:
- * a full disk is a common reason for being fenced.
+ * a full disk is a common reason for being fenced. Polls can fall into step with a broker's pauses
+ * and miss them all, so a broker that does not report its pauses is also probed between polls.
  * Failure modes: a failed probe is ignored, because the poll's own requests report the error. */
 #include <sys/param.h>
 
 #include "common/base/mem.h"
 #include "common/base/version.h"
 #include "console/cluster/poller_internal.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/clock.h"
 
 enum { FENCED_EVERY_MS = 5000, BUSY_NS = 20000000 };
+/* Between polls, a broker is probed at every tick while it is new or has recently been late. */
+enum { TICK_MS = 200, QUIET_TICKS = 3, LATE_MS = 100 };
+
+enum probe_kind {
+    PROBE_OF_POLL,
+    PROBE_OF_TICK,
+    PROBE_REPEATED /* After a slow response. A paused broker is fast now, and a distant one is not.
+                    */
+};
 
 struct probe {
     struct list link;
@@ -23,6 +34,10 @@ struct probe {
     int64_t sent_ms; /* When the pending ApiVersions request was sent, or 0. */
     uint64_t sent_ns;
     uint64_t idle_ns;
+    enum probe_kind kind;
+    int64_t watched_until_ms; /* Until then, the broker is probed at every tick. */
+    int skipped_ticks;
+    int64_t timed_out_ms; /* When the last probe timed out, or 0 if it got a response. */
     struct api_versions_request versions;
     struct admin_client *fenced_client; /* NULL unless the broker is fenced. */
     int64_t dirs_sent_ms;
@@ -49,6 +64,27 @@ static struct probe *find_probe(const struct poll *p, int32_t broker)
     return NULL;
 }
 
+static void send_versions(struct probe *probe, enum probe_kind kind);
+
+static void measure_pause(struct probe *probe, struct model_broker *b, int64_t elapsed_us)
+{
+    struct broker_status *s = broker_status_set(probe->poll->draft, b);
+    struct broker_pauses *pauses = broker_pauses_set(probe->poll->draft, b);
+    s->fastest_us = MIN(s->fastest_us, elapsed_us);
+    int64_t late_ms = (elapsed_us - s->fastest_us) / 1000;
+    /* No probe can be sent while the console reconnects to a broker that is still paused. */
+    late_ms = probe->timed_out_ms != 0 ? clock_ms() - probe->timed_out_ms : late_ms;
+    if (late_ms >= LATE_MS || pauses->known_since_ms == 0) {
+        probe->watched_until_ms = clock_ms() + PAUSE_WINDOW_MS;
+    }
+    if (pauses->known_since_ms == 0) {
+        pauses->known_since_ms = clock_ms();
+    }
+    if (late_ms >= PAUSE_LONG_MS) {
+        broker_pauses_add(pauses, clock_ms(), late_ms);
+    }
+}
+
 static void on_versions(void *ctx, const struct client_result *result)
 {
     struct probe *probe = ctx;
@@ -56,15 +92,30 @@ static void on_versions(void *ctx, const struct client_result *result)
     struct model_broker *b = model_find_broker(p->draft, probe->broker);
     uint64_t elapsed_ns = uv_hrtime() - probe->sent_ns;
     uint64_t idle_ns = uv_metrics_idle_time(p->loop) - probe->idle_ns;
+    /* The time that the console spent on other work is not the broker's. */
+    int64_t elapsed_us = (int64_t)((elapsed_ns > idle_ns + BUSY_NS ? idle_ns : elapsed_ns) / 1000);
+    bool has_responded = result->error == ERR_NONE;
     probe->sent_ms = 0;
-    if (b != NULL && result->error == ERR_NONE) {
-        /* The time that the console spent on other work is not the broker's. */
-        elapsed_ns = elapsed_ns > idle_ns + BUSY_NS ? idle_ns : elapsed_ns;
-        broker_add_response_time(p->draft, b, (int64_t)(elapsed_ns / 1000), clock_ms());
+    /* The timeout of any request closes the connection, and so fails the probe behind it. */
+    if (b == NULL || (!has_responded && elapsed_us < PAUSE_LONG_MS * 1000)) {
+        return;
+    }
+    if (has_responded && probe->kind == PROBE_OF_POLL) {
+        broker_add_response_time(p->draft, b, elapsed_us, clock_ms());
+    }
+    if (broker_pauses_of(b)->is_self_reported) {
+        return;
+    }
+    measure_pause(probe, b, elapsed_us);
+    probe->timed_out_ms = has_responded ? 0 : clock_ms();
+    if (has_responded && probe->kind != PROBE_REPEATED && !p->paused &&
+        broker_status_of(b)->fastest_us >= LATE_MS * 1000 &&
+        clock_ms() - broker_pauses_of(b)->known_since_ms < PAUSE_QUIET_MS) {
+        send_versions(probe, PROBE_REPEATED);
     }
 }
 
-static void send_versions(struct probe *probe)
+static void send_versions(struct probe *probe, enum probe_kind kind)
 {
     struct poll *p = probe->poll;
     wire_defaults(&wire_api_versions_request, &probe->versions);
@@ -73,6 +124,8 @@ static void send_versions(struct probe *probe)
     probe->versions.client_software_version = wire_str(version_release());
     struct client_request r =
         client_request_of(WIRE_API_VERSIONS, &probe->versions, p->request_ms, on_versions, probe);
+    probe->kind = kind;
+    probe->skipped_ticks = 0;
     probe->sent_ms = clock_ms();
     probe->sent_ns = uv_hrtime();
     probe->idle_ns = uv_metrics_idle_time(p->loop);
@@ -121,6 +174,10 @@ static int64_t oldest_request_ms(const struct poll *p, int32_t broker)
 {
     const struct probe *probe = find_probe(p, broker);
     int64_t oldest_ms = probe == NULL ? 0 : probe->sent_ms;
+    /* A poll may end just after a tick has sent a probe. */
+    if (probe != NULL && probe->kind != PROBE_OF_POLL && clock_ms() - oldest_ms < PAUSE_LONG_MS) {
+        oldest_ms = 0;
+    }
     LIST_FOREACH(node, &p->calls) {
         const struct call *c = CONTAINER_OF(node, struct call, link);
         /* This request waits for the share coordinator, on a connection of its own. */
@@ -131,8 +188,54 @@ static int64_t oldest_request_ms(const struct poll *p, int32_t broker)
     return oldest_ms;
 }
 
+/* A probe must not queue behind an expensive request: a Fetch, which may read remote storage, or
+ * any request to a large cluster. Metadata may have gone to any broker. */
+static bool has_expensive_request(const struct poll *p, int32_t broker)
+{
+    LIST_FOREACH(node, &p->calls) {
+        const struct call *c = CONTAINER_OF(node, struct call, link);
+        if ((c->broker == broker || c->api->key == WIRE_METADATA) &&
+            (c->api->key == WIRE_FETCH || poll_partition_count(p) > POLL_MIN_BUDGET)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void on_tick(uv_timer_t *timer)
+{
+    struct poll *p = timer->data;
+    LIST_FOREACH(node, &p->probes) {
+        struct probe *probe = CONTAINER_OF(node, struct probe, link);
+        const struct model_broker *b = model_find_broker(p->draft, probe->broker);
+        if (p->paused || b == NULL || !b->alive || broker_pauses_of(b)->is_self_reported ||
+            probe->sent_ms != 0 || !admin_client_is_connected(p->client, b->id)) {
+            continue;
+        }
+        bool is_due = ++probe->skipped_ticks >= QUIET_TICKS || clock_ms() < probe->watched_until_ms;
+        if (is_due && !has_expensive_request(p, b->id)) {
+            send_versions(probe, PROBE_OF_TICK);
+        }
+    }
+}
+
+/* Only the users of the cluster's health need the ticks. */
+static void schedule_ticks(struct poll *p)
+{
+    bool is_needed = false;
+    for (int i = 0; i < p->draft->broker_count; i++) {
+        is_needed = is_needed || !broker_pauses_of(&p->draft->brokers[i])->is_self_reported;
+    }
+    if (is_needed && !p->on_demand && (p->scope.parts & MODEL_HEALTH_PARTS) == MODEL_HEALTH_PARTS) {
+        uv_timer_start(&p->probe_timer, on_tick, TICK_MS, TICK_MS);
+    } else {
+        uv_timer_stop(&p->probe_timer);
+    }
+}
+
 void poll_send_probes(struct poll *p)
 {
+    schedule_ticks(p);
     LIST_FOREACH(node, &p->probes) {
         struct probe *probe = CONTAINER_OF(node, struct probe, link);
         if (probe->sent_ms == 0 && model_find_broker(p->draft, probe->broker) == NULL) {
@@ -149,8 +252,10 @@ void poll_send_probes(struct poll *p)
             list_push(&p->probes, &probe->link);
         }
         probe_fenced(probe, b);
-        if (b->alive && admin_client_is_connected(p->client, b->id) && probe->sent_ms == 0) {
-            send_versions(probe);
+        if (probe->sent_ms != 0) {
+            probe->kind = PROBE_OF_POLL;
+        } else if (b->alive && admin_client_is_connected(p->client, b->id)) {
+            send_versions(probe, PROBE_OF_POLL);
         }
     }
 }

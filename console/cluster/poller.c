@@ -154,12 +154,6 @@ static void record_late_failure(const struct call *c, const char *why)
 
 static void start_round(struct poll *p);
 
-static void on_round_timer(uv_timer_t *timer)
-{
-    struct poll *p = timer->data;
-    start_round(p);
-}
-
 void poll_count_request(struct poll *p, int32_t broker)
 {
     size_t i = 0;
@@ -186,6 +180,18 @@ static uint64_t rate_limit_gap_ms(const struct poll *p)
         busiest = p->sent_to[i].broker != ANY_BROKER && count > busiest ? count : busiest;
     }
     return (uint64_t)((busiest + any) * 1000 / POLL_MAX_REQUESTS_PER_S);
+}
+
+static void on_round_timer(uv_timer_t *timer)
+{
+    struct poll *p = timer->data;
+    /* The probes that were sent after the poll count towards the limit too. */
+    uint64_t due = p->round_began_ms + rate_limit_gap_ms(p);
+    if (!p->on_demand && due > uv_now(p->loop)) {
+        uv_timer_start(timer, on_round_timer, due - uv_now(p->loop), 0);
+    } else {
+        start_round(p);
+    }
 }
 
 static void schedule(struct poll *p)
@@ -620,9 +626,11 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
     uv_loop_configure(loop, UV_METRICS_IDLE_TIME);
     uv_timer_init(loop, &p->round_timer);
     uv_timer_init(loop, &p->stage_timer);
+    uv_timer_init(loop, &p->probe_timer);
     p->round_timer.data = p;
     p->stage_timer.data = p;
-    p->open_handles = 2;
+    p->probe_timer.data = p;
+    p->open_handles = 3;
     *out = p;
     return ERR_NONE;
 }
@@ -659,6 +667,7 @@ void poll_free(struct poll *p)
     muted_groups_free(p->muted);
     uv_close((uv_handle_t *)&p->round_timer, on_closed);
     uv_close((uv_handle_t *)&p->stage_timer, on_closed);
+    uv_close((uv_handle_t *)&p->probe_timer, on_closed);
 }
 
 static bool contains(const struct poll_name *names, int count, const struct poll_name *wanted)

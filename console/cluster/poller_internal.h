@@ -58,6 +58,7 @@ struct poll {
     uv_loop_t *loop;
     uv_timer_t round_timer;
     uv_timer_t stage_timer;
+    uv_timer_t probe_timer;
     int open_handles; /* Timers not yet closed. The last close callback frees the poller. */
     struct admin_client *client;
     const struct connection_options *connection; /* May be NULL. */

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/fields.h"
 #include "console/model/freshness.h"
 #include "console/model/throughput.h"
@@ -81,7 +82,8 @@ void broker_add_response_time(struct model *draft, struct model_broker *b, int64
 static bool answers_slowly(const struct model_broker *b)
 {
     const struct broker_status *s = broker_status_of(b);
-    return s->slowness[SLOW_RESPONSES].level_ms > 0 || s->waiting_ms >= SLOW_RESPONSE_MS;
+    return s->slowness[SLOW_RESPONSES].level_ms > 0 || s->paused_ms > 0 ||
+           s->waiting_ms >= SLOW_RESPONSE_MS;
 }
 
 void broker_add_sync_time(struct model *draft, struct model_broker *b, const char *dir,
@@ -199,6 +201,7 @@ void broker_status_update(struct model *draft, const struct model *previous)
     for (int i = 0; i < draft->broker_count; i++) {
         struct model_broker *b = &draft->brokers[i];
         expire(draft, b);
+        broker_pauses_update(draft, b);
         if (broker_status_of(b)->read_ms == 0) {
             struct model_throughput sum = model_broker_throughput(draft, b->id);
             broker_status_set(draft, b)->bytes_per_s[TRAFFIC_IN] =
@@ -209,7 +212,15 @@ void broker_status_update(struct model *draft, const struct model *previous)
 
 bool broker_is_slow(const struct model_broker *b, enum broker_slowness kind)
 {
-    return b->alive && broker_status_of(b)->slowness[kind].is_reported;
+    const struct broker_status *s = broker_status_of(b);
+    return b->alive &&
+           (s->slowness[kind].is_reported || (kind == SLOW_RESPONSES && s->paused_ms > 0));
+}
+
+bool broker_is_suspect(const struct model *m, const struct model_broker *b)
+{
+    bool is_new = m->taken_ms - m->first_ms < 2 * MAX_LEVEL_MS;
+    return (is_new && answers_slowly(b)) || broker_pauses_are_suspicious(m, b);
 }
 
 bool broker_needs_samples(const struct model *m, const struct model_broker *b)
@@ -220,7 +231,7 @@ bool broker_needs_samples(const struct model *m, const struct model_broker *b)
                model_now_ms(m) - b->unresponsive_since_ms < CONNECT_GRACE_MS;
     }
     for (int i = 0; i < SLOWNESS_KINDS; i++) {
-        if (s->slowness[i].is_reported) {
+        if (broker_is_slow(b, (enum broker_slowness)i)) {
             return false;
         }
         if (s->slowness[i].level_ms > 0) {
@@ -228,7 +239,8 @@ bool broker_needs_samples(const struct model *m, const struct model_broker *b)
         }
     }
     /* A follower that fetches rarely is caught up for a moment after each fetch. */
-    return s->waiting_ms > 0 || (s->behind_ms != 0 && m->taken_ms - s->behind_ms < REPORT_LEVEL_MS);
+    return s->waiting_ms > 0 || broker_pauses_are_suspicious(m, b) ||
+           (s->behind_ms != 0 && m->taken_ms - s->behind_ms < REPORT_LEVEL_MS);
 }
 
 int64_t broker_response_us(const struct model_broker *b)

@@ -65,6 +65,10 @@ struct broker_status {
     int64_t behind_ms; /* When one of its in-sync replicas was last seen behind, or 0. */
     /* Earlier values of the broker's counters, owned by the snapshot. May be NULL. */
     struct broker_counters *counters;
+    /* How long the broker has recently been unresponsive, or 0 if that is no reason for a warning.
+     */
+    int64_t paused_ms;
+    struct broker_pauses *pauses; /* May be NULL. Read it with broker_pauses_of(). */
 };
 
 enum { BROKER_MAX_BUCKETS = 64, BROKER_MAX_DIRS = 64 };
@@ -87,6 +91,7 @@ struct broker_counters {
     struct broker_sample oldest; /* The start of the window. */
     struct broker_sample middle; /* The start of the next window. */
     int64_t dirs_uptime_ms;
+    int64_t pause_uptime_ms; /* The end of the last pause that the broker has reported. */
     struct {
         int64_t count;
         int64_t sum_us;
@@ -110,6 +115,9 @@ void broker_status_update(struct model *draft, const struct model *previous);
 bool broker_is_slow(const struct model_broker *b, enum broker_slowness kind);
 /* Returns true if a few more polls would show whether the broker is slow. */
 bool broker_needs_samples(const struct model *m, const struct model_broker *b);
+/* Returns true if the broker has answered slowly, and has been observed too briefly for a verdict.
+ */
+bool broker_is_suspect(const struct model *m, const struct model_broker *b);
 /* Returns the latest response time, or the time for which a response is overdue if that is longer.
  */
 int64_t broker_response_us(const struct model_broker *b);

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 
 #include "common/base/assert.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/clients.h"
 #include "console/model/freshness.h"
@@ -25,10 +26,12 @@ enum fault {
     DIR_FAILED,
     DISK_HUNG,
     DISK_FULL,
+    PAUSED,
     SLOW,
     DISK_SLOW,
     DISK_LOW,
     LAGGING,
+    LEADERLESS,
     SLOW_IN_ISR,
     EVACUATED, /* This fault and those below are only notices. */
     EMPTY,
@@ -53,6 +56,8 @@ static const struct {
                    "check the disk and the kernel log; the replicas return when it responds"},
     [DISK_FULL] = {MODEL_REASON_DISK_FULL, "has a full disk", "have full disks",
                    "free space, lower retention or move replicas"},
+    [PAUSED] = {MODEL_REASON_SLOW_BROKER, "was unresponsive for", "were unresponsive for up to",
+                "check the broker for restarts, CPU limits, swapping and pauses of its machine"},
     [SLOW] = {MODEL_REASON_SLOW_BROKER, "answers in", "answer in up to",
               "check the broker's CPU, memory and network, or move its leaders away with: barnabas "
               "broker evacuate BROKER"},
@@ -62,6 +67,8 @@ static const struct {
                   "free space, lower retention or move replicas"},
     [LAGGING] = {MODEL_REASON_OUT_OF_SYNC, "has lagging replicas", "have lagging replicas",
                  "check the broker's disk and network, and any replication throttle"},
+    [LEADERLESS] = {MODEL_REASON_OUT_OF_SYNC, "waits for a leader", "wait for a leader",
+                    "the replicas catch up once their partitions are online"},
     [SLOW_IN_ISR] = {MODEL_REASON_SLOW_FOLLOWER, "is a slow follower", "are slow followers",
                      "acks=all writes wait for it; check the broker's disk, network and replica "
                      "fetch settings"},
@@ -102,10 +109,12 @@ static enum fault fault_of(const struct model_broker *b)
            : find_dir(b, MODEL_REASON_DIR_FAILED) != NULL ? DIR_FAILED
            : broker_status_of(b)->hung_dir != NULL        ? DISK_HUNG
            : broker_full_dir(b) != NULL                   ? DISK_FULL
+           : broker_status_of(b)->paused_ms > 0           ? PAUSED
            : broker_is_slow(b, SLOW_RESPONSES)            ? SLOW
            : broker_is_slow(b, SLOW_DISK)                 ? DISK_SLOW
            : find_dir(b, MODEL_REASON_DIR_FULL) != NULL   ? DISK_LOW
-           : b->out_of_sync > 0                           ? LAGGING
+           : b->out_of_sync > b->leaderless               ? LAGGING
+           : b->leaderless > 0                            ? LEADERLESS
            : broker_is_slow(b, SLOW_FOLLOWER)             ? SLOW_IN_ISR
            : !b->idle                                     ? NO_FAULT
            : b->replicas > 0                              ? EVACUATED
@@ -185,6 +194,7 @@ static int64_t slowness_ms_of(const struct model_broker *b, enum fault fault)
 {
     const struct slowness *s = broker_status_of(b)->slowness;
     return fault == SLOW          ? s[SLOW_RESPONSES].worst_ms
+           : fault == PAUSED      ? broker_status_of(b)->paused_ms
            : fault == DISK_SLOW   ? s[SLOW_DISK].worst_ms
            : fault == SLOW_IN_ISR ? s[SLOW_FOLLOWER].worst_ms
                                   : 0;
@@ -198,6 +208,8 @@ static void add_slowness(const struct model_broker *b, enum fault fault, struct 
     broker_latency_text(slowness_ms_of(b, fault) * 1000, time);
     if (fault == SLOW) {
         text_add(c->what, " %s", time);
+    } else if (fault == PAUSED) {
+        text_add(c->what, " %s of the last %d s", time, PAUSE_WINDOW_MS / 1000);
     } else if (fault == DISK_SLOW && s->slow_dir != NULL) {
         text_add(c->symptoms, "%sa write or fsync takes %s in %s", separator(c->symptoms), time,
                  s->slow_dir);

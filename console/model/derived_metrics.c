@@ -35,6 +35,7 @@ static void derive_partition(struct model *m, const struct model_partition *p)
         if (b != NULL) {
             b->replicas++;
             b->out_of_sync += model_replica_is_missing(r);
+            b->leaderless += model_replica_is_missing(r) && p->leader == MODEL_NO_BROKER;
             b->leader_roles += p->replica_count > 1 && (i == 0 || r->broker == p->leader);
             b->leaders += r->broker == p->leader;
         }
@@ -130,6 +131,7 @@ void model_derive(struct model *draft)
         draft->brokers[i].leader_roles = 0;
         draft->brokers[i].replicas = 0;
         draft->brokers[i].out_of_sync = 0;
+        draft->brokers[i].leaderless = 0;
     }
     outage_derive(draft);
     for (int i = 0; i < draft->topic_count; i++) {

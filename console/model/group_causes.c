@@ -150,9 +150,13 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     if (g->progress == MODEL_BLOCKED) {
         add_transaction(o, out->what);
     }
-    text_add(out->symptoms, "%s-%d at offset %s", o->topic, (int)o->partition,
-             text_number(o->committed, number));
-    if (g->progress == MODEL_BEYOND_END) {
+    text_add(out->symptoms, "%s-%d ", o->topic, (int)o->partition);
+    if (o->committed == MODEL_NONE) {
+        text_add(out->symptoms, "has no commit");
+    } else {
+        text_add(out->symptoms, "at offset %s", text_number(o->committed, number));
+    }
+    if (g->progress == MODEL_BEYOND_END || o->committed == MODEL_NONE) {
         text_add(out->symptoms, ", log end %s", text_number(o->end_offset, number));
     } else if (g->progress == MODEL_BELOW_START) {
         text_add(out->symptoms, ", log start %s", text_number(o->log_start_offset, number));

@@ -8,12 +8,23 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "common/base/mem.h"
+
 enum {
     HALF_WINDOW_MS = 15000,
     MIN_RATE_MS = 500,
     REWOUND_MS = 30000,
     IDLE_MS = 600000,
     RELIABLE_SAMPLES = 2,
+    CURRENT_MS = 3000, /* A commit that leaves no older record shows that the consumer keeps up. */
+    /* Otherwise commits must be compared over this time. Between two bursts, the lag of even a slow
+       consumer shrinks, so those take longer. */
+    TREND_MS = 8000,
+    BURST_TREND_MS = 60000,
+    BURST_GAP_MS = 3000,
+    /* A growing lag is reported from this age of the next record on. A burst may take longer. */
+    BEHIND_MS = 10000,
+    BURST_BEHIND_MS = 15000,
     /* A consumer with nothing to read may not commit, so the time between two commits can exceed
      * its interval. These limit what such a time counts for, if the console saw it and if a broker
      * reports it. */
@@ -35,6 +46,13 @@ static bool is_sampled(const struct model_offset *o)
     return model_known(o->committed) && model_known(o->lag);
 }
 
+/* A share group has no start offset until it fetches, and then starts where its configs say. */
+static bool is_uncommitted(const struct model_group *g, const struct model_offset *o)
+{
+    return o->committed == MODEL_NONE && o->member >= 0 && !group_type_of(g)->has_share_state &&
+           (!model_known(o->end_offset) || o->end_offset > MAX(o->log_start_offset, 0));
+}
+
 static void add_position(struct commit_history *h, struct commit_position position)
 {
     if (h->latest.at_ms == 0) {
@@ -48,35 +66,85 @@ static void add_position(struct commit_history *h, struct commit_position positi
 
 static struct commit_history begin_history(const struct model_offset *o, int64_t at_ms)
 {
-    struct commit_history h = {.first_ms = at_ms, .oldest.lag = o->lag};
+    struct commit_history h = {
+        .first_ms = at_ms, .oldest.lag = o->lag, .end_offset = o->end_offset, .written_ms = at_ms};
     if (o->commit_ms > 0) {
         h.commit_ms = MIN(o->commit_ms, at_ms);
     }
     if (o->commit_interval_ms > 0) {
         h.interval_ms = MIN(o->commit_interval_ms, MAX_REPORTED_INTERVAL_MS);
+        h.last_gap_ms = o->commit_interval_ms;
         h.interval_samples = RELIABLE_SAMPLES;
     }
     if (o->lag == 0) {
         h.caught_up_ms = at_ms;
+        h.has_trend = true;
         add_position(&h, (struct commit_position){at_ms, o->committed, 0});
     } else {
-        h.waiting_since_ms = at_ms;
+        h.waiting_since_ms = h.lag_since_ms = at_ms;
         h.unseen_commit_ms = h.commit_ms;
     }
     return h;
 }
 
-/* The estimate rises at once and falls slowly, because a rebalance causes an early commit. */
+/* The estimate rises at once and falls slowly, because a rebalance causes an early commit. A long
+ * wait counts only if it recurs: a single one is a stall or a stop, which a commit or a reset has
+ * ended. That includes the interval that a broker reported at the start. */
 static void learn_interval(struct commit_history *h, int64_t commit_ms, int64_t reported_ms)
 {
     int64_t waited_ms = h->waiting_since_ms == 0 ? 0 : commit_ms - h->waiting_since_ms;
-    int64_t gap_ms = h->commit_ms == 0 ? 0 : MIN(commit_ms - h->commit_ms, MAX_IDLE_INTERVAL_MS);
+    int64_t gap_ms = h->commit_ms == 0 ? 0 : commit_ms - h->commit_ms;
+    bool recurs =
+        gap_ms > 0 && MAX(gap_ms, h->last_gap_ms) - MIN(gap_ms, h->last_gap_ms) <= gap_ms / 8;
+    h->last_gap_ms = gap_ms;
+    if (!recurs) {
+        waited_ms = MIN(waited_ms, MAX_IDLE_INTERVAL_MS);
+        h->interval_ms =
+            h->has_committed ? h->interval_ms : MIN(h->interval_ms, MAX_IDLE_INTERVAL_MS);
+    }
+    gap_ms = MIN(gap_ms, MAX_IDLE_INTERVAL_MS);
     bool is_reported = reported_ms > 0;
     gap_ms = is_reported ? MIN(gap_ms, reported_ms) : gap_ms;
     h->interval_ms = MAX(MAX(waited_ms, gap_ms), h->interval_ms * 3 / 4);
     if (h->commit_ms != 0) {
         h->interval_samples = is_reported ? RELIABLE_SAMPLES
                                           : (uint8_t)MIN(h->interval_samples + 1, RELIABLE_SAMPLES);
+    }
+}
+
+/* Compares the lag after a commit, which was from `least` to the sampled lag, with earlier ones. */
+static void update_trend(struct commit_history *h, const struct step *s, int64_t least)
+{
+    const struct model_offset *o = s->offset;
+    bool has_position = h->latest.at_ms != 0;
+    int64_t baseline = has_position ? MIN(h->oldest.lag, h->latest.lag) : h->oldest.lag;
+    bool is_current = least <= 0 || (model_known(o->lag_ms) && o->lag_ms < CURRENT_MS);
+    bool was_behind = h->caught_up_ms < MAX(h->oldest.at_ms, h->first_ms) ||
+                      s->now_ms - h->caught_up_ms > 2 * HALF_WINDOW_MS;
+    bool is_late =
+        !model_known(o->lag_ms) || o->lag_ms >= (h->has_bursts ? BURST_BEHIND_MS : BEHIND_MS);
+    /* A burst between the two polls hides growth from `least`, but not from the peak. */
+    if (!h->falls_behind || o->lag > h->peak_lag) {
+        h->peak_lag = o->lag;
+        h->fell_ms = s->now_ms;
+    }
+    if (was_behind && is_late && least > baseline && o->lag >= h->least_lag &&
+        (has_position || !h->has_bursts)) {
+        h->recovery_lag =
+            h->falls_behind && s->now_ms - h->fell_ms < HALF_WINDOW_MS ? h->recovery_lag : baseline;
+        h->falls_behind = true;
+        h->fell_ms = s->now_ms;
+    } else if (is_current || (!h->has_bursts && o->lag <= h->recovery_lag) ||
+               (s->now_ms - h->fell_ms >= BURST_TREND_MS && o->lag <= h->oldest.lag)) {
+        h->falls_behind = false;
+    }
+    h->has_trend = h->has_trend || is_current ||
+                   (has_position && s->now_ms - h->oldest.at_ms >= TREND_MS &&
+                    (!h->has_bursts || s->now_ms - h->first_ms >= BURST_TREND_MS));
+    h->tolerated_ms =
+        is_late ? 0 : MIN(MAX(s->previous->lag_ms, 0), MAX_REPORTED_INTERVAL_MS) * 5 / 4;
+    if (!is_current && (h->has_stalled || o->committed - h->latest.offset < h->latest.lag)) {
+        h->backlog_commit_ms = s->now_ms;
     }
 }
 
@@ -88,20 +156,19 @@ static void add_commit(struct commit_history *h, const struct step *s)
     int64_t consumed = o->committed - s->previous->committed;
     /* The commit happened between two polls, and left a lag from `least` to o->lag. */
     int64_t least = s->previous->lag - MAX(consumed, 0);
-    int64_t baseline = h->oldest.lag;
     if (consumed < 0) {
         h->rewound_ms = s->now_ms;
         h->latest.at_ms = 0;
+        h->falls_behind = h->has_trend = false;
     } else {
         learn_interval(h, commit_ms, o->commit_interval_ms);
+        h->caught_up_ms = least <= 0 ? s->now_ms : h->caught_up_ms;
+        update_trend(h, s, least);
     }
-    h->caught_up_ms = consumed > 0 && least <= 0 ? s->now_ms : h->caught_up_ms;
-    h->falls_behind = consumed > 0 && least > baseline && o->lag >= h->least_lag &&
-                      h->caught_up_ms < MAX(h->oldest.at_ms, h->first_ms);
     h->least_lag = least;
     h->has_committed = true;
     h->has_stalled = false;
-    h->commit_ms = h->waiting_since_ms = commit_ms;
+    h->commit_ms = h->waiting_since_ms = h->lag_since_ms = commit_ms;
     h->unseen_commit_ms = 0;
     add_position(h, (struct commit_position){commit_ms, o->committed, o->lag});
 }
@@ -109,6 +176,9 @@ static void add_commit(struct commit_history *h, const struct step *s)
 static void add_sample(struct commit_history *h, const struct step *s)
 {
     const struct model_offset *o = s->offset;
+    h->written_ms = o->end_offset > h->end_offset ? s->now_ms : h->written_ms;
+    h->end_offset = o->end_offset;
+    h->has_bursts = h->has_bursts || s->now_ms - h->written_ms >= BURST_GAP_MS;
     if (o->committed != s->previous->committed) {
         add_commit(h, s);
     } else if (o->lag == 0) {
@@ -123,7 +193,8 @@ static void add_sample(struct commit_history *h, const struct step *s)
     if (o->lag == 0) {
         h->caught_up_ms = s->now_ms;
         h->falls_behind = h->has_stalled = false;
-        h->waiting_since_ms = h->unseen_commit_ms = 0;
+        h->has_trend = true;
+        h->waiting_since_ms = h->lag_since_ms = h->unseen_commit_ms = 0;
     }
 }
 
@@ -168,7 +239,9 @@ static void update_history(struct model *draft, const struct step *s, bool resta
         add_sample(&h, s);
     }
     h.committed = o->committed;
-    h.waiting_since_ms = o->lag > 0 && h.waiting_since_ms == 0 ? s->now_ms : h.waiting_since_ms;
+    if (o->lag > 0 && h.waiting_since_ms == 0) {
+        h.waiting_since_ms = h.lag_since_ms = s->now_ms;
+    }
     excuse_wait(&h, s);
     o->history = o->history != NULL ? o->history : arena_alloc(&draft->arena, sizeof h);
     *o->history = h;
@@ -192,13 +265,23 @@ static int64_t waiting_ms_of(const struct model_offset *o, int64_t now_ms)
     return MAX(seen_ms, unseen_ms);
 }
 
+/* A wait that is excused, or that only an unconfirmed interval allows, is no sign of health. The
+ * age of the next record counts too, because a consumer commits once more after it gets stuck. */
+static bool is_overdue(const struct model_offset *o, int64_t now_ms, int64_t limit_ms)
+{
+    int64_t waited_ms = now_ms - o->history->lag_since_ms;
+    limit_ms = o->history->has_committed ? limit_ms : MIN(limit_ms, GROUP_DEFAULT_STALL_MS);
+    return waited_ms >= (o->lag_ms >= limit_ms ? limit_ms / 2 : limit_ms);
+}
+
 /* Evaluates a partition that has lag and a history. */
 static enum model_progress evaluate_lag(const struct model_group *g, const struct model_offset *o)
 {
     const struct commit_history *h = o->history;
     int64_t now_ms = g->offsets_read_ms;
     int64_t limit_ms = stall_limit_ms(g, h);
-    bool is_committing = h->has_committed && now_ms - h->commit_ms < limit_ms;
+    bool is_committing =
+        h->has_committed && h->rewound_ms < h->commit_ms && now_ms - h->commit_ms < limit_ms;
     bool was_active = h->has_committed || h->caught_up_ms != 0;
     if (h->rewound_ms != 0 && now_ms - h->rewound_ms <= REWOUND_MS) {
         return MODEL_REWOUND;
@@ -214,10 +297,10 @@ static enum model_progress evaluate_lag(const struct model_group *g, const struc
         now_ms - h->waiting_since_ms >= (was_active ? GROUP_MIN_STALL_MS : GROUP_MIN_OBSERVED_MS)) {
         return MODEL_BLOCKED;
     }
-    if (!h->has_stalled && waiting_ms_of(o, now_ms) < limit_ms) {
-        return h->falls_behind ? MODEL_FALLS_BEHIND
-               : was_active    ? MODEL_KEEPS_UP
-                               : MODEL_PROGRESS_UNKNOWN;
+    if (!h->has_stalled && waiting_ms_of(o, now_ms) < MAX(limit_ms, h->tolerated_ms)) {
+        return h->falls_behind                                    ? MODEL_FALLS_BEHIND
+               : h->has_trend && !is_overdue(o, now_ms, limit_ms) ? MODEL_KEEPS_UP
+                                                                  : MODEL_PROGRESS_UNKNOWN;
     }
     /* Without access to the log, one unread record cannot be told from a transaction marker. */
     bool unreadable = model_backlog_of(o)->record_ms == MODEL_DENIED;
@@ -297,9 +380,60 @@ static void update_histories(struct model *draft, struct model_group *g,
     }
 }
 
+/* Evaluates a partition without a commit. Its consumer may have started at the end of the log, so
+ * only records that arrive later prove a stall. */
+static enum model_progress evaluate_uncommitted(struct model *draft, const struct model_group *g,
+                                                struct model_offset *o,
+                                                const struct model_group *previous)
+{
+    const struct model_offset *old =
+        previous == NULL
+            ? NULL
+            : model_find_offset(previous, previous->offset_count, o->topic, o->partition);
+    struct commit_history h = {.committed = MODEL_NONE, .first_ms = g->offsets_read_ms};
+    if (draft->arena.used_bytes > draft->max_bytes) {
+        return MODEL_PROGRESS_UNKNOWN;
+    }
+    if (old != NULL && old->committed == MODEL_NONE) {
+        h = old->history != NULL ? *old->history : h;
+        if (h.waiting_since_ms == 0 && model_known(old->end_offset) &&
+            o->end_offset > old->end_offset) {
+            h.waiting_since_ms = g->offsets_read_ms;
+        }
+    }
+    excuse_wait(&h, &(struct step){.group = g, .offset = o, .now_ms = g->offsets_read_ms});
+    o->history = arena_dup(&draft->arena, &h, sizeof h);
+    return h.has_stalled || waiting_ms_of(o, g->offsets_read_ms) >= stall_limit_ms(g, &h)
+               ? MODEL_STALLED
+               : MODEL_PROGRESS_UNKNOWN;
+}
+
+/* A slow member works through one partition's backlog while its other partitions wait. */
+static void excuse_busy_members(struct model_group *g)
+{
+    bool *is_busy = mem_array((size_t)g->member_count + 1, sizeof *is_busy);
+    for (int i = 0; i < g->offset_count; i++) {
+        const struct model_offset *o = &g->offsets[i];
+        if (o->member >= 0 && o->member < g->member_count && o->history != NULL &&
+            o->progress != MODEL_STALLED &&
+            g->offsets_read_ms - o->history->backlog_commit_ms < stall_limit_ms(g, o->history)) {
+            is_busy[o->member] = true;
+        }
+    }
+    for (int i = 0; i < g->offset_count; i++) {
+        struct model_offset *o = &g->offsets[i];
+        if (o->progress == MODEL_STALLED && o->member >= 0 && o->member < g->member_count &&
+            is_busy[o->member]) {
+            o->progress = MODEL_FALLS_BEHIND;
+        }
+    }
+    mem_free(is_busy);
+}
+
 static void sum_offsets(struct model_group *g)
 {
-    bool all_statuses = true;
+    /* Only the members reveal the partitions that have no commit. */
+    bool all_statuses = g->members_state == MODEL_READ || g->members_state == MODEL_UNAUTHORIZED;
     bool all_rates = true;
     g->rate_milli = MODEL_UNKNOWN;
     g->progress = MODEL_PROGRESS_UNKNOWN;
@@ -307,6 +441,7 @@ static void sum_offsets(struct model_group *g)
         const struct model_offset *o = &g->offsets[i];
         g->progress = MAX(g->progress, o->progress);
         g->rate_milli = model_sum(g->rate_milli, o->rate_milli);
+        all_statuses = all_statuses && !is_uncommitted(g, o);
         if (o->committed != MODEL_NONE) {
             all_statuses = all_statuses && o->progress != MODEL_PROGRESS_UNKNOWN;
             all_rates = all_rates && (model_known(o->rate_milli) || o->progress == MODEL_STOPPED);
@@ -343,15 +478,28 @@ void group_progress_update(struct model *draft, struct model_group *g,
     update_histories(draft, g, previous);
     for (int i = 0; i < g->offset_count; i++) {
         struct model_offset *o = &g->offsets[i];
-        o->progress = is_sampled(o) ? evaluate(g, o) : MODEL_PROGRESS_UNKNOWN;
+        o->progress = is_sampled(o)          ? evaluate(g, o)
+                      : is_uncommitted(g, o) ? evaluate_uncommitted(draft, g, o, previous)
+                                             : MODEL_PROGRESS_UNKNOWN;
         if (o->progress == MODEL_STALLED) {
             o->history->has_stalled = true;
         }
         o->rate_milli = o->history != NULL && is_sampled(o) ? rate_milli_of(g, o) : o->rate_milli;
     }
+    excuse_busy_members(g);
     sum_offsets(g);
     group_obstacle_update(draft, g);
     find_longest_wait(g);
+}
+
+const struct model_offset *group_find_uncommitted(const struct model_group *g)
+{
+    for (int i = 0; i < g->offset_count; i++) {
+        if (is_uncommitted(g, &g->offsets[i]) && model_known(g->offsets[i].end_offset)) {
+            return &g->offsets[i];
+        }
+    }
+    return NULL;
 }
 
 bool group_has_unconsumed_writes(const struct model_group *g)

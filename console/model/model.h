@@ -198,6 +198,7 @@ struct model_broker {
     int64_t leaders;     /* Number of partitions that the broker leads. */
     int64_t replicas;    /* Number of replicas that the broker hosts. */
     int64_t out_of_sync; /* Replicas outside the ISR, excluding those being added. */
+    int64_t leaderless;  /* Those of them whose partition has no leader to catch up with. */
     /* Partitions with several replicas that the broker leads or is the preferred leader of. */
     int64_t leader_roles;
     /* True if the broker is up but evacuated (it only follows) or empty (it has no replicas),

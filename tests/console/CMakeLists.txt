@@ -1,4 +1,5 @@
 add_subdirectory(driver)
+add_subdirectory(simulation)
 
 # Set BARNABAS_CLUSTER=HOST:PORT to also test the screens against that cluster.
 add_test(NAME console_terminal

@@ -278,7 +278,7 @@ INCIDENTS = [
     (broker_killed, 'warning', r'broker 2 is down: \d+ partitions under-replicated'),
     (broker_hung, 'warning', 'broker 1 is (down|not responding)'),
     (follower_lagging, 'warning', 'broker 2 has lagging replicas: 1 partition under-replicated'),
-    (broker_mostly_frozen, 'warning', r'broker \d answers in \d\.\d s'),
+    (broker_mostly_frozen, 'warning', r'broker \d was unresponsive for [\d.]+ s of the last 20 s'),
     (disk_low, 'warning', 'broker 3 is low on disk space'),
     (follower_slow_in_isr, 'warning', r'broker 1 is a slow follower: still in the ISR, but up to [\d.]+ s behind in orders'),
     (disk_full, 'warning', 'broker 3 is fenced; its disk is full'),

@@ -4,6 +4,7 @@
 
 #include "console/cluster/responses/statistics.h"
 #include "console/cluster/responses/tiering.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 
 enum { HALF_WINDOW_MS = 5000, MIN_WINDOW_MS = 400, MAX_VERSION_BYTES = 64 };
@@ -112,6 +113,26 @@ static void measure_syncs(struct model *draft, struct model_broker *b,
     }
 }
 
+static void read_pauses(struct model *draft, struct model_broker *b,
+                        const struct describe_statistics_response *r, int64_t now_ms)
+{
+    struct broker_counters *c = broker_status_set(draft, b)->counters;
+    struct broker_pauses *pauses = broker_pauses_set(draft, b);
+    int64_t started_ms = now_ms - counter_of(r->uptime_ms);
+    pauses->is_self_reported = r->broker->reports_pauses;
+    if (!pauses->is_self_reported) {
+        return;
+    }
+    pauses->known_since_ms = MAX(started_ms, 1);
+    for (int32_t i = 0; i < r->broker->pauses.count; i++) {
+        const struct describe_statistics_response_pause *from = &r->broker->pauses.items[i];
+        if (from->ended_ms > c->pause_uptime_ms && from->ended_ms <= counter_of(r->uptime_ms)) {
+            c->pause_uptime_ms = from->ended_ms;
+            broker_pauses_add(pauses, started_ms + from->ended_ms, counter_of(from->length_ms));
+        }
+    }
+}
+
 static void find_blocked_dirs(struct model *draft, struct model_broker *b,
                               const struct describe_statistics_response_broker *from)
 {
@@ -150,6 +171,12 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     struct broker_status *s = broker_status_set(draft, b);
     const struct broker_sample sample = sample_of(r);
     if (s->counters == NULL || s->counters->incarnation != r->incarnation) {
+        if (s->counters != NULL && broker_pauses_of(b)->down_since_ms == 0) {
+            /* No poll saw the restart, because the requests waited for a new connection. */
+            int64_t started_ms = now_ms - sample.uptime_ms;
+            int64_t down_ms = MAX(1, MIN(started_ms - s->read_ms, PAUSE_LIMIT_MS / 2));
+            broker_pauses_add(broker_pauses_set(draft, b), started_ms, down_ms)->is_outage = true;
+        }
         s->counters = arena_alloc(&draft->arena, sizeof *s->counters);
         s->counters->incarnation = r->incarnation;
         s->counters->oldest = s->counters->middle = sample;
@@ -160,6 +187,7 @@ void apply_broker_statistics(struct model *draft, struct model_broker *b,
     }
     s->read_ms = now_ms;
     read_identity(draft, s, r->broker);
+    read_pauses(draft, b, r, now_ms);
     find_blocked_dirs(draft, b, r->broker);
     apply_remote_storage(draft, b, r->broker->remote_storage, r->uptime_ms, now_ms);
     compare_samples(s, r->broker, &s->counters->oldest, &sample);

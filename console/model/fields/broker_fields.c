@@ -1,6 +1,7 @@
 /* The fields of brokers and their log directories. See rows.h for the notation. */
 #include <string.h>
 
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/damage.h"
 #include "console/model/fields/rows.h"
@@ -158,6 +159,8 @@ struct field_table dir_fields = TABLE(
 );
 #undef OWNER
 
+static struct field_table pause_fields = OPAQUE(struct broker_pauses);
+
 #define OWNER struct slowness
 static struct field_table slowness_fields = TABLE(
     {1, AT(is_reported), FIELD_FLAG},
@@ -189,6 +192,8 @@ struct field_table broker_status_fields = TABLE(
     {17, AT(hung_dir), FIELD_TEXT, HASHED("dir")},
     {18, AT(remote_storage_failure), FIELD_STRUCT, .of = &failure_fields},
     {19, AT(tiering_skip), FIELD_BOUNDED, .max = TIERING_SKIP_ALWAYS},
+    {20, AT(paused_ms), FIELD_BOUNDED, .max = PAUSE_WINDOW_MS},
+    {0, AT(pauses), FIELD_OPTIONAL, .of = &pause_fields},
     {0, AT(fastest_us), FIELD_NUMBER, INT64_MAX},
     {0, AT(behind_ms), FIELD_TIME},
     {0, AT(counters), FIELD_OPTIONAL, .of = &counter_fields},
@@ -286,6 +291,7 @@ struct field_table broker_fields = TABLE(
     {12, LIST(dirs, dir_count), .of = &dir_fields},
     {13, AT(dirs_read_ms), FIELD_TIME},
     {14, AT(status), FIELD_OPTIONAL, .of = &broker_status_fields},
+    {0, AT(leaderless), FIELD_NUMBER},
     {0, AT(leader_roles), FIELD_NUMBER},
     {0, AT(stop), FIELD_STRUCT, .of = &impact_fields},
 );

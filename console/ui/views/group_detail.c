@@ -59,7 +59,7 @@ static void status_value(const struct row *row, struct cell *c)
     if (o == NULL) {
         cell_text(c, "idle");
         c->style = STYLE_DIM;
-    } else if (o->committed == MODEL_NONE) {
+    } else if (o->committed == MODEL_NONE && o->progress == MODEL_PROGRESS_UNKNOWN) {
         cell_text(c, group_type_of(row->owner)->has_share_state ? "no start offset" : "no commit");
         c->style = STYLE_NOTICE;
     } else if (l->stale) {

@@ -363,13 +363,13 @@ int64_t mock_replica_end(const struct mock_cluster *c, const struct mock_topic *
     int64_t end = broker == p->leader || b == NULL ? leader_end_offset(c, t)
                   : b->growing                     ? t->end - b->lag
                                                    : leader_end_offset(c, t) - b->lag;
-    return end < t->start ? t->start : end;
+    return (end < t->start ? t->start : end) + p->appended;
 }
 
 int64_t mock_high_watermark(const struct mock_cluster *c, const struct mock_topic *t,
                             const struct mock_partition *p)
 {
-    int64_t lowest = leader_end_offset(c, t);
+    int64_t lowest = leader_end_offset(c, t) + p->appended;
     for (int i = 0; i < p->replica_count; i++) {
         int64_t end = mock_replica_end(c, t, p, p->replicas[i]);
         lowest = mock_in_sync(c, p, p->replicas[i]) && end < lowest ? end : lowest;
@@ -380,8 +380,8 @@ int64_t mock_high_watermark(const struct mock_cluster *c, const struct mock_topi
 int64_t mock_committed(const struct mock_cluster *c, const struct mock_group *g, int partition)
 {
     ASSERT(g->topic != NULL && partition < g->topic->partition_count);
-    if (g->committed != NULL && g->committed[partition] >= 0) {
-        return g->committed[partition];
+    if (g->committed != NULL && g->committed[partition] != -1) {
+        return g->committed[partition] == MOCK_NO_COMMIT ? -1 : g->committed[partition];
     }
     int64_t at = mock_high_watermark(c, g->topic, &g->topic->partitions[partition]) - g->lag;
     return at < g->topic->start ? g->topic->start : at;

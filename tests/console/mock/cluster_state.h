@@ -9,7 +9,7 @@
 #include "common/base/err.h"
 #include "common/base/uuid.h"
 
-enum { MOCK_MAX_REPLICAS = 8 };
+enum { MOCK_MAX_REPLICAS = 8, MOCK_NO_COMMIT = -2 };
 
 struct mock_broker {
     int32_t id;
@@ -28,6 +28,7 @@ struct mock_partition {
     int32_t leader_epoch;
     int32_t replicas[MOCK_MAX_REPLICAS]; /* Broker ids, preferred leader first. */
     int replica_count;
+    int64_t appended; /* Offsets in addition to those that the topic's rate gives. */
 };
 
 struct mock_topic {
@@ -49,7 +50,7 @@ struct mock_group {
     const struct mock_topic *topic; /* May be NULL. */
     int members;
     int64_t lag;
-    int64_t *committed; /* Offsets by partition (-1 if unset). NULL before any commit. */
+    int64_t *committed; /* Offsets by partition (-1 if unset, or MOCK_NO_COMMIT). May be NULL. */
     int16_t error;
 };
 

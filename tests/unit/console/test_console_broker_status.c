@@ -8,6 +8,7 @@
 
 #include "common/base/buf.h"
 #include "console/cluster/responses/statistics.h"
+#include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/causes.h"
 #include "console/model/recording/codec.h"
@@ -128,6 +129,25 @@ static void test_distance_load_and_single_pauses_are_not_slowness(void **state)
         }
         model_unref(m);
     }
+}
+
+static void test_a_replica_outside_the_isr_is_not_always_lagging(void **state)
+{
+    (void)state;
+    struct model *m = new_cluster();
+    m->topics[0].partitions->replicas[1].in_sync = false;
+    model_derive(m);
+    broker_pauses_add(broker_pauses_set(m, &m->brokers[1]), m->taken_ms, 4000);
+    respond(m, 1, 1);
+    assert_non_null(strstr(
+        causes_of(m), "broker 2 was unresponsive for 4.0 s of the last 20 s: 1 partition under-"));
+    m->taken_ms += PAUSE_WINDOW_MS;
+    respond(m, 1, 1);
+    assert_non_null(strstr(causes_of(m), "broker 2 has lagging replicas"));
+    m->topics[0].partitions->leader = MODEL_NO_BROKER;
+    model_derive(m);
+    assert_non_null(strstr(causes_of(m), "broker 2 waits for a leader"));
+    model_unref(m);
 }
 
 /* Applies the statistics of a broker that has received 1000 bytes and synced once per second. */
@@ -323,6 +343,7 @@ int main(void)
         cmocka_unit_test(test_a_mostly_frozen_broker_is_one_steady_warning),
         cmocka_unit_test(test_distance_load_and_single_pauses_are_not_slowness),
         cmocka_unit_test(test_rates_and_latencies_need_two_reports),
+        cmocka_unit_test(test_a_replica_outside_the_isr_is_not_always_lagging),
         cmocka_unit_test(test_slow_disks),
         cmocka_unit_test(test_slow_follower_in_the_isr),
         cmocka_unit_test(test_a_hung_disk_is_named_at_once),

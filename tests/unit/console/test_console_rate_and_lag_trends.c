@@ -444,7 +444,7 @@ static void test_a_stall_is_relative_to_the_commit_interval(void **state)
             }
             assert_int_equal(group(&s)->commit_interval_ms, cases[i].polls * TICK_MS);
             int64_t commit_ms = s.now_ms;
-            while (group(&s)->progress == MODEL_KEEPS_UP) {
+            while (group(&s)->progress <= MODEL_KEEPS_UP) {
                 steps(&s, 1, 20, 0);
             }
             assert_int_equal(group(&s)->progress, MODEL_STALLED);
@@ -506,7 +506,7 @@ static void test_an_outage_does_not_count_towards_a_stall(void **state)
     assert_true(group(&s)->in_outage);
     s.broker_gone = false;
     steps(&s, 10, 100, 0);
-    assert_int_equal(group(&s)->progress, MODEL_KEEPS_UP);
+    assert_int_equal(group(&s)->progress, MODEL_PROGRESS_UNKNOWN);
     steps(&s, 10, 100, 0);
     assert_int_equal(group(&s)->progress, MODEL_STALLED);
     end(&s);
@@ -548,7 +548,7 @@ static void test_last_member_leaves(void **state)
     }
     steps(&s, 1000, 0, 0);
     assert_false(model_reason_of_group(MODEL_REASON_GROUP_BEHIND, group(&s)));
-    steps(&s, 2, 100, 100); /* A consumer that assigns partitions itself is not a member. */
+    steps(&s, 6, 100, 100); /* A consumer that assigns partitions itself is not a member. */
     assert_int_equal(group(&s)->progress, MODEL_KEEPS_UP);
     end(&s);
 }

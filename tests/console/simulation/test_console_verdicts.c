@@ -1,0 +1,359 @@
+/* Compares the verdicts of an open console and of the shell commands with the true state of
+ * simulated clusters. Each seed has four healthy minutes, an incident and its repair.
+ *
+ *     test_console_verdicts [FIRST_SEED COUNT]      With one seed, it prints every change of
+ * verdict.
+ *
+ * Source: console/docs/guide.md, "Scripting". */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <cmocka.h>
+
+#include "console/app/health_check.h"
+#include "console/app/print_view_once.h"
+#include "console/cluster/session.h"
+#include "console/model/causes.h"
+#include "console/model/freshness.h"
+#include "tests/console/simulation/environment.h"
+
+enum {
+    BROKER_LIMIT_MS = 15000,
+    GROUP_LIMIT_MS = 80000,
+    RECOVERY_MS = 25000,
+    MINUTE_MS = 60000,
+    HEALTHY_MINUTES = 4
+};
+
+#define BOOTSTRAP "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3"
+
+static uint64_t first_seed = 1;
+static uint64_t seed_count = 34;
+static uint64_t seed;
+static FILE *terminal; /* Standard output, even while that of a command is captured. */
+static struct world world;
+static struct session console;
+static char output[1 << 16]; /* Of the last command. */
+static bool has_alarm[HEALTHY_MINUTES];
+static bool has_false_ok;
+
+static struct totals {
+    int false_oks; /* Incidents with at least one. */
+    int alarm_minutes;
+    int late_recoveries;
+    /* A console that always said "unknown" would have neither false oks nor false alarms. */
+    int healthy_commands;
+    int healthy_commands_ok;
+    int64_t healthy_steps;
+    int64_t healthy_steps_ok;
+    int64_t stalled_steps;
+} totals;
+
+static void report(const char *what, const char *source)
+{
+    fprintf(terminal,
+            "seed %llu at %+.1f s: %s: %s (APIs %d, broker faults %d %d %d, group fault %d, "
+            "commits %d ms, writes %d ms)\n",
+            (unsigned long long)seed, (double)(world.now_ms - world.fault_ms) / 1000, what, source,
+            (int)world.apis, (int)world.brokers[0].fault, (int)world.brokers[1].fault,
+            (int)world.brokers[2].fault, (int)world.group_fault, (int)world.commit_interval_ms,
+            (int)world.burst_ms);
+}
+
+static bool broker_is_overdue(void)
+{
+    for (int i = 0; i < WORLD_BROKERS && world.now_ms < world.repair_ms; i++) {
+        const struct world_broker *b = &world.brokers[i];
+        if (b->fault != BROKER_HEALTHY && world.now_ms - b->fault_ms >= BROKER_LIMIT_MS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool group_is_overdue(void)
+{
+    return world.group_trouble_ms != 0 && world.now_ms - world.group_trouble_ms >=
+                                              MAX(GROUP_LIMIT_MS, 3 * world.commit_interval_ms);
+}
+
+static void judge(const char *source, bool is_false_ok, bool is_alarm)
+{
+    int64_t minute = (world.fault_ms - 1 - world.now_ms) / MINUTE_MS;
+    if (is_false_ok && !has_false_ok) {
+        has_false_ok = true;
+        totals.false_oks++;
+        report("false ok", source);
+    }
+    if (is_alarm && world.now_ms < world.fault_ms && !has_alarm[minute]) {
+        has_alarm[minute] = true;
+        totals.alarm_minutes++;
+        report("false alarm", source);
+    }
+}
+
+static enum model_health shown_health;
+static enum model_progress shown_progress;
+static bool shows_group_problem;
+
+static void read_screen(void *ctx, const char *why)
+{
+    (void)ctx, (void)why;
+    const struct model *m = console.model;
+    assert_non_null(m);
+    const struct model_group *g = model_find_group(m, "billing");
+    enum model_health health = model_evaluate_health(m);
+    enum model_progress progress =
+        g == NULL || g->in_outage ? MODEL_PROGRESS_UNKNOWN : model_current_progress(m, g);
+    if (seed_count == 1 && (health != shown_health || progress != shown_progress)) {
+        report(model_health_name(health),
+               progress == MODEL_PROGRESS_UNKNOWN ? "unknown" : model_progress_name(progress));
+    }
+    shown_health = health;
+    shown_progress = progress;
+    shows_group_problem =
+        progress > MODEL_KEEPS_UP || (g != NULL && (g->in_outage || g->may_be_stalled));
+}
+
+/* The screen is judged between polls too. */
+static void judge_screen(void)
+{
+    if (console.model == NULL) {
+        return;
+    }
+    judge("health on screen", shown_health == MODEL_HEALTH_OK && broker_is_overdue(),
+          shown_health > MODEL_HEALTH_OK);
+    judge("group on screen", shown_progress == MODEL_KEEPS_UP && group_is_overdue(),
+          shows_group_problem);
+    totals.stalled_steps += shown_progress == MODEL_STALLED;
+    if (world.now_ms < world.fault_ms) {
+        totals.healthy_steps++;
+        totals.healthy_steps_ok +=
+            shown_health == MODEL_HEALTH_OK && shown_progress == MODEL_KEEPS_UP;
+    }
+}
+
+/* Runs a shell command and returns its exit status. */
+static int run_command(const char *command)
+{
+    char line[TEXT_MAX];
+    char *words[16];
+    char *rest = NULL;
+    int count = 0;
+    struct options o;
+    struct err_text text;
+    snprintf(line, sizeof line, "barnabas -b " BOOTSTRAP " %s", command);
+    while ((words[count] = strtok_r(count == 0 ? line : NULL, " ", &rest)) != NULL) {
+        count++;
+    }
+    assert_int_equal(options_parse(count, words, &o, &text), ERR_NONE);
+    FILE *errors = stderr;
+    output[0] = '\0';
+    stdout = stderr = fmemopen(output, sizeof output - 1, "w");
+    int status = o.check ? health_check_run(&o) : print_view_run(&o);
+    fclose(stdout);
+    stdout = terminal;
+    stderr = errors;
+    if (seed_count == 1 && o.check) {
+        report(command, output);
+    }
+    return status;
+}
+
+/* Runs a command at a random moment, and judges its verdict by the state at its end. */
+static void judge_command(const char *command, bool (*is_overdue)(void))
+{
+    environment_run(world.now_ms + world_random(&world, 0, 3000));
+    int status = run_command(command);
+    bool is_ok =
+        strstr(command, "check") != NULL ? status == CHECK_OK : strstr(output, ",ok") != NULL;
+    judge(command, is_ok && is_overdue(), status == CHECK_WARNING || status == CHECK_CRITICAL);
+    if (world.now_ms < world.fault_ms) {
+        totals.healthy_commands++;
+        totals.healthy_commands_ok += is_ok;
+    }
+}
+
+static void open_console(void)
+{
+    static const struct session_events events = {.poll_ended = read_screen};
+    struct poll_scope scope = {.parts = POLL_MONITORED_PARTS};
+    struct err_text text;
+    memset(has_alarm, 0, sizeof has_alarm);
+    has_false_ok = shows_group_problem = false;
+    shown_health = MODEL_HEALTH_UNKNOWN;
+    shown_progress = MODEL_PROGRESS_UNKNOWN;
+    environment_start(&world, judge_screen);
+    environment_run(world.fault_ms - HEALTHY_MINUTES * MINUTE_MS);
+    session_open(&console, &events, NULL);
+    assert_int_equal(session_start_poller(&console, &(struct target){.bootstrap = BOOTSTRAP},
+                                          POLL_STAGE_MS, POLL_REQUEST_MS, &text),
+                     ERR_NONE);
+    poll_set_scope(console.poll, &scope);
+}
+
+static void close_console(void)
+{
+    session_close(&console);
+    console.model = NULL;
+    mock_cluster_free(&world.cluster);
+}
+
+static void run_incident(void)
+{
+    world_init(&world, seed);
+    open_console();
+    environment_run(world.now_ms + MINUTE_MS);
+    judge_command("cluster check", broker_is_overdue);
+    judge_command("group check billing", group_is_overdue);
+    environment_run(world.relapse_ms);
+    while (!(world.group_fault == GROUP_HEALTHY ? broker_is_overdue() : group_is_overdue())) {
+        environment_run(world.now_ms + WORLD_STEP_MS);
+    }
+    if (world.group_fault != GROUP_HEALTHY) {
+        judge_command("group list --format csv", group_is_overdue);
+        judge_command("group check billing", group_is_overdue);
+        environment_run(world.now_ms + 2 * MINUTE_MS);
+    }
+    if (broker_is_overdue()) {
+        for (int i = 0; i < 4; i++) {
+            judge_command("cluster check", broker_is_overdue);
+        }
+        world.repair_ms = world.now_ms;
+        environment_run(world.now_ms + RECOVERY_MS);
+        if (shown_health > MODEL_HEALTH_OK || run_command("cluster check") != CHECK_OK) {
+            totals.late_recoveries++;
+            report("not ok after the repair", model_health_name(shown_health));
+        }
+    }
+    close_console();
+}
+
+static void test_seeded_incidents(void **state)
+{
+    (void)state;
+    totals = (struct totals){0};
+    for (seed = first_seed; seed < first_seed + seed_count; seed++) {
+        run_incident();
+    }
+    int minutes = (int)seed_count * HEALTHY_MINUTES;
+    printf("%d incidents: %d with a false ok, %d late recoveries. %d healthy minutes: %d with an "
+           "alarm, ok %d%% of the time and in %d of %d checks\n",
+           (int)seed_count, totals.false_oks, totals.late_recoveries, minutes, totals.alarm_minutes,
+           (int)(100 * totals.healthy_steps_ok / MAX(totals.healthy_steps, 1)),
+           totals.healthy_commands_ok, totals.healthy_commands);
+    assert_int_equal(totals.false_oks, 0);
+    assert_int_equal(totals.late_recoveries, 0);
+    assert_true(totals.alarm_minutes * 100 < minutes);
+    assert_true(totals.healthy_steps_ok * 100 >= totals.healthy_steps * 90);
+    assert_true(totals.healthy_commands_ok * 100 >= totals.healthy_commands * 95);
+}
+
+/* Prepares a cluster with steady traffic, and one member that commits every five seconds. */
+static void prepare(enum world_apis apis, enum group_fault fault)
+{
+    seed = GROUP_STUCK; /* This seed has no broker fault. */
+    world_init(&world, seed);
+    totals = (struct totals){0};
+    world.apis = apis;
+    world.group_fault = fault;
+    world.members = 1;
+    world.commit_interval_ms = 5000;
+    world.burst_ms = WORLD_STEP_MS;
+    world.has_markers = false;
+    world.network_ms = world.jitter_ms = 1;
+}
+
+/* Without a lagging group to wait for, a check is at its shortest. */
+static void test_every_check_finds_a_frozen_broker_of_an_idle_cluster(void **state)
+{
+    (void)state;
+    static const int64_t cycles_ms[][2] = {{2000, 500}, {2500, 150},  {1200, 300},
+                                           {800, 200},  {4000, 1000}, {3000, 3000}};
+    for (size_t i = 0; i < 2 * (sizeof cycles_ms / sizeof *cycles_ms); i++) {
+        prepare(i % 2 == 0 ? APIS_KAFKA : APIS_CURRENT, GROUP_HEALTHY);
+        memset(world.partitions, 0, sizeof world.partitions);
+        world.brokers[i % 3] = (struct world_broker){
+            .fault = BROKER_FROZEN, .off_ms = cycles_ms[i / 2][0], .on_ms = cycles_ms[i / 2][1]};
+        environment_start(&world, judge_screen);
+        for (int k = 0; k < 5; k++) {
+            environment_run(world.now_ms +
+                            world_random(&world, BROKER_LIMIT_MS, 2 * BROKER_LIMIT_MS));
+            assert_int_equal(run_command("cluster check"), CHECK_WARNING);
+        }
+        assert_int_not_equal(run_command("cluster check --sample 5"), CHECK_OK);
+        world.repair_ms = world.now_ms;
+        environment_run(world.now_ms + 10000);
+        assert_int_equal(run_command("cluster check"), CHECK_OK);
+        mock_cluster_free(&world.cluster);
+    }
+}
+
+static void test_group_faults_get_their_own_status(void **state)
+{
+    (void)state;
+    static const struct {
+        enum group_fault fault;
+        enum model_progress progress;
+        const char *message;
+    } cases[] = {
+        {GROUP_STUCK, MODEL_STALLED, "is stalled: orders-0 at offset"},
+        {GROUP_NEVER_COMMITS, MODEL_STALLED, "is stalled: orders-0 has no commit"},
+        {GROUP_SLOW_IN_TURNS, MODEL_FALLS_BEHIND, "is falling behind"},
+        {GROUP_RESET, MODEL_STOPPED, "has lag but no assigned member"},
+    };
+    for (size_t i = 0; i < 2 * (sizeof cases / sizeof *cases); i++) {
+        prepare(i % 2 == 0 ? APIS_KAFKA : APIS_CURRENT, cases[i / 2].fault);
+        world.slow_speed = 0.3;
+        world.turn_ms = MINUTE_MS;
+        world.relapse_ms += 2 * MINUTE_MS;
+        world.undoes_reset = i % 2 == 0;
+        open_console();
+        environment_run(world.relapse_ms + GROUP_LIMIT_MS);
+        assert_int_equal(shown_progress, cases[i / 2].progress);
+        assert_int_equal(totals.stalled_steps > 0, shown_progress == MODEL_STALLED);
+        assert_int_equal(run_command("group check billing"), CHECK_WARNING);
+        assert_non_null(strstr(output, cases[i / 2].message));
+        close_console();
+    }
+}
+
+/* The member may have failed on the first record, or have started at the end of the log. */
+static void test_old_records_without_a_commit_make_the_status_unknown(void **state)
+{
+    (void)state;
+    prepare(APIS_CURRENT, GROUP_HEALTHY);
+    world.partitions[0].rate = 0;
+    environment_start(&world, judge_screen);
+    environment_run(2 * MINUTE_MS);
+    run_command("group list --format csv");
+    assert_non_null(strstr(output, ",ok"));
+    world.cluster.topics->partitions[0].appended = 50000;
+    run_command("group list --format csv");
+    assert_null(strstr(output, ",ok"));
+    assert_int_equal(run_command("group check billing"), CHECK_UNKNOWN);
+    assert_non_null(strstr(output, "has committed nothing of orders-0"));
+    mock_cluster_free(&world.cluster);
+}
+
+int main(int argc, char **argv)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_seeded_incidents),
+        cmocka_unit_test(test_every_check_finds_a_frozen_broker_of_an_idle_cluster),
+        cmocka_unit_test(test_old_records_without_a_commit_make_the_status_unknown),
+        cmocka_unit_test(test_group_faults_get_their_own_status),
+    };
+    if (argc == 3) {
+        first_seed = strtoull(argv[1], NULL, 10);
+        seed_count = strtoull(argv[2], NULL, 10);
+        cmocka_set_test_filter("test_seeded_incidents");
+    }
+    terminal = stdout;
+    setenv("XDG_STATE_HOME", "/nonexistent", 1);
+    setenv("XDG_CONFIG_HOME", "/nonexistent", 1);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
