@@ -117,7 +117,7 @@ def quorum_lost(t):
     t.expect_on_screen('6', 'no controller', '3 +voter, unreachable')
     t.expect_on_screen('2', 'no: no controller')
     t.expect_on_screen('3', r'^orders .* (leader silent|no controller|under|offline)')
-    listed = t.barnabas('topic', 'list', '--timeout', '20')
+    listed = t.barnabas('topic', 'list', '--timeout', '20', status=3)
     t.assertNotRegex(listed.stdout, r' ok\b')
     t.assertIn('no controller: leaders and ISRs may be out of date', listed.stderr)
     t.expect_output(['cluster', 'check'], 2, '^critical +no controller', address=survivor.controller_address)

@@ -12,9 +12,9 @@ enum { METER_CELLS = 10 };
 struct progress {
     int64_t copied_bytes;
     int64_t total_bytes;
-    int64_t rate;   /* The combined copy rate of the new replicas, in bytes per second. */
-    int64_t lag;    /* Total lag in records. */
-    int64_t lag_ms; /* Largest time lag of any new replica. */
+    int64_t rate;           /* The combined copy rate of the new replicas, in bytes per second. */
+    struct field_value lag; /* Total lag in records. */
+    struct field_value lag_ms; /* Largest time lag of any new replica. */
 };
 
 /* Returns the bytes that a new replica copies in all. The leader of a tiered partition keeps
@@ -31,16 +31,16 @@ static int64_t total_bytes_of(const struct model *m, const struct model_partitio
 
 static struct progress progress_of(const struct model *m, const struct model_partition *p)
 {
-    struct progress sum = {MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN,
-                           MODEL_UNKNOWN};
+    struct progress sum = {MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, value_number(MODEL_NONE),
+                           value_number(MODEL_NONE)};
     FOR_EACH(r, p->replicas, p->replica_count) {
         if (!r->adding) {
             continue;
         }
-        sum.lag = model_sum(sum.lag, model_lag_of(p, r).records);
+        value_add(&sum.lag, value_sampled_at(model_lag_of(p, r).records, m, r->sampled_ms));
         const struct model_replica_progress *pace = model_replica_progress_of(r);
         sum.rate = model_sum(sum.rate, pace->size_rate);
-        sum.lag_ms = pace->lag_ms > sum.lag_ms ? pace->lag_ms : sum.lag_ms;
+        value_raise(&sum.lag_ms, value_number(pace->lag_ms));
         int64_t total_bytes = total_bytes_of(m, p, r);
         if (model_known(total_bytes)) {
             sum.total_bytes = model_sum(sum.total_bytes, total_bytes);
@@ -54,6 +54,16 @@ static void meter_value(const struct row *row, struct cell *c)
 {
     const struct progress *p = row->owner;
     meter_with_percent(p->copied_bytes, p->total_bytes, METER_CELLS, c->text);
+}
+
+static void lag_value(const struct row *row, struct cell *c)
+{
+    cell_value(c, UNIT_COUNT, ((const struct progress *)row->owner)->lag);
+}
+
+static void time_lag_value(const struct row *row, struct cell *c)
+{
+    cell_value(c, UNIT_ESTIMATE, ((const struct progress *)row->owner)->lag_ms);
 }
 
 static void eta_value(const struct row *row, struct cell *c)
@@ -79,8 +89,8 @@ static const struct column columns[] = {
     {"size", 9, 0, TEXT_RIGHT, 2, .item = view_row_owner, SHOW(progress, total_bytes, BYTES)},
     {"rate", 9, 0, TEXT_RIGHT, 3, .item = view_row_owner, SHOW(progress, rate, BYTE_RATE)},
     {"ETA", 5, 0, TEXT_RIGHT, 0, .value = eta_value},
-    {"records left", 12, 0, TEXT_RIGHT, 5, .item = view_row_owner, SHOW(progress, lag, COUNT)},
-    {"behind", 6, 0, TEXT_RIGHT, 6, .item = view_row_owner, SHOW(progress, lag_ms, ESTIMATE)},
+    {"records left", 12, 0, TEXT_RIGHT, 5, .value = lag_value},
+    {"behind", 6, 0, TEXT_RIGHT, 6, .value = time_lag_value},
 };
 
 static void load(struct view *v)
