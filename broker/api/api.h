@@ -159,6 +159,10 @@ struct request {
     struct wire_request_header header;
     /* The header of the Envelope in which a broker forwarded this request, or NULL. */
     const struct wire_request_header *envelope;
+    const struct api_row *envelope_row; /* Set with `envelope`. */
+    /* Set with `local`. Ends the call of a completed request, and frees the request. `failure` is
+     * NULL, or the reason for which a client's connection would have been closed. */
+    void (*finish_local)(struct request *request, const char *failure);
     struct request_context context;
     struct access_state *access; /* Private to access.c. */
     void *body;                  /* The API's decoded request struct. */

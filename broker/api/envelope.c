@@ -10,18 +10,6 @@
 
 #include "broker/api/handlers.h"
 
-void api_reject_envelope(struct request *request, int16_t error)
-{
-    request_reset_authorization(request);
-    request->header = *request->envelope;
-    request->encode_version = request->header.api_version;
-    request->row = api_row_of(WIRE_ENVELOPE);
-    request->envelope = NULL;
-    struct envelope_response *response = api_response(request);
-    response->error_code = error;
-    request_respond(request, response);
-}
-
 /* Replaces the request with the embedded one. Returns 0 or the error code for the Envelope. */
 static int16_t open_envelope(struct request *request, struct err_text *why)
 {
@@ -54,6 +42,7 @@ void api_envelope(struct request *request)
     struct err_text why;
     request_reset_authorization(request);
     request->envelope = arena_dup(&request->arena, &request->header, sizeof request->header);
+    request->envelope_row = request->row;
     int16_t error = open_envelope(request, &why);
     if (error != KAFKA_NONE) {
         /* The forwarding broker logs the failure as a warning. */

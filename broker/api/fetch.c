@@ -72,12 +72,6 @@ struct request *fetch_part_request(const struct fetch_part *part)
     return part->set->fetch->poll.request;
 }
 
-int32_t fetch_replica_id(const struct request *request)
-{
-    const struct fetch_request *body = request->body;
-    return request->header.api_version >= 15 ? body->replica_state.replica_id : body->replica_id;
-}
-
 bool fetch_reads_committed(const struct request *request)
 {
     const struct fetch_request *body = request->body;

@@ -116,7 +116,12 @@ struct fetch_response *fetch_response_build(struct request *request, struct fetc
                                             struct list *checked, bool may_have_errors);
 
 /* Returns the replica id in the request, which is negative for a consumer. */
-int32_t fetch_replica_id(const struct request *request);
+static inline int32_t fetch_replica_id(const struct request *request)
+{
+    const struct fetch_request *body = request->body;
+    return request->header.api_version >= 15 ? body->replica_state.replica_id : body->replica_id;
+}
+
 /* Returns true if another replica asks for batches that are damaged in its log. */
 bool fetch_is_repair(const struct request *request);
 /* Like fetch_check_consumer, for such a request. */

@@ -63,7 +63,7 @@ static struct slice join_pieces(const struct request *request)
     return (struct slice){frame, frame->data, frame->size};
 }
 
-void local_request_finish(struct request *request, const char *failure)
+static void finish_request(struct request *request, const char *failure)
 {
     const struct wire_request_header *header = &request->header;
     struct client_result result = {.error = failure != NULL ? ERR_CLOSED : ERR_NONE,
@@ -157,6 +157,7 @@ void *local_request_start(void *api, struct rpc_call *call)
                                 .context = context_of(api, call),
                                 .session_end_ms = INT64_MAX,
                                 .local = local,
+                                .finish_local = finish_request,
                                 .is_own = call->principal == NULL};
     list_init(&request->node);
     list_init(&request->jobs);

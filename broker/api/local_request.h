@@ -10,8 +10,5 @@ struct rpc_call;
 /* These implement struct rpc_handler. `api` is the struct api_context. */
 void *local_request_start(void *api, struct rpc_call *call);
 void local_request_cancel(void *state);
-/* Ends the call of a completed request, and frees the request. `failure` is NULL, or the reason for
- * which a client's connection would have been closed. */
-void local_request_finish(struct request *request, const char *failure);
 
 #endif

@@ -1,5 +1,4 @@
 /* Completes a request: encodes the response and passes it to the server for sending. */
-#include "broker/api/local_request.h"
 #include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
@@ -157,7 +156,7 @@ static void complete_request(struct request *request, const char *failure)
     ASSERT(!request->completed);
     request->completed = true;
     if (request->local != NULL) {
-        local_request_finish(request, failure);
+        request->finish_local(request, failure);
         return;
     }
     request_metrics_complete(request);
@@ -196,6 +195,18 @@ void request_send_encoded(struct request *request, struct wire_out *out, const c
     wire_out_free(out);
     client_count_response(&request->counted_as, size, env_now_ms(request->api->env));
     complete_request(request, NULL);
+}
+
+void api_reject_envelope(struct request *request, int16_t error)
+{
+    request_reset_authorization(request);
+    request->header = *request->envelope;
+    request->encode_version = request->header.api_version;
+    request->row = request->envelope_row;
+    request->envelope = NULL;
+    struct envelope_response *response = api_response(request);
+    response->error_code = error;
+    request_respond(request, response);
 }
 
 static void reject_denied_request(struct request *request)
