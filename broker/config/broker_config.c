@@ -125,3 +125,13 @@ size_t broker_settings_list_ignored(const struct broker_settings *bs, struct byt
     }
     return count;
 }
+
+bool broker_settings_is_controller_listener(const struct broker_settings *bs, const char *name)
+{
+    for (size_t i = 0; i < bs->controller_listeners.count; i++) {
+        if (strcasecmp(bs->controller_listeners.items[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,6 +1,5 @@
 #include "broker/config/config_loader.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -17,103 +16,6 @@
 
 #define KAFKA_DEFAULT_LOG_DIR "/tmp/kafka-logs"
 #define REVOCATION_PROPERTY   "com.sun.net.ssl.checkRevocation"
-
-void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,
-                       ...)
-{
-    struct config_problem *problem = MEM_PUSH(report->items, report->count, report->capacity);
-    problem->severity = severity;
-    report->totals[severity]++;
-    va_list args;
-    va_start(args, fmt);
-    vsnprintf(problem->message.text, sizeof problem->message.text, fmt, args);
-    va_end(args);
-}
-
-bool config_report_check(struct config_report *report, enum err error, const struct err_text *text)
-{
-    bool is_new = error != ERR_NONE;
-    for (size_t i = 0; is_new && i < report->count; i++) {
-        is_new = strcmp(report->items[i].message.text, text->text) != 0;
-    }
-    if (is_new) {
-        config_report_add(report, CONFIG_ERROR, "%s", text->text);
-    }
-    return error == ERR_NONE;
-}
-
-void config_report_defer(struct config_report *report, size_t first)
-{
-    for (size_t i = first; report->is_formatting && i < report->count; i++) {
-        struct config_problem *problem = &report->items[i];
-        if (problem->severity == CONFIG_ERROR) {
-            err_wrap(&problem->message, "correct this before the first start");
-            problem->severity = CONFIG_WARNING;
-            report->totals[CONFIG_ERROR]--;
-            report->totals[CONFIG_WARNING]++;
-        }
-    }
-}
-
-void config_report_free(struct config_report *report)
-{
-    mem_free(report->items);
-    *report = (struct config_report){0};
-}
-
-struct config_entry *loader_find(const struct config_loader *loader, const char *name)
-{
-    for (size_t i = 0; i < loader->count; i++) {
-        if (strcmp(loader->entries[i].name, name) == 0) {
-            return &loader->entries[i];
-        }
-    }
-    return NULL;
-}
-
-void loader_put(struct config_loader *loader, struct config_entry entry)
-{
-    struct config_entry *slot = loader_find(loader, entry.name);
-    if (slot == NULL) {
-        slot = MEM_PUSH(loader->entries, loader->count, loader->capacity);
-    }
-    *slot = (struct config_entry){arena_strdup(&loader->arena, entry.name),
-                                  arena_strdup(&loader->arena, entry.value),
-                                  arena_strdup(&loader->arena, entry.origin), entry.source};
-}
-
-char *loader_read_text(struct config_loader *loader, const char *path, struct err_text *text)
-{
-    struct bytes file = {0};
-    char *contents = NULL;
-    if (loader->sources->read_file(loader->sources->ctx, path, &file, text) == ERR_NONE) {
-        bytes_append(&file, "", 1);
-        if (strlen((const char *)file.data) + 1 == file.size) {
-            contents = arena_dup(&loader->arena, file.data, file.size);
-        } else {
-            err_set(text, "%s contains a NUL byte, but it must be plain text", path);
-        }
-    }
-    bytes_free(&file);
-    return contents;
-}
-
-char *loader_read_secret(struct config_loader *loader, const char *path, struct err_text *text)
-{
-    char *secret = loader_read_text(loader, path, text);
-    size_t size = secret != NULL ? strlen(secret) : 0;
-    while (size > 0 && (secret[size - 1] == '\n' || secret[size - 1] == '\r')) {
-        secret[--size] = '\0';
-    }
-    return secret;
-}
-
-void loader_found_secret(const struct config_loader *loader, const char *path, const char *what)
-{
-    if (loader->sources->found_secret != NULL) {
-        loader->sources->found_secret(loader->report, path, what);
-    }
-}
 
 static void report_error(void *ctx, const struct err_text *text)
 {

@@ -87,16 +87,6 @@ static enum err check_node(struct broker_settings *bs, struct err_text *text)
     return ERR_NONE;
 }
 
-bool broker_settings_is_controller_listener(const struct broker_settings *bs, const char *name)
-{
-    for (size_t i = 0; i < bs->controller_listeners.count; i++) {
-        if (strcasecmp(bs->controller_listeners.items[i], name) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The default for controller.listener.names. A controller uses it only if it has a listener named
  * CONTROLLER. A broker-only node always uses it, to look up the security protocol for connecting to
  * the controllers. */

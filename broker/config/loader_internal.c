@@ -1,0 +1,59 @@
+#include "broker/config/loader_internal.h"
+
+#include <string.h>
+
+#include "common/base/mem.h"
+
+struct config_entry *loader_find(const struct config_loader *loader, const char *name)
+{
+    for (size_t i = 0; i < loader->count; i++) {
+        if (strcmp(loader->entries[i].name, name) == 0) {
+            return &loader->entries[i];
+        }
+    }
+    return NULL;
+}
+
+void loader_put(struct config_loader *loader, struct config_entry entry)
+{
+    struct config_entry *slot = loader_find(loader, entry.name);
+    if (slot == NULL) {
+        slot = MEM_PUSH(loader->entries, loader->count, loader->capacity);
+    }
+    *slot = (struct config_entry){arena_strdup(&loader->arena, entry.name),
+                                  arena_strdup(&loader->arena, entry.value),
+                                  arena_strdup(&loader->arena, entry.origin), entry.source};
+}
+
+char *loader_read_text(struct config_loader *loader, const char *path, struct err_text *text)
+{
+    struct bytes file = {0};
+    char *contents = NULL;
+    if (loader->sources->read_file(loader->sources->ctx, path, &file, text) == ERR_NONE) {
+        bytes_append(&file, "", 1);
+        if (strlen((const char *)file.data) + 1 == file.size) {
+            contents = arena_dup(&loader->arena, file.data, file.size);
+        } else {
+            err_set(text, "%s contains a NUL byte, but it must be plain text", path);
+        }
+    }
+    bytes_free(&file);
+    return contents;
+}
+
+char *loader_read_secret(struct config_loader *loader, const char *path, struct err_text *text)
+{
+    char *secret = loader_read_text(loader, path, text);
+    size_t size = secret != NULL ? strlen(secret) : 0;
+    while (size > 0 && (secret[size - 1] == '\n' || secret[size - 1] == '\r')) {
+        secret[--size] = '\0';
+    }
+    return secret;
+}
+
+void loader_found_secret(const struct config_loader *loader, const char *path, const char *what)
+{
+    if (loader->sources->found_secret != NULL) {
+        loader->sources->found_secret(loader->report, path, what);
+    }
+}
