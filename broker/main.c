@@ -269,7 +269,7 @@ int main(int argc, char **argv)
         return BROKER_EXIT_OK;
     }
     if (options.help && !options.help_settings && !options.help_man) {
-        options_help();
+        options_help(options.command);
         return BROKER_EXIT_OK;
     }
     kerberos_apply_java_options();

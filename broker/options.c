@@ -4,7 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
+#include "common/base/assert.h"
 #include "common/base/manpage_generator.h"
 #include "common/base/version.h"
 
@@ -24,93 +26,19 @@ enum option_id {
 
 #define STORE(field) OPT_STORE, offsetof(struct options, field)
 
-static const struct option_row {
+/* A table of options ends with a row whose name is NULL. */
+struct option_row {
     const char *name;
     const char *argument; /* NULL if the option takes no argument. */
     enum option_id id;
     size_t field_offset;
     const char *help;
-    bool for_dump;             /* The option belongs to dump-log. */
     enum dump_decoder decoder; /* for OPT_DECODER */
-    bool for_format;           /* The option belongs to format. */
     char letter;               /* The short form that kafka-storage has, or 0. */
-} rows[] = {
-    {"format", NULL, STORE(format),
-     .help = "format empty log directories and exit (a normal start also formats them)"},
-    {"recover-quorum", NULL, STORE(recover_quorum),
-     .help = "after the permanent loss of most controllers, show a plan that makes this stopped "
-             "controller "
-             "the only voter"},
-    {"dump-log", "FILE...", STORE(dump_log),
-     .help = "print .log, .index, .timeindex, .txnindex, .snapshot, .discarded and metadata "
-             ".checkpoint files, as kafka-dump-log does"},
-    {"verify", "DIR...", STORE(verify),
-     .help = "check the files in the log directories of a stopped node, without changing any"},
-    {"--files", "FILE,...", OPT_FILES, .for_dump = true,
-     .help = "when dumping, name the files as kafka-dump-log requires"},
-    {"--deep-iteration", NULL, STORE(dump.deep_iteration), .for_dump = true,
-     .help = "when dumping, print a line for each record"},
-    {"--print-data-log", NULL, STORE(dump.print_data_log), .for_dump = true,
-     .help = "when dumping, also print keys and values as text"},
-    {"--cluster-metadata-decoder", NULL, OPT_DECODER, .for_dump = true,
-     .decoder = DUMP_CLUSTER_METADATA,
-     .help = "when dumping, decode metadata records, with secrets hidden"},
-    {"--offsets-decoder", NULL, OPT_DECODER, .for_dump = true, .decoder = DUMP_OFFSETS,
-     .help = "when dumping, decode the records of __consumer_offsets"},
-    {"--transaction-log-decoder", NULL, OPT_DECODER, .for_dump = true,
-     .decoder = DUMP_TRANSACTION_LOG,
-     .help = "when dumping, decode the records of __transaction_state"},
-    {"--share-group-state-decoder", NULL, OPT_DECODER, .for_dump = true,
-     .decoder = DUMP_SHARE_GROUP_STATE,
-     .help = "when dumping, decode the records of __share_group_state"},
-    {"--remote-log-metadata-decoder", NULL, OPT_DECODER, .for_dump = true,
-     .decoder = DUMP_REMOTE_LOG_METADATA,
-     .help = "when dumping, decode the records of __remote_log_metadata"},
-    {"--skip-record-metadata", NULL, STORE(dump.skip_record_metadata), .for_dump = true,
-     .help = "when dumping, print only the key and value of each record"},
-    {"--max-bytes", "SIZE", OPT_MAX_BYTES, .for_dump = true,
-     .help = "when dumping, print only the batches within the first SIZE bytes"},
-    {"--verify-index-only", NULL, STORE(dump.verify_index_only), .for_dump = true,
-     .help = "when dumping, compare indexes with their segments, but print no entries"},
-    {"--index-sanity-check", NULL, STORE(dump.index_sanity_check), .for_dump = true,
-     .help = "when dumping, check only the structure of indexes"},
-    {"--lost", "IDS", STORE(recovery.lost),
-     .help = "when recovering, the nodes whose disks are gone, such as 2,3"},
-    {"--survivors", "DIR", STORE(recovery.survivors),
-     .help = "when recovering, a directory with one subdirectory for each other node, holding a "
-             "copy of "
-             "its meta.properties and __cluster_metadata-0"},
-    {"--execute", NULL, STORE(recovery.execute),
-     .help = "when recovering, carry out the plan; requires --backup"},
-    {"--backup", "DIR", STORE(recovery.backup),
-     .help =
-         "when recovering, first copy the metadata log to this new directory, outside log.dirs"},
-    {"--cluster-id", "ID", STORE(cluster_id), .letter = 't',
-     .help = "use this cluster id when formatting empty log directories; short for --set "
-             "cluster.id=ID"},
-    {"--standalone", NULL, OPT_STANDALONE, .for_format = true, .letter = 's',
-     .help = "when formatting, make this controller the only initial voter of the metadata quorum"},
-    {"--initial-controllers", "LIST", OPT_INITIAL_CONTROLLERS, .for_format = true, .letter = 'I',
-     .help = "when formatting, set the initial quorum voters, as ID@HOST:PORT:DIRECTORY-ID,...; "
-             "use the "
-             "same list on every node"},
-    {"--no-initial-controllers", NULL, OPT_NO_INITIAL_CONTROLLERS, .for_format = true,
-     .letter = 'N',
-     .help = "when formatting, prepare this node to join an existing quorum; it can be added as a "
-             "voter "
-             "later"},
-    {"--add-scram", "CREDENTIAL", OPT_ADD_SCRAM, .for_format = true, .letter = 'S',
-     .help =
-         "when formatting, create a user, as 'SCRAM-SHA-256=[name=NAME,password=PASSWORD]'; may be "
-         "repeated; use the same users on every controller. @FILE reads the credential from a file "
-         "or "
-         "pipe, which hides the password from the process list"},
-    {"--release-version", "VERSION", STORE(release), .for_format = true, .letter = 'r',
-     .help = "when formatting, use the feature levels of this Apache Kafka release, such as 4.1"},
-    {"--feature", "NAME=LEVEL", OPT_FEATURE, .for_format = true, .letter = 'f',
-     .help = "when formatting, set the level of one feature; may be repeated"},
-    {"--ignore-formatted", NULL, STORE(ignore_formatted), .for_format = true, .letter = 'g',
-     .help = "when formatting, skip the directories that are already formatted"},
+};
+
+/* The options of every command that reads the node's settings. */
+static const struct option_row settings_options[] = {
     {"--config", "FILE", STORE(config), .letter = 'c',
      .help = "read settings from an INI file, or from an Apache Kafka file whose name ends in "
              ".properties"},
@@ -118,8 +46,14 @@ static const struct option_row {
      .help = "store data in DIR (default ./barnabas-data); short for --set log.dirs=DIR"},
     {"--set", "KEY=VALUE", OPT_SET,
      .help = "set the value of a setting, overriding the file and the KAFKA_* environment "
-             "variables; may "
-             "be repeated"},
+             "variables; may be repeated"},
+    {"--cluster-id", "ID", STORE(cluster_id), .letter = 't',
+     .help = "use this cluster id when formatting empty log directories; short for --set "
+             "cluster.id=ID"},
+    {0},
+};
+
+static const struct option_row server_options[] = {
     {"--check-config", NULL, STORE(check_config),
      .help = "report every mistake in the settings and exit"},
     {"--print-config", NULL, STORE(print_config),
@@ -128,10 +62,114 @@ static const struct option_row {
     {"--version", NULL, STORE(version), .help = "print the version and exit"},
     {"--help", "settings|man", OPT_HELP,
      .help = "print this help, the list of settings or the manual page, and exit"},
+    {0},
 };
 
-/* The first COMMANDS rows are commands, and the others are options. */
-enum { COMMANDS = 4, ROWS = sizeof rows / sizeof rows[0] };
+static const struct option_row format_options[] = {
+    {"--standalone", NULL, OPT_STANDALONE, .letter = 's',
+     .help = "make this controller the only initial voter of the metadata quorum"},
+    {"--initial-controllers", "LIST", OPT_INITIAL_CONTROLLERS, .letter = 'I',
+     .help = "set the initial quorum voters, as ID@HOST:PORT:DIRECTORY-ID,...; use the same list "
+             "on every node"},
+    {"--no-initial-controllers", NULL, OPT_NO_INITIAL_CONTROLLERS, .letter = 'N',
+     .help = "prepare this node to join an existing quorum; it can be added as a voter later"},
+    {"--add-scram", "CREDENTIAL", OPT_ADD_SCRAM, .letter = 'S',
+     .help = "create a user, as 'SCRAM-SHA-256=[name=NAME,password=PASSWORD]'; may be repeated; "
+             "use the same users on every controller. @FILE reads the credential from a file or "
+             "pipe, which hides the password from the process list"},
+    {"--release-version", "VERSION", STORE(release), .letter = 'r',
+     .help = "use the feature levels of this Apache Kafka release, such as 4.1"},
+    {"--feature", "NAME=LEVEL", OPT_FEATURE, .letter = 'f',
+     .help = "set the level of one feature; may be repeated"},
+    {"--ignore-formatted", NULL, STORE(ignore_formatted), .letter = 'g',
+     .help = "skip the directories that are already formatted"},
+    {0},
+};
+
+static const struct option_row recovery_options[] = {
+    {"--lost", "IDS", STORE(recovery.lost), .help = "the nodes whose disks are gone, such as 2,3"},
+    {"--survivors", "DIR", STORE(recovery.survivors),
+     .help = "a directory with one subdirectory for each other node, holding a copy of its "
+             "meta.properties and __cluster_metadata-0"},
+    {"--execute", NULL, STORE(recovery.execute), .help = "carry out the plan; requires --backup"},
+    {"--backup", "DIR", STORE(recovery.backup),
+     .help = "first copy the metadata log to this new directory, outside log.dirs"},
+    {0},
+};
+
+static const struct option_row dump_options[] = {
+    {"--files", "FILE,...", OPT_FILES, .help = "name the files as kafka-dump-log requires"},
+    {"--deep-iteration", NULL, STORE(dump.deep_iteration), .help = "print a line for each record"},
+    {"--print-data-log", NULL, STORE(dump.print_data_log),
+     .help = "also print keys and values as text"},
+    {"--cluster-metadata-decoder", NULL, OPT_DECODER, .decoder = DUMP_CLUSTER_METADATA,
+     .help = "decode metadata records, with secrets hidden"},
+    {"--offsets-decoder", NULL, OPT_DECODER, .decoder = DUMP_OFFSETS,
+     .help = "decode the records of __consumer_offsets"},
+    {"--transaction-log-decoder", NULL, OPT_DECODER, .decoder = DUMP_TRANSACTION_LOG,
+     .help = "decode the records of __transaction_state"},
+    {"--share-group-state-decoder", NULL, OPT_DECODER, .decoder = DUMP_SHARE_GROUP_STATE,
+     .help = "decode the records of __share_group_state"},
+    {"--remote-log-metadata-decoder", NULL, OPT_DECODER, .decoder = DUMP_REMOTE_LOG_METADATA,
+     .help = "decode the records of __remote_log_metadata"},
+    {"--skip-record-metadata", NULL, STORE(dump.skip_record_metadata),
+     .help = "print only the key and value of each record"},
+    {"--max-bytes", "SIZE", OPT_MAX_BYTES,
+     .help = "print only the batches within the first SIZE bytes"},
+    {"--verify-index-only", NULL, STORE(dump.verify_index_only),
+     .help = "compare indexes with their segments, but print no entries"},
+    {"--index-sanity-check", NULL, STORE(dump.index_sanity_check),
+     .help = "check only the structure of indexes"},
+    {0},
+};
+
+static const struct option_row no_options[] = {{0}};
+
+/* The first row is the server, which runs if no command is given. */
+static const struct command_row {
+    const char *name;
+    const char *usage;
+    const char *help;
+    const struct option_row *options;
+    const char *exit_codes; /* One digit for each. */
+    size_t flag_offset;     /* The flag in struct options that selects the command. */
+    /* What its arguments are. A command without any reads the node's settings instead, and also
+     * accepts the server's options. */
+    const char *operand;
+} commands[] = {
+    {"", "barnabasd [--config FILE] [OPTION]...",
+     "a message broker that speaks the Apache Kafka protocol", server_options, "0123", 0, NULL},
+    {"format", "barnabasd format [--config FILE] [OPTION]...",
+     "format empty log directories and exit (a normal start also formats them)", format_options,
+     "0123", offsetof(struct options, format), NULL},
+    {"recover-quorum", "barnabasd recover-quorum [--config FILE] [OPTION]...",
+     "after the permanent loss of most controllers, show a plan that makes this stopped controller "
+     "the only voter",
+     recovery_options, "0123", offsetof(struct options, recover_quorum), NULL},
+    {"dump-log", "barnabasd dump-log [OPTION]... FILE...",
+     "print .log, .index, .timeindex, .txnindex, .snapshot, .discarded and metadata .checkpoint "
+     "files, as kafka-dump-log does",
+     dump_options, "02567", offsetof(struct options, dump_log), "file"},
+    {"verify", "barnabasd verify DIR...",
+     "check the files in the log directories of a stopped node, without changing any", no_options,
+     "024567", offsetof(struct options, verify), "log directory"},
+};
+
+enum { COMMANDS = sizeof commands / sizeof commands[0], MAX_OPTIONS = 64 };
+/* getopt_long returns POSITIONAL for a non-option, and FIRST_OPTION + i for option i. */
+enum { POSITIONAL = 1, FIRST_OPTION = 256 };
+
+/* An option may precede its command, so the parser knows the options of all commands. */
+struct parser {
+    struct known_option {
+        const struct option_row *row;
+        const struct command_row *command;
+        bool is_used;
+    } options[MAX_OPTIONS];
+    int count;
+    struct option long_options[MAX_OPTIONS + 1];
+    char letters[2 * MAX_OPTIONS + 3];
+};
 
 static enum err choose_voters(struct options *out, enum broker_format_voters voters,
                               struct err_text *text)
@@ -173,7 +211,7 @@ static enum err apply(const struct option_row *row, const char *value, struct op
     void *field = (char *)out + row->field_offset;
     switch (row->id) {
     case OPT_STORE:
-        if (row->argument != NULL && row >= rows + COMMANDS) {
+        if (row->argument != NULL) {
             *(const char **)field = value;
         } else {
             *(bool *)field = true;
@@ -237,44 +275,88 @@ static enum err apply(const struct option_row *row, const char *value, struct op
     return ERR_NONE;
 }
 
-static enum err check_recovery(const struct options *options, struct err_text *text)
+static void add_options(struct parser *p, const struct command_row *command,
+                        const struct option_row *table)
 {
-    const struct quorum_recovery_options *r = &options->recovery;
-    if (!options->recover_quorum &&
-        (r->lost != NULL || r->survivors != NULL || r->execute || r->backup != NULL)) {
-        err_set(text,
-                "--lost, --survivors, --execute and --backup require the recover-quorum command");
-    } else if (options->recover_quorum && options->format) {
-        err_set(text, "format and recover-quorum are mutually exclusive");
-    } else if (r->execute && r->backup == NULL) {
-        err_set(text, "--execute requires --backup DIR");
-    } else {
-        return ERR_NONE;
+    for (const struct option_row *row = table; row->name != NULL; row++) {
+        ASSERT(p->count < MAX_OPTIONS);
+        int has_arg = row->id == OPT_HELP     ? optional_argument
+                      : row->argument != NULL ? required_argument
+                                              : no_argument;
+        p->long_options[p->count] =
+            (struct option){row->name + 2, has_arg, NULL, FIRST_OPTION + p->count};
+        p->options[p->count++] = (struct known_option){row, command, false};
+        if (row->letter != 0) {
+            snprintf(p->letters + strlen(p->letters), 3, "%c%s", row->letter, has_arg ? ":" : "");
+        }
     }
+}
+
+/* Returns the option for a result of getopt_long, or NULL. */
+static struct known_option *find_option(struct parser *p, int code)
+{
+    for (int i = 0; i < p->count; i++) {
+        if (code == FIRST_OPTION + i || code == p->options[i].row->letter) {
+            return &p->options[i];
+        }
+    }
+    return NULL;
+}
+
+static enum err reject_argument(const struct command_row *command, const char *argument,
+                                struct err_text *text)
+{
+    /* The value is omitted, because it may contain a password. */
+    err_set(text, "unknown argument '%.*s%s': see barnabasd %s%s--help",
+            (int)strcspn(argument, "="), argument, strchr(argument, '=') != NULL ? "=..." : "",
+            command->name, command == commands ? "" : " ");
     return ERR_INVALID;
 }
 
-/* dump-log and verify read no settings, so they share no option with the other commands. */
-static enum err check_inspection(const struct options *options, const bool used[ROWS],
-                                 struct err_text *text)
+static enum err apply_positional(char *argument, struct options *out, struct err_text *text)
 {
-    const char *command = options->dump_log ? "dump-log" : options->verify ? "verify" : NULL;
-    if (options->help) {
+    if (out->command->operand != NULL) {
+        out->paths[out->path_count++] = argument; /* This overwrites a parsed argument. */
         return ERR_NONE;
     }
-    for (int i = 0; i < ROWS; i++) {
-        if (used[i] && rows[i].for_dump && !options->dump_log) {
-            err_set(text, "%s requires the dump-log command", rows[i].name);
+    for (const struct command_row *c = commands + 1; c < commands + COMMANDS; c++) {
+        if (strcmp(argument, c->name) != 0) {
+            continue;
+        }
+        if (out->command != commands && out->command != c) {
+            err_set(text, "%s and %s are mutually exclusive", out->command->name, c->name);
             return ERR_INVALID;
         }
-        if (used[i] && !rows[i].for_dump && command != NULL && strcmp(rows[i].name, command) != 0) {
-            err_set(text, "%s cannot be used with the %s command", rows[i].name, command);
+        out->command = c;
+        *(bool *)((char *)out + c->flag_offset) = true;
+        return ERR_NONE;
+    }
+    return reject_argument(out->command, argument, text);
+}
+
+static enum err check_command(const struct parser *p, const struct options *options,
+                              struct err_text *text)
+{
+    const struct command_row *command = options->command;
+    for (const struct known_option *o = p->options; o < p->options + p->count; o++) {
+        if (!o->is_used || o->command == command) {
+            continue;
+        }
+        if (o->command != commands) {
+            err_set(text, "%s requires the %s command", o->row->name, o->command->name);
+            return ERR_INVALID;
+        }
+        if (command->operand != NULL) {
+            err_set(text, "%s cannot be used with the %s command", o->row->name, command->name);
             return ERR_INVALID;
         }
     }
-    if (command != NULL && options->path_count == 0 && options->dump_files == NULL) {
-        err_set(text, "%s requires at least one %s", command,
-                options->dump_log ? "file" : "log directory");
+    if (command->operand != NULL && options->path_count == 0 && options->dump_files == NULL) {
+        err_set(text, "%s requires at least one %s", command->name, command->operand);
+        return ERR_INVALID;
+    }
+    if (options->recovery.execute && options->recovery.backup == NULL) {
+        err_set(text, "--execute requires --backup DIR");
         return ERR_INVALID;
     }
     return ERR_NONE;
@@ -282,65 +364,37 @@ static enum err check_inspection(const struct options *options, const bool used[
 
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text)
 {
-    /* getopt_long returns POSITIONAL for a non-option, and FIRST_ROW + i for rows[i]. */
-    enum { POSITIONAL = 1, FIRST_ROW = 256 };
-    struct option long_options[ROWS] = {{0}};
-    char letters[2 * ROWS] = "-:";
-    for (int i = COMMANDS; i < ROWS; i++) {
-        int has_arg = rows[i].id == OPT_HELP     ? optional_argument
-                      : rows[i].argument != NULL ? required_argument
-                                                 : no_argument;
-        long_options[i - COMMANDS] =
-            (struct option){rows[i].name + 2, has_arg, NULL, FIRST_ROW + i};
-        if (rows[i].letter != 0) {
-            snprintf(letters + strlen(letters), 3, "%c%s", rows[i].letter, has_arg ? ":" : "");
-        }
+    struct parser p = {.letters = "-:"};
+    add_options(&p, commands, settings_options);
+    for (int i = 0; i < COMMANDS; i++) {
+        add_options(&p, &commands[i], commands[i].options);
     }
-    bool used[ROWS] = {false};
-    *out = (struct options){.dump.max_bytes = INT64_MAX, .paths = argv + 1};
-    for (optind = 1; optind < argc;) {
+    *out = (struct options){.command = commands, .dump.max_bytes = INT64_MAX, .paths = argv + 1};
+    enum err e = ERR_NONE;
+    for (optind = 1; e == ERR_NONE && optind < argc;) {
         char *argument = argv[optind];
-        int code = getopt_long(argc, argv, letters, long_options, NULL);
-        if (code == POSITIONAL && (out->dump_log || out->verify)) {
-            out->paths[out->path_count++] = argument; /* This overwrites a parsed argument. */
-            continue;
-        }
-        for (int i = 0; code == POSITIONAL && i < COMMANDS; i++) {
-            code = strcmp(argument, rows[i].name) == 0 ? FIRST_ROW + i : code;
-        }
-        for (int i = COMMANDS; i < ROWS; i++) {
-            if (code == ':' && (optopt == FIRST_ROW + i || optopt == rows[i].letter)) {
-                err_set(text, "option %s requires a value (%s)", argument, rows[i].argument);
-                return ERR_INVALID;
-            }
-            code = code == rows[i].letter ? FIRST_ROW + i : code;
-        }
-        if (code < FIRST_ROW) {
-            /* The value is omitted, because it may contain a password. */
-            err_set(text, "unknown argument '%.*s%s': see barnabasd --help",
-                    (int)strcspn(argument, "="), argument,
-                    strchr(argument, '=') != NULL ? "=..." : "");
-            return ERR_INVALID;
-        }
-        used[code - FIRST_ROW] = true;
-        if (apply(&rows[code - FIRST_ROW], optarg, out, text) != ERR_NONE) {
-            return ERR_INVALID;
+        int code = getopt_long(argc, argv, p.letters, p.long_options, NULL);
+        struct known_option *option = find_option(&p, code == ':' ? optopt : code);
+        if (code == POSITIONAL) {
+            e = apply_positional(argument, out, text);
+        } else if (option == NULL) {
+            e = reject_argument(out->command, argument, text);
+        } else if (code == ':') {
+            err_set(text, "option %s requires a value (%s)", argument, option->row->argument);
+            e = ERR_INVALID;
+        } else {
+            option->is_used = true;
+            e = apply(option->row, optarg, out, text);
         }
     }
-    for (int i = 0; i < ROWS && !out->format; i++) {
-        if (used[i] && rows[i].for_format) {
-            err_set(text, "%s requires the format command", rows[i].name);
-            return ERR_INVALID;
-        }
-    }
-    return check_inspection(out, used, text) != ERR_NONE ? ERR_INVALID : check_recovery(out, text);
+    return e != ERR_NONE || out->help ? e : check_command(&p, out, text);
 }
 
 static const struct exit_row {
     const char *code;
     const char *meaning;
 } exits[] = {
-    {"0", "clean shutdown; verify and dump-log found no problem"},
+    {"0", "clean shutdown, or the command succeeded and found no problem"},
     {"1", "fatal error while running"},
     {"2", "invalid arguments or settings"},
     {"3", "cannot start: a port or directory is unavailable, the data belongs to another cluster "
@@ -350,11 +404,6 @@ static const struct exit_row {
     {"6", "verify or dump-log found damaged records, or damage to a file that cannot be rebuilt"},
     {"7", "verify or dump-log could not read everything, or the directory is in use"},
 };
-
-static const char summary[] = "a message broker that speaks the Apache Kafka protocol";
-static const char *const usages[] = {
-    "barnabasd [format|recover-quorum] [--config FILE] [OPTION]...",
-    "barnabasd dump-log [OPTION]... FILE...", "barnabasd verify DIR..."};
 
 static void option_text(const struct option_row *row, char out[60])
 {
@@ -382,31 +431,60 @@ static void print_entry(const char *term, int width, const char *text)
     }
 }
 
-void options_help(void)
+static void print_options(const char *heading, const struct option_row *table)
 {
     char left[60];
-    printf("barnabasd: %s\n\n", summary);
-    for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
-        printf("%-6s %s\n", i == 0 ? "usage:" : "", usages[i]);
+    int width = 0;
+    for (const struct option_row *row = table; row->name != NULL; row++) {
+        option_text(row, left);
+        width = MAX(width, (int)strlen(left) + 1);
     }
-    printf("\n");
-    for (int i = 0; i < ROWS; i++) {
-        option_text(&rows[i], left);
-        print_entry(left, 27, option_help(&rows[i], (char[400]){""}));
+    for (const struct option_row *row = table; row->name != NULL; row++) {
+        if (row == table) {
+            printf("\n%s:\n", heading);
+        }
+        option_text(row, left);
+        print_entry(left, width, option_help(row, (char[400]){""}));
+    }
+}
+
+void options_help(const struct command_row *command)
+{
+    printf("usage: %s\n\n", command->usage);
+    print_entry("", 0, command->help);
+    if (command->operand == NULL) {
+        print_options("settings", settings_options);
+    }
+    print_options("options", command->options);
+    if (command == commands) {
+        printf("\ncommands (see barnabasd COMMAND --help):\n");
+        for (int i = 1; i < COMMANDS; i++) {
+            print_entry(commands[i].name, 15, commands[i].help);
+        }
     }
     printf("\nexit codes:\n");
     for (size_t i = 0; i < sizeof exits / sizeof exits[0]; i++) {
-        print_entry(exits[i].code, 2, exits[i].meaning);
+        if (strstr(command->exit_codes, exits[i].code) != NULL) {
+            print_entry(exits[i].code, 2, exits[i].meaning);
+        }
+    }
+}
+
+static void add_man_options(struct bytes *to, const struct option_row *table)
+{
+    char left[60];
+    for (const struct option_row *row = table; row->name != NULL; row++) {
+        option_text(row, left);
+        man_term(to, left, option_help(row, (char[400]){""}));
     }
 }
 
 void options_man(struct bytes *to)
 {
-    char left[60];
-    man_begin(to, "barnabasd", 8, version_release(), summary);
+    man_begin(to, "barnabasd", 8, version_release(), commands->help);
     man_heading(to, "SYNOPSIS");
-    for (size_t i = 0; i < sizeof usages / sizeof usages[0]; i++) {
-        man_command(to, usages[i]);
+    for (int i = 0; i < COMMANDS; i++) {
+        man_command(to, commands[i].usage);
     }
     man_heading(to, "DESCRIPTION");
     man_text(to, "barnabasd stores topics as partitioned, replicated logs, on a single node or in "
@@ -417,9 +495,14 @@ void options_man(struct bytes *to)
                  "to other brokers. A second SIGTERM stops the broker without waiting. SIGHUP "
                  "reloads the TLS certificates and the logger settings.");
     man_heading(to, "OPTIONS");
-    for (int i = 0; i < ROWS; i++) {
-        option_text(&rows[i], left);
-        man_term(to, left, option_help(&rows[i], (char[400]){""}));
+    add_man_options(to, settings_options);
+    add_man_options(to, server_options);
+    for (int i = 1; i < COMMANDS; i++) {
+        char heading[60];
+        snprintf(heading, sizeof heading, "COMMAND %s", commands[i].name);
+        man_heading(to, heading);
+        man_term(to, commands[i].usage, commands[i].help);
+        add_man_options(to, commands[i].options);
     }
     man_heading(to, "ENVIRONMENT");
     man_term(to, "KAFKA_NAME",

@@ -1,4 +1,5 @@
-/* The command line of barnabasd. One table drives parsing, --help and the manual page. */
+/* The command line of barnabasd. Each command has a table of options, which drives parsing, its
+ * --help and the manual page. */
 #ifndef BROKER_OPTIONS_H
 #define BROKER_OPTIONS_H
 
@@ -12,7 +13,10 @@
 
 enum { OPTIONS_SETS_MAX = 64, OPTIONS_SCRAM_MAX = 64, OPTIONS_FEATURES_MAX = 16 };
 
+struct command_row;
+
 struct options {
+    const struct command_row *command; /* For options_help(). */
     bool dump_log;
     struct dump_log_options dump;
     const char *dump_files; /* The argument of --files, or NULL. */
@@ -47,7 +51,7 @@ struct options {
 /* Parses the command line. Strings in `out` point into argv, whose order may change. On error,
  * returns ERR_INVALID and describes the offending argument in `text`. */
 enum err options_parse(int argc, char **argv, struct options *out, struct err_text *text);
-void options_help(void);
+void options_help(const struct command_row *command);
 /* Appends the barnabasd(8) manual page, except for the list of settings, to `to`. */
 void options_man(struct bytes *to);
 

@@ -26,6 +26,26 @@ class Arguments(unittest.TestCase):
         for word in ('--config', '--data-dir', '--set', '--check-config', '--version', '--help', 'exit codes'):
             self.assertIn(word, text)
 
+    def test_each_command_has_its_own_help(self):
+        own = {'': '--check-config', 'format': '--standalone', 'recover-quorum': '--survivors', 'dump-log': '--deep-iteration', 'verify': 'DIR...'}
+        manual = run('--help=man').stdout.replace('\\', '')
+        for command, word in own.items():
+            text = run(*command.split(), '--help').stdout
+            self.assertEqual([other for other in own.values() if other in text], [word])
+            self.assertEqual('--config' in text, command not in ('dump-log', 'verify'))
+            self.assertLessEqual(len(text.splitlines()), 45, command)
+            self.assertLessEqual(max(map(len, text.splitlines())), 80, command)
+            self.assertIn(word, manual)
+
+    def test_options_of_another_command(self):
+        for line, message in (('-s', '--standalone requires the format command'), ('format --lost 1', 'requires the recover-quorum command'),
+                              ('--verbose verify x', '--verbose cannot be used with the verify command'),
+                              ('format verify x', 'mutually exclusive'), ('--deep-iteration dump-log', 'requires at least one file'),
+                              ('format --nonsense', 'see barnabasd format --help')):
+            done = run(*line.split())
+            self.assertEqual(done.returncode, 2)
+            self.assertIn(message, done.stderr)
+
     def test_help_fits_80_columns(self):
         for option in ('--help', '--help=settings'):
             self.assertLessEqual(max(map(len, run(option).stdout.splitlines())), 80, option)
