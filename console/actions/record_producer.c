@@ -1,6 +1,7 @@
 #include "console/actions/record_producer.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 #include <syslog.h>
 #include <uv.h>
 
@@ -18,6 +19,22 @@ enum {
     RETRY_MS = 200
 };
 
+struct partition_queue {
+    int32_t sequence; /* The sequence number of the record `first`. */
+    size_t first; /* The index of the first record that has not been acknowledged, or `count`. */
+    struct bytes batch; /* Kept unchanged for retries; empty between batches. */
+    int32_t batch_records;
+    size_t uncompressed_bytes;
+    bool is_in_flight;
+    bool maybe_written; /* An earlier attempt may have appended the batch. */
+};
+
+struct produce_call {
+    struct record_producer *producer;
+    struct produce_request body;
+    struct produce_request_topic topic;
+};
+
 struct record_producer {
     uv_timer_t timer;
     const struct target *target;
@@ -25,24 +42,27 @@ struct record_producer {
     struct topic_client client;
     bool has_fresh_leaders;
     bool audited;
+    bool is_partial;
+    char source[TEXT_MAX];
     int64_t producer_id;
     int16_t producer_epoch;
-    int32_t *sequences; /* The next sequence number of each of `partition_count` partitions. */
+    bool keeps_timestamps;
+    struct partition_queue *queues;
     int32_t partition_count;
     struct produce_result result;
 
-    struct message *messages; /* Starts at the first record that has not been acknowledged. */
+    struct message *messages;
+    size_t *next; /* For each record, the index of the next one of its partition, or `count`. */
     size_t count;
+    size_t unacknowledged;
     bool partitioned;
     uint64_t deadline_ms;
     void (*done)(void *ctx);
     void *ctx;
 
     struct arena request;
-    struct bytes batch; /* Kept unchanged for retries; empty between batches. */
-    int32_t batch_records;
+    int calls_in_flight;
     size_t max_batch_bytes;
-    bool maybe_written; /* An earlier attempt may have appended the batch. */
 };
 
 static void advance(uv_timer_t *timer);
@@ -59,8 +79,10 @@ static void fail(struct record_producer *p, bool retriable, const char *why)
         uv_timer_start(&p->timer, advance, RETRY_MS, 0);
         return;
     }
-    p->result.timed_out = retriable;
-    err_set(&p->result.error, "%s", why);
+    if (p->result.error.text[0] == '\0') {
+        p->result.timed_out = retriable;
+        err_set(&p->result.error, "%s", why);
+    }
     proceed(p);
 }
 
@@ -90,10 +112,9 @@ static void on_metadata(void *ctx, const struct client_result *result)
         fail(p, e == ERR_BUSY, error.text);
         return;
     }
-    p->sequences =
-        mem_realloc(p->sequences, (size_t)p->client.partition_count * sizeof *p->sequences);
+    p->queues = mem_realloc(p->queues, (size_t)p->client.partition_count * sizeof *p->queues);
     while (p->partition_count < p->client.partition_count) {
-        p->sequences[p->partition_count++] = 0;
+        p->queues[p->partition_count++] = (struct partition_queue){.first = p->count};
     }
     p->has_fresh_leaders = true;
     proceed(p);
@@ -130,7 +151,12 @@ static void assign_partitions(struct record_producer *p)
     for (int32_t i = 0; i < p->partition_count && p->client.leaders[keyless] < 0; i++) {
         keyless = (keyless + 1) % p->partition_count;
     }
-    for (struct message *m = p->messages; m < p->messages + p->count; m++) {
+    for (int32_t i = 0; i < p->partition_count; i++) {
+        p->queues[i].first = p->count;
+    }
+    p->next = mem_realloc(p->next, p->count * sizeof *p->next);
+    for (size_t i = p->count; i-- > 0;) {
+        struct message *m = &p->messages[i];
         if (m->partition == ANY_PARTITION) {
             m->partition =
                 m->key.raw.size < 0
@@ -141,53 +167,53 @@ static void assign_partitions(struct record_producer *p)
             err_set(&p->result.error,
                     "partition %d does not exist: the topic's last partition is %d",
                     (int)m->partition, (int)p->partition_count - 1);
+            return;
         }
+        p->next[i] = p->queues[m->partition].first;
+        p->queues[m->partition].first = i;
     }
     p->partitioned = true;
 }
 
-static void build_batch(struct record_producer *p)
+static void build_batch(struct record_producer *p, struct partition_queue *q)
 {
     struct batch_builder builder;
     int64_t now_ms = clock_ms();
     batch_builder_init(&builder);
     builder.producer_id = p->producer_id;
     builder.producer_epoch = p->producer_epoch;
-    builder.base_sequence = p->sequences[p->messages->partition];
-    for (const struct message *m = p->messages; m < p->messages + p->count; m++) {
-        if (m->partition != p->messages->partition) {
-            continue;
-        }
+    builder.base_sequence = q->sequence;
+    /* A copied record may fit into max.message.bytes only if it is compressed again. */
+    builder.codec = p->messages[q->first].codec;
+    for (size_t i = q->first; i < p->count; i = p->next[i]) {
+        const struct message *m = &p->messages[i];
         if (builder.count > 0 &&
             batch_builder_size(&builder) + message_bytes(m) > p->max_batch_bytes) {
             break;
         }
-        batch_builder_add(&builder, now_ms, m->key.raw, m->value.raw, m->headers, m->header_count);
+        batch_builder_add(&builder, p->keeps_timestamps ? m->timestamp_ms : now_ms, m->key.raw,
+                          m->value.raw, m->headers, m->header_count);
     }
-    p->batch_records = builder.count;
-    enum err e = batch_build(&builder, &p->batch, NULL);
+    q->batch_records = builder.count;
+    q->uncompressed_bytes = batch_builder_size(&builder);
+    enum err e = batch_build(&builder, &q->batch, NULL);
     ASSERT(e == ERR_NONE); /* Callers limit a record to far less than 2 GiB. */
     batch_builder_free(&builder);
 }
 
-static void acknowledge_batch(struct record_producer *p, int64_t base_offset)
+static void acknowledge_batch(struct record_producer *p, struct partition_queue *q,
+                              int64_t base_offset)
 {
-    int32_t partition = p->messages->partition;
-    int32_t index = 0;
-    for (struct message *m = p->messages; index < p->batch_records; m++) {
-        if (m->partition == partition) {
-            p->result.offset = m->offset = base_offset + index++;
-        }
+    for (int32_t i = 0; i < q->batch_records; i++) {
+        p->result.offset = p->messages[q->first].offset = base_offset + i;
+        q->first = p->next[q->first];
     }
-    for (; p->count > 0 && p->messages->offset >= 0; p->count--) {
-        p->messages++;
-    }
-    p->sequences[partition] = (int32_t)(((int64_t)p->sequences[partition] + index) & INT32_MAX);
-    p->result.partition = partition;
-    p->result.produced += index;
-    p->result.unknown = 0;
-    p->maybe_written = false;
-    p->batch.size = 0;
+    q->sequence = (int32_t)(((int64_t)q->sequence + q->batch_records) & INT32_MAX);
+    q->maybe_written = false;
+    bytes_free(&q->batch);
+    p->unacknowledged -= (size_t)q->batch_records;
+    p->result.partition = (int32_t)(q - p->queues);
+    p->result.produced += q->batch_records;
     p->deadline_ms = uv_now(p->timer.loop) + (uint64_t)p->client.retry_ms;
 }
 
@@ -198,64 +224,112 @@ static bool can_follow_append(int16_t code)
            code == KAFKA_KAFKA_STORAGE_ERROR || code == KAFKA_NONE;
 }
 
-static void on_produced(void *ctx, const struct client_result *result)
+static void count_unknown(struct record_producer *p)
 {
-    struct record_producer *p = ctx;
+    p->result.unknown = 0;
+    for (const struct partition_queue *q = p->queues; q < p->queues + p->partition_count; q++) {
+        p->result.unknown += q->is_in_flight || q->maybe_written ? q->batch_records : 0;
+    }
+}
+
+static void end_attempt(struct record_producer *p, int32_t partition,
+                        const struct client_result *result)
+{
+    struct partition_queue *q = &p->queues[partition];
     const struct produce_response *response = result->response;
     struct produce_response_partition_response entry = {.error_code = KAFKA_UNKNOWN_SERVER_ERROR};
-    if (response != NULL && response->responses.count == 1 &&
-        response->responses.items->partition_responses.count == 1) {
-        entry = response->responses.items->partition_responses.items[0];
+    int32_t count = response != NULL && response->responses.count == 1
+                        ? response->responses.items->partition_responses.count
+                        : 0;
+    for (int32_t i = 0; i < count; i++) {
+        if (response->responses.items->partition_responses.items[i].index == partition) {
+            entry = response->responses.items->partition_responses.items[i];
+            break;
+        }
     }
-    p->maybe_written =
-        p->maybe_written || (!result->not_sent && can_follow_append(entry.error_code));
-    p->result.unknown = p->maybe_written ? p->batch_records : 0;
+    q->is_in_flight = false;
+    q->maybe_written =
+        q->maybe_written || (!result->not_sent && can_follow_append(entry.error_code));
     if (entry.error_code == KAFKA_NONE && entry.base_offset >= 0) {
-        acknowledge_batch(p, entry.base_offset);
-        proceed(p);
-    } else if (entry.error_code == KAFKA_MESSAGE_TOO_LARGE && p->batch_records > 1) {
-        p->max_batch_bytes = p->batch.size / 2;
-        p->batch.size = 0;
-        proceed(p);
+        acknowledge_batch(p, q, entry.base_offset);
+    } else if (entry.error_code == KAFKA_MESSAGE_TOO_LARGE && q->batch_records > 1) {
+        p->max_batch_bytes = MIN(p->max_batch_bytes, q->uncompressed_bytes / 2);
+        bytes_free(&q->batch);
     } else {
         fail_request(p, result, entry.error_code, entry.error_message);
     }
 }
 
-static void send_batch(struct record_producer *p)
+static void on_produced(void *ctx, const struct client_result *result)
 {
-    int32_t leader = p->client.leaders[p->messages->partition];
-    if (leader < 0) {
-        char why[TEXT_MAX] = "";
-        text_add(why, "partition %d has no leader", (int)p->messages->partition);
-        fail(p, true, why);
-        return;
+    struct produce_call *call = ctx;
+    struct record_producer *p = call->producer;
+    for (int32_t i = 0; i < call->topic.partition_data.count; i++) {
+        end_attempt(p, call->topic.partition_data.items[i].index, result);
     }
-    if (p->batch.size == 0) {
-        build_batch(p);
+    count_unknown(p);
+    p->calls_in_flight--;
+    uv_timer_start(&p->timer, advance, p->has_fresh_leaders ? 0 : RETRY_MS, 0);
+}
+
+static void send_to_leader(struct record_producer *p, int32_t leader)
+{
+    struct produce_call *call = arena_alloc(&p->request, sizeof *call);
+    struct produce_request_partition *entries =
+        arena_array(&p->request, (size_t)p->partition_count, sizeof *entries);
+    int32_t count = 0;
+    for (int32_t i = 0; i < p->partition_count; i++) {
+        struct partition_queue *q = &p->queues[i];
+        if (q->first == p->count || p->client.leaders[i] != leader) {
+            continue;
+        }
+        if (q->batch.size == 0) {
+            build_batch(p, q);
+        }
+        q->is_in_flight = true;
+        entries[count++] =
+            (struct produce_request_partition){i, {q->batch.data, (int32_t)q->batch.size, NULL}};
     }
-    struct produce_request_partition partition = {p->messages->partition,
-                                                  {p->batch.data, (int32_t)p->batch.size, NULL}};
-    struct produce_request_topic topic = {
-        .name = wire_str(p->topic),
-        .partition_data = {arena_dup(&p->request, &partition, sizeof partition), 1}};
-    struct produce_request body = {.transactional_id = WIRE_STR_NULL,
-                                   .acks = -1,
-                                   .timeout_ms = (int32_t)p->client.timeout_ms,
-                                   .topic_data = {arena_dup(&p->request, &topic, sizeof topic), 1}};
+    call->producer = p;
+    call->topic = (struct produce_request_topic){.name = wire_str(p->topic),
+                                                 .partition_data = {entries, count}};
+    call->body = (struct produce_request){.transactional_id = WIRE_STR_NULL,
+                                          .acks = -1,
+                                          .timeout_ms = (int32_t)p->client.timeout_ms,
+                                          .topic_data = {&call->topic, 1}};
     struct client_request request =
-        client_request_of(WIRE_PRODUCE, arena_dup(&p->request, &body, sizeof body),
-                          p->client.timeout_ms, on_produced, p);
+        client_request_of(WIRE_PRODUCE, &call->body, p->client.timeout_ms, on_produced, call);
     request.max_version = MAX_PRODUCE_VERSION;
-    p->result.unknown = p->batch_records;
+    p->calls_in_flight++;
     admin_client_send(p->client.admin, cluster_broker(leader), &request);
+}
+
+/* Sends the next batch of every partition, in one request to each leader. */
+static void send_batches(struct record_producer *p)
+{
+    for (int32_t i = 0; i < p->partition_count; i++) {
+        if (p->queues[i].first == p->count || p->queues[i].is_in_flight) {
+            continue;
+        }
+        if (p->client.leaders[i] < 0) {
+            char why[TEXT_MAX] = "";
+            text_add(why, "partition %d has no leader", (int)i);
+            fail(p, true, why);
+        } else {
+            send_to_leader(p, p->client.leaders[i]);
+        }
+    }
+    count_unknown(p);
 }
 
 static void advance(uv_timer_t *timer)
 {
     struct record_producer *p = timer->data;
+    if (p->calls_in_flight > 0) {
+        return;
+    }
     arena_free(&p->request);
-    if (p->result.error.text[0] != '\0' || (p->count == 0 && p->has_fresh_leaders)) {
+    if (p->result.error.text[0] != '\0' || (p->unacknowledged == 0 && p->has_fresh_leaders)) {
         p->done(p->ctx);
     } else if (!p->has_fresh_leaders) {
         topic_client_refresh(&p->client, on_metadata, p);
@@ -267,13 +341,13 @@ static void advance(uv_timer_t *timer)
     } else if (!p->audited) {
         char what[TEXT_MAX] = "";
         struct err_text error;
-        text_add(what, "Produce records to %s", p->topic);
+        text_add(what, "Produce records to %s%s", p->topic, p->source);
         p->audited = journal_audit_produce(p->client.cluster_id, p->target->bootstrap, what, NULL,
                                            &error) == ERR_NONE;
         err_set(&p->result.error, "%s", p->audited ? "" : error.text);
         proceed(p);
     } else {
-        send_batch(p);
+        send_batches(p);
     }
 }
 
@@ -303,7 +377,7 @@ void record_producer_send(struct record_producer *p, struct message *messages, s
         messages[i].offset = -1;
     }
     p->messages = messages;
-    p->count = count;
+    p->count = p->unacknowledged = count;
     p->partitioned = p->has_fresh_leaders = false;
     p->done = done;
     p->ctx = ctx;
@@ -312,9 +386,24 @@ void record_producer_send(struct record_producer *p, struct message *messages, s
     proceed(p);
 }
 
-const char *record_producer_cluster_id(const struct record_producer *p)
+void record_producer_keep_timestamps(struct record_producer *p)
 {
-    return p->client.cluster_id;
+    p->keeps_timestamps = true;
+}
+
+void record_producer_set_source(struct record_producer *p, const char *source)
+{
+    text_add(p->source, " from %s", source);
+}
+
+void record_producer_mark_partial(struct record_producer *p)
+{
+    p->is_partial = true;
+}
+
+const struct topic_client *record_producer_client(const struct record_producer *p)
+{
+    return &p->client;
 }
 
 const struct produce_result *record_producer_result(const struct record_producer *p)
@@ -359,10 +448,10 @@ void record_producer_free(struct record_producer *p)
     /* The broker's error message stays out of the audit log, because it may quote a record. */
     char what[TEXT_MAX] = "";
     struct err_text error;
-    const char *outcome = p->result.unknown > 0    ? "unknown"
-                          : p->count == 0          ? "done"
-                          : p->result.produced > 0 ? "partial"
-                                                   : "rejected";
+    const char *outcome = p->result.unknown > 0                      ? "unknown"
+                          : p->unacknowledged == 0 && !p->is_partial ? "done"
+                          : p->result.produced > 0                   ? "partial"
+                                                                     : "rejected";
     describe_counts(p, what);
     if (p->audited && journal_audit_produce(p->client.cluster_id, p->target->bootstrap, what,
                                             outcome, &error) != ERR_NONE) {
@@ -370,8 +459,11 @@ void record_producer_free(struct record_producer *p)
     }
     topic_client_free(&p->client);
     arena_free(&p->request);
-    bytes_free(&p->batch);
-    mem_free(p->sequences);
+    for (int32_t i = 0; i < p->partition_count; i++) {
+        bytes_free(&p->queues[i].batch);
+    }
+    mem_free(p->queues);
+    mem_free(p->next);
     mem_free(p->topic);
     uv_close((uv_handle_t *)&p->timer, on_closed);
 }

@@ -1,4 +1,4 @@
-/* Produces records to one topic with acks=all, one batch at a time.
+/* Produces records to one topic with acks=all, one batch per partition at a time.
  *
  * The producer is idempotent (KIP-98), so retrying after a leader change or a lost response writes
  * no duplicates. Nothing is sent until the audit log has a line for it. That log receives counts
@@ -11,6 +11,7 @@
 
 struct record_producer;
 struct target;
+struct topic_client;
 struct uv_loop_s;
 
 /* Totals over the producer's lifetime. */
@@ -38,8 +39,14 @@ void record_producer_free(struct record_producer *p);
 void record_producer_send(struct record_producer *p, struct message *messages, size_t count,
                           void (*done)(void *ctx), void *ctx);
 const struct produce_result *record_producer_result(const struct record_producer *p);
-/* Returns the cluster's id, or "" before the first record_producer_send() has succeeded. */
-const char *record_producer_cluster_id(const struct record_producer *p);
+/* Makes the producer send each record's timestamp instead of the current time. */
+void record_producer_keep_timestamps(struct record_producer *p);
+/* For the audit log: names the origin of copied records, and notes that the caller stopped early.
+ */
+void record_producer_set_source(struct record_producer *p, const char *source);
+void record_producer_mark_partial(struct record_producer *p);
+/* The client has the topic's metadata once a record_producer_send() has succeeded. */
+const struct topic_client *record_producer_client(const struct record_producer *p);
 /* Writes a sanitized statement of the result, and returns `out`. */
 char *record_producer_describe(const struct record_producer *p, char out[TEXT_MAX]);
 

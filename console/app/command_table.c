@@ -3,6 +3,7 @@
 #include "console/app/change_commands.h"
 #include "console/app/cluster_export.h"
 #include "console/app/cluster_restart.h"
+#include "console/app/copy_advice.h"
 #include "console/app/health_check.h"
 #include "console/app/help_text.h"
 #include "console/app/migration_check.h"
@@ -14,6 +15,7 @@
 #include "console/app/subscription_list.h"
 #include "console/app/token_export.h"
 #include "console/app/topic_consume.h"
+#include "console/app/topic_copy.h"
 #include "console/app/topic_produce.h"
 #include "console/app/topic_schema.h"
 #include "console/app/what_if.h"
@@ -199,7 +201,8 @@ static const struct command commands[] = {
     {"topic consume", "TOPIC[-PARTITION]",
      "print or search a topic's records; exits with 1 if part of the range was not read",
      .run = topic_consume_run, .prompt = prompt_options_consume,
-     .options = "from to partition key value header jq follow limit committed " PROTO_OPTIONS,
+     .options = "from to partition key value header text jq follow limit committed "
+                "no-decode " PROTO_OPTIONS,
      .formats = "csv raw", .example = "orders --from 2h --key 1042"},
     {"topic describe-schema", "TOPIC[-PARTITION] [OFFSET]",
      "show the schemas of a record's key and value; by default, of the newest record",
@@ -207,8 +210,17 @@ static const struct command commands[] = {
     {"topic produce", "TOPIC[-PARTITION] [VALUE]...",
      "produce one record per argument, or else per line of standard input",
      .run = topic_produce_run, .prompt = record_commands_produce, .access = COMMAND_WRITES,
-     .options = "partition key value header key-separator tombstone dry-run confirm",
+     .options = "partition key value header key-separator tombstone input-format keep-partitions "
+                "new-timestamps dry-run confirm",
      .example = "orders --key 1042 paid"},
+    {"topic copy", "TOPIC[-PARTITION] DESTINATION",
+     "replay committed records, such as those of a dead-letter topic, into the topic DESTINATION, "
+     "with their keys, headers and timestamps",
+     .run = topic_copy_run, .prompt = copy_advice_show, .prepare = topic_copy_prepare,
+     .access = COMMAND_WRITES,
+     .options = "from to partition key value header text jq limit to-context keep-partitions "
+                "new-timestamps rate resume dry-run confirm " PROTO_OPTIONS,
+     .example = "orders.dlq orders --from 2h --rate 500 --dry-run"},
 
     {"partition list", "[TOPIC]", "list the partitions with their leaders, replicas and lag",
      .view = &view_partitions},

@@ -453,6 +453,7 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
     app->target = o->target;
     apply_restrictions(app, NULL);
     app->ui.display = o->display;
+    app->ui.target = &o->target;
     app->ui.command_config = o->target.command_config;
     if (o->replay != NULL &&
         playback_replay(&app->playback, o->replay, &app->ui, &text) != ERR_NONE) {

@@ -118,6 +118,27 @@ static const char *parse_header(struct options *o, const char *value)
     return value[0] == '\0' ? "NAME[=VALUE]" : NULL;
 }
 
+static const char *parse_text(struct options *o, const char *value)
+{
+    if (o->records.text_count == QUERY_MAX_TERMS) {
+        return "fewer --text options";
+    }
+    o->records.texts[o->records.text_count++] = value;
+    return value[0] == '\0' ? "TEXT" : NULL;
+}
+
+static const char *parse_copy_rate(struct options *o, const char *value)
+{
+    struct record_options *r = &o->records;
+    char *end = NULL;
+    r->rate = strtoll(value, &end, 10);
+    /* Without the B, 10k could mean records or bytes. */
+    r->rate_is_bytes = strpbrk(value, "bB") != NULL && text_parse_size(value, &r->rate);
+    return (r->rate_is_bytes || *end == '\0') && r->rate > 0
+               ? NULL
+               : "records per second, such as 500, or a size per second, such as 10MB";
+}
+
 static const char *parse_limit(struct options *o, const char *value)
 {
     char *end = NULL;
@@ -264,9 +285,28 @@ static const struct option_row rows[] = {
      OFFSET(records.jq)},
     {"header", 'H', "NAME[=VALUE]", "a header to search for or to produce; may be repeated",
      .parse = parse_header, .at_prompt = true},
+    {"text", 0, "TEXT", "text to search for in the key, the value and the headers; may be repeated",
+     .parse = parse_text, .at_prompt = true},
+    {"no-decode", 0, NULL, "do not decode keys and values that have a schema",
+     OFFSET(records.no_decode)},
+    {"input-format", 0, "lines|json",
+     "what standard input holds: a value on each line (default), or the output of topic consume "
+     "--format json",
+     OFFSET(records.input_format)},
+    {"to-context", 0, "NAME",
+     "the destination's cluster in console.ini (default: the same cluster)",
+     OFFSET(records.to_context)},
+    {"keep-partitions", 0, NULL, "keep each record's partition number instead of hashing its key",
+     OFFSET(records.keep_partitions)},
+    {"new-timestamps", 0, NULL, "give the records the current time instead of their own timestamps",
+     OFFSET(records.new_timestamps)},
+    {"rate", 0, "COUNT|SIZE", "the most records, such as 500, or bytes, such as 10MB, per second",
+     .parse = parse_copy_rate},
+    {"resume", 0, "FILE", "continue a copy from the checkpoint that it printed",
+     OFFSET(records.resume)},
     {"follow", 'f', NULL, "keep printing new records; --from defaults to -10",
      OFFSET(records.follow)},
-    {"limit", 'n', "COUNT", "stop after printing this many records", .parse = parse_limit},
+    {"limit", 'n', "COUNT", "stop after this many records", .parse = parse_limit},
     {"committed", 0, NULL, "omit aborted and uncommitted records instead of marking them",
      OFFSET(records.committed)},
     {"key-separator", 0, "TEXT", "split each record into key and value at the first TEXT",
@@ -622,6 +662,8 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
         .timeout_ms = 5000, .interval_ms = 2000, .sample_ms = -1, .check_broker = MODEL_NO_BROKER};
     struct arguments a = {0};
     struct command_call call = {0};
+    out->argv = argv;
+    out->argc = argc;
     enum err e = split_arguments(argc, argv, &a, text);
     if (a.word_count > 0 && strcmp(a.words[0], "help") == 0) {
         memmove(a.words, a.words + 1, (size_t)--a.word_count * sizeof *a.words);

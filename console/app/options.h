@@ -19,7 +19,8 @@ enum { OPTIONS_MAX_WORDS = COMMANDS_MAX_WORDS - 1, OPTIONS_MAX_CONFIRM = 2 };
 /* "barnabas help options" lists the general options. */
 #define OPTIONS_HELP_PAGE "options"
 
-/* The options of "topic consume" and "topic produce". Strings are NULL unless given. */
+/* The options of "topic consume", "topic produce" and "topic copy". Strings are NULL unless given.
+ */
 struct record_options {
     const char *from;
     const char *to;
@@ -30,7 +31,18 @@ struct record_options {
     const char *jq;
     const char *headers[QUERY_MAX_TERMS];
     int header_count;
-    int64_t limit; /* 0 for no limit. */
+    const char *texts[QUERY_MAX_TERMS];
+    int text_count;
+    const char *input_format;
+    const char *to_context;
+    const char *resume;
+    int64_t rate; /* Records or bytes per second; 0 for no limit. */
+    bool rate_is_bytes;
+    bool keep_partitions;
+    bool new_timestamps;
+    bool no_decode;
+    bool read_only; /* --read-only itself, which also applies to --to-context. */
+    int64_t limit;  /* 0 for no limit. */
     bool follow;
     bool committed;
     bool tombstone;
@@ -52,6 +64,8 @@ struct options {
         int config_count;
     } new_topic;
     struct record_options records;
+    char **argv; /* The shell's command line. */
+    int argc;
     const char *new_password_file; /* May be NULL. */
     struct {
         const char *command; /* --exec, or NULL. */

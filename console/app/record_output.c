@@ -50,6 +50,10 @@ static void set_field(struct record_output *out, json_t *object, const char *nam
         snprintf(other, sizeof other, "%s_hex", name);
         json_object_set_new(object, other, json_string(line_of(out, data, RECORD_FORMAT_HEX)));
     }
+    if (field->decoded.size > 0) {
+        snprintf(other, sizeof other, "%s_decoded", name);
+        json_object_set_new(object, other, json_true());
+    }
     if (field->schema_id > 0) {
         snprintf(other, sizeof other, "%s_schema_id", name);
         json_object_set_new(object, other, json_integer(field->schema_id));

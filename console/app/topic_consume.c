@@ -32,7 +32,7 @@ struct consume {
     char warned[TEXT_MAX];
 };
 
-static void print_notice(const char *text)
+void topic_print_notice(const char *text)
 {
     char safe[TEXT_MAX];
     if (text[0] != '\0') {
@@ -81,6 +81,7 @@ static bool build_query(const struct options *o, struct query *q, struct err_tex
         return false;
     }
     q->follow = r->follow;
+    q->skips_decoding = r->no_decode;
     q->from = r->follow ? (struct position){POSITION_BEFORE_END, FOLLOW_RECORDS} : q->from;
     /* Raw output has no place to mark a record as aborted. */
     q->committed_only = r->committed || o->format == FORMAT_RAW;
@@ -98,6 +99,9 @@ bool topic_consume_add_conditions(const struct record_options *r, struct query *
     }
     for (int i = 0; valid && i < r->header_count; i++) {
         valid = query_set(q, "header", r->headers[i], 0, error);
+    }
+    for (int i = 0; valid && i < r->text_count; i++) {
+        valid = query_set(q, "text", r->texts[i], 0, error);
     }
     return valid;
 }
@@ -160,7 +164,8 @@ static void on_progress(void *ctx, const struct scan_report *report)
     } else if (c->query.follow) {
         const char *problem = first_problem(report);
         if (strcmp(problem, c->warned) != 0) {
-            print_notice(problem[0] == '\0' ? "all partitions are being read again" : problem);
+            topic_print_notice(problem[0] == '\0' ? "all partitions are being read again"
+                                                  : problem);
             snprintf(c->warned, sizeof c->warned, "%s", problem);
             c->next_notice_ms = uv_now(&c->session.loop) + WARNING_MS;
         }
@@ -176,22 +181,22 @@ static void on_progress(void *ctx, const struct scan_report *report)
     }
 }
 
-static void print_gaps(const struct consume *c)
+void topic_print_gaps(const struct scanner *scanner, const struct scan_report *report)
 {
     char text[TEXT_MAX];
     int gaps = 0;
     bool problem_printed = false;
-    for (int i = 0; i < c->report.partitions; i++) {
-        if (scanner_describe_gap(c->scanner, i, text) && gaps++ < MAX_GAP_LINES) {
-            problem_printed = problem_printed || strcmp(text, c->report.problem) == 0;
-            print_notice(text);
+    for (int i = 0; i < report->partitions; i++) {
+        if (scanner_describe_gap(scanner, i, text) && gaps++ < MAX_GAP_LINES) {
+            problem_printed = problem_printed || strcmp(text, report->problem) == 0;
+            topic_print_notice(text);
         }
     }
     if (gaps > MAX_GAP_LINES) {
         fprintf(stderr, "barnabas: %d more partitions were not read completely\n",
                 gaps - MAX_GAP_LINES);
     }
-    print_notice(problem_printed ? "" : c->report.problem);
+    topic_print_notice(problem_printed ? "" : report->problem);
 }
 
 static int print_statement(const struct consume *c)
@@ -200,7 +205,7 @@ static int print_statement(const struct consume *c)
     char text[TEXT_MAX] = "";
     if (c->write_errno != 0) {
         text_add(text, "cannot write to standard output: %s", strerror(c->write_errno));
-        print_notice(c->write_errno == EPIPE ? "" : text);
+        topic_print_notice(c->write_errno == EPIPE ? "" : text);
         return 1;
     }
     bool incomplete = r->incomplete || (!r->caught_up && !c->limit_reached);
@@ -218,17 +223,17 @@ static int print_statement(const struct consume *c)
         text_add(text, "partition %d only, ", (int)c->query.partition);
     }
     query_describe(&c->query, text);
-    print_notice(text);
+    topic_print_notice(text);
     if (r->counts.aborted + r->counts.uncommitted > 0) {
         fprintf(stderr, "barnabas: %s aborted and %s uncommitted records were %s\n",
                 TEXT_COUNT(r->counts.aborted), TEXT_COUNT(r->counts.uncommitted),
                 c->query.committed_only ? "omitted" : "included");
     }
     for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
-        print_notice(r->warnings[kind]);
+        topic_print_notice(r->warnings[kind]);
     }
     if (incomplete) {
-        print_gaps(c);
+        topic_print_gaps(c->scanner, r);
     }
     return incomplete ? 1 : 0;
 }
@@ -248,8 +253,8 @@ static int scan(struct consume *c)
     session_release_signal(&c->session, SIGTERM);
     erase_progress(c);
     if (c->report.partitions == 0) {
-        print_notice(c->report.problem_count > 0 ? c->report.problem
-                                                 : "interrupted: nothing was read");
+        topic_print_notice(c->report.problem_count > 0 ? c->report.problem
+                                                       : "interrupted: nothing was read");
         return 3;
     }
     record_output_finish(&c->output);
@@ -280,7 +285,7 @@ int topic_consume_run(const struct options *o)
             scanner_new(&c.session.loop, &o->target, &c.query, o->timeout_ms, &events, &c, &error);
     }
     if (c.scanner == NULL) {
-        print_notice(error.text);
+        topic_print_notice(error.text);
     } else {
         status = scan(&c);
     }

@@ -2,16 +2,21 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/base/mem.h"
 #include "console/actions/record_producer.h"
+#include "console/app/destination.h"
+#include "console/app/record_input.h"
 #include "console/app/run_action.h"
 #include "console/app/topic_consume.h"
 #include "console/cluster/session.h"
 #include "console/model/json_strings.h"
+#include "console/records/topic_client.h"
 
 enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
 
@@ -26,6 +31,12 @@ struct produce {
     size_t pending_capacity;
     int64_t completed; /* The length of the prefix of the input that has been produced. */
     struct err_text input_error;
+
+    /* For JSON, which is read twice: to validate all of it, and to produce it. */
+    struct destination topic;
+    struct arena parsed;
+    FILE *spool; /* While validating, the file that receives the input; otherwise NULL. */
+    int64_t line_number;
 };
 
 static volatile sig_atomic_t interrupted;
@@ -86,33 +97,78 @@ static void add_record(struct produce *p, struct wire_bytes line)
     }
 }
 
+static bool reads_json(const struct record_options *r)
+{
+    return r->input_format != NULL && strcmp(r->input_format, "json") == 0;
+}
+
+static void add_json_record(struct produce *p, struct wire_bytes line)
+{
+    struct message m = {0};
+    struct err_text error;
+    enum err e = record_input_parse(line, &p->parsed, &m, &error);
+    if (!p->options->records.keep_partitions) {
+        m.partition = p->destination.partition;
+    } else if (e == ERR_NONE && m.partition == ANY_PARTITION) {
+        err_set(&error, "--keep-partitions requires the field \"partition\"");
+        e = ERR_INVALID;
+    }
+    if (e == ERR_INVALID ||
+        (e == ERR_NONE && p->spool != NULL && !destination_accepts(&p->topic, &m, &error))) {
+        err_set(&p->input_error, "line %" PRId64 ": %s", p->line_number,
+                text_sanitize(error.text, (char[TEXT_MAX]){0}));
+    } else if (e == ERR_NONE && p->options->dry_run) {
+        p->completed++;
+    } else if (e == ERR_NONE && p->spool != NULL) {
+        fprintf(p->spool, "%.*s\n", (int)line.size, (const char *)line.data);
+    } else if (e == ERR_NONE) {
+        *MEM_PUSH(p->pending, p->pending_count, p->pending_capacity) = m;
+    }
+}
+
+static void add_line(struct produce *p, struct wire_bytes line)
+{
+    const struct record_options *r = &p->options->records;
+    p->line_number++;
+    if (reads_json(r)) {
+        add_json_record(p, line);
+    } else if (p->line_number == 1 && r->input_format == NULL && record_input_is_json(line)) {
+        err_set(&p->input_error,
+                "the input is the JSON of topic consume; add --input-format json to restore its "
+                "records, or --input-format lines to produce each line as a value");
+    } else {
+        add_record(p, line);
+    }
+}
+
 /* Produces and removes the complete lines. The first `searched` bytes contain no newline. */
 static void produce_lines(struct produce *p, struct bytes *input, size_t searched)
 {
     size_t start = 0;
     for (size_t i = searched; i < input->size && !has_failed(p); i++) {
         if (input->data[i] == '\n') {
-            add_record(p, (struct wire_bytes){input->data + start, (int32_t)(i - start)});
+            add_line(p, (struct wire_bytes){input->data + start, (int32_t)(i - start)});
             start = i + 1;
         }
     }
     if (p->pending_count > 0) {
         flush(p);
     }
+    arena_free(&p->parsed);
     input->size -= start;
     memmove(input->data, input->data + start, input->size);
 }
 
-static void produce_standard_input(struct produce *p)
+static void produce_file(struct produce *p, int fd)
 {
     struct bytes input = {0};
-    bool shows_progress = isatty(STDERR_FILENO) && !isatty(STDIN_FILENO);
-    if (isatty(STDIN_FILENO)) {
+    bool shows_progress = isatty(STDERR_FILENO) && !isatty(fd);
+    if (isatty(fd)) {
         fprintf(stderr, "Type one record per line. Press Ctrl+D to finish.\n");
     }
     for (ssize_t size = 1; size > 0 && !has_failed(p);) {
         size_t kept = input.size;
-        size = interrupted ? -1 : read(STDIN_FILENO, bytes_extend(&input, READ_BYTES), READ_BYTES);
+        size = interrupted ? -1 : read(fd, bytes_extend(&input, READ_BYTES), READ_BYTES);
         if (size < 0 || kept > MAX_LINE_BYTES) {
             err_set(&p->input_error, "standard input: %s",
                     interrupted ? "interrupted"
@@ -126,24 +182,51 @@ static void produce_standard_input(struct produce *p)
         }
         produce_lines(p, &input, kept);
         if (shows_progress) {
-            fprintf(stderr, "%" PRId64 " records\r", p->completed);
+            fprintf(stderr, "%10" PRId64 " %s\r", p->line_number,
+                    p->spool != NULL ? "checked" : "records");
         }
     }
     bytes_free(&input);
 }
 
-/* `cluster_id` is NULL until a broker has responded. Sets `error` if it returns false. */
-static bool is_allowed(const struct options *o, const char *cluster_id, struct err_text *error)
+static void produce_json(struct produce *p)
+{
+    char path[PATH_MAX];
+    const char *directory = getenv("TMPDIR");
+    snprintf(path, sizeof path, "%s/barnabas-XXXXXX",
+             directory != NULL && directory[0] != '\0' ? directory : "/tmp");
+    destination_init(&p->topic, &p->session, p->options, p->producer);
+    int fd = mkstemp(path);
+    FILE *spool = fd < 0 ? NULL : fdopen(fd, "w");
+    if (spool != NULL) {
+        unlink(path);
+        p->spool = spool;
+        produce_file(p, STDIN_FILENO);
+        p->spool = NULL;
+    }
+    if (spool == NULL || fflush(spool) != 0 || ferror(spool) || lseek(fd, 0, SEEK_SET) != 0) {
+        err_set(&p->input_error, "cannot buffer the input in %s: %s; set TMPDIR", path,
+                strerror(errno));
+    } else {
+        p->line_number = 0;
+        produce_file(p, fd);
+    }
+    if (spool != NULL) {
+        fclose(spool);
+    }
+}
+
+bool topic_produce_is_allowed(const struct options *o, const char *cluster_id,
+                              struct err_text *error)
 {
     struct target target = target_for_cluster(&o->target, cluster_id);
     if (target.read_only && !o->dry_run) {
-        err_set(error, "nothing was produced: this console is read-only");
+        err_set(error, "this console is read-only");
         return false;
     }
     if (target.is_protected && !o->dry_run &&
         (o->confirm[0] == NULL || strcmp(o->confirm[0], target.context) != 0)) {
-        err_set(error, "nothing was produced: this cluster is protected and requires --confirm %s",
-                target.context);
+        err_set(error, "this cluster is protected and requires --confirm %s", target.context);
         return false;
     }
     return true;
@@ -155,7 +238,8 @@ static void produce_all(struct produce *p)
     /* The first signal lets the records in flight finish, so that their outcome is known. */
     struct sigaction action = {.sa_handler = on_signal, .sa_flags = (int)SA_RESETHAND};
     flush(p); /* Check that the topic exists before the user starts typing. */
-    if (has_failed(p) || !is_allowed(o, record_producer_cluster_id(p->producer), &p->input_error)) {
+    if (has_failed(p) || !topic_produce_is_allowed(
+                             o, record_producer_client(p->producer)->cluster_id, &p->input_error)) {
         return;
     }
     sigaction(SIGINT, &action, NULL);
@@ -165,8 +249,10 @@ static void produce_all(struct produce *p)
     }
     if (o->records.tombstone || o->records.value != NULL) {
         add_record(p, message_text_bytes(o->records.value));
+    } else if (reads_json(&o->records)) {
+        produce_json(p);
     } else if (o->word_count == 1) {
-        produce_standard_input(p);
+        produce_file(p, STDIN_FILENO);
     }
     for (int i = 1; i < o->word_count && !has_failed(p); i++) {
         add_record(p, message_text_bytes(o->words[i]));
@@ -211,9 +297,23 @@ static int report(const struct produce *p)
 }
 
 /* Returns RUN_ACTION_DONE if the command may run. Otherwise sets `error`. */
-static int check_options(const struct options *o, struct err_text *error)
+static int check_options(const struct options *o, int32_t partition, struct err_text *error)
 {
     const struct record_options *r = &o->records;
+    if (!reads_json(r) && r->input_format != NULL && strcmp(r->input_format, "lines") != 0) {
+        err_set(error, "--input-format %.80s: expected lines or json", r->input_format);
+        return RUN_ACTION_USAGE;
+    }
+    if (reads_json(r) && (o->word_count > 1 || r->key != NULL || r->value != NULL ||
+                          r->key_separator != NULL || r->header_count > 0)) {
+        err_set(error, "--input-format json takes keys, values and headers only from standard "
+                       "input, as in < FILE");
+        return RUN_ACTION_USAGE;
+    }
+    if (r->keep_partitions && (!reads_json(r) || partition != ANY_PARTITION)) {
+        err_set(error, "--keep-partitions requires --input-format json and no partition");
+        return RUN_ACTION_USAGE;
+    }
     if (r->key != NULL && r->key_separator != NULL) {
         err_set(error, "--key cannot be combined with --key-separator");
         return RUN_ACTION_USAGE;
@@ -222,7 +322,11 @@ static int check_options(const struct options *o, struct err_text *error)
         err_set(error, "--tombstone requires --key and no value");
         return RUN_ACTION_USAGE;
     }
-    return is_allowed(o, NULL, error) ? RUN_ACTION_DONE : RUN_ACTION_FAILED;
+    if (!topic_produce_is_allowed(o, NULL, error)) {
+        err_wrap(error, "nothing was produced");
+        return RUN_ACTION_FAILED;
+    }
+    return RUN_ACTION_DONE;
 }
 
 int topic_produce_run(const struct options *o)
@@ -230,8 +334,9 @@ int topic_produce_run(const struct options *o)
     struct produce p = {.options = o};
     struct err_text error;
     session_open(&p.session, NULL, NULL);
-    int status = topic_parse_operand(o, &p.destination, &error) ? check_options(o, &error)
-                                                                : RUN_ACTION_USAGE;
+    int status = topic_parse_operand(o, &p.destination, &error)
+                     ? check_options(o, p.destination.partition, &error)
+                     : RUN_ACTION_USAGE;
     if (status == RUN_ACTION_DONE) {
         p.producer = record_producer_new(&p.session.loop, &o->target, p.destination.topic,
                                          o->timeout_ms, &error);
@@ -242,6 +347,9 @@ int topic_produce_run(const struct options *o)
     } else {
         produce_all(&p);
         status = report(&p);
+        if (status != RUN_ACTION_DONE) {
+            record_producer_mark_partial(p.producer);
+        }
     }
     record_producer_free(p.producer);
     session_close(&p.session);

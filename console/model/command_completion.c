@@ -100,6 +100,7 @@ static void offer_placeholder(const struct completion *c, const char *name)
         void (*offer)(const struct completion *c, const struct model *m);
     } sources[] = {{"TOPIC", offer_topics},
                    {"TOPIC-PARTITION", offer_partitions},
+                   {"DESTINATION", offer_topics},
                    {"GROUP", offer_groups},
                    {"USER", offer_users},
                    {"RESOURCE", offer_resources},

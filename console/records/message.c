@@ -10,14 +10,20 @@ static size_t size_of(struct wire_bytes bytes)
     return bytes.size > 0 ? (size_t)bytes.size : 0;
 }
 
+int64_t message_payload_bytes(const struct message *m)
+{
+    size_t size = size_of(m->key.raw) + size_of(m->value.raw);
+    for (int32_t i = 0; i < m->header_count; i++) {
+        size += (size_t)m->headers[i].key.size + size_of(m->headers[i].value);
+    }
+    return (int64_t)size;
+}
+
 size_t message_bytes(const struct message *m)
 {
-    size_t size = sizeof *m + size_of(m->key.raw) + size_of(m->key.decoded) +
-                  size_of(m->value.raw) + size_of(m->value.decoded) + size_of(m->projection);
-    for (int32_t i = 0; i < m->header_count; i++) {
-        size += sizeof *m->headers + (size_t)m->headers[i].key.size + size_of(m->headers[i].value);
-    }
-    return size;
+    return sizeof *m + (size_t)message_payload_bytes(m) +
+           (size_t)m->header_count * sizeof *m->headers + size_of(m->key.decoded) +
+           size_of(m->value.decoded) + size_of(m->projection);
 }
 
 static struct wire_bytes copy_to(uint8_t **at, struct wire_bytes from)

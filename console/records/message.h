@@ -44,6 +44,8 @@ struct message {
 /* Returns a deep copy in one allocation of message_bytes(m). Release it with mem_free(). */
 struct message *message_copy(const struct message *m);
 size_t message_bytes(const struct message *m);
+/* Returns the size of the key, the value and the headers, as they were produced. */
+int64_t message_payload_bytes(const struct message *m);
 /* Returns the decoded form of a field if it has one, and otherwise its bytes. */
 struct wire_bytes message_field_content(const struct message_field *field);
 const char *message_part_name(enum message_part part);

@@ -41,15 +41,25 @@ struct query_term {
     struct wire_bytes binary; /* The bytes that text such as 0x1f00 also stands for, or null. */
 };
 
+struct offset_range {
+    int64_t next;
+    int64_t end; /* Exclusive. */
+};
+
 struct query {
     struct arena arena; /* Owns the strings. */
     const char *topic;
     int32_t partition; /* A partition, or ANY_PARTITION for all. */
     struct position from;
-    struct position to;  /* An offset or a time is inclusive. */
-    bool follow;         /* Continue with new records. `to` must be the end of the log. */
-    bool committed_only; /* Omit aborted and uncommitted records. */
-    bool skips_decoding; /* Deliver keys and values without asking for their schemas. */
+    struct position to;        /* An offset or a time is inclusive. */
+    bool follow;               /* Continue with new records. `to` must be the end of the log. */
+    bool committed_only;       /* Omit aborted and uncommitted records. */
+    bool skips_decoding;       /* Deliver keys and values without asking for their schemas. */
+    bool only_resolves_ranges; /* Deliver no records; see scanner_unread_range(). */
+    /* If not NULL, the offsets to read in each selected partition; borrowed. `from` and `to` then
+     * only filter by time, and the scan waits at an open transaction instead of passing it. */
+    const struct offset_range *ranges;
+    int range_count;
     struct query_term terms[QUERY_MAX_TERMS];
     int term_count;
     const char *jq; /* An expression for the records that meet the terms (jq_filter.h), or NULL. */

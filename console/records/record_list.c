@@ -73,6 +73,7 @@ void record_list_drop_oldest(struct record_list *list, size_t count)
 
 void record_list_restart(struct record_list *list)
 {
+    list->copy_command = NULL;
     record_list_drop_oldest(list, list->count);
     list->report = (struct scan_report){0};
     list->added = 0;

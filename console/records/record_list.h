@@ -16,9 +16,10 @@ struct record_list {
     int refs;
     struct query query;
     struct scan_report report;
-    bool needs_scan; /* The application must start a scan from the beginning. */
-    bool cancelled;  /* The application must end the scan. */
-    bool paused;     /* The application has paused the scan. */
+    const char *copy_command; /* The shell command that copies these records, or NULL. */
+    bool needs_scan;          /* The application must start a scan from the beginning. */
+    bool cancelled;           /* The application must end the scan. */
+    bool paused;              /* The application has paused the scan. */
     /* Ordered by offset within each partition, and otherwise by timestamp. */
     struct record_list_item *items;
     size_t count;

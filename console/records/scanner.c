@@ -1,6 +1,7 @@
 #include "console/records/scanner_internal.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "common/base/mem.h"
 #include "console/records/record_decoder.h"
@@ -149,10 +150,27 @@ void scanner_wake(struct scanner *s)
 
 void scanner_set_paused(struct scanner *s, bool paused)
 {
+    int64_t now_ms = (int64_t)uv_now(s->idle.loop);
     if (s->paused && !paused) {
+        /* A partition is not retried during a pause, so the pause does not count as failing. */
+        for (int i = 0; i < s->partition_count; i++) {
+            struct scan_partition *p = &s->partitions[i];
+            p->failing_since_ms = MIN(now_ms, p->failing_since_ms + now_ms - s->paused_ms);
+        }
         scanner_wake(s);
     }
+    s->paused_ms = s->paused ? s->paused_ms : now_ms;
     s->paused = paused;
+}
+
+struct offset_range scanner_unread_range(const struct scanner *s, int index)
+{
+    return (struct offset_range){s->partitions[index].next, s->partitions[index].end};
+}
+
+const struct topic_client *scanner_client(const struct scanner *s)
+{
+    return &s->client;
 }
 
 struct scanner *scanner_new(struct uv_loop_s *loop, const struct target *target,

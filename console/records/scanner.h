@@ -17,6 +17,7 @@
 
 struct scanner;
 struct target;
+struct topic_client;
 struct uv_loop_s;
 
 /* The callbacks may pause the scanner, but must not free it. */
@@ -39,5 +40,9 @@ void scanner_set_paused(struct scanner *s, bool paused);
 /* Describes what has not been read of the selected partition number `index`, counted from 0, and
  * why. Returns false if all of it has been read. */
 bool scanner_describe_gap(const struct scanner *s, int index, char out[TEXT_MAX]);
+/* Returns the offsets that remain of that partition, whose range must have been resolved. Do not
+ * call this from the `record` callback. */
+struct offset_range scanner_unread_range(const struct scanner *s, int index);
+const struct topic_client *scanner_client(const struct scanner *s);
 
 #endif

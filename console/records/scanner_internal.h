@@ -88,6 +88,7 @@ struct scanner {
     const struct scanner_events *events;
     void *ctx;
     bool paused;
+    int64_t paused_ms; /* When the pause began. */
 
     struct topic_client client;
     int64_t started_ms;

@@ -81,6 +81,14 @@ void scan_request_free(struct scan_request *request)
     mem_free(request);
 }
 
+static void preset_range(struct scan_partition *p, struct offset_range range)
+{
+    p->first = p->next = range.next;
+    p->end = range.end;
+    p->has_range = true;
+    p->phase = p->next < p->end ? SCAN_LIST_START : SCAN_ENDED;
+}
+
 static void on_metadata(void *ctx, const struct client_result *result)
 {
     struct scanner *s = ctx;
@@ -101,10 +109,19 @@ static void on_metadata(void *ctx, const struct client_result *result)
         s->failed = true;
     } else if (!started || s->query->follow) {
         int count = s->query->partition == ANY_PARTITION ? s->client.partition_count : 1;
+        if (s->query->ranges != NULL && count < s->query->range_count) {
+            err_set(&s->error, "topic %s has fewer partitions than before", s->query->topic);
+            s->failed = true;
+            return;
+        }
+        count = s->query->ranges != NULL ? s->query->range_count : count;
         s->partitions = mem_realloc(s->partitions, (size_t)count * sizeof *s->partitions);
         for (int i = s->partition_count; i < count; i++) {
             s->partitions[i] = (struct scan_partition){.id = i + MAX(s->query->partition, 0),
                                                        .added_later = started};
+            if (s->query->ranges != NULL) {
+                preset_range(&s->partitions[i], s->query->ranges[i]);
+            }
         }
         s->partition_count = count;
     }
@@ -197,7 +214,7 @@ static void start_fetching(const struct query *q, struct scan_partition *p)
         clear_error(p);
     }
     fetch_from_next(p);
-    p->phase = p->next >= p->end && !q->follow ? SCAN_ENDED : p->phase;
+    p->phase = (p->next >= p->end && !q->follow) || q->only_resolves_ranges ? SCAN_ENDED : p->phase;
 }
 
 static void set_range(const struct query *q, struct scan_partition *p, int64_t first)
@@ -332,6 +349,11 @@ static void apply_records(struct scan_request *request, struct scan_partition *p
         s->counts.bytes += p->has_range ? entry->records.size : 0;
         p->blocked_since_ms = 0;
     } else if (p->phase == SCAN_FETCH_STABLE && !is_stable && p->next < p->high_watermark) {
+        if (s->query->ranges != NULL) {
+            scan_partition_fail(s, p, true,
+                                "a transaction is still open; see barnabas transaction list");
+            return;
+        }
         handle_open_transaction(s, p);
     } else if (p->next < MAX(p->end, p->high_watermark)) {
         /* Earlier partitions may have filled the response (KIP-74). */

@@ -65,6 +65,7 @@ static const struct key_binding table[] = {
     {INPUT_TAIL, "tail", "follow the records of the topic, or of the open partition", {'t'}, 7},
     {INPUT_PRODUCE, "produce", "produce a record to the topic", {'p'}, 13},
     {INPUT_REPUBLISH, "republish", "produce a copy of the selected record", {'R'}, 9},
+    {INPUT_REPLAY, "replay", "copy all records, or all matches, to another topic", {'P'}, 0},
     {INPUT_SEEK, "seek", "choose where to start reading messages", {'a'}, 9},
     {INPUT_FORMAT, "format", "show messages as text, JSON or hex", {'f'}, 10},
     {INPUT_SCHEMA, "schema", "show the schemas of the record's key and value", {'I'}, 13},

@@ -355,9 +355,9 @@ static const struct hint *special_hints(const struct ui *ui)
                                            {"?", "help"},
                                            {"q", "quit"},
                                            {0}};
-    static const struct hint records[] = {{"Enter", "open"}, {"/", "search"},  {"a", "seek"},
-                                          {"f", "format"},   {"p", "produce"}, {"R", "republish"},
-                                          {"?", "help"},     {"q", "quit"},    {0}};
+    static const struct hint records[] = {{"Enter", "open"}, {"/", "search"},    {"a", "seek"},
+                                          {"p", "produce"},  {"R", "republish"}, {"P", "replay"},
+                                          {"?", "help"},     {"q", "quit"},      {0}};
     static const struct hint security[] = {
         {"Enter", "ACLs"}, {"+", "add"},  {"Ctrl+D", "delete"}, {"u", "next list"},
         {"/", "filter"},   {"?", "help"}, {"q", "quit"},        {0}};

@@ -87,7 +87,8 @@ struct ui {
     char context_names[TEXT_MAX];
     const char *context; /* The name of the current cluster in console.ini, or NULL. Not owned. */
     bool read_only;      /* Changes to the cluster are rejected. */
-    const char *command_config; /* The --command-config path, or NULL; borrowed. */
+    const struct target *target; /* The connection options as they were given; borrowed. */
+    const char *command_config;  /* The --command-config path, or NULL; borrowed. */
     /* If console.ini marks the cluster as protected, the cluster name that the user must type to
      * confirm each change; otherwise NULL. Not owned. */
     const char *protected_name;

@@ -72,7 +72,8 @@ set_tests_properties(console_tokens PROPERTIES TIMEOUT 300 LABELS slow
 
 add_test(NAME console_records COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_records.py -v)
 add_test(NAME console_schemas COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_schemas.py -v)
-set_tests_properties(console_records console_schemas PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77
+add_test(NAME console_topic_copy COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_topic_copy.py -v)
+set_tests_properties(console_records console_topic_copy console_schemas PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
 add_test(NAME console_incidents COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_incidents.py)

@@ -1,4 +1,6 @@
 /* The list of a topic's or a partition's records, below a statement of what has been read. */
+#include <string.h>
+
 #include "console/model/meter.h"
 #include "console/model/time_format.h"
 #include "console/ui/views/view.h"
@@ -160,6 +162,16 @@ static void head(const struct view *v, struct view_head *h)
     }
     for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
         view_head_text(h, STYLE_WARNING, r->warnings[kind]);
+    }
+    const char *command = v->records->copy_command;
+    if (command != NULL) {
+        view_head_text(
+            h, STYLE_NORMAL,
+            "To replay, run this in a shell as one line, and then without --dry-run. Add --rate "
+            "500 to limit the records per second, or --to-context for another cluster.");
+        view_head_text(h, STYLE_KEY,
+                       strlen(command) < TEXT_MAX ? command
+                                                  : "(too long to display; see the clipboard)");
     }
 }
 

@@ -73,6 +73,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops == &view_topics || ops == &view_messages || ops == &view_partition;
     case INPUT_PRODUCE:
         return ops == &view_topics || ops == &view_messages;
+    case INPUT_REPLAY:
     case INPUT_SEEK:
         return ops == &view_messages;
     case INPUT_SCHEMA:

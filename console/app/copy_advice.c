@@ -1,0 +1,90 @@
+#include "console/app/copy_advice.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/base/mem.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/model/time_format.h"
+
+static void add_connection(struct bytes *out, const struct target *t)
+{
+    if (t->context != NULL && !t->context_is_inferred) {
+        kafka_command_option(out, "-c", t->context);
+    }
+    if (!t->address_from_context) {
+        kafka_command_option(out, "-b", t->bootstrap);
+    }
+    for (int i = 0; i < t->set_count; i++) {
+        bytes_printf(out, " --%s", t->set[i].option);
+        kafka_command_option(out, "", t->set[i].value);
+    }
+}
+
+static void add_position(struct bytes *out, const char *option, struct position p)
+{
+    if (p.kind == POSITION_TIME) {
+        bytes_printf(out, " %s %sZ", option, time_format_utc(p.value, (char[TEXT_MAX]){0}));
+    } else if (p.kind == POSITION_OFFSET || p.value > 0) {
+        bytes_printf(out, " %s %" PRId64, option, p.kind == POSITION_OFFSET ? p.value : -p.value);
+    } else {
+        bytes_printf(out, " %s %s", option, p.kind == POSITION_EARLIEST ? "earliest" : "latest");
+    }
+}
+
+static void add_conditions(struct bytes *out, const struct query *q)
+{
+    static const char *const options[] = {[TERM_KEY] = "--key",
+                                          [TERM_VALUE] = "--value",
+                                          [TERM_HEADER] = "--header",
+                                          [TERM_TEXT] = "--text"};
+    /* The screen opens at the last records, which is not a range that the operator chose. */
+    bool is_default = q->follow && q->from.value == QUERY_TAIL_RECORDS;
+    if (q->from.kind != POSITION_EARLIEST && !is_default) {
+        add_position(out, "--from", q->from);
+    }
+    if (q->to.kind != POSITION_BEFORE_END || q->to.value > 0) {
+        add_position(out, "--to", q->to);
+    }
+    if (q->partition != ANY_PARTITION) {
+        bytes_printf(out, " --partition %d", (int)q->partition);
+    }
+    for (int i = 0; i < q->term_count; i++) {
+        kafka_command_option(out, options[q->terms[i].kind], q->terms[i].source);
+    }
+    if (q->jq != NULL) {
+        kafka_command_option(out, "--jq", q->jq);
+    }
+}
+
+void copy_advice_show(struct ui *ui, const struct command_call *call)
+{
+    struct record_list *list = ui_view(ui)->records;
+    if (call->count < 2) {
+        ui_set_message(
+            ui, STYLE_WARNING,
+            "usage: topic copy TOPIC DESTINATION; add the topic that receives the records");
+        return;
+    }
+    if (list == NULL || strcmp(list->query.topic, call->words[0]) != 0) {
+        ui_set_message(
+            ui, STYLE_WARNING,
+            "press t on the source topic and then P, or run barnabas topic copy in a shell");
+        return;
+    }
+    struct bytes command = {0};
+    bytes_printf(&command, "barnabas");
+    add_connection(&command, ui->target);
+    /* The option comes first, so that a part of a wrapped command copies nothing. */
+    bytes_printf(&command, " topic copy --dry-run");
+    for (int i = 0; i < call->count; i++) {
+        kafka_command_option(&command, "", call->words[i]);
+    }
+    add_conditions(&command, &list->query);
+    list->copy_command =
+        arena_printf(&list->query.arena, "%.*s", (int)command.size, (const char *)command.data);
+    bytes_free(&command);
+    mem_free(ui->copy);
+    ui->copy = mem_strdup(list->copy_command);
+    ui_set_message(ui, STYLE_NORMAL, "copied the command to the clipboard");
+}

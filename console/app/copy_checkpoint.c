@@ -1,0 +1,128 @@
+#include "console/app/copy_checkpoint.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/mem.h"
+#include "console/actions/journal/journal_files.h"
+
+static int compare_positions(const void *left, const void *right)
+{
+    const struct record_position *a = left;
+    const struct record_position *b = right;
+    return a->index != b->index ? (a->index > b->index) - (a->index < b->index)
+                                : (a->offset > b->offset) - (a->offset < b->offset);
+}
+
+bool copy_checkpoint_contains(const struct copy_checkpoint *c, struct record_position position)
+{
+    return c->copied_count > 0 && bsearch(&position, c->copied, c->copied_count, sizeof position,
+                                          compare_positions) != NULL;
+}
+
+static json_t *encode(const struct copy_checkpoint *c, const struct query *q)
+{
+    json_t *ranges = json_array();
+    json_t *copied = json_array();
+    for (int i = 0; i < c->range_count; i++) {
+        json_array_append_new(
+            ranges, json_pack("[II]", (json_int_t)c->ranges[i].next, (json_int_t)c->ranges[i].end));
+    }
+    for (size_t i = 0; i < c->copied_count; i++) {
+        struct record_position p = c->copied[i];
+        if (p.offset >= c->ranges[p.index].next) {
+            json_array_append_new(copied, json_pack("[iI]", p.index, (json_int_t)p.offset));
+        }
+    }
+    return json_pack("{sI sI sI so so}", "identity", (json_int_t)c->identity, "from",
+                     (json_int_t)q->from.value, "to", (json_int_t)q->to.value, "ranges", ranges,
+                     "copied", copied);
+}
+
+bool copy_checkpoint_save(struct copy_checkpoint *c, const struct query *q, struct err_text *error)
+{
+    char root[STATE_PATH_BYTES];
+    char written[STATE_PATH_BYTES + 16];
+    bool is_new = c->path[0] == '\0';
+    if (is_new &&
+        (journal_root(root, error) != ERR_NONE || journal_create_dirs(root, error) != ERR_NONE)) {
+        return false;
+    }
+    snprintf(written, sizeof written, "%s%s-XXXXXX", is_new ? root : c->path,
+             is_new ? "/copy" : "");
+    int fd = mkstemp(written);
+    bool saved = fd >= 0 && journal_append(fd, encode(c, q), written, error) == ERR_NONE &&
+                 (is_new || rename(written, c->path) == 0);
+    if (!saved) {
+        err_set(error, "cannot write the checkpoint %s: %s", written, strerror(errno));
+        unlink(written);
+    } else if (is_new) {
+        snprintf(c->path, sizeof c->path, "%.*s", STATE_PATH_BYTES - 1, written);
+    }
+    if (fd >= 0) {
+        close(fd);
+    }
+    return saved;
+}
+
+static bool decode(struct copy_checkpoint *c, json_t *document, struct query *q)
+{
+    json_t *ranges = NULL;
+    json_t *copied = NULL;
+    json_int_t identity = 0;
+    json_int_t first = 0;
+    json_int_t second = 0;
+    if (json_unpack(document, "{sI sI sI so so}", "identity", &identity, "from", &first, "to",
+                    &second, "ranges", &ranges, "copied", &copied) != 0 ||
+        json_array_size(ranges) == 0) {
+        return false;
+    }
+    c->identity = (uint32_t)identity;
+    q->from.value = first;
+    q->to.value = second;
+    c->ranges = mem_alloc(json_array_size(ranges) * sizeof *c->ranges);
+    for (size_t i = 0; i < json_array_size(ranges); i++) {
+        if (json_unpack(json_array_get(ranges, i), "[II]", &first, &second) != 0 || first < 0 ||
+            second < 0) {
+            return false;
+        }
+        c->ranges[c->range_count++] = (struct offset_range){first, second};
+    }
+    for (size_t i = 0; i < json_array_size(copied); i++) {
+        if (json_unpack(json_array_get(copied, i), "[II]", &first, &second) != 0 || first < 0 ||
+            first >= c->range_count) {
+            return false;
+        }
+        *MEM_PUSH(c->copied, c->copied_count, c->copied_capacity) =
+            (struct record_position){(int)first, second};
+    }
+    if (c->copied_count > 0) {
+        qsort(c->copied, c->copied_count, sizeof *c->copied, compare_positions);
+    }
+    return true;
+}
+
+bool copy_checkpoint_load(struct copy_checkpoint *c, const char *path, struct query *q,
+                          struct err_text *error)
+{
+    json_error_t syntax;
+    json_t *document = json_load_file(path, 0, &syntax);
+    bool loaded = document != NULL && decode(c, document, q);
+    if (loaded) {
+        snprintf(c->path, sizeof c->path, "%s", path);
+    } else if (document == NULL && syntax.line < 0) {
+        err_set(error, "%s; a copy deletes its checkpoint when it finishes", syntax.text);
+    } else {
+        err_set(error, "%s is not a checkpoint of topic copy", path);
+    }
+    json_decref(document);
+    return loaded;
+}
+
+void copy_checkpoint_free(struct copy_checkpoint *c)
+{
+    mem_free(c->ranges);
+    mem_free(c->copied);
+}

@@ -1,0 +1,35 @@
+/* What remains of a `topic copy`, and the file from which --resume reads it. The file holds
+ * offsets, never record contents or search conditions. */
+#ifndef CONSOLE_APP_COPY_CHECKPOINT_H
+#define CONSOLE_APP_COPY_CHECKPOINT_H
+
+#include "console/model/state_directory.h"
+#include "console/records/query.h"
+
+struct record_position {
+    int index; /* Into `ranges`. */
+    int64_t offset;
+};
+
+struct copy_checkpoint {
+    char path[STATE_PATH_BYTES]; /* "" until the file exists. */
+    uint32_t identity; /* A checksum of the topics' ids and of the options that select records. */
+    struct offset_range *ranges; /* One for each selected partition. */
+    int range_count;
+    /* Records within `ranges` that have been copied. They arise when one partition of the
+     * destination fails while the others succeed. */
+    struct record_position *copied;
+    size_t copied_count;
+    size_t copied_capacity;
+};
+
+/* Replaces the file, or creates one in the state directory. The file also holds q->from and q->to,
+ * so that a time such as 2h keeps its meaning. Returns false with a message on failure. */
+bool copy_checkpoint_save(struct copy_checkpoint *c, const struct query *q, struct err_text *error);
+bool copy_checkpoint_load(struct copy_checkpoint *c, const char *path, struct query *q,
+                          struct err_text *error);
+/* Searches `copied` as it was loaded. */
+bool copy_checkpoint_contains(const struct copy_checkpoint *c, struct record_position position);
+void copy_checkpoint_free(struct copy_checkpoint *c);
+
+#endif

@@ -1,0 +1,30 @@
+/* Predicts what a topic will do with records that bring their own timestamps and partitions. */
+#ifndef CONSOLE_APP_DESTINATION_H
+#define CONSOLE_APP_DESTINATION_H
+
+#include "console/actions/record_producer.h"
+#include "console/app/options.h"
+#include "console/cluster/session.h"
+
+struct destination {
+    const struct record_options *options;
+    const struct topic_client *client;
+    /* The topic's settings. Each limit is INT64_MAX if there is none or it is unknown. */
+    int64_t retention_ms;
+    int64_t before_max_ms;
+    int64_t after_max_ms;
+    int64_t max_message_bytes;
+    bool is_compacted;
+    bool uses_append_time;
+    int64_t expired; /* The accepted records that are older than retention_ms. */
+};
+
+/* Reads the settings of the producer's topic with session->client, which must not exist yet. The
+ * producer must have the topic's metadata. Warnings go to standard error. */
+void destination_init(struct destination *d, struct session *session, const struct options *o,
+                      struct record_producer *producer);
+/* Returns false, with the reason and the remedy, if the topic would reject `m`. Prints a warning
+ * for the first record that would expire at once. */
+bool destination_accepts(struct destination *d, const struct message *m, struct err_text *error);
+
+#endif

@@ -1,0 +1,17 @@
+/* Parses the JSON records that record_output.h prints. */
+#ifndef CONSOLE_APP_RECORD_INPUT_H
+#define CONSOLE_APP_RECORD_INPUT_H
+
+#include "console/records/message.h"
+
+/* Returns true if `line` resembles such a record. */
+bool record_input_is_json(struct wire_bytes line);
+/* Parses one line of `topic consume` or `topic tail` into `out`, whose data goes into `arena`. Only
+ * the value is required: the partition defaults to ANY_PARTITION, and the timestamp to now.
+ *
+ * Returns ERR_NOT_FOUND for a blank line, a bracket or a transaction marker. Returns ERR_INVALID,
+ * with the reason, if the line is malformed, was decoded with a schema, or was not committed. */
+enum err record_input_parse(struct wire_bytes line, struct arena *arena, struct message *out,
+                            struct err_text *error);
+
+#endif

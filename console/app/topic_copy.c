@@ -1,0 +1,554 @@
+#include "console/app/topic_copy.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "common/base/mem.h"
+#include "common/base/murmur2.h"
+#include "console/actions/engine/kafka_command.h"
+#include "console/app/action_runner.h"
+#include "console/app/copy_checkpoint.h"
+#include "console/app/destination.h"
+#include "console/app/record_output.h"
+#include "console/app/topic_consume.h"
+#include "console/app/topic_produce.h"
+#include "console/cluster/config/connection_options.h"
+#include "console/cluster/identify_contexts.h"
+#include "console/model/json_strings.h"
+#include "console/model/meter.h"
+#include "console/records/scanner.h"
+#include "console/records/topic_client.h"
+
+enum { CHUNK_BYTES = 8 << 20, CHUNK_MS = 500, RATE_CHUNKS_PER_SECOND = 10 };
+enum {
+    LOG_PROGRESS_MS = 10000,
+    SECOND_SIGNAL_MS = 1000,
+    PREVIEW_RECORDS = 5,
+    MAX_RANGE_LINES = 20
+};
+
+/* The records that have been read and not yet produced. */
+struct chunk {
+    struct message **records; /* With their partitions and offsets in the source. */
+    size_t count;
+    size_t capacity;
+    size_t bytes;
+    int64_t cost; /* In the unit of --rate. */
+    bool is_full;
+};
+
+struct copy {
+    const struct options *options;
+    struct options to_options; /* With the destination's cluster and topic. */
+    struct query source;
+    struct query to;
+    struct session session;
+    struct scanner *scanner;
+    struct scan_report report;
+    struct record_producer *producer;
+    struct destination destination;
+    struct copy_checkpoint checkpoint;
+    struct chunk chunk;
+    struct record_output preview;
+    int64_t selected;
+    int64_t selected_bytes;
+    double next_send_ms;
+    uint64_t next_progress_ms;
+    uint64_t interrupted_ms; /* When the first signal arrived, or 0. */
+    bool is_sending;
+    bool is_unreachable;
+    struct err_text error; /* Why the copy stops, or "". */
+};
+
+static bool has_failed(const struct copy *c)
+{
+    return c->error.text[0] != '\0';
+}
+
+/* Keeps the first reason, and returns false. */
+static bool fail(struct copy *c, const char *why)
+{
+    if (!has_failed(c)) {
+        err_set(&c->error, "%s", text_sanitize(why, (char[TEXT_MAX]){0}));
+    }
+    return false;
+}
+
+/* The records in flight finish, so that their outcome is known, unless the operator insists. */
+static void on_signal(void *ctx, int number)
+{
+    struct copy *c = ctx;
+    uint64_t now_ms = uv_now(&c->session.loop);
+    (void)number;
+    fail(c, "interrupted");
+    c->interrupted_ms = c->interrupted_ms == 0 ? now_ms : c->interrupted_ms;
+    c->is_sending = c->is_sending && now_ms < c->interrupted_ms + SECOND_SIGNAL_MS;
+    session_stop(&c->session);
+}
+
+static void on_sent(void *ctx)
+{
+    struct copy *c = ctx;
+    c->is_sending = false;
+    session_stop(&c->session);
+}
+
+static bool send_records(struct copy *c, struct message *messages, size_t count)
+{
+    const struct produce_result *result = record_producer_result(c->producer);
+    record_producer_send(c->producer, messages, count, on_sent, c);
+    for (c->is_sending = true; c->is_sending;) {
+        session_run(&c->session);
+    }
+    c->is_unreachable = result->timed_out;
+    return result->error.text[0] == '\0' ? !has_failed(c) : fail(c, result->error.text);
+}
+
+static struct record_position position_of(const struct copy *c, const struct message *m)
+{
+    return (struct record_position){m->partition - MAX(c->source.partition, 0), m->offset};
+}
+
+/* The records without a key of one partition stay together, which keeps them in order. */
+static struct message outgoing_record(const struct copy *c, struct message m)
+{
+    if (!c->options->records.keep_partitions) {
+        m.partition = c->to.partition == ANY_PARTITION && m.key.raw.size < 0
+                          ? m.partition % c->destination.client->partition_count
+                          : c->to.partition;
+    }
+    m.offset = -1;
+    return m;
+}
+
+static bool has_reached_limit(const struct copy *c)
+{
+    return c->selected > 0 && c->selected == c->options->records.limit;
+}
+
+static void on_record(void *ctx, const struct message *m)
+{
+    struct copy *c = ctx;
+    struct chunk *chunk = &c->chunk;
+    const struct record_options *r = &c->options->records;
+    if (m->is_marker || copy_checkpoint_contains(&c->checkpoint, position_of(c, m))) {
+        return;
+    }
+    struct message outgoing = outgoing_record(c, *m);
+    struct err_text error;
+    if (m->projection.size > 0) {
+        fail(c, "records are copied unchanged, so --jq must only filter them, as select(...) does");
+    } else if (!destination_accepts(&c->destination, &outgoing, &error)) {
+        err_wrap(&error, "%s-%d, offset %" PRId64, c->source.topic, (int)m->partition, m->offset);
+        fail(c, error.text);
+    } else if (c->preview.to != NULL && c->selected < PREVIEW_RECORDS) {
+        record_output_print(&c->preview, m);
+    }
+    *MEM_PUSH(chunk->records, chunk->count, chunk->capacity) = message_copy(m);
+    chunk->bytes += message_bytes(m);
+    chunk->cost += r->rate_is_bytes ? message_payload_bytes(m) : 1;
+    c->selected++;
+    c->selected_bytes += message_payload_bytes(m);
+    chunk->is_full =
+        chunk->bytes >= CHUNK_BYTES || has_failed(c) || has_reached_limit(c) ||
+        (r->rate > 0 && !c->options->dry_run && chunk->cost >= r->rate / RATE_CHUNKS_PER_SECOND);
+    if (chunk->is_full) {
+        scanner_set_paused(c->scanner, true);
+    }
+}
+
+static void on_progress(void *ctx, const struct scan_report *report)
+{
+    struct copy *c = ctx;
+    c->report = *report;
+    if (report->finished || c->chunk.is_full) {
+        session_stop(&c->session);
+    }
+}
+
+static void read_chunk(struct copy *c)
+{
+    scanner_set_paused(c->scanner, false);
+    session_set_deadline(&c->session, CHUNK_MS);
+    session_run(&c->session);
+    session_clear_deadline(&c->session);
+    scanner_set_paused(c->scanner, true);
+}
+
+/* Unused time is not saved up, so no burst follows a stall. */
+static void wait_for_rate(struct copy *c)
+{
+    while (!has_failed(c) && (double)uv_now(&c->session.loop) < c->next_send_ms) {
+        session_set_deadline(&c->session,
+                             (int64_t)c->next_send_ms + 1 - (int64_t)uv_now(&c->session.loop));
+        session_run(&c->session);
+    }
+    if (c->options->records.rate > 0) {
+        c->next_send_ms = (double)uv_now(&c->session.loop) +
+                          1000.0 * (double)c->chunk.cost / (double)c->options->records.rate;
+    }
+}
+
+/* Produces the chunk unless the copy has failed, and saves what remains. */
+static void write_chunk(struct copy *c)
+{
+    struct copy_checkpoint *k = &c->checkpoint;
+    struct err_text error;
+    size_t count = c->chunk.count;
+    struct message *outgoing = mem_alloc((count + 1) * sizeof *outgoing);
+    for (size_t i = 0; i < count; i++) {
+        outgoing[i] = outgoing_record(c, *c->chunk.records[i]);
+    }
+    wait_for_rate(c);
+    if (count > 0 && !has_failed(c)) {
+        send_records(c, outgoing, count);
+    }
+    for (int i = 0; i < c->report.partitions; i++) {
+        k->ranges[i] = scanner_unread_range(c->scanner, i);
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct record_position p = position_of(c, c->chunk.records[i]);
+        if (outgoing[i].offset < 0) {
+            k->ranges[p.index].next = MIN(k->ranges[p.index].next, p.offset);
+        } else if (p.offset >= k->ranges[p.index].next) {
+            *MEM_PUSH(k->copied, k->copied_count, k->copied_capacity) = p;
+        }
+    }
+    mem_free(outgoing);
+    if (!copy_checkpoint_save(k, &c->source, &error)) {
+        err_set(&c->error, "%s; continuing may repeat %zu records", error.text, count);
+    }
+}
+
+static void show_progress(struct copy *c)
+{
+    char text[TEXT_MAX];
+    bool is_terminal = isatty(STDERR_FILENO);
+    if (has_failed(c) || (!is_terminal && uv_now(&c->session.loop) < c->next_progress_ms)) {
+        return;
+    }
+    c->next_progress_ms = uv_now(&c->session.loop) + LOG_PROGRESS_MS;
+    meter_with_percent(c->report.offsets_read, MAX(c->report.offsets_total, 1), 20, text);
+    fprintf(stderr, "%s  %s %s%-10s%c", text, TEXT_COUNT(c->selected),
+            c->options->dry_run ? "found" : "copied",
+            c->report.problem_count > 0 ? ", retrying" : "", is_terminal ? '\r' : '\n');
+}
+
+static bool start_scan(struct copy *c)
+{
+    static const struct scanner_events events = {on_record, on_progress};
+    scanner_free(c->scanner);
+    c->report = (struct scan_report){0};
+    c->scanner = scanner_new(&c->session.loop, &c->options->target, &c->source,
+                             c->options->timeout_ms, &events, c, &c->error);
+    return c->scanner != NULL;
+}
+
+static void copy_records(struct copy *c)
+{
+    c->source.only_resolves_ranges = false;
+    c->source.ranges = c->checkpoint.ranges;
+    c->source.range_count = c->checkpoint.range_count;
+    c->next_progress_ms = uv_now(&c->session.loop) + LOG_PROGRESS_MS;
+    start_scan(c);
+    while (!has_failed(c) && !c->report.finished && !has_reached_limit(c)) {
+        read_chunk(c);
+        if (!c->options->dry_run) {
+            write_chunk(c);
+        }
+        for (size_t i = 0; i < c->chunk.count; i++) {
+            mem_free(c->chunk.records[i]);
+        }
+        mem_free(c->chunk.records);
+        c->chunk = (struct chunk){0};
+        show_progress(c);
+    }
+    if (isatty(STDERR_FILENO)) {
+        fprintf(stderr, "%70s\r", "");
+    }
+    for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
+        topic_print_notice(c->report.warnings[kind]);
+    }
+    if (c->report.problem_count > (has_failed(c) ? 0 : 1)) {
+        topic_print_gaps(c->scanner, &c->report);
+    }
+    if (c->report.incomplete) {
+        fail(c, c->report.problem_count > 0 ? c->report.problem
+                                            : "the search could not evaluate some records");
+    }
+}
+
+static uint32_t compute_identity(const struct copy *c)
+{
+    const struct record_options *r = &c->options->records;
+    const char *const options[] = {c->source.topic, c->to.topic, r->from, r->to, r->jq};
+    struct bytes all = {0};
+    bytes_append(&all, &scanner_client(c->scanner)->topic_id, sizeof(struct uuid));
+    bytes_append(&all, &c->destination.client->topic_id, sizeof(struct uuid));
+    bytes_printf(&all, "%d %d %d", (int)c->source.partition, (int)c->to.partition,
+                 r->keep_partitions);
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        bytes_printf(&all, "\n%s", options[i] == NULL ? "" : options[i]);
+    }
+    for (int i = 0; i < c->source.term_count; i++) {
+        bytes_printf(&all, "\n%d%s", (int)c->source.terms[i].kind, c->source.terms[i].source);
+    }
+    uint32_t identity = (uint32_t)murmur2(all.data, all.size);
+    bytes_free(&all);
+    return identity;
+}
+
+/* Fixes every range before the first record is produced. A consumer that fails again, and appends
+ * to the dead-letter topic, therefore cannot make the copy read its own records. */
+static bool resolve_ranges(struct copy *c)
+{
+    struct copy_checkpoint *k = &c->checkpoint;
+    const char *resume = c->options->records.resume;
+    c->source.only_resolves_ranges = true;
+    if ((resume != NULL && !copy_checkpoint_load(k, resume, &c->source, &c->error)) ||
+        !start_scan(c)) {
+        return false;
+    }
+    /* A resumed copy needs only the topic's id. */
+    while (!has_failed(c) && !c->report.finished && (resume == NULL || c->report.partitions == 0)) {
+        read_chunk(c);
+    }
+    if (has_failed(c) || c->report.partitions == 0 || (resume == NULL && c->report.incomplete)) {
+        return fail(c, c->report.problem);
+    }
+    if (resume != NULL) {
+        return k->identity == compute_identity(c) ||
+               fail(c,
+                    "the checkpoint belongs to a copy with other topics, partitions or conditions");
+    }
+    k->identity = compute_identity(c);
+    k->ranges = mem_alloc((size_t)c->report.partitions * sizeof *k->ranges);
+    for (; k->range_count < c->report.partitions; k->range_count++) {
+        k->ranges[k->range_count] = scanner_unread_range(c->scanner, k->range_count);
+    }
+    return true;
+}
+
+static bool open_destination(struct copy *c)
+{
+    const struct options *to = &c->to_options;
+    if (topic_produce_is_allowed(to, NULL, &c->error)) {
+        c->producer = record_producer_new(&c->session.loop, &to->target, c->to.topic,
+                                          to->timeout_ms, &c->error);
+    }
+    if (c->producer == NULL || !send_records(c, NULL, 0) ||
+        !topic_produce_is_allowed(to, record_producer_client(c->producer)->cluster_id, &c->error)) {
+        return false;
+    }
+    destination_init(&c->destination, &c->session, to, c->producer);
+    return true;
+}
+
+/* Makes the checks that need both topics, and creates the checkpoint. */
+static bool begin_copy(struct copy *c)
+{
+    const struct options *o = c->options;
+    const struct topic_client *from = scanner_client(c->scanner);
+    const struct topic_client *to = c->destination.client;
+    const char *confirmed = o->confirm[o->confirm[1] != NULL];
+    char source[TEXT_MAX] = "";
+    if (o->records.keep_partitions && c->checkpoint.range_count > to->partition_count) {
+        err_set(&c->error, "--keep-partitions requires %d partitions, but %s has %d",
+                c->checkpoint.range_count, to->topic, (int)to->partition_count);
+        return false;
+    }
+    if (o->dry_run) {
+        return true;
+    }
+    if (strcmp(from->cluster_id, to->cluster_id) == 0 &&
+        uuid_equal(&from->topic_id, &to->topic_id) && strcmp(from->topic, to->topic) == 0 &&
+        (confirmed == NULL || strcmp(confirmed, to->topic) != 0)) {
+        err_set(&c->error,
+                "copying a topic into itself duplicates its records, and requires --confirm %s",
+                to->topic);
+        return false;
+    }
+    text_add(source, "%s of cluster %s", from->topic, from->cluster_id);
+    record_producer_set_source(c->producer, source);
+    if (!copy_checkpoint_save(&c->checkpoint, &c->source, &c->error)) {
+        return false;
+    }
+    fprintf(stderr, "barnabas: copying; the checkpoint for --resume is %s\n", c->checkpoint.path);
+    return true;
+}
+
+/* Prints the offsets that remain and the command that copies them. Returns false if none remain. */
+static bool print_remainder(const struct copy *c)
+{
+    const struct copy_checkpoint *k = &c->checkpoint;
+    int count = 0;
+    for (int i = 0; i < k->range_count; i++) {
+        if (k->ranges[i].next < k->ranges[i].end && count++ < MAX_RANGE_LINES) {
+            fprintf(stderr, "barnabas: %s-%d: stopped at offset %" PRId64 " of %" PRId64 "\n",
+                    c->source.topic, i + MAX(c->source.partition, 0), k->ranges[i].next,
+                    k->ranges[i].end);
+        }
+    }
+    if (count == 0) {
+        return false;
+    }
+    topic_print_notice(
+        k->copied_count > 0 ? "some later records were copied too; --resume skips them" : "");
+    struct bytes command = {0};
+    for (int i = 0; i < c->options->argc; i++) {
+        kafka_command_option(&command, "", c->options->argv[i]);
+    }
+    if (c->options->records.resume == NULL) {
+        kafka_command_option(&command, "--resume", k->path);
+    }
+    fprintf(stderr, "barnabas: to copy the rest, in %d partition%s, run:\n %.*s\n", count,
+            count == 1 ? "" : "s", (int)command.size, (const char *)command.data);
+    bytes_free(&command);
+    return true;
+}
+
+static void print_summary(const struct copy *c, const struct produce_result *r)
+{
+    const struct options *o = c->options;
+    char what[TEXT_MAX] = "";
+    int64_t count = o->dry_run ? c->selected : r->produced;
+    text_add(what, "%s record%s", TEXT_COUNT(count), count == 1 ? "" : "s");
+    if (count == c->selected) {
+        text_add(what, " (%s)", text_size(c->selected_bytes, (char[TEXT_MAX]){0}));
+    }
+    text_add(what, " from %s to %s", o->words[0], o->words[1]);
+    if (o->records.to_context != NULL) {
+        text_add(what, " in %s", o->records.to_context);
+    }
+    if (has_failed(c) && (o->dry_run || count + r->unknown == 0)) {
+        fprintf(stderr, "barnabas: nothing was copied: %s\n", c->error.text);
+        return;
+    }
+    if (has_failed(c)) {
+        fprintf(stderr, "barnabas: INCOMPLETE: copied %s: %s\n", what, c->error.text);
+    } else if (o->dry_run) {
+        printf("Dry run: would copy %s. To copy, omit --dry-run; a copy cannot be undone.\n", what);
+    } else {
+        printf("Copied %s. The source is unchanged.\n", what);
+    }
+    fflush(stdout);
+    if (r->unknown > 0) {
+        fprintf(stderr, "barnabas: %s more may have been written, and would be repeated\n",
+                TEXT_COUNT(r->unknown));
+    }
+    if (c->report.counts.aborted > 0) {
+        fprintf(stderr, "barnabas: aborted records that were omitted: %s\n",
+                TEXT_COUNT(c->report.counts.aborted));
+    }
+}
+
+static int run_copy(struct copy *c)
+{
+    const struct options *o = c->options;
+    session_catch_signal(&c->session, SIGINT);
+    session_catch_signal(&c->session, SIGTERM);
+    if (signal(SIGHUP, SIG_IGN) != SIG_IGN) { /* Under nohup, the copy continues. */
+        session_catch_signal(&c->session, SIGHUP);
+    }
+    bool has_begun = open_destination(c) && resolve_ranges(c) && begin_copy(c);
+    if (has_begun) {
+        copy_records(c);
+    }
+    struct produce_result r =
+        has_begun ? *record_producer_result(c->producer) : (struct produce_result){0};
+    if (o->format != FORMAT_JSON) {
+        print_summary(c, &r);
+    }
+    bool has_rest = has_begun && !o->dry_run && print_remainder(c);
+    if (has_begun && !o->dry_run && !has_rest) {
+        unlink(c->checkpoint.path);
+    }
+    if (has_begun && has_failed(c)) {
+        record_producer_mark_partial(c->producer);
+    }
+    if (o->format == FORMAT_JSON) {
+        json_t *object = json_pack(
+            "{sI sI sI sI sI so so}", "selected", (json_int_t)c->selected, "copied",
+            (json_int_t)r.produced, "unknown", (json_int_t)r.unknown, "aborted",
+            (json_int_t)c->report.counts.aborted, "expired", (json_int_t)c->destination.expired,
+            "checkpoint", json_text_encode(has_rest ? c->checkpoint.path : NULL), "error",
+            json_text_encode(has_failed(c) ? c->error.text : NULL));
+        json_text_print(object, stdout);
+        json_decref(object);
+    }
+    return r.unknown > 0 || c->is_unreachable ? RUN_ACTION_UNKNOWN
+           : has_failed(c)                    ? RUN_ACTION_FAILED
+                                              : RUN_ACTION_DONE;
+}
+
+static bool parse_arguments(struct copy *c, struct err_text *error)
+{
+    const struct record_options *r = &c->options->records;
+    c->to_options.words[0] = c->options->words[1];
+    c->to_options.records.partition = NULL;
+    if (!topic_parse_operand(c->options, &c->source, error) ||
+        !topic_parse_operand(&c->to_options, &c->to, error) ||
+        !topic_consume_add_conditions(r, &c->source, error) ||
+        (r->jq != NULL && !query_set(&c->source, "jq", r->jq, 0, error))) {
+        return false;
+    }
+    c->source.committed_only = true;
+    c->source.skips_decoding = r->jq == NULL && c->source.term_count == r->header_count;
+    err_set(error, "--keep-partitions cannot be combined with a destination partition");
+    return !r->keep_partitions || c->to.partition == ANY_PARTITION;
+}
+
+/* No connection option of the source applies, so its credentials never reach the other cluster. */
+static bool load_context(struct options *to, struct context *context, struct err_text *error)
+{
+    to->target =
+        (struct target){.context = to->records.to_context, .read_only = to->records.read_only};
+    if (context_apply(&to->target, context, error) != ERR_NONE ||
+        connection_options_new(context->settings, &to->target.connection, error) != ERR_NONE) {
+        return false;
+    }
+    if (!to->dry_run) {
+        identify_contexts(&to->target, context);
+    }
+    topic_print_notice(to->target.notice);
+    return true;
+}
+
+enum err topic_copy_prepare(struct options *o, struct err_text *text)
+{
+    (void)text;
+    o->records.read_only = o->target.read_only;
+    return ERR_NONE;
+}
+
+int topic_copy_run(const struct options *o)
+{
+    struct copy c = {.options = o,
+                     .to_options = *o,
+                     .preview.to = o->dry_run && o->format == FORMAT_TABLE ? stdout : NULL};
+    struct context context;
+    struct err_text error;
+    bool has_context = o->records.to_context != NULL;
+    int status = RUN_ACTION_USAGE;
+    if ((has_context && !load_context(&c.to_options, &context, &error)) ||
+        !parse_arguments(&c, &error)) {
+        topic_print_notice(error.text);
+    } else {
+        session_open(&c.session, &(struct session_events){.signal = on_signal}, &c);
+        status = run_copy(&c);
+        scanner_free(c.scanner);
+        record_producer_free(c.producer);
+        session_close(&c.session);
+    }
+    if (has_context) {
+        connection_options_free(c.to_options.target.connection);
+        context_free(&context);
+    }
+    record_output_finish(&c.preview);
+    copy_checkpoint_free(&c.checkpoint);
+    query_free(&c.source);
+    query_free(&c.to);
+    return status;
+}

@@ -1,0 +1,219 @@
+"""Tests `topic copy` and producing from JSON. Set APACHE_KAFKA_JARS to use Apache Kafka."""
+import json
+import os
+import re
+import shlex
+import struct
+import time
+import unittest
+
+from records_fixture import RecordsTest
+import apache_kafka_fixture
+import cluster_fixture
+import kafka_client
+from record_batch_builder import batch_of
+
+CLUSTER = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
+
+
+class Copy(RecordsTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.servers = CLUSTER(3, 'transaction.state.log.num.partitions=1').start()
+        cls.addClassCleanup(cls.servers.close)
+
+    def destination(self, *args, suffix='.out', **options):
+        source = self.topic
+        self.to = self.topic = source + suffix
+        self.create(*args, **options)
+        self.topic = source
+
+    def copy(self, *args, **options):
+        return self.barnabas('topic', 'copy', self.topic, self.to, *args, **options)
+
+    def read(self, topic, form='%s'):
+        return self.servers.kcat('-C', '-t', topic, '-e', '-Z', '-X', 'fetch.wait.max.ms=10', '-f', form + '\n').splitlines()
+
+    def append(self, batch):
+        with kafka_client.Conn(self.leader().address) as conn:
+            cluster_fixture.wait_for('the append', lambda: conn.produce(self.topic, {0: batch})[0][0] == 0)
+
+    def follow_advice(self, text, *args, **options):
+        return self.barnabas(*shlex.split(text.splitlines()[-1])[1:], *args, **options)
+
+    def fill(self, count):
+        self.produce('--key-separator', ':', data=b''.join(b'k%d:%d\n' % (i % 50, i) for i in range(count)))
+
+    def assert_same_order_for_each_key(self):
+        source, copied = (sorted(self.read(topic, '%k %s'), key=lambda line: line.split()[0]) for topic in (self.topic, self.to))
+        self.assertEqual(copied, source)
+
+    def test_bytes_are_kept(self):
+        self.create(2)
+        self.servers.kcat('-P', '-t', self.topic, '-p', '1', '-K', ':', '-Z', '-H', 'a=1', '-H', 'a=', '-H', 'a', data=b'tombstone:\n:no key\n')
+        self.append(batch_of([b'', b'\0\xff', '\u00eb\U0001f600\r'.encode()], keys=[b'\xfe', b'', b'0x00'], headers={b'': b'\x80'},
+                             timestamp_ms=int(time.time() * 1000) - 60000))
+        self.append(batch_of([b'x' * 1100000], is_gzip=True))  # It fits only when compressed.
+        form = '%p %o %T %K %k %S %s %h'
+        expected = sorted(self.read(self.topic, form))
+        self.destination(2)
+        self.assertRegex(self.copy('--dry-run'), 'would copy 6 records')
+        self.assertIn('Copied 6 records', self.copy('--keep-partitions'))
+        self.assertTrue(sorted(self.read(self.to, form)) == expected)
+        for verb in 'consume', 'tail':
+            self.destination(2, suffix=verb)
+            data = self.barnabas('topic', verb, self.topic, '--format', 'json').encode()
+            self.barnabas('topic', 'produce', self.to, '--input-format', 'json', '--keep-partitions', data=data)
+            self.assertTrue(sorted(self.read(self.to, form)) == expected)
+
+    def test_invalid_json_produces_nothing(self):
+        self.create()
+        for line, reason in (('{"value": "cut', 'one JSON object'), ('{"key": "k"}', '"value"'), ('{"value": {}}', 'a string'),
+                             ('{"value": "", "kye": ""}', 'unknown field'), ('{"value_hex": "0g"}', 'hexadecimal'),
+                             ('{"value": "", "headers": [{"value": ""}]}', 'header 1'), ('{"value": "", "timestamp_ms": "1"}', 'integers'),
+                             ('{"value": "", "transaction": "aborted"}', '--committed'), ('{"value": "%s"}' % ('x' * 1100000), 'max.message.bytes')):
+            self.produce('--input-format', 'json', data=b'{"value": "%s"}\n' % (b'x' * 50000) * 2 + line.encode(), status=1)
+            self.assertRegex(self.stderr, 'line 3: .*' + reason)
+        self.assertEqual(self.values(), [])
+
+    def test_decoded_json_is_refused(self):
+        self.create()
+        self.append(batch_of([b'\x08\5']))
+        with open(self.home + '/a.proto', 'w') as file:
+            file.write('syntax = "proto3"; message A { int32 n = 1; }')
+        consume = 'topic', 'consume', self.topic, '--format', 'json', '--proto-file', 'a.proto', '--value-message', 'A'
+        self.produce('--input-format', 'json', data=self.barnabas(*consume).encode(), status=1)
+        self.assertRegex(self.stderr, 'line 1: .*--no-decode')
+        data = self.barnabas(*consume, '--no-decode').encode()
+        self.produce(data=data, status=1)
+        self.assertIn('add --input-format json', self.stderr)
+        self.produce('--input-format', 'json', data=data)
+        self.assertEqual(self.read(self.topic), [b'\x08\5'] * 2)
+
+    def test_interrupt_and_resume(self):
+        self.create(3)
+        self.destination(7)
+        self.fill(1000)
+        copy = self.start('copy', self.to, '--rate', '1')
+        cluster_fixture.wait_for('the first record', lambda: self.read(self.to))
+        copy.terminate()
+        report = copy.communicate()[1]
+        self.assertEqual(copy.returncode, 1, report)
+        self.assertIn('INCOMPLETE: copied %d record' % len(self.read(self.to)), report)
+        self.produce('-k', 'late', 'late')
+        self.follow_advice(report, '--key', 'k1', status=1)
+        self.assertIn('other topics, partitions or conditions', self.stderr)
+        self.assertIn('Copied 7 records', self.follow_advice(report, '--rate', '1MB', '--limit', '7'))
+        self.follow_advice(report, '--rate', '1MB')
+        self.follow_advice(report, status=1)
+        self.copy('--jq', '.key', status=1)
+        self.copy('--jq', 'select(.key == "late")')
+        self.assert_same_order_for_each_key()
+        audit = [json.loads(line)['result'] for line in cluster_fixture.read(self.home + '/barnabas/audit.jsonl').splitlines()]
+        self.assertEqual(audit[2:4], [None, 'partial'])
+        # The reference is librdkafka's Java-compatible partitioner.
+        self.servers.kcat('-P', '-t', self.to, '-K', ':', '-X', 'partitioner=murmur2', data=b''.join(b'k%d:v\n' % i for i in range(50)))
+        self.assertEqual(len(set(self.read(self.to, '%k %p'))), 51)
+
+    def test_one_partition_fails(self):
+        self.create()
+        self.destination(4, configs=[('max.message.bytes', '1000')])
+        self.append(batch_of([os.urandom(2000).hex().encode()], keys=[b'k1'], is_gzip=True))
+        self.fill(100)
+        result = json.loads(self.copy('--format', 'json', status=1))
+        self.assertIn('max.message.bytes', result['error'])
+        self.assertEqual(result['copied'], len(self.read(self.to)))
+        self.assertGreater(result['copied'], 0)
+        self.barnabas('topic', 'alter-config', self.to, 'max.message.bytes=100000')
+        cluster_fixture.wait_for('the new limit', lambda: self.start('copy', self.to, '--resume', result['checkpoint']).wait() == 0)
+        self.assert_same_order_for_each_key()
+
+    def test_with_leader_crash(self):
+        self.create(3, 3)
+        self.destination(6, 3)
+        self.fill(4000)
+        copy = self.start('copy', self.to, '--rate', '2000')
+        cluster_fixture.wait_for('the first record', lambda: self.read(self.to))
+        leader = self.leader()
+        leader.kill9()
+        report = copy.communicate()[1]
+        leader.start()
+        self.assertEqual(copy.returncode, 0, report)
+        self.assert_same_order_for_each_key()
+
+    def test_timestamps(self):
+        self.create(configs=[('retention.ms', '-1')])
+        self.append(batch_of([b'old'], timestamp_ms=1000))
+        for name, value, status, text in (('retention.ms', '3600000', 0, 'may expire at once'), ('cleanup.policy', 'compact', 1, 'without a key'),
+                                          ('message.timestamp.type', 'LogAppendTime', 0, 'overwrites'),
+                                          ('message.timestamp.before.max.ms', '3600000', 1, 'use --new-timestamps')):
+            self.destination(configs=[(name, value)], suffix=name)
+            for args in ['--dry-run'], []:
+                self.copy(*args, status=status)
+                self.assertIn(text, self.stderr)
+        self.follow_advice(self.stderr, '--new-timestamps')
+        self.assertNotIn('warning', self.stderr)
+        self.assertEqual(self.read(self.to), [b'old'])
+
+    def call_coordinator(self, key, body, error_at):
+        """Sends version 0 of a request for the test's transactional id to each broker, until one accepts it."""
+        def attempt():
+            for broker in self.servers.brokers:
+                with kafka_client.Conn(broker.address) as conn:
+                    conn.request(10, 1, kafka_client.text(self.topic) + b'\1')
+                    data = conn.request(key, 0, kafka_client.text(self.topic) + body).data
+                    if data[error_at:][:2] == b'\0\0':
+                        return data
+        return cluster_fixture.wait_for('the coordinator', attempt)
+
+    def test_transactions(self):
+        self.create()
+        self.destination()
+        name = kafka_client.text(self.topic)
+        for value in b'aborted', b'open':
+            producer = self.call_coordinator(22, struct.pack('>i', 600000), -12)[-10:]  # InitProducerId aborts the previous transaction.
+            self.call_coordinator(24, producer + struct.pack('>i', 1) + name + struct.pack('>ii', 1, 0), -2)
+            batch = batch_of([value], transactional_producer=struct.unpack('>qh', producer))
+            body = name + struct.pack('>hii', -1, 30000, 1) + name + struct.pack('>iii', 1, 0, len(batch)) + batch
+            with kafka_client.Conn(self.leader().address) as conn:
+                cluster_fixture.wait_for('the append', lambda: conn.request(0, 3, body).data[-22:-20] == b'\0\0')
+            self.produce('plain')
+        copy = self.start('copy', self.to)
+        self.assertEqual(cluster_fixture.wait_for('the first record', lambda: self.read(self.to)), [b'plain'])
+        self.call_coordinator(26, producer + b'\1', -2)
+        self.assertIn('omitted: 1', copy.communicate()[1])
+        self.assertEqual((copy.returncode, self.read(self.to)), (0, [b'plain', b'open', b'plain']))
+
+    def test_contexts(self):
+        self.create()
+        self.produce('a')
+        self.to = self.topic
+        self.copy(status=1)
+        self.assertIn('into itself', self.stderr)
+        other = CLUSTER(1).start()
+        self.addCleanup(other.close)
+        self.barnabas('-b', other.bootstrap, 'topic', 'create', self.topic)
+        self.configure('read.only = true\n[other]\nbootstrap.servers = %s\nprotected = true' % other.bootstrap)
+        for args, text in (('--confirm ' + self.topic, 'read-only'), ('--to-context other', '--confirm other'),
+                           ('--to-context other --confirm other --read-only', 'read-only')):
+            self.copy(*args.split(), status=1)
+            self.assertIn(text, self.stderr)
+        self.copy('--to-context', 'unknown', status=2)
+        self.copy('--to-context', 'other', '--confirm', 'other')
+        self.assertEqual((self.values(), self.values('-c', 'other')), (['a'], ['a']))
+
+    def test_screen_gives_the_command(self):
+        self.create()
+        self.destination()
+        self.produce('timed out', 'invalid', 'timed out again')
+        shown = self.screens(':messages ' + self.topic, '/"timed out" from=1h', 'P %s Enter' % ' '.join(self.to))
+        self.assertIn('P replay', shown[0])
+        command = re.search("barnabas -b .*'timed out'", ' '.join(shown[2].split()))[0]
+        self.assertIn('would copy 2 records', self.follow_advice(command))
+        self.follow_advice(command.replace('--dry-run', ''))
+        self.assertEqual(self.read(self.to), [b'timed out', b'timed out again'])
+
+
+if __name__ == '__main__':
+    cluster_fixture.need('kcat', 'protoc')
+    unittest.main()
