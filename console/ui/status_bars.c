@@ -514,14 +514,14 @@ void ui_draw(struct ui *ui, struct screen *s, int64_t now_ms)
         screen_end(s);
         return;
     }
-    int at = ui->hide_title ? 1 : 2 + tab_bar_rows(s);
+    int at = ui->hide_title ? 1 : 3;
     draw_status(ui, s, ui->hide_title ? 0 : 1, now_ms);
     if (!ui->hide_title) {
         draw_title(ui, s);
     }
     int bottom = draw_footer(ui, s, at);
-    if (!ui->hide_title) {
-        tab_bar_draw(ui, s, 2, bottom);
+    if (!ui->hide_title && bottom > 2) {
+        tab_bar_draw(ui, s, 2);
     }
     if (is_waiting(ui)) {
         draw_waiting(ui, s, at, bottom);

@@ -26,7 +26,7 @@ static const struct tab {
     {"Transactions", INPUT_TRANSACTIONS, VIEW_TRANSACTIONS},
     {"Security", INPUT_SECURITY, VIEW_USERS},
 };
-enum { TAB_COUNT = sizeof tabs / sizeof *tabs, TWO_LINES_MIN_ROWS = 20 };
+enum { TAB_COUNT = sizeof tabs / sizeof *tabs };
 
 /* Returns the tab of the current view, or of the view from which the user opened it. */
 static int active_tab(const struct ui *ui)
@@ -86,85 +86,74 @@ static const char *short_label(const struct tab *tab)
                                              : tab->label;
 }
 
-struct layout {
-    const char *labels[TAB_COUNT]; /* NULL for a tab that shows only its key. */
-    int second_row;                /* The first tab of the second line, or TAB_COUNT. */
+/* The tabs [first, end), with one space between them, leave `spare_cells` unused. */
+struct page {
+    const char *labels[TAB_COUNT];
+    int first;
+    int end;
+    int spare_cells;
 };
 
-/* Returns the cells that the tabs [first, end) leave unused if one space separates them. */
-static int spare_cells(const struct layout *l, int first, int end, int columns)
+/* Shows all tabs if short labels make them fit, and otherwise the page that has the active one. */
+static struct page lay_out(int columns, int active)
 {
-    for (int i = first; i < end; i++) {
-        columns -= l->labels[i] == NULL ? 2 : text_cells(l->labels[i]) + 3;
-    }
-    return columns - 1;
-}
-
-/* Prefers one line with some short labels, then two lines. A window that is too small for those
- * shows only the keys of the last tabs, unless they are active. */
-static struct layout lay_out(const struct screen *s, int active)
-{
-    int columns = screen_columns(s);
-    struct layout full = {.second_row = TAB_COUNT};
+    enum { KEY_CELLS = 3, BEFORE_CELLS = 2, AFTER_CELLS = 7 };
+    struct page p = {.end = TAB_COUNT, .spare_cells = columns - 1};
     for (int i = 0; i < TAB_COUNT; i++) {
-        full.labels[i] = tabs[i].label;
+        p.labels[i] = tabs[i].label;
+        p.spare_cells -= text_cells(p.labels[i]) + KEY_CELLS;
     }
-    struct layout l = full;
-    for (int i = TAB_COUNT - 1; i >= 0 && spare_cells(&l, 0, TAB_COUNT, columns) < 0; i--) {
-        l.labels[i] = short_label(&tabs[i]);
+    struct page all = p;
+    for (int i = TAB_COUNT - 1; i >= 0 && all.spare_cells < 0; i--) {
+        all.labels[i] = short_label(&tabs[i]);
+        all.spare_cells += text_cells(p.labels[i]) - text_cells(all.labels[i]);
     }
-    if (spare_cells(&l, 0, TAB_COUNT, columns) >= 0) {
-        return l;
+    if (all.spare_cells >= 0) {
+        return all;
     }
-    full.second_row = (TAB_COUNT + 1) / 2;
-    while (spare_cells(&full, full.second_row, TAB_COUNT, columns) < 0) {
-        full.second_row++;
-    }
-    if (screen_rows(s) >= TWO_LINES_MIN_ROWS &&
-        spare_cells(&full, 0, full.second_row, columns) >= 0) {
-        return full;
-    }
-    for (int i = TAB_COUNT - 1; i >= 0 && spare_cells(&l, 0, TAB_COUNT, columns) < 0; i--) {
-        l.labels[i] = i == active ? tabs[i].label : NULL;
-    }
-    return l;
-}
-
-int tab_bar_rows(const struct screen *s)
-{
-    return lay_out(s, -1).second_row < TAB_COUNT ? 2 : 1;
-}
-
-static void draw_line(const struct layout *l, int first, int end, int active, struct screen *s,
-                      int row)
-{
-    int gap = 1 + MIN(MAX(spare_cells(l, first, end, screen_columns(s)), 0) / (end - first),
-                      l->second_row < TAB_COUNT ? 1 : 2);
-    for (int i = first, at = 1; i < end; i++, at += gap) {
-        char key[16];
-        int start = at;
-        at = screen_put(s, row, at, STYLE_KEY, keys_name(keys_first(tabs[i].input), key));
-        if (l->labels[i] != NULL) {
-            at = screen_put(s, row, at + 1, STYLE_NORMAL, l->labels[i]);
+    p.spare_cells = 0;
+    int used = 1;
+    for (p.end = 0; p.end < TAB_COUNT; p.end++) {
+        int cells = text_cells(p.labels[p.end]) + KEY_CELLS;
+        if (used + cells + (p.end + 1 < TAB_COUNT ? AFTER_CELLS : 0) > columns) {
+            if (p.end > active) {
+                break;
+            }
+            p.first = p.end;
+            used = 1 + BEFORE_CELLS;
         }
-        if (i == active) {
-            screen_restyle(s, row, start - 1, at - start + 2, STYLE_SELECTED);
-        }
-        screen_add_target(s, (struct area){row, start, 1, at - start}, TARGET_VIEW, tabs[i].view);
+        used += cells;
     }
+    return p;
 }
 
-void tab_bar_draw(const struct ui *ui, struct screen *s, int row, int bottom)
+/* Draws a link to the nearest tab of another page, and returns the column after it. */
+static int draw_link(struct screen *s, int row, int at, const char *text, int tab)
+{
+    screen_add_target(s, (struct area){row, at, 1, text_cells(text)}, TARGET_VIEW, tabs[tab].view);
+    return screen_put(s, row, at, STYLE_DIM, text);
+}
+
+void tab_bar_draw(const struct ui *ui, struct screen *s, int row)
 {
     enum view_id id = ui_view(ui)->id;
     int active = id == VIEW_HELP || id == VIEW_CONTEXTS || ui_view(ui)->ops->shows_changes
                      ? -1
                      : active_tab(ui);
-    struct layout l = lay_out(s, active);
-    if (row < bottom) {
-        draw_line(&l, 0, l.second_row, active, s, row);
+    struct page p = lay_out(screen_columns(s), active);
+    int gap = 1 + MIN(p.spare_cells / TAB_COUNT, 2);
+    int at = p.first == 0 ? 1 : draw_link(s, row, 1, "<", p.first - 1) + 1;
+    for (int i = p.first; i < p.end; i++, at += gap) {
+        char key[16];
+        int start = at;
+        at = screen_put(s, row, at, STYLE_KEY, keys_name(keys_first(tabs[i].input), key));
+        at = screen_put(s, row, at + 1, STYLE_NORMAL, p.labels[i]);
+        if (i == active) {
+            screen_restyle(s, row, start - 1, at - start + 2, STYLE_SELECTED);
+        }
+        screen_add_target(s, (struct area){row, start, 1, at - start}, TARGET_VIEW, tabs[i].view);
     }
-    if (row + 1 < bottom && l.second_row < TAB_COUNT) {
-        draw_line(&l, l.second_row, TAB_COUNT, active, s, row + 1);
+    if (p.end < TAB_COUNT) {
+        draw_link(s, row, at + 1, "more >", p.end);
     }
 }

@@ -58,16 +58,19 @@ static void test_every_tab_has_a_name_and_responds_to_a_click(void **state)
                 {"5 Groups", VIEW_GROUPS},
                 {"6 Quorum", VIEW_QUORUM},
                 {"7 Events", VIEW_EVENTS},
-                {"8 Reassignments", VIEW_REASSIGNMENTS},
+                {"more >", VIEW_REASSIGNMENTS},
                 {"9 Configs", VIEW_CONFIGS},
+                {"8 Reassignments", VIEW_REASSIGNMENTS},
                 {"0 Log dirs", VIEW_LOG_DIRS},
                 {"W Clients", VIEW_CLIENTS},
                 {"T Transactions", VIEW_TRANSACTIONS},
                 {"u Security", VIEW_USERS},
                 {"Quotas", VIEW_QUOTAS},
+                {"< 8", VIEW_EVENTS},
                 {"1 Overview", VIEW_OVERVIEW}};
     ui_show(&ui, model);
     for (size_t i = 0; i < sizeof tabs / sizeof *tabs; i++) {
+        assert_int_equal(find(tabs[i].label).row, tabs[i].view == VIEW_QUOTAS ? 3 : 2);
         click(tabs[i].label);
         assert_int_equal(ui_view(&ui)->id, tabs[i].view);
     }
