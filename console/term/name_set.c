@@ -1,5 +1,6 @@
 #include "console/term/name_set.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -241,9 +242,14 @@ static char *cut_words(const struct words *w, size_t shared, int cells, char out
     if (rest_cells < cells / 2) {
         return text_fit(join_words(w, w->count, text), cells, TEXT_NAME, out);
     }
-    /* text_fit keeps the first (rest_cells - 1) / 2 cells and the last rest_cells / 2. */
     const char *telling = w->name + shared;
     int before = text_cells(rest) - text_cells(telling);
+    /* A name is easiest to read from its start, unless it ends in a number or is a hierarchy. */
+    if (before < rest_cells * 2 / 3 && isalpha((unsigned char)w->name[strlen(w->name) - 1]) &&
+        strpbrk(rest, "./:") == NULL) {
+        return text_fit(join_words(w, w->count, text), cells, TEXT_LEFT, out);
+    }
+    /* text_fit keeps the first (rest_cells - 1) / 2 cells and the last rest_cells / 2. */
     if (before >= (rest_cells - 1) / 2 && text_cells(telling) > rest_cells / 4) {
         if (first == 0) {
             text_add(head, "%s", glyph(GLYPH_ELLIPSIS));

@@ -65,6 +65,13 @@ static void test_a_name_outside_the_majority_is_shortened_too(void **state)
                  (const char *[]){"~filter-applied.v2", "~synonym-added.v2", "~invoice-sent.v2"});
 }
 
+static void test_a_name_with_a_distinct_start_is_cut_at_its_end(void **state)
+{
+    (void)state;
+    expect_names((const char *[]){"legacy-warehouse-export", "invoice-renderer-of-shard-12"}, 2, 22,
+                 (const char *[]){"legacy-warehouse-expo~", "invoice-re~of-shard-12"});
+}
+
 static void test_the_names_of_one_topic_keep_their_end(void **state)
 {
     (void)state;
@@ -312,6 +319,7 @@ int main(void)
         cmocka_unit_test(test_names_lose_their_shared_prefix_first),
         cmocka_unit_test(test_a_word_stays_if_it_tells_names_apart),
         cmocka_unit_test(test_a_name_outside_the_majority_is_shortened_too),
+        cmocka_unit_test(test_a_name_with_a_distinct_start_is_cut_at_its_end),
         cmocka_unit_test(test_the_names_of_one_topic_keep_their_end),
         cmocka_unit_test(test_shortened_names_stay_distinguishable),
         cmocka_unit_test(test_numbers_have_separators),
