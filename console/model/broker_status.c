@@ -278,3 +278,9 @@ char *broker_latency_text(int64_t latency_us, char out[TEXT_MAX])
     }
     return out;
 }
+
+const char *broker_state_label(const struct model_broker *b)
+{
+    /* A broker that was fenced for its full disk may still be running. */
+    return b->alive || (b->fenced && broker_full_dir(b) != NULL) ? model_broker_state(b) : "down";
+}

@@ -127,4 +127,7 @@ const char *broker_full_dir(const struct model_broker *b);
 /* Formats a latency as "0.4 ms", "12 ms" or "2.5 s", or a placeholder if it is unavailable. */
 char *broker_latency_text(int64_t latency_us, char out[TEXT_MAX]);
 
+/* Like model_broker_state(), with the word that the health panel has for a dead broker: "down". */
+const char *broker_state_label(const struct model_broker *b);
+
 #endif

@@ -61,7 +61,7 @@ static void add_event(struct comparison *c, enum model_health severity, const ch
 
 static const char *broker_state(const struct model_broker *b)
 {
-    return b == NULL ? "absent" : model_broker_state(b);
+    return b == NULL ? "absent" : broker_state_label(b);
 }
 
 static void compare_brokers(struct comparison *c)

@@ -197,7 +197,7 @@ class ThreeBrokers(unittest.TestCase):
             lag, out = self.stopped_lag(follower, lag + 20)
             self.assertTrue(out)
             terminal.keys('2')
-            terminal.expect(r'^ *%d .* (fenced|missing)' % follower, 30)
+            terminal.expect(r'^ *%d .*down' % follower, 30)
             terminal.keys('4')
         finally:
             process.send_signal(signal.SIGCONT)

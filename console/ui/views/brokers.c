@@ -19,7 +19,7 @@ static void state_value(const struct row *row, struct cell *c)
     const struct model_broker *b = row->item;
     const struct model *m = row->owner;
     /* If no broker responds, a last known state of "up" cannot be trusted. */
-    const char *state = b->alive && m->unreachable_ms != 0 ? "no answer" : model_broker_state(b);
+    const char *state = b->alive && m->unreachable_ms != 0 ? "no answer" : broker_state_label(b);
     cell_text(c, !b->idle ? state : b->replicas > 0 ? "evacuated" : "empty");
     c->style = b->idle || (model_broker_responds(m, b->id) && broker_is_slow(b, SLOW_RESPONSES))
                    ? STYLE_WARNING
@@ -90,9 +90,8 @@ static void restart_value(const struct row *row, struct cell *c)
                     : (b->stop.offline + b->stop.unclean) * 1000000 + b->stop.unwritable;
     c->numeric = true;
     c->style = STYLE_WARNING;
-    /* The broker is not registered, so there is nothing to restart. */
-    if (!b->alive && !b->fenced) {
-        cell_text(c, glyph(GLYPH_NONE));
+    if (!b->alive) {
+        cell_text(c, glyph(GLYPH_MISSING));
         c->style = STYLE_DIM;
     } else if (m->unreachable_ms != 0) {
         cell_text(c, NULL);
@@ -115,22 +114,22 @@ static void style_response(const struct row *row, struct cell *c)
 
 static const struct column columns[] = {
     {FIELD(broker, "broker"), 6, 0, TEXT_RIGHT, 0},
-    {"address", 14, 0, TEXT_LEFT, 7, .value = address_value},
+    {"address", 14, 0, TEXT_LEFT, 8, .value = address_value},
     {FIELD(broker, "state"), 9, 0, TEXT_LEFT, 0, state_value},
-    {FIELD(broker, "rack"), 4, 16, TEXT_LEFT, 8, style_rack},
+    {FIELD(broker, "rack"), 4, 16, TEXT_LEFT, 1, style_rack},
     {FIELD(broker, "leaders"), 7, 0, TEXT_RIGHT, 0},
     {"skew", 5, 0, TEXT_RIGHT, 9, .value = skew_value},
-    {FIELD(broker, "replicas"), 8, 0, TEXT_RIGHT, 8},
+    {FIELD(broker, "replicas"), 8, 0, TEXT_RIGHT, 1},
     {FIELD(broker, "out_of_sync"), 11, 0, TEXT_RIGHT, 1, view_warn_if_positive},
     {"restart?", 16, 0, TEXT_LEFT, 0, .value = restart_value},
-    {FIELD(broker, "bytes_in_per_second"), 8, 0, TEXT_RIGHT, 2},
-    {FIELD(broker, "bytes_out_per_second"), 9, 0, TEXT_RIGHT, 3},
-    {FIELD(broker, "response_us"), 8, 0, TEXT_RIGHT, 1, style_response},
+    {FIELD(broker, "bytes_in_per_second"), 8, 0, TEXT_RIGHT, 5},
+    {FIELD(broker, "bytes_out_per_second"), 9, 0, TEXT_RIGHT, 5},
+    {FIELD(broker, "response_us"), 8, 0, TEXT_RIGHT, 4, style_response},
     {FIELD(broker, "size_bytes"), 9, 0, TEXT_RIGHT, 9},
-    {FIELD(broker, "disk_usable_bytes"), 9, 0, TEXT_RIGHT, 8, add_age},
+    {FIELD(broker, "disk_usable_bytes"), 9, 0, TEXT_RIGHT, 7, add_age},
     {"disks used", 10, 40, TEXT_LEFT, 5, .value = dirs_value},
-    {FIELD(broker, "version"), 7, 24, TEXT_LEFT, 5},
-    {FIELD(broker, "uptime_ms"), 6, 0, TEXT_RIGHT, 6},
+    {FIELD(broker, "version"), 7, 24, TEXT_LEFT, 7},
+    {FIELD(broker, "uptime_ms"), 6, 0, TEXT_RIGHT, 7},
     {FIELD(broker, "restart_count"), 7, 0, TEXT_RIGHT, 6, view_warn_if_positive},
 };
 
