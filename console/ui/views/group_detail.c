@@ -170,7 +170,15 @@ static void load(struct view *v)
         const struct model_offset *o = &g->offsets[i];
         lines[i] = (struct line){o, o->member < 0 ? NULL : &g->members[o->member],
                                  .stale = model_sample_is_stale(v->model, g->offsets_read_ms)};
-        table_add(&v->table, (struct row){{o->topic, o->partition}, &lines[i], g});
+    }
+    /* The partitions that give the group its problem come first. */
+    for (int is_cause = 1; is_cause >= 0; is_cause--) {
+        FOR_EACH(o, g->offsets, g->offset_count) {
+            if ((o->progress > MODEL_KEEPS_UP && o->progress == g->progress) == is_cause) {
+                table_add(&v->table,
+                          (struct row){{o->topic, o->partition}, &lines[o - g->offsets], g});
+            }
+        }
     }
     for (int i = 0; i < g->member_count; i++) {
         const struct model_member *m = &g->members[i];
@@ -234,7 +242,15 @@ static const char *describe_problem(const struct model_group *g, char out[TEXT_M
         return out;
     }
     if (model_group_cause(g, &cause)) {
-        text_add(out, "%s; %s", cause.what, cause.remedy);
+        int count = 0;
+        const struct model_offset *worst = model_worst_offset(g, &count);
+        text_add(out, "%s", cause.what);
+        if (g->progress > MODEL_KEEPS_UP && !g->in_outage && worst != NULL &&
+            count < g->offset_count) {
+            text_add(out, " (%s-%d%s)", worst->topic, (int)worst->partition,
+                     count > 1 ? TEXT_FORMAT(" and %s more", TEXT_COUNT(count - 1)) : "");
+        }
+        text_add(out, "; %s", cause.remedy);
         return out;
     }
     if (uncommitted && group_type_of(g)->has_share_state) {
