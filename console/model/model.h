@@ -399,6 +399,7 @@ struct model_group {
     struct model_subscription *subscriptions; /* The topics of a share group's members. */
     int subscription_count;
     struct model_topology *topology; /* Of a streams group (topology.h); otherwise NULL. */
+    struct lag_history *lag_history; /* See lag_history.h. May be NULL. */
     struct group_obstacle *obstacle; /* See group_obstacle.h. NULL if there is none. */
     int64_t rate_milli;
     int64_t lag_ms; /* The largest time lag of any partition. */

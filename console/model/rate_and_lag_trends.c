@@ -15,6 +15,7 @@
 #include "common/base/list.h"
 #include "common/base/mem.h"
 #include "console/model/broker_status.h"
+#include "console/model/lag_history.h"
 #include "console/model/time_series.h"
 #include "console/model/throughput.h"
 #include "console/model/group_progress.h"
@@ -449,6 +450,7 @@ static void update_topics(struct trends *h, struct model *draft)
     draft->spark_bytes[draft->spark_count] = bytes_per_s;
     draft->spark[draft->spark_count++] = rate_milli;
     h->spark_ms = draft->taken_ms;
+    lag_history_append(draft);
 }
 
 static void update_time_lag(struct trends *h, const struct model *m, struct model_offset *o)

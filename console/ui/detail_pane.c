@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "common/base/mem.h"
+#include "console/model/lag_history.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/broker_detail.h"
@@ -30,8 +31,7 @@ static struct area fitted_rows(struct area body, int rows, int wanted)
 /* Returns the view that details the selected row. It needs only data that is polled for `v`. */
 static bool preview_target(const struct view *v, const struct row *row, struct view_target *to)
 {
-    return (v->id == VIEW_TOPICS || v->id == VIEW_GROUPS || v->id == VIEW_TRANSACTIONS ||
-            v->id == VIEW_CLIENTS) &&
+    return (v->id == VIEW_TOPICS || v->id == VIEW_TRANSACTIONS || v->id == VIEW_CLIENTS) &&
            view_open_row(v, row, to);
 }
 
@@ -84,6 +84,47 @@ static int draw_broker(const struct view *v, const struct model_broker *b, struc
         broker_detail_draw(v->model, b, s, detail, boxed);
     }
     return rows;
+}
+
+/* A rate's format keeps large numbers short enough for the axis. */
+static char *format_lag(int64_t lag, char out[TEXT_MAX])
+{
+    return lag < 10000 ? text_number(lag, out) : text_rate(MIN(lag, INT64_MAX / 1000) * 1000, out);
+}
+
+/* Shows the selected group's partitions and, in the rows that they leave or in a third of a tall
+ * pane, the history of its lag. */
+static int draw_group(const struct view *v, const struct model_group *g, struct screen *s,
+                      struct area body)
+{
+    enum { MIN_GRAPH_ROWS = 6 };
+    const struct model *m = v->model;
+    bool boxed = body.rows >= VIEW_BOXED_ROWS;
+    int rows = spare_rows(v, body);
+    int wanted = g->offset_count + 2 + boxed;
+    FOR_EACH(member, g->members, g->member_count) {
+        wanted += member->partition_count == 0;
+    }
+    int graph_rows = MAX(rows - wanted, rows / 3);
+    if (g->lag_history != NULL && graph_rows >= MIN_GRAPH_ROWS) {
+        int count = g->lag_history->count;
+        struct graph graph = {g->lag_history->lags,
+                              m->spark_ms + m->spark_count - count,
+                              count,
+                              model_now_ms(m),
+                              .unit = 1000,
+                              .format = format_lag,
+                              .style = STYLE_METER};
+        struct panel_frame frame = {TEXT_FORMAT("Lag of %s", g->group), .boxed = boxed};
+        struct area inside = short_names_draw_panel(m, s, bottom_rows(body, graph_rows), frame);
+        inside.rows += boxed; /* The bottom border serves as the time axis. */
+        panel_draw_graph(s, inside, &graph);
+    } else {
+        graph_rows = 0;
+    }
+    struct view_target to = {.id = VIEW_GROUP, .group = g->group, .broker = MODEL_NO_BROKER};
+    body.row -= graph_rows; /* Its height, which decides on borders, stays the same. */
+    return graph_rows + draw_preview(v, &to, s, body, rows - graph_rows);
 }
 
 /* Shows the selected record, in several columns if the window is wide. */
@@ -151,6 +192,9 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     }
     if (v->id == VIEW_BROKERS && row != NULL) {
         return draw_broker(v, row->item, s, body);
+    }
+    if (v->id == VIEW_GROUPS && row != NULL) {
+        return draw_group(v, row->item, s, body);
     }
     if (v->id == VIEW_MESSAGES && row != NULL) {
         return draw_record(v, row->item, s, body);

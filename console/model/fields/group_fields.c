@@ -5,6 +5,7 @@
 #include "console/model/group_progress.h"
 #include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"
+#include "console/model/lag_history.h"
 #include "console/model/topology.h"
 #include "console/model/totals.h"
 
@@ -57,6 +58,7 @@ static struct field_value list_subscriptions(struct arena *arena, const struct m
 }
 
 static struct field_table history_fields = OPAQUE(struct commit_history);
+static struct field_table lag_history_fields = OPAQUE(struct lag_history);
 
 /* clang-format off */
 #define OWNER struct model_assigned
@@ -311,6 +313,7 @@ struct field_table group_fields = TABLE(
     {22, AT(waiting_ms), FIELD_QUANTITY},
     {23, AT(may_be_stalled), FIELD_FLAG},
     {26, AT(topology), FIELD_OPTIONAL, .of = &topology_fields},
+    {0, AT(lag_history), FIELD_OPTIONAL, .of = &lag_history_fields},
     {0, AT(reporter), FIELD_NUMBER, MODEL_NO_BROKER},
     {0, AT(membership_version), FIELD_NUMBER},
     {0, AT(members_changed), FIELD_FLAG},

@@ -1,0 +1,28 @@
+#include "console/model/lag_history.h"
+
+#include <string.h>
+
+#include "console/model/freshness.h"
+
+void lag_history_append(struct model *draft)
+{
+    for (int i = 0, kept = 0; i < draft->group_count; i++) {
+        struct model_group *g = &draft->groups[i];
+        int64_t lag = model_group_lag(g);
+        if (draft->group_count > LAG_HISTORY_MAX_GROUPS &&
+            (lag <= 0 || ++kept > LAG_HISTORY_MAX_GROUPS)) {
+            g->lag_history = NULL;
+            continue;
+        }
+        if (g->lag_history == NULL) {
+            g->lag_history = arena_alloc(&draft->arena, sizeof *g->lag_history);
+        }
+        struct lag_history *h = g->lag_history;
+        if (h->count == MODEL_SPARK_POINTS) {
+            h->count--;
+            memmove(h->lags, h->lags + 1, (size_t)h->count * sizeof *h->lags);
+        }
+        h->lags[h->count++] =
+            model_sample_is_stale(draft, g->offsets_read_ms) ? MODEL_UNKNOWN : lag;
+    }
+}
