@@ -43,7 +43,7 @@ static void open_filtered(struct ui *ui, enum view_id id, const char *filter)
 {
     struct err_text why;
     view_stack_open(ui, id);
-    if (filter[0] != '\0' && table_filter(&ui_view(ui)->table, filter + (filter[0] == '/'), &why)) {
+    if (filter[0] != '\0' && view_filter(ui_view(ui), filter + (filter[0] == '/'), &why)) {
         ui_set_message(ui, STYLE_WARNING, "%s", why.text);
     }
 }

@@ -124,9 +124,12 @@ void prompt_commands_refresh(struct ui *ui, const struct command_call *call)
 
 void prompt_commands_help(struct ui *ui, const struct command_call *call)
 {
+    if (ui_view(ui)->id == VIEW_HELP && ui_view(ui)->scope.command != NULL) {
+        view_stack_pop(ui); /* Leave the section, to search all of them. */
+    }
     view_stack_open(ui, VIEW_HELP);
     if (call->count > 0) {
-        table_filter(&ui_view(ui)->table, call->text, NULL);
+        view_filter(ui_view(ui), call->text, NULL);
     }
 }
 

@@ -285,17 +285,17 @@ static void prompt_for_export(struct ui *ui)
 
 static void prompt_input(struct ui *ui, int key)
 {
-    struct table *t = &ui_view(ui)->table;
+    struct view *v = ui_view(ui);
     struct err_text why;
     enum prompt_event event = prompt_key(&ui->prompt, key);
     if (ui->prompt.lead == '/') {
         if (event == PROMPT_EDITED) {
             /* Apply the filter as the user types. Ignore errors, since the pattern may be
              * incomplete. */
-            table_filter(t, ui->prompt.text, NULL);
+            view_filter(v, ui->prompt.text, NULL);
         } else if (event == PROMPT_CANCELLED) {
-            table_filter(t, ui->saved_filter, NULL);
-        } else if (event == PROMPT_ACCEPTED && table_filter(t, ui->prompt.text, &why)) {
+            view_filter(v, ui->saved_filter, NULL);
+        } else if (event == PROMPT_ACCEPTED && view_filter(v, ui->prompt.text, &why)) {
             ui_set_message(ui, STYLE_WARNING, "%s", why.text);
         }
     } else if (event == PROMPT_ACCEPTED) {

@@ -51,7 +51,7 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
     }
     struct view *v = kept ? screen_for(ui, to) : view_new(to);
     v->hide_internal = ui->hide_internal;
-    v->opened_from = ui_view(ui)->ops;
+    v->opened_from = ui_view(ui)->id == VIEW_HELP ? ui_view(ui)->opened_from : ui_view(ui)->ops;
     v->format = ui->format;
     v->contexts = ui->contexts;
     v->grammar = ui->grammar;
@@ -190,7 +190,7 @@ void view_stack_back(struct ui *ui)
         ui_show_recorded(ui, NULL, 0, 0);
         ui_set_message(ui, STYLE_NORMAL, "showing live data");
     } else if (v->table.filter[0] != '\0') {
-        table_filter(&v->table, "", NULL);
+        view_filter(v, "", NULL);
     } else if (v->problems_only) {
         v->problems_only = false;
         view_reload(v);
@@ -210,9 +210,11 @@ void view_stack_toggle_internal(struct ui *ui)
 
 void view_stack_toggle_help(struct ui *ui)
 {
-    if (ui_view(ui)->id == VIEW_HELP) {
-        view_stack_pop(ui);
-    } else {
+    if (ui_view(ui)->id != VIEW_HELP) {
         view_stack_open(ui, VIEW_HELP);
+        return;
+    }
+    while (ui->depth > 1 && ui_view(ui)->id == VIEW_HELP) {
+        view_stack_pop(ui);
     }
 }

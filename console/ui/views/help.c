@@ -1,4 +1,5 @@
-/* The help view, generated from the key and command tables. */
+/* The help view, generated from the key and command tables. Its first page has the keys of the
+ * current screen and one row for each section. A filter searches all sections. */
 #include <string.h>
 
 #include "console/model/command.h"
@@ -8,6 +9,7 @@
 /* What a line of the help table shows; stored in row_id.number. */
 enum {
     IS_HEADING,
+    IS_SECTION, /* Its item lists the first entries, and its owner is the title of its page. */
     IS_KEY,
     IS_KEY_OF_THIS_SCREEN,
     IS_KEY_OF_OTHER_SCREENS,
@@ -28,6 +30,8 @@ static void keys_value(const struct row *row, struct cell *c)
     if (row->id.number == IS_HEADING) {
         cell_text(c, row->id.name);
         c->style = STYLE_TITLE;
+    } else if (row->id.number == IS_SECTION) {
+        text_add(c->text, "  %s", row->id.name);
     } else if (row->id.number == IS_TERM) {
         text_add(c->text, "  %s", row->id.name);
         c->style = ((const struct term *)row->item)->style;
@@ -53,7 +57,10 @@ static void help_value(const struct row *row, struct cell *c)
         cell_text(c, ((const struct command_alias *)row->item)->command);
     } else if (row->id.number == IS_TERM) {
         cell_text(c, ((const struct term *)row->item)->meaning);
-    } else if (row->id.number != IS_HEADING) {
+    } else if (row->id.number <= IS_SECTION) {
+        cell_text(c, row->item != NULL ? row->item : "");
+        c->style = STYLE_DIM;
+    } else {
         cell_text(c, ((const struct key_binding *)row->item)->help);
         c->style = row->id.number == IS_KEY_OF_OTHER_SCREENS ? STYLE_DIM : STYLE_NORMAL;
     }
@@ -147,6 +154,59 @@ static void add_commands(struct view *v, const char *heading, bool with_noun)
     }
 }
 
+/* Lists the names of the first rows of a section, as in "open, back, previous and 8 more". */
+static const char *summarize(struct arena *arena, const struct row *rows, size_t count)
+{
+    enum { MAX_CELLS = 40 };
+    char *text = arena_alloc(arena, TEXT_MAX);
+    size_t i = 0;
+    for (; i < count && text_cells(text) + text_cells(rows[i].id.name) < MAX_CELLS; i++) {
+        text_add(text, "%s%s", i == 0 ? "" : ", ", rows[i].id.name);
+    }
+    if (i < count) {
+        text_add(text, " and %zu more", count - i);
+    }
+    return text;
+}
+
+/* Reduces the whole help to the section that the view names, or else to the first page. */
+static void select_page(struct view *v)
+{
+    struct table *t = &v->table;
+    size_t count = t->row_count;
+    const struct row *all = arena_dup(&v->arena, t->rows, count * sizeof *all);
+    table_begin(t);
+    for (size_t first = 0, end = 1; first < count; first = end++) {
+        while (end < count && all[end].id.number != IS_HEADING) {
+            end++;
+        }
+        const char *title = arena_printf(&v->arena, "help: %s", all[first].id.name);
+        bool is_open = v->scope.command != NULL ? strcmp(v->scope.command, title) == 0
+                                                : all[end - 1].id.number == IS_KEY_OF_THIS_SCREEN;
+        for (size_t i = first; is_open && i < end; i++) {
+            table_add(t, all[i]);
+        }
+        if (is_open || v->scope.command != NULL) {
+            continue;
+        }
+        if (t->row_count == first) {
+            table_add(t, (struct row){{"More help", IS_HEADING},
+                                      "Enter opens a section, and / searches all of them",
+                                      NULL});
+        }
+        table_add(t, (struct row){{all[first].id.name, IS_SECTION},
+                                  summarize(&v->arena, &all[first + 1], end - first - 1),
+                                  title});
+    }
+}
+
+static bool open_section(const struct view *v, const struct row *row, struct view_target *to)
+{
+    to->id = v->id;
+    to->command = row->owner;
+    return row->id.number == IS_SECTION;
+}
+
 static void load(struct view *v)
 {
     add_keys(v);
@@ -157,6 +217,9 @@ static void load(struct view *v)
     for (const struct command_alias *a = v->grammar->aliases; a->name != NULL; a++) {
         table_add(&v->table, (struct row){{a->name, IS_ALIAS}, a, NULL});
     }
+    if (v->table.filter[0] == '\0' || v->scope.command != NULL) {
+        select_page(v);
+    }
 }
 
 const struct view_ops view_help = {
@@ -164,4 +227,5 @@ const struct view_ops view_help = {
     VIEW_COLUMNS(columns),
     .parts = 0,
     .load = load,
+    .open = open_section,
 };

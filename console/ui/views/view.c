@@ -208,6 +208,15 @@ void view_reload(struct view *v)
     table_end(&v->table);
 }
 
+enum err view_filter(struct view *v, const char *expression, struct err_text *text)
+{
+    enum err e = table_filter(&v->table, expression, text);
+    if (v->id == VIEW_HELP) {
+        view_reload(v);
+    }
+    return e;
+}
+
 void view_show(struct view *v, const struct model *m)
 {
     const struct model *before = v->model;

@@ -247,6 +247,8 @@ void view_show(struct view *v, const struct model *m);
 void view_release_snapshot(struct view *v);
 /* Reloads the rows after a change to hide_internal, problems_only or format. */
 void view_reload(struct view *v);
+/* Like table_filter(), and reloads the help, whose rows depend on its filter. */
+enum err view_filter(struct view *v, const char *expression, struct err_text *text);
 /* Refills a view of changes from the journal. Only the application calls it, since it reads files.
  */
 void view_read_changes(struct view *v);

@@ -121,7 +121,7 @@ static void test_a_click_on_a_title_sorts(void **state)
 static void test_the_wheel_scrolls(void **state)
 {
     (void)state;
-    keys("?");
+    keys("?/.\n");
     assert_true(shows("Navigation"));
     const struct table *t = &ui_view(&ui)->table;
     for (int i = 0; i < 4; i++) {
