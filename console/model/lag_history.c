@@ -3,12 +3,13 @@
 #include <string.h>
 
 #include "console/model/freshness.h"
+#include "console/model/totals.h"
 
 void lag_history_append(struct model *draft)
 {
     for (int i = 0, kept = 0; i < draft->group_count; i++) {
         struct model_group *g = &draft->groups[i];
-        int64_t lag = model_group_lag(g);
+        int64_t lag = value_unmarked(totals_group_lag(g));
         if (draft->group_count > LAG_HISTORY_MAX_GROUPS &&
             (lag <= 0 || ++kept > LAG_HISTORY_MAX_GROUPS)) {
             g->lag_history = NULL;

@@ -86,12 +86,6 @@ static int draw_broker(const struct view *v, const struct model_broker *b, struc
     return rows;
 }
 
-/* A rate's format keeps large numbers short enough for the axis. */
-static char *format_lag(int64_t lag, char out[TEXT_MAX])
-{
-    return lag < 10000 ? text_number(lag, out) : text_rate(MIN(lag, INT64_MAX / 1000) * 1000, out);
-}
-
 /* Shows the selected group's partitions and, in the rows that they leave or in a third of a tall
  * pane, the history of its lag. */
 static int draw_group(const struct view *v, const struct model_group *g, struct screen *s,
@@ -108,12 +102,17 @@ static int draw_group(const struct view *v, const struct model_group *g, struct 
     int graph_rows = MAX(rows - wanted, rows / 3);
     if (g->lag_history != NULL && graph_rows >= MIN_GRAPH_ROWS) {
         int count = g->lag_history->count;
-        struct graph graph = {g->lag_history->lags,
+        int64_t milli[MODEL_SPARK_POINTS]; /* The axis of a graph counts in thousandths. */
+        for (int i = 0; i < count; i++) {
+            int64_t lag = g->lag_history->lags[i];
+            milli[i] = lag > 0 ? MIN(lag, INT64_MAX / 1000) * 1000 : lag;
+        }
+        struct graph graph = {milli,
                               m->spark_ms + m->spark_count - count,
                               count,
                               model_now_ms(m),
                               .unit = 1000,
-                              .format = format_lag,
+                              .format = text_rate,
                               .style = STYLE_METER};
         struct panel_frame frame = {TEXT_FORMAT("Lag of %s", g->group), .boxed = boxed};
         struct area inside = short_names_draw_panel(m, s, bottom_rows(body, graph_rows), frame);

@@ -51,8 +51,6 @@ int prompt_draw(const struct ui *ui, struct screen *s, int row);
 
 /* Switches screens. Returns false if `input` is not a key of the tab bar. */
 bool tab_bar_handle_key(struct ui *ui, enum input input);
-/* Returns the number of lines that the tab bar takes on this screen. */
-/* Draws the lines of the tab bar that lie in [row, bottom). */
 void tab_bar_draw(const struct ui *ui, struct screen *s, int row);
 
 /* Sorts the current table by `column` (-1 for the default order), or reverses it if it is already

@@ -108,7 +108,7 @@ static void test_whether_a_broker_may_be_restarted(void **state)
     (void)state;
     struct model *m = model_copy(model);
     m->brokers[0].alive = false;
-    m->brokers[0].fenced = true; /* A fenced broker is safe to restart. */
+    m->brokers[0].fenced = true;
     model_freeze(m);
     ui_show(&ui, m);
     model_unref(m);
@@ -116,7 +116,7 @@ static void test_whether_a_broker_may_be_restarted(void **state)
     /* The fenced node may be dead although it fetched recently, so the other voters must stay up.
      */
     assert_true(shows("no: quorum"));
-    assert_true(shows("  yes"));
+    assert_false(shows("  yes")); /* A broker that is down has no verdict. */
     ui_show(&ui, model);
     assert_true(shows("no: 1 at min"));
 }

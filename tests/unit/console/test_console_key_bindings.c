@@ -323,7 +323,7 @@ static void test_the_help_has_every_key_and_command(void **state)
     ui_show(&ui, model);
     for (char view = '1'; view <= '9'; view++) {
         ui_key(&ui, view, ROWS);
-        keys("?");
+        keys("?/.\n");
         assert_int_equal(ui_view(&ui)->id, VIEW_HELP);
         for (int i = 0; i < count; i++) {
             assert_true(help_lists(&bindings[i]));

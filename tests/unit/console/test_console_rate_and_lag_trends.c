@@ -713,7 +713,7 @@ static void test_one_event_per_change(void **state)
     s.broker_gone = true;
     s.follower_out = true;
     step(&s, 1, 0, 1);
-    assert_true(has_event(&s, "broker 2", "up -> missing"));
+    assert_true(has_event(&s, "broker 2", "up -> down"));
     assert_true(has_event(&s, "orders-0", "ISR 1,2 -> 1"));
     assert_int_equal(s.last->event_count, 2);
     /* The broker failure must be listed before the ISR shrink that it caused. */
@@ -724,7 +724,7 @@ static void test_one_event_per_change(void **state)
     s.leader = 2;
     s.members = 0;
     step(&s, 1, 1, 1);
-    assert_true(has_event(&s, "broker 2", "missing -> up"));
+    assert_true(has_event(&s, "broker 2", "down -> up"));
     assert_true(has_event(&s, "orders-0", "leader 1 -> 2"));
     assert_true(has_event(&s, "orders-0", "ISR 1 -> 1,2"));
     assert_true(has_event(&s, "group readers", "Stable -> Empty"));
