@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/mem.h"
+#include "console/app/csv_output.h"
 #include "console/term/screen.h"
 #include "console/app/change_commands.h"
 #include "console/app/json_output.h"
@@ -46,7 +47,7 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
     } else if (v->history != NULL && ends_in(path, ".json")) {
         change_commands_print_json(v, to);
     } else if (ends_in(path, ".csv")) {
-        table_print_csv(&v->table, gaps.texts[GAP_INCOMPLETE], to);
+        csv_print(v, &gaps, to);
     } else if (ends_in(path, ".json")) {
         json_print(ui_displayed_model(ui), &v->scope, &gaps, to);
     } else {
@@ -63,8 +64,11 @@ static void write_rows(struct ui *ui, const char *path)
     bool unread = v->id == VIEW_CONTEXTS ? v->contexts == NULL
 
                                          : ui_displayed_model(ui) == NULL;
-    if (json && (v->id == VIEW_HELP || unread || (v->ops->shows_changes && v->history == NULL))) {
-        ui_set_message(ui, STYLE_NORMAL, "this screen has no data to export as JSON");
+    bool csv = ends_in(path, ".csv");
+    if ((json || csv) && (v->id == VIEW_HELP || v->id == VIEW_SCHEMA || unread ||
+                          (v->ops->shows_changes && v->history == NULL))) {
+        ui_set_message(ui, STYLE_NORMAL, "this screen has no data to export as %s",
+                       json ? "JSON" : "CSV");
         return;
     }
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
@@ -78,8 +82,9 @@ static void write_rows(struct ui *ui, const char *path)
     if (written) {
         ui_set_message(ui, STYLE_GOOD, "exported to %s%s", path,
                        v->records != NULL ? " (only the records on this page)"
-                       : json             ? " (all fields, unfiltered)"
-                                          : "");
+                       : json || (csv && v->ops->fields == NULL && !v->ops->shows_records)
+                           ? " (all fields, unfiltered)"
+                           : "");
     } else {
         ui_set_message(ui, STYLE_WARNING, "cannot write %s: %s", path, strerror(errno));
     }

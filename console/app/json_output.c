@@ -118,8 +118,8 @@ static json_t *encode_struct(const struct field_table *t, const struct field *ou
     return object;
 }
 
-static json_t *encode(const struct field_table *t, const struct model *m, const void *parent,
-                      const void *item)
+json_t *json_of_struct(const struct field_table *t, const struct model *m, const void *parent,
+                       const void *item)
 {
     struct arena arena = {0};
     json_t *object = encode_struct(t, NULL, &(struct field_source){m, parent, item, &arena});
@@ -139,7 +139,7 @@ static json_t *configs_of(const struct model *m, const struct view_target *targe
                          ? all->topic == NULL || strcmp(all->topic, target->topic) != 0
                          : target->broker != MODEL_NO_BROKER && all->broker != target->broker;
         for (int j = 0; j < all->count && !other; j++) {
-            json_array_append_new(list, encode(&setting_fields, m, all, &all->settings[j]));
+            json_array_append_new(list, json_of_struct(&setting_fields, m, all, &all->settings[j]));
         }
     }
     return list;
@@ -155,12 +155,12 @@ static json_t *client_list_of(const struct model *m, const struct view_target *t
         if ((target->client == NULL || strcmp(target->client, c->key) == 0) &&
             (target->topic == NULL ||
              client_find_partition(c, target->topic, target->partition) != NULL)) {
-            json_array_append_new(list, encode(&client_fields, m, all, c));
+            json_array_append_new(list, json_of_struct(&client_fields, m, all, c));
         }
     }
     json_t *o = json_object();
     set(o, "clients", list);
-    set(o, "omitted_per_second", encode(&rate_fields, m, all, &all->omitted));
+    set(o, "omitted_per_second", json_of_struct(&rate_fields, m, all, &all->omitted));
     set(o, "incomplete", json_text_encode(clients_describe_gap(m, gap) ? gap : NULL));
     arena_free(&arena);
     return o;
@@ -174,7 +174,7 @@ static json_t *explanation_of(const struct view *v, json_t *acls)
         json_array_append_new(caveats, json_string(x->caveats[i]));
     }
     return json_pack("{ss? so? sb so so so}", "outcome", x->outcome, "rule",
-                     x->rule == NULL ? NULL : encode(&rule_fields, v->model, NULL, x->rule),
+                     x->rule == NULL ? NULL : json_of_struct(&rule_fields, v->model, NULL, x->rule),
                      "depends_on_host", x->depends_on_host, "reason", json_text_encode(x->reason),
                      "caveats", caveats, "acls", acls);
 }
@@ -196,7 +196,7 @@ static json_t *rows_of(const struct model *m, struct view_target to)
     FOR_EACH(row, v->table.rows, v->table.row_count) {
         if ((to.id != VIEW_GROUPS || to.group == NULL || strcmp(to.group, row->id.name) == 0) &&
             (to.id != VIEW_TRANSACTIONS || to.transaction == NULL || row->item == transaction)) {
-            json_array_append_new(list, encode(v->ops->fields, m, row->owner, row->item));
+            json_array_append_new(list, json_of_struct(v->ops->fields, m, row->owner, row->item));
         }
     }
     json_t *document = to.id == VIEW_EXPLAIN ? explanation_of(v, list) : list;
@@ -215,9 +215,9 @@ json_t *json_document(const struct model *m, const struct view_target *target)
 {
     switch (target->id) {
     case VIEW_OVERVIEW:
-        return encode(&model_fields, m, NULL, m);
+        return json_of_struct(&model_fields, m, NULL, m);
     case VIEW_QUORUM:
-        return encode(&quorum_fields, m, m, &m->quorum);
+        return json_of_struct(&quorum_fields, m, m, &m->quorum);
     case VIEW_CONFIGS:
     case VIEW_LOGGERS:
         return configs_of(m, target);
@@ -232,7 +232,7 @@ json_t *json_document(const struct model *m, const struct view_target *target)
     }
 }
 
-static void add_gaps(json_t *object, const struct gaps *gaps)
+void json_add_gaps(json_t *object, const struct gaps *gaps)
 {
     static const char *const keys[GAP_KINDS] = {"incomplete", "not_checked"};
     for (int kind = 0; kind < GAP_KINDS; kind++) {
@@ -251,19 +251,19 @@ void json_print(const struct model *m, const struct view_target *target, const s
     json_t *document = json_document(m, target);
     const struct field_table *fields = view_ops_of(target->id)->fields;
     if (json_is_object(document)) {
-        add_gaps(document, gaps);
+        json_add_gaps(document, gaps);
     } else if (json_array_size(document) == 0 && gaps->counts[GAP_INCOMPLETE] > 0) {
         /* An empty array would pass for "there are none". */
-        json_array_append_new(document,
-                              fields != NULL ? encode(fields, m, NULL, NULL) : json_object());
+        json_array_append_new(document, fields != NULL ? json_of_struct(fields, m, NULL, NULL)
+                                                       : json_object());
     }
     for (size_t i = 0; i < json_array_size(document); i++) {
-        add_gaps(json_array_get(document, i), gaps);
+        json_add_gaps(json_array_get(document, i), gaps);
     }
     print(document, to);
 }
 
-void json_print_contexts(const struct view_contexts *c, FILE *to)
+json_t *json_of_contexts(const struct view_contexts *c)
 {
     json_t *list = json_array();
     FOR_EACH(x, c->items, c->count) {
@@ -276,7 +276,12 @@ void json_print_contexts(const struct view_contexts *c, FILE *to)
         set(o, "bootstrap_servers", json_text_encode(x->bootstrap));
         json_array_append_new(list, o);
     }
-    print(list, to);
+    return list;
+}
+
+void json_print_contexts(const struct view_contexts *c, FILE *to)
+{
+    print(json_of_contexts(c), to);
 }
 
 void json_print_check(const struct model *m, enum model_health health, const char *summary,

@@ -14,6 +14,12 @@ struct json_t;
 /* Builds the JSON document for a cluster-wide view or VIEW_GROUP, restricted to the target's topic,
  * group or broker. The caller releases it with json_decref. */
 struct json_t *json_document(const struct model *m, const struct view_target *target);
+/* Likewise, for one struct of a snapshot and for the list of clusters. */
+struct json_t *json_of_struct(const struct field_table *t, const struct model *m,
+                              const void *parent, const void *item);
+struct json_t *json_of_contexts(const struct view_contexts *c);
+/* Adds `incomplete` and `not_checked` to an object, if they apply. */
+void json_add_gaps(struct json_t *object, const struct gaps *gaps);
 /* Each of these prints one JSON document followed by a newline. */
 void json_print(const struct model *m, const struct view_target *target, const struct gaps *gaps,
                 FILE *to);

@@ -7,6 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "console/app/csv_output.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/cluster/session.h"
@@ -38,7 +39,7 @@ static void print_csv(const struct model *m, const struct view_target *target,
 {
     struct view *v = view_new(target);
     view_show(v, m);
-    table_print_csv(&v->table, gaps->texts[GAP_INCOMPLETE], out);
+    csv_print(v, gaps, out);
     view_free(v);
 }
 
@@ -433,7 +434,7 @@ int print_contexts_run(const struct options *o)
         v->contexts = multi_cluster_monitor_rows(r.contexts);
         view_reload(v);
         if (o->format == FORMAT_CSV) {
-            table_print_csv(&v->table, "", stdout);
+            csv_print(v, &(struct gaps){0}, stdout);
         } else {
             table_print(&v->table, stdout);
         }

@@ -102,7 +102,8 @@ static void print_json(struct record_output *out, const struct message *m)
 static void print_csv_header(struct record_output *out)
 {
     if (out->count == 0) {
-        fputs("offset,time,key,value,headers,size,partition,transaction\r\n", out->to);
+        fputs("offset,timestamp_ms,key,value,headers,value_bytes,partition,transaction\r\n",
+              out->to);
     }
 }
 

@@ -108,7 +108,7 @@ static void show_number(struct cell *c, enum field_unit unit, int64_t number)
         cell_rate(c, number);
         break;
     case UNIT_MICROSECONDS:
-        cell_rate(c, number); /* CSV output is in milliseconds. */
+        cell_number(c, number);
         broker_latency_text(number, c->text);
         break;
     case UNIT_DURATION:

@@ -459,63 +459,6 @@ void table_print_csv_field(FILE *to, const char *text)
     fputc('"', to);
 }
 
-/* Prints a CSV cell, using the raw number instead of text such as "1.4 MiB". */
-static void print_cell(FILE *to, const struct cell *cell)
-{
-    char safe[TEXT_MAX];
-    if (!cell->plain) {
-        table_print_csv_field(to, text_sanitize(cell->text, safe));
-    } else if (!model_known(cell->number)) {
-        return; /* An unknown number is an empty field. */
-    } else if (cell->milli) {
-        fprintf(to, "%s%.3f", cell->is_lower_bound ? ">=" : "", (double)cell->number / 1000);
-    } else {
-        fprintf(to, "%s%" PRId64, cell->is_lower_bound ? ">=" : "", cell->number);
-    }
-}
-
-/* Returns the age of the oldest stale value in a shown row, or 0. */
-static int64_t row_stale_ms(struct table *t, size_t index)
-{
-    struct cell cell;
-    int64_t stale_ms = 0;
-    for (int c = 0; c < t->column_count; c++) {
-        table_get_cell(t, c, &t->rows[t->shown[index]], &cell);
-        stale_ms = MAX(stale_ms, cell.stale_ms);
-    }
-    return stale_ms;
-}
-
-void table_print_csv(struct table *t, const char *incomplete, FILE *to)
-{
-    struct cell cell;
-    bool has_stale = false;
-    for (size_t i = 0; i < t->shown_count && !has_stale; i++) {
-        has_stale = row_stale_ms(t, i) > 0;
-    }
-    for (size_t i = 0; i <= t->shown_count || (i == 1 && incomplete[0] != '\0'); i++) {
-        for (int c = 0; c < t->column_count; c++) {
-            fputs(c == 0 ? "" : ",", to);
-            if (i == 0) {
-                table_print_csv_field(to, t->columns[c].title);
-            } else if (i <= t->shown_count) {
-                table_get_cell(t, c, &t->rows[t->shown[i - 1]], &cell);
-                print_cell(to, &cell);
-            }
-        }
-        if (has_stale && i == 0) {
-            fputs(",stale_ms", to);
-        } else if (has_stale) {
-            fprintf(to, ",%" PRId64, row_stale_ms(t, i - 1));
-        }
-        if (incomplete[0] != '\0') {
-            fputc(',', to);
-            table_print_csv_field(to, i == 0 ? "incomplete" : incomplete);
-        }
-        fputs("\r\n", to);
-    }
-}
-
 /* Returns the width of the widest cell, except for cells that are far wider than the median. Any
  * client can choose such a name, and it must not push every other row off the terminal. */
 static int printed_width(struct table *t, int column)
@@ -566,7 +509,6 @@ void table_print(struct table *t, FILE *to)
 void cell_text(struct cell *c, const char *text)
 {
     snprintf(c->text, sizeof c->text, "%s", text == NULL ? glyph(GLYPH_MISSING) : text);
-    c->plain = false;
 }
 
 void cell_number(struct cell *c, int64_t number)
@@ -574,7 +516,6 @@ void cell_number(struct cell *c, int64_t number)
     text_number(number, c->text);
     c->number = number;
     c->numeric = true;
-    c->plain = true;
     if (!model_known(number)) {
         c->style = STYLE_DIM;
     }
@@ -584,7 +525,6 @@ void cell_id(struct cell *c, int64_t id)
 {
     cell_number(c, id);
     c->names = true;
-    c->plain = false;
 }
 
 void cell_size(struct cell *c, int64_t bytes)
@@ -596,7 +536,6 @@ void cell_size(struct cell *c, int64_t bytes)
 void cell_rate(struct cell *c, int64_t rate_milli)
 {
     cell_number(c, rate_milli);
-    c->milli = true;
     text_rate(rate_milli, c->text);
 }
 

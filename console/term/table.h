@@ -38,8 +38,6 @@ struct cell {
     bool numeric;   /* Unless `names` is set, a number in `text` is drawn with separators. */
     /* True if `number` is an identifier, such as a broker id, rather than a quantity. */
     bool names;
-    bool plain; /* If true, CSV output prints `number` instead of `text`. */
-    bool milli; /* `number` is in thousandths. */
     bool is_lower_bound;
     int64_t stale_ms; /* The age of an out-of-date value, or 0. */
     /* If positive, the cell is a meter of `number` out of this total, as wide as its column. */
@@ -193,11 +191,6 @@ void table_draw_in(struct table *t, struct screen *s, struct area area, unsigned
 /* Prints all rows that pass the filter, and cuts no text. A cell that is far wider than the rest of
  * its column shifts only its own row. */
 void table_print(struct table *t, FILE *to);
-/* Prints the filtered rows as CSV with a header line. Numbers are raw bytes, milliseconds or
- * records per second. Unknown numbers are empty fields. */
-/* A column "stale_ms" is added if a value is out of date. Unless `incomplete` is "", it fills a
- * last column of that name, and a table without rows gets one that is otherwise empty. */
-void table_print_csv(struct table *t, const char *incomplete, FILE *to);
 /* Prints sanitized text as a CSV field, quoting it where RFC 4180 requires. */
 void table_print_csv_field(FILE *to, const char *text);
 

@@ -84,7 +84,7 @@ class Clients(unittest.TestCase):
             self.assertGreater(partition['per_second'][measure], 0)
             self.assertEqual(partition['per_second'][measure], clients[name]['per_second'][measure])
         rows = csv.DictReader(self.cluster.command('client', 'list', '--format', 'csv').splitlines())
-        self.assertGreater(int(next(row for row in rows if row['client id'] == 'price crawler')['bytes in']), 0)
+        self.assertGreater(float(next(row for row in rows if row['client_id'] == 'price crawler')['per_second.bytes_in']), 0)
 
 
 if __name__ == '__main__':

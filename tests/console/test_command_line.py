@@ -105,8 +105,8 @@ class CommandLine(unittest.TestCase):
         self.assertIn('network.threads.min.load.percent=80', unlisted)
         self.assertIn('Only barnabasd has', self.barnabas('broker alter-config 1 %s --dry-run' % ' '.join(unlisted)))
 
-    def test_csv_keeps_its_column_names(self):
-        self.assertIn(',status', self.barnabas('group describe billing --format csv'))
+    def test_csv_has_the_json_names(self):
+        self.assertIn(',progress,', self.barnabas('group describe billing --format csv'))
 
     def test_partition_names_with_a_dash(self):
         for line in ('partition lead orders-1 1', 'partition elect orders-1', 'group reset billing earliest orders-1'):

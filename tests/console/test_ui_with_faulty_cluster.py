@@ -83,12 +83,17 @@ class ConsoleOnAMock(unittest.TestCase):
                 status, document, errors = once(mock, view, '--format', 'json')
                 self.assertEqual(status, 0, view)
                 self.assertRegex(errors, gap)
-                json.loads(document)
+                document = json.loads(document)
                 status, lines, errors = once(mock, view, '--format', 'csv')
                 self.assertEqual(status, 0, view)
                 self.assertRegex(errors, gap)
                 rows = list(csv.reader(lines.splitlines()))
                 self.assertEqual({len(row) for row in rows}, {len(rows[0])}, view)
+                objects = [document] if 'verdict' in document else document
+                if isinstance(objects, list) and objects:
+                    self.assertEqual(len(rows), 1 + len(objects), view)
+                    marks = {'lower_bounds', 'stale_ms'}
+                    self.assertEqual({title.split('.')[0] for title in rows[0]} - marks, set(objects[0]) - marks, view)
 
     def test_topic_list_does_not_wait_for_a_lagging_group(self):
         with Mock() as mock:

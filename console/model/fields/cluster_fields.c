@@ -103,7 +103,7 @@ struct field_table voter_fields = TABLE(
         "When the node last fetched from this leader or an earlier one")},
     {5, AT(last_caught_ms), FIELD_TIME_OR_SENTINEL,
         OUTPUT("last_caught_up_ms", TIME, "last caught up", "When the node was last caught up")},
-    {2, AT(voter), FIELD_FLAG},
+    {2, AT(voter), FIELD_FLAG, JSON("voter", FLAG, "False for an observer")},
     {0, AT(host), FIELD_TEXT},
     {0, AT(port), FIELD_NUMBER},
 );

@@ -21,14 +21,11 @@ static const char *readable(const char *name, const char *value, char buffer[TEX
     return config_value_format(name, config_value_number(value), buffer) ? buffer : value;
 }
 
-/* CSV output keeps the number that the broker reports. */
 static void set_value(struct cell *c, const char *name, const char *value)
 {
     char buffer[TEXT_MAX];
     const char *shown = readable(name, value, buffer);
     cell_text(c, value[0] == '\0' ? "\"\"" : shown);
-    c->plain = shown != value;
-    c->number = config_value_number(value);
 }
 
 static void value_value(const struct row *row, struct cell *c)

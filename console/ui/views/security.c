@@ -208,9 +208,8 @@ static void limit_value(const struct row *row, struct cell *c)
     const struct security_entry *e = entry_of(row);
     double milli = strtod(e->value, NULL) * 1000;
     quota_format(e->quota, e->value, c->text);
-    c->numeric = c->milli = true;
-    c->plain = milli >= 0 && milli < (double)INT64_MAX;
-    c->number = c->plain ? (int64_t)milli : INT64_MAX;
+    c->numeric = true;
+    c->number = milli >= 0 && milli < (double)INT64_MAX ? (int64_t)milli : INT64_MAX;
     c->style = STYLE_EMPHASIS;
 }
 

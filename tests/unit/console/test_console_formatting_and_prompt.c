@@ -7,6 +7,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/app/csv_output.h"
 #include "console/model/json_strings.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
@@ -260,11 +261,6 @@ static void test_json_holds_null_for_the_unknown(void **state)
     model_unref(m);
 }
 
-static void csv_value(const struct row *row, struct cell *c)
-{
-    cell_text(c, row->id.name);
-}
-
 /* Source: OWASP's page on CSV injection, and ECMA-48 for the C1 controls. */
 static void test_output_cannot_run_formulas_or_control_a_terminal(void **state)
 {
@@ -286,66 +282,47 @@ static void test_output_cannot_run_formulas_or_control_a_terminal(void **state)
     free(text);
 }
 
-static void test_csv_quoting(void **state)
+static void assert_csv_has(const struct model *m, enum view_id id, const char *expected)
 {
-    (void)state;
-    static const struct column columns[] = {{"name", 4, 0, TEXT_LEFT, 0, .value = csv_value},
-                                            {"a, b", 4, 0, TEXT_LEFT, 0, .value = csv_value}};
-    struct table t;
     char *text = NULL;
     size_t size = 0;
     FILE *to = open_memstream(&text, &size);
-    table_init(&t, columns, 2);
-    table_begin(&t);
-    table_add(&t, (struct row){{"plain", 0}, NULL, NULL});
-    table_add(&t, (struct row){{"say \"a,b\"", 0}, NULL, NULL});
-    table_add(&t, (struct row){{"up\nand\033[2J", 0}, NULL, NULL});
-    table_end(&t);
-    table_print_csv(&t, "", to);
+    struct view *v = view_new(&(struct view_target){.id = id, .broker = MODEL_NO_BROKER});
+    view_show(v, m);
+    csv_print(v, &(struct gaps){0}, to);
     fclose(to);
-    assert_string_equal(text, "name,\"a, b\"\r\nplain,plain\r\n"
-                              "\"say \"\"a,b\"\"\",\"say \"\"a,b\"\"\"\r\n"
-                              "up?and?[2J,up?and?[2J\r\n");
+    if (strstr(text, expected) == NULL) {
+        fail_msg("%s is not in:\n%s", expected, text);
+    }
     free(text);
-    table_free(&t);
+    view_free(v);
 }
 
-static void size_value(const struct row *row, struct cell *c)
+static void test_csv_quoting(void **state)
 {
-    cell_size(c, row->id.number);
-}
-
-static void rate_value(const struct row *row, struct cell *c)
-{
-    cell_rate(c, row->id.number);
-}
-
-static void about_value(const struct row *row, struct cell *c)
-{
-    cell_estimate(c, row->id.number);
+    (void)state;
+    char long_name[3 * TEXT_MAX] = "";
+    const struct model *fixture = fixture_model();
+    struct model *m = model_copy(fixture);
+    m->brokers[0].rack = "say \"a,b\"";
+    m->brokers[1].rack = "up\nand\033[2J";
+    m->brokers[2].rack = memset(long_name, 'x', sizeof long_name - 1);
+    model_freeze(m);
+    assert_csv_has(m, VIEW_BROKERS, ",\"say \"\"a,b\"\"\",");
+    assert_csv_has(m, VIEW_BROKERS, ",up?and?[2J,");
+    assert_csv_has(m, VIEW_BROKERS, long_name);
+    model_unref(m);
+    model_unref(fixture);
 }
 
 static void test_csv_holds_numbers_in_full(void **state)
 {
     (void)state;
-    static const struct column columns[] = {{"size", 4, 0, TEXT_LEFT, 0, .value = size_value},
-                                            {"rec/s", 4, 0, TEXT_LEFT, 0, .value = rate_value},
-                                            {"ETA", 4, 0, TEXT_LEFT, 0, .value = about_value}};
-    struct table t;
-    char *text = NULL;
-    size_t size = 0;
-    FILE *to = open_memstream(&text, &size);
-    table_init(&t, columns, 3);
-    table_begin(&t);
-    table_add(&t, (struct row){{"", 1468006}, NULL, NULL});
-    table_add(&t, (struct row){{"", MODEL_DENIED}, NULL, NULL});
-    table_end(&t);
-    table_print_csv(&t, "", to);
-    fclose(to);
-    assert_string_equal(text, "size,rec/s,ETA\r\n1468006,1468.006,1468006\r\n"
-                              ",,\r\n");
-    free(text);
-    table_free(&t);
+    const struct model *m = fixture_model();
+    assert_csv_has(m, VIEW_LOG_DIRS, ",size_bytes,disk_total_bytes,disk_usable_bytes,damage.");
+    assert_csv_has(m, VIEW_LOG_DIRS, ",536870912,,");
+    assert_csv_has(m, VIEW_PARTITIONS, ",1|2|3,");
+    model_unref(m);
 }
 
 int main(void)

@@ -236,10 +236,8 @@ static void test_separators_are_only_on_screen(void **state)
     assert_int_equal(count_matches("152769"), 2);
     assert_int_equal(count_matches("152,769"), 2);
     table_print(&table, to);
-    table_print_csv(&table, "", to);
     fclose(to);
     assert_non_null(strstr(text, " 152769\n"));
-    assert_non_null(strstr(text, ",152769,"));
     free(text);
 }
 

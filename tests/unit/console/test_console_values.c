@@ -6,6 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
+#include "console/app/csv_output.h"
 #include "console/app/json_output.h"
 #include "console/app/listing_gaps.h"
 #include "console/model/recording/codec.h"
@@ -61,7 +62,7 @@ static void assert_replay_has(const struct model *live, enum view_id id, const c
     struct view *v = view_new(&target);
     view_show(v, m);
     table_print(&v->table, to);
-    table_print_csv(&v->table, gaps.texts[GAP_INCOMPLETE], to);
+    csv_print(v, &gaps, to);
     json_print(m, &target, &gaps, to);
     fclose(to);
     for (; *texts != NULL; texts++) {
@@ -99,9 +100,9 @@ static void test_partition_without_a_commit(void **state)
     model_freeze(m);
     assert_int_equal(model_group_lag(g), MODEL_UNKNOWN);
     assert_replay_has(m, VIEW_GROUPS,
-                      (const char *[]){" >=0 ", " 500\n", ",>=0,", "\"lower_bounds\"",
+                      (const char *[]){" >=0 ", " 500\n", ",lower_bounds.lag", "\"lower_bounds\"",
                                        "\"unread_records\": 500", NULL});
-    assert_replay_has(m, VIEW_GROUP, (const char *[]){" <=500 ", ",<=500,", NULL});
+    assert_replay_has(m, VIEW_GROUP, (const char *[]){" <=500 ", ",500,", NULL});
     model_unref(m);
 }
 
@@ -112,8 +113,8 @@ static void test_stale_lower_bound(void **state)
     model_find_group(m, "workers")->offsets_read_ms = m->taken_ms - 12000;
     model_freeze(m);
     assert_replay_has(m, VIEW_GROUPS,
-                      (const char *[]){"(12s ago)", ",>=40,", ",stale_ms,incomplete\r",
-                                       ",12000,orders-2 has no leader\r", "\"lag\": 12000", NULL});
+                      (const char *[]){"(12s ago)", ",40,", ",stale_ms.lag,", ",12000,",
+                                       ",orders-2 has no leader\r", "\"lag\": 12000", NULL});
     model_unref(m);
 }
 

@@ -1,0 +1,197 @@
+#include "console/app/csv_output.h"
+
+#include <string.h>
+
+#include "common/base/buf.h"
+#include "common/base/utf8.h"
+#include "console/actions/journal/change_history.h"
+#include "console/app/json_output.h"
+#include "console/model/json_strings.h"
+
+/* Where the JSON of a view that has no `fields` keeps the rows. */
+static const struct source {
+    const struct field_table *fields; /* NULL if only the rows tell the columns. */
+    const char *lists[2]; /* Keys in the document or its only element. Default: the document. */
+} sources[VIEW_COUNT] = {
+    [VIEW_OVERVIEW] = {.fields = &model_fields},
+    [VIEW_QUORUM] = {&voter_fields, {"voters", "observers"}},
+    [VIEW_CONFIGS] = {.fields = &setting_fields},
+    [VIEW_LOGGERS] = {.fields = &setting_fields},
+    [VIEW_CLIENTS] = {&client_fields, {"clients"}},
+    [VIEW_CLIENT] = {&client_fields, {"clients"}},
+    [VIEW_PARTITION] = {&client_fields, {"clients"}},
+    [VIEW_GROUP] = {&offset_fields, {"offsets"}},
+    [VIEW_GROUP_MEMBERS] = {&member_fields, {"members"}},
+    [VIEW_GROUP_TASKS] = {&task_fields, {"tasks"}},
+    [VIEW_GROUP_TOPOLOGY] = {&subtopology_fields, {"subtopologies"}},
+    [VIEW_TRANSACTION] = {&transaction_partition_fields, {"partitions"}},
+    [VIEW_WHAT_IF] = {NULL, {"partitions"}},
+    [VIEW_CHANGE] = {NULL, {"changes", "left_out"}},
+};
+
+static json_t *collect_rows(const struct view *v)
+{
+    const char *const *lists = sources[v->id].lists;
+    json_t *rows = json_array();
+    if (v->ops->fields != NULL) {
+        for (size_t i = 0; i < v->table.shown_count; i++) {
+            const struct row *row = &v->table.rows[v->table.shown[i]];
+            json_array_append_new(rows,
+                                  json_of_struct(v->ops->fields, v->model, row->owner, row->item));
+        }
+        return rows;
+    }
+    json_t *document = v->id == VIEW_CONTEXTS ? json_of_contexts(v->contexts)
+                       : v->history != NULL ? change_history_json(v->history, v->id == VIEW_CHANGE)
+                                            : json_document(v->model, &v->scope);
+    json_t *object = json_is_array(document) ? json_array_get(document, 0) : document;
+    if (lists[0] == NULL) {
+        (json_is_array(document) ? json_array_extend : json_array_append)(rows, document);
+    }
+    for (int i = 0; i < 2 && lists[i] != NULL; i++) {
+        json_array_extend(rows, json_object_get(object, lists[i]));
+    }
+    json_decref(document);
+    return rows;
+}
+
+/* `columns` maps each title to the keys of its value: one, or two for a field of a field. */
+static void add_column(json_t *columns, const char *key, const char *inner)
+{
+    json_object_set_new(columns, inner == NULL ? key : TEXT_FORMAT("%s.%s", key, inner),
+                        json_pack("[ss?]", key, inner));
+}
+
+/* Returns true for the short lists whose elements have no listing of their own. */
+static bool has_element_columns(const struct field *f)
+{
+    return f->of == &replica_fields || f->of == &topology_topic_fields ||
+           strcmp(f->key, "causes") == 0 || strcmp(f->key, "credentials") == 0;
+}
+
+static void add_field_columns(json_t *columns, const struct field_table *t)
+{
+    for (const struct field *f = t->rows; f->kind != FIELD_END; f++) {
+        const char *key = field_json_key(f, NULL);
+        bool is_object = f->unit == UNIT_OBJECT || f->unit == UNIT_SECTION;
+        if (key != NULL && !is_object) {
+            add_column(columns, key, NULL);
+        }
+        if (key == NULL || !(is_object || (f->unit == UNIT_LIST && has_element_columns(f)))) {
+            continue;
+        }
+        for (const struct field *inner = f->of->rows; inner->kind != FIELD_END; inner++) {
+            if (field_json_key(inner, f) != NULL) {
+                add_column(columns, key, field_json_key(inner, f));
+            }
+        }
+    }
+}
+
+/* Adds the keys that no field table declares, such as those of `lower_bounds`. */
+static void add_row_columns(json_t *columns, json_t *row, bool adds_nulls)
+{
+    for (void *at = json_object_iter(row); at != NULL; at = json_object_iter_next(row, at)) {
+        const char *key = json_object_iter_key(at);
+        json_t *value = json_object_iter_value(at);
+        if (json_object_get(columns, key) != NULL || (json_is_null(value) && !adds_nulls)) {
+            continue;
+        }
+        if (!json_is_object(value)) {
+            add_column(columns, key, NULL);
+        }
+        for (void *in = json_object_iter(value); in != NULL;
+             in = json_object_iter_next(value, in)) {
+            add_column(columns, key, json_object_iter_key(in));
+        }
+    }
+}
+
+/* Appends `value` or, if `inner` is not NULL, that field of it or of each of its elements. */
+static void append_value(struct bytes *out, json_t *value, const char *inner)
+{
+    if (json_is_array(value)) {
+        for (size_t i = 0; i < json_array_size(value); i++) {
+            bytes_printf(out, "%s", i == 0 ? "" : "|");
+            append_value(out, json_array_get(value, i), inner);
+        }
+    } else if (inner != NULL) {
+        append_value(out, json_object_get(value, inner), NULL);
+    } else if (json_is_object(value)) {
+        for (void *at = json_object_iter(value); at != NULL;
+             at = json_object_iter_next(value, at)) {
+            bytes_printf(out, "%s%s=", at == json_object_iter(value) ? "" : "|",
+                         TEXT_SAFE(json_object_iter_key(at)));
+            append_value(out, json_object_iter_value(at), NULL);
+        }
+    } else if (json_is_string(value)) {
+        struct arena arena = {0};
+        /* A text may be longer than the buffer in which it is sanitized. */
+        for (const char *text = json_text_decode(&arena, value); *text != '\0';) {
+            size_t size = utf8_prefix_size(text, strnlen(text, TEXT_MAX), TEXT_MAX / 2);
+            bytes_printf(out, "%s", TEXT_SAFE(TEXT_FORMAT("%.*s", (int)size, text)));
+            text += size;
+        }
+        arena_free(&arena);
+    } else if (json_is_integer(value)) {
+        bytes_printf(out, "%lld", json_integer_value(value));
+    } else if (json_is_real(value)) {
+        bytes_printf(out, "%.15g", json_real_value(value));
+    } else if (json_is_boolean(value)) {
+        bytes_printf(out, "%s", json_is_true(value) ? "true" : "false");
+    }
+}
+
+/* Prints the titles if `row` is NULL. */
+static void print_line(json_t *columns, const struct field_table *t, const json_t *row, FILE *to)
+{
+    for (void *at = json_object_iter(columns); at != NULL;
+         at = json_object_iter_next(columns, at)) {
+        const json_t *keys = json_object_iter_value(at);
+        const char *key = json_string_value(json_array_get(keys, 0));
+        const char *inner = json_string_value(json_array_get(keys, 1));
+        json_t *value = json_object_get(row, key);
+        struct bytes cell = {0};
+        if (json_is_array(value) && inner == NULL && t != NULL &&
+            field_find(t, key)->unit == UNIT_LIST) {
+            bytes_printf(&cell, "%zu", json_array_size(value));
+        } else {
+            append_value(&cell, value, inner);
+        }
+        bytes_append(&cell, "", 1);
+        fputs(at == json_object_iter(columns) ? "" : ",", to);
+        table_print_csv_field(to, row == NULL ? json_object_iter_key(at) : (char *)cell.data);
+        bytes_free(&cell);
+    }
+    fputs("\r\n", to);
+}
+
+void csv_print(const struct view *v, const struct gaps *gaps, FILE *to)
+{
+    const struct field_table *t = v->ops->fields != NULL ? v->ops->fields : sources[v->id].fields;
+    bool is_incomplete = gaps->counts[GAP_INCOMPLETE] > 0;
+    json_t *rows = collect_rows(v);
+    json_t *columns = json_object();
+    if (t != NULL) {
+        add_field_columns(columns, t);
+    }
+    if (is_incomplete && json_array_size(rows) == 0) {
+        json_array_append_new(rows, json_object());
+    }
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        add_row_columns(columns, json_array_get(rows, i), t == NULL);
+        json_add_gaps(json_array_get(rows, i), gaps);
+    }
+    if (gaps->counts[GAP_NOT_CHECKED] > 0) {
+        add_column(columns, "not_checked", NULL);
+    }
+    if (is_incomplete) {
+        add_column(columns, "incomplete", NULL);
+    }
+    print_line(columns, t, NULL, to);
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        print_line(columns, t, json_array_get(rows, i), to);
+    }
+    json_decref(columns);
+    json_decref(rows);
+}
