@@ -91,7 +91,7 @@ static void restart_value(const struct row *row, struct cell *c)
     c->numeric = true;
     c->style = STYLE_WARNING;
     if (!b->alive) {
-        cell_text(c, glyph(GLYPH_MISSING));
+        cell_text(c, text_is_utf8() ? "\u2014" : "-");
         c->style = STYLE_DIM;
     } else if (m->unreachable_ms != 0) {
         cell_text(c, NULL);
