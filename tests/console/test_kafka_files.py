@@ -79,6 +79,7 @@ class Fixture(unittest.TestCase):
 
     def expect_replicas(self, topic, *wanted):
         self.expect(lambda: [[[r['id'] for r in p['replicas']] for p in view] for view in self.views(topic)], [list(wanted)] * 3)
+        self.expect(lambda: [[len(p['isrs']) for p in view] for view in self.views(topic)], [list(map(len, wanted))] * 3)
 
     def expect_leaders(self, topic, *wanted):
         self.expect(lambda: [[p['leader'] for p in view] for view in self.views(topic)], [list(wanted)] * 3)
@@ -139,6 +140,10 @@ class Files(Fixture):
             return ['"%d"' % rate in settings for rate in (50000000, 60000000)]
         self.expect(rates, [True, True])
         self.console('partition', 'reassign', file, 'verify')
+        self.expect(rates, [False, False])
+        self.console('broker', 'alter-config', '1', 'replica.alter.log.dirs.io.max.bytes.per.second=60000000')
+        self.expect(rates, [False, True])
+        self.console('cluster', 'throttle', 'off')
         self.expect(rates, [False, False])
         self.console('change', 'undo', change['id'])
         self.expect(locations, before)

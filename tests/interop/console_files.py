@@ -87,6 +87,25 @@ class Exchange(Fixture):
             for group in groups:
                 self.expect_offsets(group, topic + ',0,7\n')
 
+    def test_unclean_election(self):
+        self.create('lost', [2, 3], [2, 3], [2, 3])
+
+        def leaders():
+            rows = json.loads(self.attempt('partition', 'list', 'lost', '--format', 'json').stdout or '[]')
+            return [row['leader'] for row in rows]
+        self.servers.broker(3).stop()
+        self.servers.kcat('-P', '-t', 'lost', data=b'x\n')
+        self.servers.wait_in_sync('lost', 3, replicas=1)
+        self.servers.broker(2).process.kill()
+        self.servers.broker(2).process.wait()
+        self.servers.broker(3).start()
+        self.addCleanup(self.servers.broker(2).start)
+        self.expect(leaders, [None] * 3)
+        self.console('partition', 'elect-unclean', self.file([entry('lost', 0)]), '--confirm', 'cluster')
+        self.console('partition', 'elect-unclean', 'lost-1', '--dry-run', '--save-plan', self.path('plan'))
+        self.tool('LeaderElectionCommand', '--election-type', 'unclean', '--path-to-json-file', self.path('plan'))
+        self.expect(leaders, [3, 3, None])
+
 
 if __name__ == '__main__':
     unittest.main()

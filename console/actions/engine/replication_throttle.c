@@ -33,6 +33,14 @@ int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_si
     return rate->value == NULL ? MODEL_DENIED : strtoll(rate->value, NULL, 10);
 }
 
+bool throttle_has_dir_rate(const struct model *m, int32_t broker)
+{
+    const struct model_settings *s = model_find_settings(m, NULL, broker);
+    const struct model_setting *rate =
+        s == NULL ? NULL : model_find_setting(s, DIR_MOVE_THROTTLE_CONFIG);
+    return rate != NULL && rate->set;
+}
+
 void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_t broker,
                          int64_t rate)
 {

@@ -17,6 +17,8 @@ enum throttle_side { THROTTLE_LEADER, THROTTLE_FOLLOWER, THROTTLE_SIDES };
 /* Returns a broker's rate in bytes per second, MODEL_NONE if it has none, MODEL_DENIED if it hides
  * the value, or MODEL_UNKNOWN if its configs have not been read. */
 int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_side side);
+/* Returns true if the broker has its own limit for moves between its log directories. */
+bool throttle_has_dir_rate(const struct model *m, int32_t broker);
 /* Adds a row to `plan` that sets a broker's rates; a `rate` of 0 removes them. Brokers must be
  * added before topics. */
 void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_t broker,

@@ -75,6 +75,9 @@ static bool add_brokers(struct action_plan *plan, const struct model *m, int64_t
         if (!has_rate(m, m->brokers[i].id, rate)) {
             throttle_add_broker(plan, m, m->brokers[i].id, rate);
         }
+        if (rate == 0 && throttle_has_dir_rate(m, m->brokers[i].id)) {
+            throttle_add_dir_rate(plan, m->brokers[i].id, 0);
+        }
     }
     return true;
 }
@@ -178,7 +181,11 @@ static void format_row(const struct action_row *r, char out[TEXT_MAX])
         return;
     }
     text_format(out, "broker %s  ", r->topic);
-    add_rate(out, r->from_text);
+    if (r->from_text == NULL && r->to_text == NULL) {
+        text_add(out, "throttled");
+    } else {
+        add_rate(out, r->from_text);
+    }
     text_add(out, " -> ");
     add_rate(out, r->to_text);
 }

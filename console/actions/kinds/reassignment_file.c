@@ -198,7 +198,9 @@ static bool plan_cancellation(struct action_plan *plan, const struct action_spec
     FOR_EACH(e, f->entries, f->count) {
         const struct model_partition *p = model_find_partition(m, e->topic, e->partition);
         if (p == NULL) {
-            continue; /* A topic that was deleted meanwhile must not prevent the cancellation. */
+            /* A topic that was deleted meanwhile must not prevent the cancellation. */
+            action_leave_out(plan, e->topic, e->partition, "it does not exist (line %d)", e->line);
+            continue;
         }
         struct action_row *row = action_add_partition(plan, p);
         row->replicas = action_target_replicas(plan, p);
@@ -268,8 +270,7 @@ static bool add_throttle_removal(struct action_plan *plan, const struct json_fil
             throttle_rate_of(m, b->id, THROTTLE_FOLLOWER) != MODEL_NONE) {
             throttle_add_broker(plan, m, b->id, 0);
         }
-        const struct model_setting *dir_rate = model_find_setting(s, DIR_MOVE_THROTTLE_CONFIG);
-        if (dir_rate != NULL && dir_rate->set) {
+        if (throttle_has_dir_rate(m, b->id)) {
             throttle_add_dir_rate(plan, b->id, 0);
         }
     }
