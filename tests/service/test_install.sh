@@ -30,13 +30,14 @@ done
 
 # check_completion PREVIOUS_WORD CURRENT_WORD EXPECTED
 check_completion() {
-    local COMPREPLY=()
+    local COMPREPLY=() COMP_WORDS=("$1" "$2")
     _barnabasd "$ROOT/bin/barnabasd" "$2" "$1"
     [ "${COMPREPLY[*]}" = "$3" ] || fail "bash completes '$1 $2' as '${COMPREPLY[*]}', not '$3'"
 }
 . "$ROOT/share/bash-completion/completions/barnabasd"
 check_completion barnabasd f format
 check_completion --verbose --check --check-config
+check_completion format --stand --standalone
 check_completion --set node.i node.id=
 check_completion --config f ''
 
