@@ -149,7 +149,7 @@ static void start(struct runner *p)
     }
     /* Print the plan before executing it, because a reassignment may take hours. */
     if (p->run->plan_to != NULL) {
-        print_plan(a, p->run->plan_to);
+        print_plan(a, &p->options->target, p->run->plan_to);
         fflush(p->run->plan_to);
         p->run->plan_printed = true;
     }
@@ -210,6 +210,7 @@ static void advance(struct runner *p)
 {
     struct action *a = p->action;
     if (!p->run->quiet) {
+        p->progress.target = &p->options->target;
         p->progress.prints_title = !p->run->plan_printed;
         print_progress(&p->progress, a, clock_ms());
     }

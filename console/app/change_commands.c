@@ -80,10 +80,11 @@ int change_commands_forget(const struct options *o)
 {
     struct err_text text;
     struct journal *journal = journal_new();
-    enum err e = journal_forget(journal, o->words[0], &text);
+    const char *id = journal_resolve_unfinished(journal, o->words[0], TEXT_BUFFER);
+    enum err e = journal_forget(journal, id, &text);
     journal_free(journal);
     if (e == ERR_NONE) {
-        cluster_restart_report_forgotten(o, o->words[0]);
+        cluster_restart_report_forgotten(o, id);
     }
     return e == ERR_NONE ? RUN_ACTION_DONE : run_action_fail(o, RUN_ACTION_FAILED, text.text);
 }

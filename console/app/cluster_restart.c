@@ -153,10 +153,10 @@ static int finish_complete_run(const struct restart_run *run, const struct optio
                  action_plural(unverified));
     }
     if (unrestored > 0) {
-        text_add(
-            message,
-            " The leadership of %s partition%s was not restored; see `cluster balance-leaders`.",
-            TEXT_COUNT(unrestored), action_plural(unrestored));
+        text_add(message,
+                 " The leadership of %s partition%s was not restored; see `barnabas cluster "
+                 "balance-leaders`.",
+                 TEXT_COUNT(unrestored), action_plural(unrestored));
     }
     return finish(run, o, unrestored > 0 ? RUN_ACTION_FAILED : RUN_ACTION_DONE, message);
 }
@@ -213,8 +213,8 @@ static bool claim_cluster(struct restart_run *run, bool is_new, struct err_text 
     if (earlier != NULL) {
         err_set(text,
                 "rolling restart %s of this cluster is unfinished; run `barnabas change resume "
-                "%s`, or dismiss it with `change forget`",
-                earlier->id, earlier->id);
+                "%s`, or dismiss it with `barnabas change forget %s`",
+                earlier->id, earlier->id, earlier->id);
         journal_entry_free(earlier);
         return false;
     }
@@ -382,7 +382,8 @@ int cluster_restart_resume(const struct options *o)
     struct restart_run run = new_run(o);
     struct journal_entry *entry = NULL;
     int status;
-    if (journal_load(run.journal, o->words[0], &entry, NULL) == ERR_NONE &&
+    const char *id = journal_resolve_unfinished(run.journal, o->words[0], TEXT_BUFFER);
+    if (journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
         strcmp(entry->kind, RESTART_JOURNAL_KIND) == 0) {
         status = resume(&run, o, entry);
     } else if (entry != NULL && (o->restart.command != NULL || o->restart.timeout_ms != 0 ||

@@ -12,6 +12,8 @@
 #include "console/model/freshness.h"
 #include "console/model/group_progress.h"
 #include "console/model/outage.h"
+#include "console/app/print_action.h"
+#include "console/model/advice.h"
 
 /* A healthy cluster can look degraded during a leader election, so a problem is reported only if it
  * is still there after this long. */
@@ -61,7 +63,7 @@ static enum model_health check_group(const struct model *m, const char *name,
         return MODEL_HEALTH_UNKNOWN;
     }
     if (model_group_cause(g, &cause)) {
-        text_add(model_cause_text(&cause, summary), "; %s", cause.remedy);
+        advice_add(model_cause_text(&cause, summary), "; %s", cause.remedy);
         return MODEL_HEALTH_WARNING;
     }
     text_add(summary, "group %s is keeping up", name);
@@ -175,14 +177,25 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
     return health != MODEL_HEALTH_OK && sample_ms < RECHECK_MS ? RECHECK_MS : sample_ms;
 }
 
-static void print_causes(const struct model *m)
+static void print_causes(const struct model *m, const struct target *t)
 {
     struct model_cause causes[MODEL_MAX_CAUSES];
     int count = model_causes(m, causes);
     FOR_EACH(c, causes, count) {
-        printf("%-8s  %s%s%s\n", model_severity_name(c->severity),
-               TEXT_SAFE(model_cause_text(c, TEXT_BUFFER)), c->remedy[0] == '\0' ? "" : "; ",
-               c->remedy);
+        printf("%-8s  %s%s", model_severity_name(c->severity),
+               TEXT_SAFE(model_cause_text(c, TEXT_BUFFER)), c->remedy[0] == '\0' ? "" : "; ");
+        print_advice(c->remedy, t, stdout);
+    }
+}
+
+/* With long names, a group's remedy does not fit in the summary. */
+static void print_omitted_remedy(const struct options *o, const struct model *m,
+                                 const char *summary)
+{
+    const struct model_group *g = model_find_group(m, o->check_group);
+    struct model_cause cause;
+    if (g != NULL && model_group_cause(g, &cause) && strstr(summary, cause.remedy) == NULL) {
+        print_advice(cause.remedy, &o->target, stdout);
     }
 }
 
@@ -243,9 +256,12 @@ int health_check_run(const struct options *o)
     if (o->format == FORMAT_JSON) {
         json_print_check(m, health, summary, stdout);
     } else {
-        printf("%-8s  %s\n", model_health_name(health), TEXT_SAFE(summary));
+        printf("%-8s  ", model_health_name(health));
+        print_advice(summary, &o->target, stdout);
         if (o->check_group == NULL) {
-            print_causes(m);
+            print_causes(m, &o->target);
+        } else if (health == MODEL_HEALTH_WARNING) {
+            print_omitted_remedy(o, m, summary);
         }
     }
     model_unref(m);

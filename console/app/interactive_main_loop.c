@@ -26,6 +26,7 @@
 #include "console/app/export_table.h"
 #include "console/ui/ui.h"
 #include "console/app/poll_priorities.h"
+#include "console/actions/journal/journal_notices.h"
 
 enum { CLOCK_MS = 1000, REDRAW_RETRY_MS = 250 };
 
@@ -49,6 +50,7 @@ struct app {
     const struct app_driver *driver;
     const char *bootstrap; /* The bootstrap servers. */
     struct target target;
+    struct journal_notices notices;
     struct journal *journal;
     /* True once the console has checked for an interrupted admin action to resume. */
     bool resume_offered;
@@ -409,6 +411,7 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         /* This cannot fail, because the poller accepted the same bootstrap addresses. */
         ASSERT(e == ERR_NONE);
         app->journal = journal_new();
+        poll_set_annotator(app->session.poll, journal_notices_apply, &app->notices);
         executor_init(&app->executor, app->journal, app->session.client, &app->ui.action,
                       on_action_response, app);
         app->records =
@@ -431,6 +434,7 @@ static void close_cluster(struct app *app)
     if (app->session.poll != NULL) {
         executor_free(&app->executor);
         record_session_stop(&app->records);
+        journal_notices_free(&app->notices);
         journal_free(app->journal);
     }
 }

@@ -245,7 +245,7 @@ static const struct option_row rows[] = {
      "confirm a destructive command by repeating the name of its topic, group or broker. If "
      "console.ini marks the cluster as protected, first pass another --confirm with the cluster's "
      "name",
-     .parse = parse_confirm},
+     .parse = parse_confirm, .at_prompt = true},
     {"format", 0, "table|json|csv|raw",
      "the output format (default: table). CSV has plain numbers without units, raw has only the "
      "values of committed records, and JSON is described in console/docs/json.md",

@@ -10,6 +10,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/undo.h"
+#include "console/model/advice.h"
 
 enum { DEFAULT_COLUMNS = 80, MAX_COLUMNS = 120, STATUS_CELLS = 66, LINE_EVERY_MS = 10000 };
 
@@ -33,7 +34,7 @@ static void print_detail(const char *label, const char *text, FILE *to)
     }
 }
 
-void print_plan(const struct action *a, FILE *to)
+void print_plan(const struct action *a, const struct target *t, FILE *to)
 {
     char text[TEXT_MAX];
     fprintf(to, "%s\n", a->plan.title);
@@ -54,7 +55,7 @@ void print_plan(const struct action *a, FILE *to)
         print_detail("undo", text, to);
     }
     if (a->plan.notice[0] != '\0') {
-        fprintf(to, "%s\n", a->plan.notice);
+        print_advice(a->plan.notice, t, to);
     }
     if (a->plan.possible) {
         char *command = action_kafka_command(a);
@@ -73,7 +74,8 @@ void print_progress(struct progress_printer *p, const struct action *a, int64_t 
     bool waiting = action_is_running(a) && a->copy.wait_reason[0] != '\0';
     if (waiting && !p->waiting) {
         print_progress_end(p);
-        fprintf(stderr, "barnabas: waiting: %s\n", a->copy.wait_reason);
+        fputs("barnabas: waiting: ", stderr);
+        print_advice(a->copy.wait_reason, p->target, stderr);
     }
     p->waiting = waiting;
     if (!action_is_running(a) || (!copies && (t.done == 0 || t.left == 0))) {
@@ -141,6 +143,14 @@ const char *print_connection_options(const struct target *t, struct arena *arena
     return options;
 }
 
+void print_advice(const char *text, const struct target *t, FILE *to)
+{
+    struct arena arena = {0};
+    advice_print(text, print_connection_options(t, &arena), to);
+    fputc('\n', to);
+    arena_free(&arena);
+}
+
 void print_change_command(const char *verb, const char *id, const struct target *t, FILE *to)
 {
     struct arena arena = {0};
@@ -152,9 +162,8 @@ void print_change_command(const char *verb, const char *id, const struct target 
 void print_next_commands(const struct action *a, const struct options *o, FILE *to)
 {
     if (action_is_running(a) && a->throttle.listed) {
-        fprintf(
-            to,
-            "The moving replicas stay throttled until you resume or run `cluster throttle off`.\n");
+        fprintf(to, "The moving replicas stay throttled until you resume or run `barnabas cluster "
+                    "throttle off`.\n");
     }
     if (action_resumable(a)) {
         print_change_command("resume", a->entry_id, &o->target, to);

@@ -9,6 +9,7 @@
 
 /* What has been printed so far. Zero-initialize it. */
 struct progress_printer {
+    const struct target *target;
     bool prints_title; /* In: no plan was printed, so the progress must name the action. */
     int done;
     int64_t printed_ms;
@@ -17,7 +18,9 @@ struct progress_printer {
     bool line_open; /* The terminal's cursor is on a progress bar. */
 };
 
-void print_plan(const struct action *a, FILE *to);
+void print_plan(const struct action *a, const struct target *t, FILE *to);
+/* Prints a line, and adds the options that select the cluster to each command in it. */
+void print_advice(const char *text, const struct target *t, FILE *to);
 /* Reports progress on stderr. A terminal gets one bar that is redrawn. Other output gets a plain
  * line when partitions finish, and every ten seconds. */
 void print_progress(struct progress_printer *p, const struct action *a, int64_t now_ms);

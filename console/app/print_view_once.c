@@ -24,6 +24,7 @@
 #include "console/ui/views/command_target.h"
 #include "console/ui/views/security.h"
 #include "console/model/transactions.h"
+#include "console/actions/journal/journal_notices.h"
 
 struct once {
     const struct options *options;
@@ -333,7 +334,10 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     poll_set_interval(o.session.poll, POLL_MIN_GAP_MS);
     scope->standard_apis = options->target.standard_apis;
     poll_set_scope(o.session.poll, scope);
+    struct journal_notices notices = {0};
+    poll_set_annotator(o.session.poll, reports_health ? journal_notices_apply : NULL, &notices);
     session_run(&o.session);
+    journal_notices_free(&notices);
     format_poll_error(&o, options, why);
     *m = o.session.model == NULL ? NULL : model_ref(o.session.model);
     session_close(&o.session);

@@ -15,8 +15,10 @@ static void print_outcome(const struct action_run *run, FILE *to)
 {
     const struct action *a = &run->action;
     if (a->state == ACTION_OUTCOME) {
-        fprintf(to, "%s\n", a->headline);
-        fprintf(to, "%s%s", a->advice, a->advice[0] == '\0' ? "" : "\n");
+        print_advice(a->headline, &run->options->target, to);
+        if (a->advice[0] != '\0') {
+            print_advice(a->advice, &run->options->target, to);
+        }
         fprintf(to, "%s%s%s", a->observed[0] == '\0' ? "" : "Current state: ", a->observed,
                 a->observed[0] == '\0' ? "" : "\n");
     } else {
@@ -66,11 +68,11 @@ static int report(const struct action_run *run, int status)
             print_next_commands(a, o, stderr);
         }
     } else if (run->refused) {
-        print_plan(a, stdout);
+        print_plan(a, &o->target, stdout);
         fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(run->message));
     } else {
         if (!run->plan_printed || a->replanned) {
-            print_plan(a, stdout);
+            print_plan(a, &o->target, stdout);
         }
         print_outcome(run, stdout);
     }

@@ -23,6 +23,12 @@ bool poll_part_in_scope(const struct poll *p, enum model_part_id part)
     return (p->scope.parts >> part & 1) != 0;
 }
 
+void poll_set_annotator(struct poll *p, poll_annotate_fn *annotate, void *ctx)
+{
+    p->annotate = annotate;
+    p->annotate_ctx = ctx;
+}
+
 bool poll_call_is_current(const struct call *c)
 {
     return c->round == c->poll->round && c->stage == c->poll->stage;
@@ -266,6 +272,9 @@ static void publish(struct poll *p)
     }
     poll_read_identities(p);
     muted_groups_apply(p->muted, done);
+    if (p->annotate != NULL) {
+        p->annotate(p->annotate_ctx, done);
+    }
     model_derive(done);
     if (p->stage == STAGE_COUNT) {
         trends_update(p->trends, done);

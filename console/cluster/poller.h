@@ -131,6 +131,10 @@ struct poll_events {
     void (*ended)(void *ctx, const char *why);
 };
 
+/* Makes the poller pass each draft to `annotate` before it becomes a snapshot. */
+typedef void poll_annotate_fn(void *ctx, struct model *draft);
+void poll_set_annotator(struct poll *p, poll_annotate_fn *annotate, void *ctx);
+
 /* Creates a poller, which starts polling at the first poll_set_scope(). A poll continues without a
  * slow broker after `stage_ms`, and a request fails after `request_ms`. See admin_client_new() for
  * `bootstrap`, `connection` and errors. */

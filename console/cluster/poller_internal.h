@@ -99,6 +99,8 @@ struct poll {
     struct list probes; /* One for each broker; see poll_probes.c. */
     struct model *draft;
     struct trends *trends;
+    poll_annotate_fn *annotate; /* May be NULL. */
+    void *annotate_ctx;
     struct muted_groups *muted;
     struct offset_sampling sampling;
     struct rotation group_rotation;

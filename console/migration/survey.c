@@ -219,7 +219,9 @@ static void check_brokers(const struct survey *s, const struct describe_cluster_
         if (broker->is_fenced) {
             migration_report_add(
                 s->report, MIGRATION_UNCHECKED, survey_node_name(s, broker->broker_id),
-                "Start the broker, or remove it with `barnabas broker unregister`.",
+                arena_printf(s->arena,
+                             "Start the broker, or remove it with `barnabas broker unregister %d`.",
+                             (int)broker->broker_id),
                 "A fenced broker cannot be read.");
             continue;
         }

@@ -14,6 +14,7 @@
 #include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
 #include "console/model/security.h"
+#include "console/model/broker_advice.h"
 
 /* A fenced broker's directories are read every five seconds while it still responds. */
 enum { CURRENT_DISK_MS = 10000 };
@@ -46,8 +47,7 @@ static const struct {
 } faults[NO_FAULT] = {
     [DOWN_AND_FULL] = {MODEL_REASON_DISK_FULL, "is down", "are down with full disks",
                        "free space on the disk, then start the broker if it has stopped"},
-    [DOWN] = {MODEL_REASON_FENCED, "is down", "are down",
-              "start the broker, or check why it sends no heartbeats"},
+    [DOWN] = {MODEL_REASON_FENCED, "is down", "are down", "start the broker, or check its log"},
     [UNRESPONSIVE] = {MODEL_REASON_UNRESPONSIVE, "is not responding", "are not responding",
                       "check the process, the network and advertised.listeners"},
     [DIR_FAILED] = {MODEL_REASON_DIR_FAILED, "has a failed log directory",
@@ -59,8 +59,7 @@ static const struct {
     [PAUSED] = {MODEL_REASON_SLOW_BROKER, "was unresponsive for", "were unresponsive for up to",
                 "check the broker for restarts, CPU limits, swapping and pauses of its machine"},
     [SLOW] = {MODEL_REASON_SLOW_BROKER, "answers in", "answer in up to",
-              "check the broker's CPU, memory and network, or move its leaders away with: barnabas "
-              "broker evacuate BROKER"},
+              "check the broker's CPU, memory and network"},
     [DISK_SLOW] = {MODEL_REASON_SLOW_DISK, "has a slow disk", "have slow disks",
                    "check the disk and what else writes to it, or move replicas off it"},
     [DISK_LOW] = {MODEL_REASON_DIR_FULL, "is low on disk space", "are low on disk space",
@@ -75,8 +74,7 @@ static const struct {
     [EVACUATED] = {MODEL_REASON_IDLE, "leads no replicated partitions",
                    "lead no replicated partitions",
                    "after maintenance, run: barnabas cluster balance-leaders"},
-    [EMPTY] = {MODEL_REASON_IDLE, "has no replicas", "have no replicas",
-               "to use a new broker, run: barnabas broker fill BROKER"},
+    [EMPTY] = {MODEL_REASON_IDLE, "has no replicas", "have no replicas", ""},
 };
 
 struct diagnosis {
@@ -262,6 +260,22 @@ static void add_flood(const struct model *m, const struct model_broker *b, enum 
     }
 }
 
+/* Completes the remedy with the command for `b`, which has the fault. */
+static void add_command(const struct model *m, const struct model_broker *b, enum fault fault,
+                        struct model_cause *c)
+{
+    if (fault == DOWN) {
+        broker_advice_add_for_down(m, b, c->remedy);
+    } else if (fault == EMPTY) {
+        broker_advice_add_for_empty(b, c->remedy);
+    } else if (c->reason == MODEL_REASON_SLOW_BROKER) {
+        text_add(c->remedy, ", or move its leaders away with: barnabas broker evacuate %d",
+                 (int)b->id);
+    } else if ((fault == DISK_FULL || fault == DISK_LOW) && m->broker_count > 1) {
+        text_add(c->remedy, ": barnabas cluster balance-bytes");
+    }
+}
+
 static void add_broker_cause(struct diagnosis *d, enum fault fault)
 {
     const struct model_broker *worst = NULL;
@@ -294,6 +308,7 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
     add_partition_symptoms(d, fault, c, c->symptoms);
     add_partitions(c->symptoms, fault == UNRESPONSIVE ? leaders : 0, "without a reachable leader");
     add_slowness(worst, fault, c);
+    add_command(d->m, worst, fault, c);
     add_flood(d->m, worst, fault, c);
     if (count == 1) {
         add_disk_state(d->m, worst, fault, c);
@@ -320,6 +335,8 @@ static void add_broker_causes(struct diagnosis *d)
             d, rest[MODEL_OFFLINE] > 0 ? MODEL_REASON_OFFLINE : MODEL_REASON_UNDER_MIN_ISR,
             MODEL_HEALTH_WARNING, "check the replicas of these partitions");
         add_partition_symptoms(d, NO_FAULT, c, c->what);
+        text_add(c->remedy, ": barnabas partition %s",
+                 rest[MODEL_OFFLINE] > 0 ? "elect-unclean" : "list");
     }
 }
 
@@ -443,6 +460,9 @@ int model_causes(const struct model *m, struct model_cause out[MODEL_MAX_CAUSES]
                 model_reason_text(r, c->what, sizeof c->what);
             }
             text_add(c->symptoms, "%s", r->cause);
+            if (r->id == MODEL_REASON_VOTER_UNRESPONSIVE) {
+                broker_advice_add_for_voter(m, c->remedy);
+            }
         }
     }
     if (any_hidden) {

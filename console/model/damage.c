@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "console/model/fields.h"
 #include "console/model/tiering.h"
+#include "console/model/advice.h"
 
 const struct damaged_range *damage_next(const struct model *m, struct damage_cursor *at)
 {
@@ -159,7 +160,7 @@ static int describe_range(const struct model *m, const struct damaged_range *ran
         text_add(c->remedy,
                  "restore the segment from a backup, or give up these records with: barnabas "
                  "partition skip-damage %s %d %lld",
-                 TEXT_SAFE(range->topic), (int)range->partition, (long long)range->first_offset);
+                 ADVICE_NAME(range->topic), (int)range->partition, (long long)range->first_offset);
     }
     return count;
 }

@@ -1,9 +1,12 @@
 /* Describes the status of a group in words. */
+#include <string.h>
+
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
 #include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
 #include "console/model/group_type.h"
+#include "console/model/advice.h"
 
 static const struct {
     const char *name;
@@ -11,8 +14,7 @@ static const struct {
     const char *remedy;    /* NULL if it depends on the group. */
 } statuses[MODEL_NOT_READY + 1] = {
     [MODEL_KEEPS_UP] = {"ok", NULL, NULL},
-    [MODEL_STOPPED] = {"no member", "has lag but no assigned member",
-                       "start its consumers, or mute the group if it is retired"},
+    [MODEL_STOPPED] = {"no member", "has lag but no assigned member", "start its consumers"},
     [MODEL_FALLS_BEHIND] = {"falls behind", "is falling behind",
                             "add consumers or speed up their processing"},
     [MODEL_REWOUND] = {"rewound", "was rewound", "expect records to be processed again"},
@@ -20,9 +22,8 @@ static const struct {
     [MODEL_BLOCKED] = {"blocked", "is blocked by open transaction",
                        "make the producer commit or abort, or wait for transaction.timeout.ms"},
     [MODEL_BELOW_START] = {"below log start", "lost unread records to deletion",
-                           "reset its offsets, or auto.offset.reset applies"},
-    [MODEL_BEYOND_END] = {"beyond end", "has committed beyond the log end",
-                          "check for data loss, then reset its offsets"},
+                           "auto.offset.reset applies"},
+    [MODEL_BEYOND_END] = {"beyond end", "has committed beyond the log end", "check for data loss"},
     [MODEL_NOT_READY] = {"not ready", "is not ready", NULL},
 };
 
@@ -113,7 +114,47 @@ static void describe_suspicion(const struct model_group *g, const struct model_o
     text_add(out->symptoms, "no commit for %s", TEXT_AGE(g->waiting_ms));
     text_add(out->symptoms, ", and the next record of %s-%d is %s old", o->topic, (int)o->partition,
              TEXT_AGE(o->lag_ms));
-    text_add(out->remedy, "to observe it for longer, run: barnabas group check GROUP");
+    advice_add(out->remedy, "to observe it for longer, run: barnabas group check %s",
+               ADVICE_NAME(g->group));
+}
+
+static void add_reset(const struct model_group *g, const struct model_offset *o,
+                      const char *purpose, const char *to, char out[TEXT_MAX])
+{
+    /* A second "--" would be an argument. */
+    const char *topic = ADVICE_NAME(o->topic);
+    topic += g->group[0] == '-' && o->topic[0] == '-' ? strlen("-- ") : 0;
+    advice_add(out, "; to %s, %srun: barnabas group reset %s %s %s:%d", purpose,
+               g->member_count > 0 ? "stop the consumers and " : "", ADVICE_NAME(g->group), to,
+               topic, (int)o->partition);
+}
+
+/* Completes a remedy with the commands for `o`, the group's worst partition. */
+static void add_commands(const struct model_group *g, const struct model_offset *o,
+                         char out[TEXT_MAX])
+{
+    const struct model_backlog *b = model_backlog_of(o);
+    int64_t next = model_known(o->committed) ? model_position(o) : o->log_start_offset;
+    if (g->progress == MODEL_STALLED && model_known(next)) {
+        advice_add(out, "; see its next record: barnabas topic consume --from %lld --to %lld %s:%d",
+                   (long long)next, (long long)next, ADVICE_NAME(o->topic), (int)o->partition);
+        /* The offset is absolute, so that repeating the command skips no more. A reset of a share
+         * group would discard its acknowledgements. */
+        if (!group_type_of(g)->has_share_state) {
+            add_reset(g, o, "skip it", TEXT_NUMBER(model_sum(next, 1)), out);
+        }
+    } else if (g->progress == MODEL_BELOW_START) {
+        add_reset(g, o, "read all that remains", "earliest", out);
+    } else if (g->progress == MODEL_BEYOND_END) {
+        add_reset(g, o, "continue at the end", "latest", out);
+    } else if (g->progress == MODEL_STOPPED) {
+        advice_add(out, "; if it is retired: barnabas group mute %s", ADVICE_NAME(g->group));
+    } else if (g->progress == MODEL_BLOCKED && b->hanging) {
+        advice_add(out, ": barnabas transaction abort %s",
+                   b->transactional_id != NULL
+                       ? ADVICE_NAME(b->transactional_id)
+                       : TEXT_FORMAT("producer:%lld", (long long)b->producer_id));
+    }
 }
 
 bool model_group_cause(const struct model_group *g, struct model_cause *out)
@@ -126,7 +167,9 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
         *out = (struct model_cause){
             .reason = MODEL_REASON_GROUP_OUTAGE, .severity = MODEL_HEALTH_OK, .group = g->group};
         text_add(out->what, "group %s is blocked by an outage", g->group);
-        text_add(out->remedy, "restore the partitions that it consumes or commits to");
+        text_add(
+            out->remedy,
+            "restore the partitions that it consumes or commits to; see: barnabas cluster check");
         return true;
     }
     if (g->progress == MODEL_NOT_READY) {
@@ -175,6 +218,7 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
                  ? "it is hanging, so it must be aborted"
              : g->progress == MODEL_STALLED ? group_type_of(g)->stall_remedy
                                             : statuses[g->progress].remedy);
+    add_commands(g, o, out->remedy);
     return true;
 }
 

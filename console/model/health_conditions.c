@@ -180,12 +180,23 @@ static void describe_few_replicas(const struct model *m, struct model_cause *out
         if (has_few_replicas(t)) {
             text_add(out->what, "%s%s", count == 0 ? "" : " and ", t->name);
             text_add(out->remedy, "%sbarnabas topic set-replicas %s %d",
-                     count == 0 ? "run: " : " and ", t->name, t->advised_replicas);
+                     count == 0 ? "run: " : "; and: ", t->name, t->advised_replicas);
             count++;
         }
     }
     text_add(out->what, " %s too few replicas", count == 1 ? "has" : "have");
     text_add(out->symptoms, "%s", health_condition_of(out->reason)->cause);
+}
+
+static int64_t count_interrupted(const struct model *m)
+{
+    return m->interrupted != NULL;
+}
+
+static void describe_interrupted(const struct model *m, struct model_cause *out)
+{
+    text_add(out->what, "%s", m->interrupted);
+    text_format(out->remedy, "%s", m->interrupted_advice);
 }
 
 static const struct health_condition table[MODEL_REASON_COUNT] = {
@@ -383,7 +394,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
          .severity = MODEL_HEALTH_WARNING,
          .what = "transactions hanging",
          .cause = "no coordinator will end them; read_committed consumers are blocked",
-         .advice = "end it with: barnabas transaction abort",
+         .advice = "see: barnabas transaction list",
          .view = "transactions",
          .count = count_hanging,
          .describe = transactions_describe_hanging},
@@ -392,7 +403,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .what = "internal topics with too few replicas",
                                    .cause =
                                        "a broker failure can lose offsets or other cluster state",
-                                   .advice = "add replicas with: barnabas topic set-replicas",
+                                   .advice = "raise their replication factor",
                                    .view = "topics",
                                    .of_topic = has_few_replicas,
                                    .describe = describe_few_replicas},
@@ -405,11 +416,20 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .view = "groups",
                                    .of_group = is_in_outage,
                                    .describe = describe_blocked_groups},
+    [MODEL_REASON_INTERRUPTED] = {.name = "",
+                                  .severity = MODEL_HEALTH_OK,
+                                  .what = "changes interrupted",
+                                  .cause = "a change was stopped, or its console was closed",
+                                  .advice = "see: barnabas change list",
+                                  .view = "changes",
+                                  .unfiltered = true,
+                                  .count = count_interrupted,
+                                  .describe = describe_interrupted},
     [MODEL_REASON_GROUP_BEHIND] = {.name = "falling behind",
                                    .severity = MODEL_HEALTH_OK,
                                    .what = "groups falling behind",
                                    .cause = "consumers are stuck or slower than producers",
-                                   .advice = "check the lag per partition",
+                                   .advice = "see: barnabas group list",
                                    .view = "groups",
                                    .of_group = is_behind,
                                    .describe_each = model_group_causes},
@@ -426,7 +446,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                            .severity = MODEL_HEALTH_OK,
                            .what = "brokers idle",
                            .cause = "a broker is new, drained or evacuated",
-                           .advice = "run `broker fill` or `cluster balance-leaders`",
+                           .advice = "give them replicas or leaders, or remove them",
                            .view = "brokers",
                            .of_broker = is_idle,
                            .is_symptom = true},
@@ -434,7 +454,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                     .severity = MODEL_HEALTH_OK,
                                     .what = "leaders not preferred",
                                     .cause = "leadership moved while a broker was down",
-                                    .advice = "press e, or run `partition elect`",
+                                    .advice = "press e, or run: barnabas partition elect",
                                     .view = "partitions",
                                     .of_partition = has_moved_leader},
     [MODEL_REASON_THROTTLED] = {.name = "throttled",
@@ -449,7 +469,7 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                   .severity = MODEL_HEALTH_OK,
                                   .what = "partitions moving",
                                   .cause = "a partition reassignment is in progress",
-                                  .advice = "see the reassignments view",
+                                  .advice = "see: barnabas partition list-reassignments",
                                   .view = "reassignments",
                                   .of_partition = model_is_reassigning},
     [MODEL_REASON_UNREAD] =

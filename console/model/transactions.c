@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "console/model/freshness.h"
+#include "console/model/advice.h"
 
 int transaction_count_partitions(const struct model_transaction *t, enum transaction_status status)
 {
@@ -102,6 +103,9 @@ void transactions_describe_hanging(const struct model *m, struct model_cause *ou
     FOR_EACH_ITEM(t, m->transactions) {
         if (t->status == TRANSACTION_HANGING && ++count == 1) {
             text_add(out->what, "transaction %s is hanging", t->name);
+            out->remedy[0] = '\0';
+            advice_add(out->remedy, "end it with: barnabas transaction abort %s",
+                       ADVICE_NAME(t->name));
             text_add(out->symptoms, "it blocks read_committed consumers of ");
             transaction_list_partitions(t, out->symptoms);
         }

@@ -227,7 +227,8 @@ bool restart_is_refused(const struct restart_plan *plan, const struct restart_no
     }
     if (!plan->allows_outage && restart_causes_outage(node, m, why)) {
         text_add(why,
-                 ", although no replica is missing; see `cluster what-if --broker %d`, or accept "
+                 ", although no replica is missing; see `barnabas cluster what-if --broker %d`, or "
+                 "accept "
                  "that with --allow-outage",
                  (int)node->id);
         return true;

@@ -108,6 +108,7 @@ static const struct key_binding table[] = {
     {INPUT_MUTE, "mute", "stop or resume reporting the group's problems", {'z'}, 13},
     {INPUT_ABORT, "abort", "abort the transaction", {'A'}, 3},
     {INPUT_EVACUATE, "evacuate", "move leadership off the broker, or restore it", {'E'}, 4},
+    {INPUT_DRAIN, "drain", "move all replicas off the broker, or fill an empty one", {'O'}, 4},
     {INPUT_WHAT_IF,
      "what if",
      "show what would happen if the selected or marked brokers failed",

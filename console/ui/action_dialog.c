@@ -266,6 +266,17 @@ static void evacuate_or_restore(struct ui *ui)
     }
 }
 
+static void drain_or_fill(struct ui *ui)
+{
+    char id[PROMPT_MAX_BYTES];
+    if (name_broker(ui, id)) {
+        const struct model_broker *b =
+            model_find_broker(ui_displayed_model(ui), (int32_t)selected_row(ui)->id.number);
+        start_named(ui, b != NULL && b->alive && b->replicas == 0 ? "broker fill" : "broker drain",
+                    (const char *const[]){id}, 1);
+    }
+}
+
 /* Opens the prompt with the command that deletes the selected item. */
 static void prompt_delete(struct ui *ui)
 {
@@ -493,7 +504,8 @@ static void forget(struct ui *ui, const char *id)
     if (is_forbidden(ui)) {
         return;
     }
-    if (journal_forget(ui->journal, id, &why) == ERR_NONE) {
+    if (journal_forget(ui->journal, journal_resolve_unfinished(ui->journal, id, TEXT_BUFFER),
+                       &why) == ERR_NONE) {
         ui_set_message(
             ui, STYLE_NORMAL,
             "interrupted action abandoned; the changes it already made remain in effect");
@@ -516,7 +528,7 @@ bool action_dialog_offer_resume(struct ui *ui)
     }
     struct journal_entry *entry = journal_find_unfinished(ui->journal, ui->model->cluster_id);
     if (entry != NULL) {
-        action_offer_resume(&ui->action, entry);
+        action_offer_resume(&ui->action, entry, ui->model);
     }
     return true;
 }
@@ -714,6 +726,9 @@ void action_dialog_start(struct ui *ui, enum input input)
     case INPUT_UNDO:
     case INPUT_RESUME:
         undo_or_resume(ui, input);
+        break;
+    case INPUT_DRAIN:
+        drain_or_fill(ui);
         break;
     case INPUT_EVACUATE:
         evacuate_or_restore(ui);

@@ -10,6 +10,7 @@
 #include "console/model/meter.h"
 
 enum { LABEL_CELLS = 11, MIN_VISIBLE_CHANGES = 3, AMPLE_CHANGES = 20 };
+enum { MAX_SUFFIX_CELLS = 7, MAX_COMPARED_TOPICS = 256 };
 
 /* Drawing state of the action dialog. `s` is NULL when only measuring its height. */
 struct panel {
@@ -46,6 +47,16 @@ struct changes {
     int rest_cells; /* The width of the longest description, with the gap before it. */
 };
 
+/* Returns the partition number that ends `name`, with its dash, or the end of the name. */
+static char *partition_suffix(char *name)
+{
+    char *dash = strrchr(name, '-');
+    return dash != NULL && dash[1 + strspn(dash + 1, "0123456789")] == '\0' &&
+                   strlen(dash) <= MAX_SUFFIX_CELLS
+               ? dash
+               : name + strlen(name);
+}
+
 /* Measures the preview lines [from, to). The caller frees `names`. */
 static struct changes measure_changes(const struct action *a, int from, int to)
 {
@@ -57,8 +68,15 @@ static struct changes measure_changes(const struct action *a, int from, int to)
             all.rest_cells = MAX(all.rest_cells, text_cells(rest));
             *rest = '\0';
             all.name_cells = MAX(all.name_cells, text_cells(text));
+            *partition_suffix(text) = '\0';
             name_set_add(&all.names, text);
         }
+    }
+    /* A name is shortened against the whole plan, so it is the same on each page and in each batch.
+     */
+    for (int i = 0, topics = 0; from < to && i < a->plan.row_count && topics < MAX_COMPARED_TOPICS;
+         i += action_rows_of_topic(&a->plan, i), topics++) {
+        name_set_add(&all.names, a->plan.rows[i].partition < 0 ? "" : a->plan.rows[i].topic);
     }
     name_set_finish(&all.names);
     return all;
@@ -77,7 +95,13 @@ static char *fit_change(const struct changes *all, const char *text, int cells, 
     int available = MAX(cells - all->rest_cells, MIN_NAME_CELLS);
     snprintf(name, sizeof name, "%.*s", (int)(rest - text), text);
     if (all->name_cells > available) {
-        name_set_fit(&all->names, name, available, out);
+        char *suffix = TEXT_FORMAT("%s", partition_suffix(name));
+        *partition_suffix(name) = '\0';
+        size_t size = strlen(name_set_fit(&all->names, name, available - text_cells(suffix), out));
+        while (size > 0 && out[size - 1] == ' ') {
+            size--;
+        }
+        text_fit(TEXT_FORMAT("%.*s%s", (int)size, out, suffix), available, TEXT_LEFT, out);
     } else {
         text_fit(name, MAX(all->name_cells, text_cells(name)), TEXT_LEFT, out);
     }
@@ -192,6 +216,9 @@ static void panel_copies(struct panel *p, const struct action *a)
     int cells = p->columns / 5;
     int left = p->bars;
     struct changes all = measure_changes(a, a->batch.from, MIN(a->batch.to, a->batch.from + left));
+    /* The bar takes its room from the end of the description, not from the name. */
+    all.rest_cells =
+        MIN(all.rest_cells, MAX(all.rest_cells - cells - 5, text_cells("  1,2,3 -> 1,2,4; ")));
     p->row += !p->brief;
     for (int i = a->batch.from; i < a->batch.to && left > 0; i++) {
         const struct action_row *row = &a->plan.rows[i];

@@ -56,6 +56,7 @@ static char *cut_word(char *word)
     while (*from != '\0' && *from != ' ') {
         char *closing = *from == '\'' || *from == '"' ? strchr(from + 1, *from) : NULL;
         if (closing == NULL) {
+            from += from[0] == '\\' && from[1] == '\'';
             *word++ = *from++;
             continue;
         }
@@ -108,7 +109,9 @@ static bool run_call(struct ui *ui, const struct command_call *call, bool is_tru
 {
     const struct command *c = call->command;
     if (!command_is_available(c, COMMAND_AT_PROMPT)) {
-        err_set(why, "run this command in a shell: barnabas %s", command_usage(c, TEXT_BUFFER));
+        err_set(why, "run this command in a shell: barnabas %s",
+                call->count == 0 ? command_usage(c, TEXT_BUFFER)
+                                 : TEXT_FORMAT("%s %s", c->name, call->text));
         return false;
     }
     if (c->prompt != NULL) {
@@ -162,6 +165,8 @@ void command_run(struct ui *ui, const char *text)
     struct err_text why;
     enum view_id id;
     bool ran = true;
+    /* Advice is written for a shell. */
+    text += strncmp(text, "barnabas ", strlen("barnabas ")) == 0 ? strlen("barnabas ") : 0;
     command_split(text, &w);
     if (w.count == 0) {
         return;

@@ -462,7 +462,7 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
     /* The statement of what was searched, decided or hidden must not be cut off. In a view of a
      * group, a topic's name may fill a line. */
     int most = v->ops->shows_records || security_is_view(v->id) ? bottom
-               : view_is_of_group(v->id)                        ? 3
+               : view_is_of_group(v->id)                        ? 7
                                                                 : 2;
     struct view_head head = view_head_of(v);
     for (const struct cell *line = head.lines; top < bottom && line < head.lines + head.count;

@@ -20,6 +20,15 @@ def sized(data):
     return struct.pack('>i', len(data)) + data
 
 
+def advised_commands(output):
+    return re.findall(r": (barnabas (?:[^;'\\\n]|\\.|'[^']*')*)", output)
+
+
+def run_in_shell(command):
+    path = os.path.dirname(os.path.abspath(BARNABAS)) + os.pathsep + os.environ['PATH']
+    return subprocess.run(['bash', '-c', command], env=dict(os.environ, PATH=path), capture_output=True, text=True, timeout=120)
+
+
 class IncidentTest(unittest.TestCase):
     def start(self, cluster):
         self.cluster = cluster

@@ -206,7 +206,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
     return ERR_NONE;
 }
 
-void action_offer_resume(struct action *a, struct journal_entry *entry)
+void action_offer_resume(struct action *a, struct journal_entry *entry, const struct model *m)
 {
     if (a->state != ACTION_CLOSED) {
         journal_entry_free(entry);
@@ -218,7 +218,10 @@ void action_offer_resume(struct action *a, struct journal_entry *entry)
     a->spec.entry = entry;
     text_add(a->plan.title, "Interrupted action: %s", TEXT_SAFE(entry->title));
     text_add(action_add_detail(&a->plan, "action"), "%s, by %s", entry->id, TEXT_SAFE(entry->user));
-    text_add(action_add_detail(&a->plan, "partitions"), "%d", entry->row_count);
+    const char *progress = journal_entry_format_progress(entry, m, TEXT_BUFFER);
+    if (progress[0] != '\0') {
+        text_add(action_add_detail(&a->plan, "done"), "%s", progress);
+    }
 }
 
 void action_free(struct action *a)
@@ -342,8 +345,10 @@ static void handle_error_code(struct action *a, const struct action_response *re
         set_outcome(a, ACTION_PARTIAL);
         text_add(a->headline, "Only %d of %d changes succeeded: %s", response->done,
                  a->plan.change_count, why);
-        text_add(a->advice, "The other changes were not applied. Fix the error and retry them. "
-                            "`change describe` lists them.");
+        text_add(a->advice,
+                 "The other changes were not applied. Fix the error and retry them. "
+                 "`barnabas change describe %s` lists them.",
+                 a->entry_id);
     } else {
         set_outcome(a, ACTION_REJECTED);
         text_add(a->headline, "%s: %s", action_ops_of(a)->failed, why);

@@ -194,6 +194,7 @@ struct action_row {
     bool cancel_first;     /* An ongoing reassignment must be cancelled first. */
     bool joins_previous;   /* It must be in the same batch as the row before it. */
     bool sets_dirs;        /* One of `dirs` has a destination. */
+    bool is_reverted;      /* The move was given up, so the two assignments have been swapped. */
     bool rewrites;         /* `after` is sent even if it equals `before`. */
     bool copies_to_dir;    /* The replica is copied from log directory from_text to to_text. */
     int64_t size_bytes;    /* For a copy, the partition's size; may be MODEL_UNKNOWN. */
@@ -237,6 +238,8 @@ struct action_plan {
     /* The planned changes, one per partition or resource; allocated in `arena`. */
     struct action_row *rows;
     int row_count;
+    /* The indexes of the change_count rows that the preview lists, or NULL if it lists all. */
+    int *listed;
     struct action_omission *omissions; /* Allocated in `arena`. */
     int omission_count;
     /* The number of planned changes that still need to be sent to the cluster. */
@@ -435,7 +438,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
                      const struct action_spec *spec, struct err_text *text);
 /* Asks the operator whether to resume the interrupted action recorded in `entry`, unless another
  * action is open. Always takes ownership of `entry`. */
-void action_offer_resume(struct action *a, struct journal_entry *entry);
+void action_offer_resume(struct action *a, struct journal_entry *entry, const struct model *m);
 /* Releases the action's memory and closes it. Valid in any state. */
 void action_free(struct action *a);
 /* Returns true from the time that the first request is ready until the outcome is known. */

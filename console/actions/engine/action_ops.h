@@ -101,6 +101,7 @@ struct action_ops {
     const char *irreversible; /* Without `undo`: why, as in "deleted records cannot be restored". */
     /* plan() skips the rows of recreated topics. Otherwise such an entry is refused as a whole. */
     bool checks_topic_ids;
+    bool empties_broker; /* Afterwards, spec->broker is ready to be removed. */
 };
 
 /* Follows the definition of each table that has a name, so that journal entries can be traced back

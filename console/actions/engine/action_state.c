@@ -75,9 +75,16 @@ const char *action_awaited_node(const struct action *a)
                                                           : "all brokers";
 }
 
+/* The progress of a running action shows the rows by their index in the plan. */
+static bool lists_all_rows(const struct action *a)
+{
+    return a->plan.listed == NULL || action_is_running(a);
+}
+
 int action_listed_count(const struct action *a)
 {
-    return (action_ops_of(a)->row != NULL ? a->plan.row_count : 0) + a->plan.omission_count;
+    int rows = lists_all_rows(a) ? a->plan.row_count : a->plan.change_count;
+    return (action_ops_of(a)->row != NULL ? rows : 0) + a->plan.omission_count;
 }
 
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
@@ -89,7 +96,7 @@ char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
         action_format_omission(&a->plan.omissions[row - rows], out);
         return out;
     }
-    const struct action_row *r = &a->plan.rows[row];
+    const struct action_row *r = &a->plan.rows[lists_all_rows(a) ? row : a->plan.listed[row]];
     if (r->group != NULL) {
         text_add(out, "%s  ", TEXT_SAFE(r->group));
     }
@@ -125,7 +132,8 @@ struct action_progress action_progress(const struct action *a)
     struct action_progress t = {0};
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (action_row_changes(&a->plan, row)) {
-            t.done += row->state == ACTION_ROW_DONE;
+            t.done += row->state == ACTION_ROW_DONE && !row->is_reverted;
+            t.left += row->state == ACTION_ROW_DONE && row->is_reverted;
             t.failed += row->state == ACTION_ROW_FAILED;
             t.left += row->state == ACTION_ROW_PENDING;
         }

@@ -35,18 +35,29 @@ static void measure_row(struct action_row *row, const struct model *m)
     row->copied_bytes = copied > row->copied_bytes ? copied : row->copied_bytes;
 }
 
-/* A reassignment waits indefinitely for a destination that is down, so the operator must be told.
- */
-static void check_destinations(struct action_copy *c, const struct action_row *row,
-                               const struct model *m)
+int32_t copy_progress_find_dead_destination(const struct action_row *row, const struct model *m)
 {
-    for (int i = 0; i < row->to_replicas.count && c->wait_reason[0] == '\0'; i++) {
+    for (int i = 0; i < row->to_replicas.count && !row->is_reverted && !row->cancel_first; i++) {
         int32_t id = row->to_replicas.ids[i];
         const struct model_broker *b = model_find_broker(m, id);
         if (action_row_adds(row, id) && (b == NULL || !b->alive)) {
-            text_add(c->wait_reason, "broker %d is down; start it, or cancel its reassignments",
-                     (int)id);
+            return id;
         }
+    }
+    return MODEL_NO_BROKER;
+}
+
+/* A reassignment waits indefinitely for a destination that is down, so the operator must be told.
+ */
+static void check_destinations(struct action *a, const struct action_row *row,
+                               const struct model *m)
+{
+    int32_t id = copy_progress_find_dead_destination(row, m);
+    if (id != MODEL_NO_BROKER) {
+        text_format(
+            a->copy.wait_reason,
+            "broker %d is down; start it, or stop this change and run: barnabas change undo %s",
+            (int)id, a->entry_id[0] == '\0' ? "last" : a->entry_id);
     }
 }
 
@@ -127,7 +138,7 @@ void copy_progress_update(struct action *a, const struct model *m)
             row->copied_bytes = action_row_copy_bytes(row);
         } else if (i >= a->batch.from && i < a->batch.to) {
             measure_row(row, m);
-            check_destinations(c, row, m);
+            check_destinations(a, row, m);
         }
         c->total_bytes = model_sum(c->total_bytes, action_row_copy_bytes(row));
         c->copied_bytes = model_sum(c->copied_bytes, row->copied_bytes);

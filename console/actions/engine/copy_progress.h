@@ -18,4 +18,7 @@ char *copy_progress_meter(const struct action *a, int cells, char out[TEXT_MAX])
 /* "12.0 MiB of 65.0 MiB, 1.0 MiB/s, ETA 53 s". */
 char *copy_progress_bytes(const struct action *a, char out[TEXT_MAX]);
 
+/* Returns a broker that is down although `row` copies a replica to it, or MODEL_NO_BROKER. */
+int32_t copy_progress_find_dead_destination(const struct action_row *row, const struct model *m);
+
 #endif

@@ -3,12 +3,13 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "console/actions/engine/action_ops.h"
 
 struct journal_entry *journal_entry_new(void)
 {
     struct journal_entry *r = mem_zalloc(sizeof *r);
     r->irreversible = r->kind = r->title = r->cluster_id = r->user = r->group = r->topic =
-        r->status = r->undone_by = r->parent = "";
+        r->status = r->undone_by = r->undoes = r->parent = "";
     r->broker = MODEL_NO_BROKER;
     return r;
 }
@@ -35,4 +36,25 @@ bool journal_entry_has_recreated_topic(const struct journal_entry *r, const stru
         }
     }
     return false;
+}
+
+char *journal_entry_format_progress(const struct journal_entry *r, const struct model *m,
+                                    char out[TEXT_MAX])
+{
+    int done = 0;
+    int total = 0;
+    out[0] = '\0';
+    if ((r->phases & (1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS)) == 0) {
+        return out;
+    }
+    FOR_EACH(row, r->rows, r->row_count) {
+        const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
+        total += row->skip_reason == NULL;
+        done += row->skip_reason == NULL && p != NULL && !model_is_reassigning(p) &&
+                (action_brokers_equal(row->replicas, row->to_replicas)
+                     ? p->leader == row->after
+                     : action_has_target_replicas(p, row->to_replicas));
+    }
+    return text_format(out, "%s of %s partition%s", TEXT_COUNT(done), TEXT_COUNT(total),
+                       action_plural(total));
 }

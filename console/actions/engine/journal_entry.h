@@ -19,6 +19,7 @@ struct journal_entry {
     const char *topic;  /* The target topic, or empty. */
     const char *status; /* The final status; empty if the action was interrupted or is running. */
     const char *undone_by; /* The id of the entry that undid this one, or empty. */
+    const char *undoes;    /* The id of the entry that this one undoes, or empty. */
     const char *parent;    /* The id of the procedure of which this is a step, or empty. */
     bool is_procedure;     /* See journal_begin_procedure(). */
     int64_t started_ms;
@@ -40,5 +41,10 @@ struct journal_entry *journal_entry_new(void);
 void journal_entry_free(struct journal_entry *r); /* Accepts NULL. */
 /* Returns true if a topic in the entry has since been deleted and recreated with a new topic id. */
 bool journal_entry_has_recreated_topic(const struct journal_entry *r, const struct model *m);
+
+/* Writes how many of the entry's partitions have their planned replicas or leader, as in "30 of 199
+ * partitions", or "" for other kinds of change. Returns `out`. */
+char *journal_entry_format_progress(const struct journal_entry *r, const struct model *m,
+                                    char out[TEXT_MAX]);
 
 #endif

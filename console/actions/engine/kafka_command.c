@@ -1,46 +1,18 @@
 #include "console/actions/engine/kafka_command.h"
 
-#include <string.h>
-
 #include "console/actions/engine/action_ops.h"
-
-/* Control characters and bytes outside ASCII are escaped, so the word is safe to display and still
- * names the same object. */
-static void add_word(struct bytes *out, const char *word)
-{
-    static const char plain[] =
-        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,/=@%+";
-    bool escapes = false;
-    if (word[0] != '\0' && word[strspn(word, plain)] == '\0') {
-        bytes_printf(out, "%s", word);
-        return;
-    }
-    for (const unsigned char *c = (const unsigned char *)word; *c != '\0'; c++) {
-        escapes = escapes || *c < ' ' || *c > '~';
-    }
-    bytes_printf(out, "%s'", escapes ? "$" : "");
-    for (const unsigned char *c = (const unsigned char *)word; *c != '\0'; c++) {
-        if (escapes && (*c < ' ' || *c > '~' || *c == '\'' || *c == '\\')) {
-            bytes_printf(out, "\\x%02x", *c);
-        } else if (*c == '\'') {
-            bytes_printf(out, "'\\''");
-        } else {
-            bytes_append(out, c, 1);
-        }
-    }
-    bytes_printf(out, "'");
-}
+#include "console/model/advice.h"
 
 void kafka_command_option(struct bytes *out, const char *option, const char *value)
 {
     bytes_printf(out, "%s%s ", option[0] == '\0' ? "" : " ", option);
-    add_word(out, value);
+    advice_quote(out, value);
 }
 
 void kafka_command_file(struct bytes *out, const char *option, const char *contents)
 {
     bytes_printf(out, " %s <(echo ", option);
-    add_word(out, contents);
+    advice_quote(out, contents);
     bytes_printf(out, ")");
 }
 

@@ -13,6 +13,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/replication_throttle.h"
+#include "console/actions/engine/copy_progress.h"
 
 bool action_has_more(const struct action *a)
 {
@@ -168,7 +169,7 @@ static bool is_reassigned(const struct action_row *row, const struct model_parti
                           enum action_phase phase)
 {
     bool done = order_is(p, action_row_assignment(row, phase));
-    for (int i = 0; done && i < p->replica_count; i++) {
+    for (int i = 0; done && !row->is_reverted && i < p->replica_count; i++) {
         done = p->replicas[i].in_sync || !action_row_adds(row, p->replicas[i].broker);
     }
     return done;
@@ -434,22 +435,62 @@ static enum batch_step stop_at(struct action *a, int index, char why[TEXT_MAX])
     return BATCH_STEP_STOP;
 }
 
+/* A stop cannot wait for moves to a broker that is down, so their rows now cancel them and restore
+ * the old assignment. Returns true if there were any. */
+static bool revert_blocked_rows(struct action *a, const struct model *m)
+{
+    bool any = false;
+    for (int i = a->batch.from; i < a->batch.to && a->batch.phase == ACTION_PHASE_REPLICAS; i++) {
+        struct action_row *row = &a->plan.rows[i];
+        const struct model_partition *p = partition_of(row, m);
+        struct action_brokers target = action_row_assignment(row, a->batch.phase);
+        if (p != NULL && model_is_reassigning(p) && action_has_target_replicas(p, target) &&
+            copy_progress_find_dead_destination(row, m) != MODEL_NO_BROKER) {
+            row->to_replicas = row->replicas;
+            row->replicas = target;
+            row->interim.count = 0;
+            row->sets_dirs = false;
+            row->after = row->before;
+            any = row->is_reverted = row->cancel_first = true;
+        }
+    }
+    return any;
+}
+
+static int count_reverted(const struct action *a)
+{
+    int count = 0;
+    for (int i = a->batch.from; i < a->batch.to; i++) {
+        count += a->plan.rows[i].is_reverted;
+    }
+    return count;
+}
+
 enum batch_step batch_advance(struct action *a, const struct model *m, char why[TEXT_MAX])
 {
     ASSERT(a->state == ACTION_VERIFYING);
     track_copies(a, m);
+    if (a->stop && revert_blocked_rows(a, m)) {
+        return BATCH_STEP_SEND;
+    }
     /* Another console may have set a throttle while the batch was copying. */
     if (is_applied(a, m) && throttle_awaits_rates(a, m, a->copied_ms)) {
         return BATCH_STEP_WAIT;
     }
     bool cancelled = collect_cancellations(a, m);
     bool applied = is_applied(a, m);
+    int phase = phase_from(a, (int)a->batch.phase + 1);
+    if (applied && phase == ACTION_PHASE_COUNT && count_reverted(a) > 0) {
+        batch_mark_rows(a, ACTION_ROW_DONE);
+        text_add(why, "cancelled %d move%s to a broker that is down", count_reverted(a),
+                 action_plural(count_reverted(a)));
+        return BATCH_STEP_STOP;
+    }
     if (applied && batch_is_last_request(a)) {
         batch_mark_rows(a, ACTION_ROW_DONE);
         (void)batch_select_next(a);
         return BATCH_STEP_END;
     }
-    int phase = phase_from(a, (int)a->batch.phase + 1);
     enum batch_step step = batch_is_last_request(a)
                                ? BATCH_STEP_SEND
                                : check_health(a, m, applied && phase == ACTION_PHASE_COUNT, why);

@@ -107,8 +107,9 @@ void undo_review_outcome(struct action *a)
     int skipped = left_out - plan->omission_count;
     if (skipped > 0) {
         text_add(a->advice,
-                 "Skipped: %d partition%s. The preview and `change describe` list the reasons.",
-                 skipped, action_plural(skipped));
+                 "Skipped: %d partition%s. The preview and `barnabas change describe %s` list the "
+                 "reasons.",
+                 skipped, action_plural(skipped), a->entry_id);
     }
     if (left_out == 0) {
         return;

@@ -16,8 +16,9 @@ static struct journal_entry *summarize(struct journal_entry *full)
     r->rows = NULL;
     r->omissions = NULL;
     r->row_count = r->omission_count = 0;
-    const char **texts[] = {&r->kind,  &r->title,  &r->cluster_id, &r->user,         &r->group,
-                            &r->topic, &r->status, &r->undone_by,  &r->irreversible, &r->parent};
+    const char **texts[] = {&r->kind,         &r->title,  &r->cluster_id, &r->user,
+                            &r->group,        &r->topic,  &r->status,     &r->undone_by,
+                            &r->irreversible, &r->parent, &r->undoes};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         *texts[i] = arena_strdup(&r->arena, *texts[i]);
     }

@@ -668,9 +668,20 @@ struct journal_entry *journal_find_in_effect(struct journal *l, const char *clus
     return find_newest(l, &wanted, is_in_effect);
 }
 
-/* Resolves the alias "last" in `id` to the id of the newest action that may have changed the
- * cluster. If there is no such action, `id` remains "last". */
-static void find_last(const struct journal *l, char id[ACTION_ENTRY_ID_BYTES])
+static bool may_have_changed(const struct journal_entry *r)
+{
+    return strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0;
+}
+
+static bool has_no_status(const struct journal_entry *r)
+{
+    return r->status[0] == '\0';
+}
+
+/* Resolves the alias "last" in `id` to the id of the newest action that matches. If there is no
+ * such action, `id` remains "last". */
+static void find_last(const struct journal *l, bool (*matches)(const struct journal_entry *r),
+                      char id[ACTION_ENTRY_ID_BYTES])
 {
     char **ids = NULL;
     bool found = false;
@@ -678,13 +689,24 @@ static void find_last(const struct journal *l, char id[ACTION_ENTRY_ID_BYTES])
     for (int i = 0; i < count; i++) {
         struct journal_entry *r = NULL;
         if (!found && journal_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
-            found = strcmp(r->status, JOURNAL_CHANGED_NOTHING) != 0 && r->parent[0] == '\0';
+            found = matches(r) && r->parent[0] == '\0';
             snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", found ? r->id : "last");
             journal_entry_free(r);
         }
         mem_free(ids[i]);
     }
     mem_free(ids);
+}
+
+const char *journal_resolve_unfinished(struct journal *l, const char *id,
+                                       char out[ACTION_ENTRY_ID_BYTES])
+{
+    if (strcmp(id, "last") != 0 || journal_root(l->root, NULL) != ERR_NONE) {
+        return id;
+    }
+    snprintf(out, ACTION_ENTRY_ID_BYTES, "last");
+    find_last(l, has_no_status, out);
+    return out;
 }
 
 enum err journal_load(struct journal *l, const char *id, struct journal_entry **out,
@@ -697,7 +719,7 @@ enum err journal_load(struct journal *l, const char *id, struct journal_entry **
     }
     snprintf(name, sizeof name, "%.*s", (int)sizeof name - 1, id);
     if (strcmp(id, "last") == 0) {
-        find_last(l, name);
+        find_last(l, may_have_changed, name);
     }
     return journal_read(l->root, name, out, text);
 }

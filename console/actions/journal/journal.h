@@ -69,6 +69,10 @@ struct journal_entry *journal_find_unfinished_procedure(struct journal *l, const
  * ERR_CORRUPT. */
 enum err journal_load(struct journal *l, const char *id, struct journal_entry **out,
                       struct err_text *text);
+/* For resuming and forgetting: resolves "last" to the newest unfinished action, if there is one.
+ * Returns `id` or `out`. */
+const char *journal_resolve_unfinished(struct journal *l, const char *id,
+                                       char out[ACTION_ENTRY_ID_BYTES]);
 /* Returns the cluster's newest interrupted action, or NULL. */
 struct journal_entry *journal_find_unfinished(struct journal *l, const char *cluster_id);
 /* Returns the newest action of this kind for `broker` that has not been undone, or NULL. */

@@ -224,6 +224,18 @@ enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *f
     return fail(text, "create", path);
 }
 
+static bool upgrade_lock(int fd)
+{
+    enum { PAUSE_US = 10000 };
+    for (int i = 0; i < TRIES; i++) {
+        if (flock(fd, LOCK_EX | LOCK_NB) == 0) {
+            return true;
+        }
+        usleep(PAUSE_US);
+    }
+    return false;
+}
+
 enum err journal_reopen(const char *root, const char *id, int *fd, struct err_text *text)
 {
     char path[JOURNAL_PATH_BYTES];
@@ -232,7 +244,8 @@ enum err journal_reopen(const char *root, const char *id, int *fd, struct err_te
     if (*fd < 0) {
         return fail(text, "open", path);
     }
-    if (flock(*fd, LOCK_EX | LOCK_NB) != 0) {
+    /* Another console's journal_is_locked() holds a shared lock for a moment. */
+    if (flock(*fd, LOCK_SH | LOCK_NB) != 0 || !upgrade_lock(*fd)) {
         close(*fd);
         *fd = -1;
         err_set(text, "action %s is running in another barnabas process", id);
@@ -388,6 +401,7 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     r->cluster_id = string_of(&r->arena, o, "cluster_id");
     r->user = string_of(&r->arena, o, "user");
     r->parent = string_of(&r->arena, o, "parent");
+    r->undoes = string_of(&r->arena, o, "undoes");
     r->is_procedure = json_is_true(json_object_get(o, "procedure"));
     r->group = string_of(&r->arena, o, "group");
     r->topic = string_of(&r->arena, o, "topic");

@@ -16,6 +16,9 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-const struct action_ops action_drain = {
-    .name = "drain", .parse = action_parse_broker, .plan = plan_drain, REBALANCE_OPS};
+const struct action_ops action_drain = {.name = "drain",
+                                        .parse = action_parse_broker,
+                                        .plan = plan_drain,
+                                        .empties_broker = true,
+                                        REBALANCE_OPS};
 ACTION_REGISTER(action_drain);

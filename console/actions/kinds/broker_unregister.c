@@ -26,7 +26,9 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
         text_add(plan->notice, "Cannot unregister a running broker. Stop it first.");
     } else if (b->replicas > 0) {
         text_add(plan->notice,
-                 "Cannot unregister a broker that still has replicas. Drain it first.");
+                 "Cannot unregister a broker that still has replicas. Drain it first: barnabas "
+                 "broker drain %s",
+                 id);
     } else {
         plan->possible = true;
         text_add(plan->notice, "The broker will register again if it is restarted.");

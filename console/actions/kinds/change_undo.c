@@ -1,4 +1,6 @@
 /* `change undo` and `change resume`, which become an action of the journal entry's kind. */
+#include <string.h>
+
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/journal.h"
 
@@ -7,7 +9,18 @@ static enum err load_entry(struct action_spec *spec, const char *const args[], i
 {
     struct journal_entry *entry = NULL;
     (void)count;
-    enum err e = journal_load(spec->journal, args[0], &entry, text);
+    const char *id =
+        undo ? args[0] : journal_resolve_unfinished(spec->journal, args[0], TEXT_BUFFER);
+    enum err e = journal_load(spec->journal, id, &entry, text);
+    /* Repeating the command must neither apply the change again nor undo an older one unasked. */
+    if (e == ERR_NONE && undo && strcmp(id, "last") == 0 && entry->undoes[0] != '\0') {
+        err_set(text,
+                "the last change is itself an undo; to choose an earlier one, see: barnabas change "
+                "list; to reverse the undo, run: barnabas change undo %s",
+                entry->id);
+        journal_entry_free(entry);
+        return ERR_UNSUPPORTED;
+    }
     if (e == ERR_NONE && (e = action_spec_replay(spec, entry, undo, text)) != ERR_NONE) {
         journal_entry_free(entry);
     }

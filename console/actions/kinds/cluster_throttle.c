@@ -112,9 +112,9 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
     text_add(action_add_detail(plan, "rate"), "%s%s", off ? "none" : TEXT_SIZE(rate_of(spec)),
              off ? "" : "/s per broker, for both leader and follower traffic");
     if (!off) {
-        text_add(
-            action_add_detail(plan, "applies to"),
-            "partitions that are being reassigned, now or later, until `cluster throttle off`");
+        text_add(action_add_detail(plan, "applies to"),
+                 "partitions that are being reassigned, now or later, until `barnabas cluster "
+                 "throttle off`");
     }
     if (!off && rate_of(spec) < LOW_RATE) {
         text_add(action_add_detail(plan, "warning"),

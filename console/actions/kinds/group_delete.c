@@ -2,6 +2,7 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
+#include "console/model/advice.h"
 
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
                       struct err_text *text)
@@ -54,8 +55,9 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
         plan->possible = true;
         text_add(plan->notice, "The group's %ss will be deleted permanently.", type->offset_name);
         if (has_internal_topics(topology_of(g))) {
-            text_add(action_add_notice(plan), "Its internal topics stay; list them first with "
-                                              "`group describe-topology`.");
+            text_add(action_add_notice(plan), "Its internal topics stay.");
+            advice_add(plan->notice, " List them first with `barnabas group describe-topology %s`.",
+                       ADVICE_NAME(g->group));
         }
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", spec->group);
     }

@@ -4,6 +4,7 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/model/group_type.h"
+#include "console/model/advice.h"
 
 /* The spec's data is a member id, an instance id, or "all". */
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
@@ -57,8 +58,11 @@ static bool plan_removal(struct action_plan *plan, const struct action_spec *spe
         plan->already_applied = removes_all;
         text_add(plan->notice, "%s",
                  removes_all ? "Nothing to do: the group has no members."
-                             : "Cannot remove the member: none has this member id or instance id; "
-                               "see `group describe`.");
+                             : "Cannot remove the member: none has this member id or instance id.");
+        if (!removes_all) {
+            advice_add(plan->notice, " See `barnabas group list-members %s`.",
+                       ADVICE_NAME(g->group));
+        }
     } else if (!group_type_of(g)->accepts_leave_group) {
         text_add(plan->notice, "Cannot remove members: Kafka has no such request for %s groups.",
                  group_type_of(g)->name);
@@ -127,7 +131,7 @@ static const char *advise(int16_t code)
         return "Removing a member requires Read on the group.";
     case KAFKA_UNKNOWN_MEMBER_ID:
     case KAFKA_FENCED_INSTANCE_ID:
-        return "The member has left or has been replaced; see `group describe`.";
+        return "The member has left or has been replaced.";
     default:
         return action_common_advice(code);
     }

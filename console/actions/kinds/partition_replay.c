@@ -200,7 +200,7 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
     if (!action_row_changes(plan, row)) {
         row->skip_reason = "already done";
     } else {
-        plan->change_count++;
+        plan->listed[plan->change_count++] = plan->row_count - 1;
         plan->copies_data |= model_is_reassigning(p) || action_row_copies(row) > 0;
     }
 }
@@ -251,6 +251,7 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     text_add(action_add_detail(plan, "action"), "%s, by %s%s%s", entry->id, TEXT_SAFE(entry->user),
              entry->status[0] == '\0' ? ", unfinished" : ", status: ", entry->status);
     int total = 0;
+    plan->listed = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->listed);
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);
     for (int i = 0; i < entry->row_count; i++) {
         if (entry->rows[i].skip_reason == NULL && is_change(&entry->rows[i])) {
@@ -263,7 +264,8 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     if (plan->copies_data) {
         broker_load_project(plan, m);
     } else if (!plan->possible && m->counted[MODEL_REASON_THROTTLED] > 0) {
-        text_add(plan->notice, " Some replicas are still throttled; see `cluster throttle off`.");
+        text_add(plan->notice,
+                 " Some replicas are still throttled; see `barnabas cluster throttle off`.");
     }
     return true;
 }

@@ -115,7 +115,7 @@ static void plan_addition(struct action_plan *plan, const struct action_spec *sp
     if (voter != NULL && observer != NULL && observer->last_fetch_ms > voter->last_fetch_ms) {
         text_add(plan->notice,
                  "Cannot add the voter: %s is a voter with an earlier metadata directory. Run "
-                 "`quorum remove-voter %d` first.",
+                 "`barnabas quorum remove-voter %d` first.",
                  name, (int)spec->broker);
     } else if (voter != NULL) {
         plan->already_applied = true;
@@ -123,7 +123,7 @@ static void plan_addition(struct action_plan *plan, const struct action_spec *sp
     } else if (observer == NULL) {
         text_add(plan->notice,
                  "Cannot add the voter: %s is not an observer of the quorum. Start it with the "
-                 "controller role, and wait until `quorum describe` lists it.",
+                 "controller role, and wait until `barnabas quorum describe` lists it.",
                  name);
     } else if (change->directory_id != NULL && strcmp(change->directory_id, directory) != 0) {
         action_leave_out(plan, name, -1, "it has a new metadata directory; use `quorum add-voter`");
@@ -190,8 +190,9 @@ static bool plan_change(struct action_plan *plan, const struct action_spec *spec
                  plan->pending ? "" : TEXT_SAFE(part->error));
     } else if (kraft == NULL || kraft->level == 0) {
         text_add(plan->notice, "Cannot change the voters: the quorum is static (kraft.version 0), "
-                               "so controller.quorum.voters fixes them. `cluster upgrade-feature "
-                               "kraft.version=1` makes it dynamic.");
+                               "so controller.quorum.voters fixes them. Replace a lost voter with "
+                               "a node of the same id and address. While all voters run, `barnabas "
+                               "cluster upgrade-feature kraft.version=1` makes it dynamic.");
     } else if (!spec->undo ||
                undo_restores_text(plan, spec->entry->rows,
                                   directory_of(plan, find_node(m, spec->broker, true)))) {
@@ -288,7 +289,8 @@ const struct action_ops action_quorum_voter = {
     .state_label = "quorum",
     .failed = "The voter change failed",
     .api = "AddRaftVoter and RemoveRaftVoter",
-    .unknown = "The change may still take effect. Check `quorum describe`, and that the leader can "
+    .unknown = "The change may still take effect. Check `barnabas quorum describe`, and that the "
+               "leader can "
                "reach a new voter's listener.",
     .undo = undo,
 };

@@ -1,8 +1,33 @@
 #include "console/actions/kinds/rebalance.h"
 
+#include <limits.h>
+#include <sys/param.h>
+
 #include "console/actions/engine/broker_load.h"
 
-static void add_rows(struct action_plan *plan, const struct model *m,
+/* The detail of a row that copies nothing, although its new assignment has other brokers. */
+static const char cancellation[] = "cancels its reassignment";
+
+/* Makes `row` cancel the partition's reassignment and keep its original replicas. */
+static void cancel_move(struct action_plan *plan, const struct model_partition *p,
+                        struct action_row *row)
+{
+    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count, sizeof *ids);
+    int count = 0;
+    FOR_EACH(r, p->replicas, p->replica_count) {
+        if (!r->adding) {
+            ids[count++] = r->broker;
+        }
+    }
+    row->replicas = action_target_replicas(plan, p);
+    row->to_replicas = (struct action_brokers){ids, count};
+    row->cancel_first = true;
+    row->detail = cancellation;
+    row->skip_reason = NULL;
+    row->size_bytes = row->skipped_bytes = 0;
+}
+
+static void add_rows(struct action_plan *plan, const struct model *m, struct placement_goal goal,
                      const struct placement *placement)
 {
     plan->rows = arena_array(&plan->arena, (size_t)placement->count + 1, sizeof *plan->rows);
@@ -12,6 +37,11 @@ static void add_rows(struct action_plan *plan, const struct model *m,
         row->to_replicas = (struct action_brokers){change->replicas, change->replica_count};
         broker_load_size_row(row, m, change->partition);
         row->skip_reason = change->skip_reason;
+        const struct model_replica *own = model_find_replica(change->partition, goal.broker);
+        if (goal.kind == PLACEMENT_DRAIN && own != NULL && own->adding &&
+            model_known(row->before)) {
+            cancel_move(plan, change->partition, row);
+        }
         if (row->skip_reason == NULL) {
             row->after = change->leader;
             plan->change_count += action_row_changes(plan, row);
@@ -28,7 +58,7 @@ static void describe_changes(struct action_plan *plan)
     bool sets_dirs = false;
     FOR_EACH(row, plan->rows, plan->row_count) {
         sets_dirs |= row->sets_dirs;
-        copies.replicas += action_row_copies(row);
+        copies.replicas += row->detail == cancellation ? 0 : action_row_copies(row);
         copies.bytes = model_sum(copies.bytes, action_row_copy_bytes(row));
         for (int k = 0; k < action_row_copies(row); k++) {
             skipped_bytes = model_sum(skipped_bytes, row->skipped_bytes);
@@ -127,6 +157,9 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
                           const struct model *m)
 {
     const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
+    if (row->detail == cancellation) {
+        return p != NULL && model_is_reassigning(p) && action_has_target_replicas(p, row->replicas);
+    }
     bool valid = p != NULL && uuid_equal(&p->topic->id, &row->topic_id) &&
                  placement_obstacle(p) == NULL && p->replica_count == row->replicas.count;
     for (int i = 0; valid && i < row->replicas.count; i++) {
@@ -174,6 +207,28 @@ void rebalance_review(struct action_plan *plan, const struct model *m, bool refu
     }
 }
 
+/* A plan that copies data changes only the leaders of the partitions that it moves. */
+static void warn_uneven_leaders(struct action_plan *plan, const struct model *m)
+{
+    enum { TOLERATED_GAP = 2 };
+    int fewest = INT_MAX;
+    int most = 0;
+    for (int i = 0; i < plan->load_count; i++) {
+        const struct broker_load *load = &plan->loads[i];
+        bool is_evacuated = load->before.replicas > 0 && load->before.leaders == 0;
+        if (m->brokers[i].alive && load->after.replicas > 0 && !is_evacuated) {
+            fewest = MIN(fewest, load->after.leaders);
+            most = MAX(most, load->after.leaders);
+        }
+    }
+    if (most - fewest > MAX(TOLERATED_GAP, most / 4)) {
+        text_add(action_add_notice(plan),
+                 "Brokers will lead %d to %d partitions; afterwards, run `barnabas cluster "
+                 "balance-leaders`.",
+                 fewest, most);
+    }
+}
+
 void rebalance_plan(struct action_plan *plan, const struct model *m, struct placement_goal goal,
                     bool refused)
 {
@@ -183,8 +238,11 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct plac
     plan->copies_data = goal.kind != PLACEMENT_LEADERS;
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
     struct placement placement = placement_plan(m, goal, &plan->arena);
-    add_rows(plan, m, &placement);
+    add_rows(plan, m, goal, &placement);
     rebalance_review(plan, m, refused);
+    if (plan->possible && plan->copies_data && !resizes) {
+        warn_uneven_leaders(plan, m);
+    }
     if (placement.fewer_racks > 0) {
         text_add(action_add_notice(plan),
                  "%d partition%s will span fewer racks, because no unused rack has an available "
@@ -211,7 +269,9 @@ void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])
     }
     text_add(out, " -> ");
     action_brokers_list(out, r->to_replicas);
-    if (action_row_copies(r) > 0 || r->to_replicas.count != r->replicas.count) {
+    if (r->detail == cancellation) {
+        text_add(out, "; %s", cancellation);
+    } else if (action_row_copies(r) > 0 || r->to_replicas.count != r->replicas.count) {
         text_add(out, "; %s", TEXT_SIZE(r->size_bytes - r->skipped_bytes));
     }
     if (r->before != r->after) {
@@ -226,6 +286,12 @@ void rebalance_done(const struct action *a, char headline[TEXT_MAX])
              a->plan.needs_verification ? "Done: %d partition%s reassigned."
                                         : "The cluster accepted the request for %d partition%s.",
              action_progress(a).done, action_plural(action_progress(a).done));
+    if (action_ops_of(a)->empties_broker) {
+        text_add(headline,
+                 " To remove the broker once it has stopped, run: barnabas broker unregister %d "
+                 "--confirm %d",
+                 (int)a->spec.broker, (int)a->spec.broker);
+    }
 }
 
 bool rebalance_verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

@@ -20,6 +20,7 @@
 #include "console/model/group_type.h"
 #include "console/model/time_format.h"
 #include "console/model/topology.h"
+#include "console/model/advice.h"
 
 enum { COORDINATOR_RETRY_MS = 100 };
 
@@ -443,6 +444,12 @@ static void validate(const struct planner *pl)
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
                  g->member_count, action_plural(g->member_count));
+        if (pl->type->accepts_leave_group && g->group[0] != '-') {
+            advice_add(notice,
+                       " If they were killed, wait, or run: barnabas group remove-member %s all "
+                       "--confirm %s",
+                       ADVICE_NAME(g->group), ADVICE_NAME(g->group));
+        }
     } else if (plan->row_count == 0 && !pl->spec->undo && reset->target == TO_LIST) {
         text_add(notice, "Cannot reset: the file does not list these partitions.");
     } else if (plan->row_count == 0 && !pl->spec->undo) {
@@ -460,6 +467,25 @@ static void validate(const struct planner *pl)
         plan->already_applied = true;
     } else {
         plan->possible = true;
+    }
+}
+
+void reset_offsets_add_total(struct action_plan *plan)
+{
+    int64_t skipped = 0;
+    int64_t repeated = 0;
+    int compared = 0;
+    FOR_EACH(row, plan->rows, plan->row_count) {
+        if (row->before >= 0 && row->after >= 0) {
+            skipped = model_sum(skipped, MAX(row->after - row->before, 0));
+            repeated = model_sum(repeated, MAX(row->before - row->after, 0));
+            compared++;
+        }
+    }
+    if (plan->possible && compared > 0) {
+        text_add(action_add_detail(plan, "records"), "%s skipped, %s read again%s",
+                 TEXT_COUNT(skipped), TEXT_COUNT(repeated),
+                 compared < plan->row_count ? ", not counting partitions without an offset" : "");
     }
 }
 
@@ -559,6 +585,7 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     plan->data = arena_dup(&plan->arena, &data, sizeof data);
     (spec->undo ? add_undo_rows : add_rows)(&pl);
     validate(&pl);
+    reset_offsets_add_total(plan);
     if (g == NULL && plan->possible && !spec->undo) {
         text_add(plan->notice, "The reset creates the group; check the spelling of its id.%s",
                  reset->is_share ? "" : " For a share group, use `group create-share`.");

@@ -4,6 +4,7 @@
 
 #include "console/actions/kinds/token_lookup.h"
 #include "console/model/security.h"
+#include "console/model/advice.h"
 
 enum { ID_BYTES = 100, NAME_BYTES_MAX = 4096 };
 
@@ -128,8 +129,10 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 static void describe_success(const struct action *a, char headline[TEXT_MAX])
 {
-    text_add(headline, "Created delegation token %s. `token export` prints its login settings.",
-             TEXT_SAFE(((const struct creation *)a->spec.data)->id));
+    const char *id = ((const struct creation *)a->spec.data)->id;
+    text_add(headline,
+             "Created delegation token %s. `barnabas token export %s` prints its login settings.",
+             TEXT_SAFE(id), ADVICE_NAME(id));
 }
 
 const struct action_ops action_token_create = {
@@ -147,7 +150,7 @@ const struct action_ops action_token_create = {
     .done = describe_success,
     .failed = "Creating the token failed",
     .api = "CreateDelegationToken",
-    .unknown = "Look for the token with `token list` before you create another.",
+    .unknown = "Look for the token with `barnabas token list` before you create another.",
     .advice = token_lookup_advice,
     .irreversible = "remove the token with `token expire`",
 };

@@ -135,6 +135,11 @@ static void conclude(struct action_plan *plan, const char *confirm_name)
         plan->already_applied = true;
         text_add(plan->notice, "Nothing to do: no record precedes this position.");
     } else {
+        int64_t total = 0;
+        FOR_EACH(row, plan->rows, plan->row_count) {
+            total = model_sum(total, row->after - row->before);
+        }
+        text_add(action_add_detail(plan, "records"), "up to %s deleted", TEXT_COUNT(total));
         plan->possible = true;
         text_add(plan->notice, "The records will be deleted permanently, even if a consumer has "
                                "not read them.");

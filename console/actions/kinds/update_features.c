@@ -107,10 +107,10 @@ static void add_feature(struct action_plan *plan, const struct model *m, bool up
                             arena_printf(&plan->arena, "%d", (int)to->level));
     text_sanitize(to->name, name);
     if (f == NULL) {
-        text_add(
-            action_add_notice(plan),
-            "Cannot change %s: the brokers do not have this feature; see `cluster list-features`.",
-            name);
+        text_add(action_add_notice(plan),
+                 "Cannot change %s: the brokers do not have this feature; see `barnabas cluster "
+                 "list-features`.",
+                 name);
     } else if (level == to->level) {
         row->skip_reason = "unchanged";
         plan->change_count--;

@@ -75,7 +75,9 @@ void tokens_describe_absence(int16_t code, const char *id, struct err_text *text
 {
     const char *explanation = tokens_explain_error(code);
     if (code == KAFKA_NONE) {
-        err_set(text, "token %.100s does not exist, or you may not see it; see `token list`", id);
+        err_set(text,
+                "token %.100s does not exist, or you may not see it; see `barnabas token list`",
+                id);
     } else {
         err_set(text, "%s", explanation != NULL ? explanation : kafka_error_name(code));
     }

@@ -243,6 +243,7 @@ struct field_table broker_fields = TABLE(
         OUTPUT("replicas", COUNT, "replicas", "Partitions that it hosts")},
     {0, AT(out_of_sync), FIELD_NUMBER, OUTPUT("out_of_sync", COUNT, "out of sync",
         "Replicas outside the ISR, excluding those that a reassignment is adding")},
+    {0, AT(is_drained), FIELD_FLAG},
     {0, AT(idle), FIELD_FLAG, JSON("idle", FLAG,
         "True if the broker is up, but has no replicas or leads no replicated partition")},
     {DERIVED(get_safe_to_restart),

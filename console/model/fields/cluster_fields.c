@@ -250,6 +250,8 @@ struct field_table model_fields = TABLE(
     {0, AT(unreachable_ms), FIELD_TIME},
     {0, AT(unreachable_error), FIELD_TEXT},
     {0, AT(mute_error), FIELD_TEXT},
+    {0, AT(interrupted), FIELD_TEXT},
+    {0, AT(interrupted_advice), FIELD_TEXT},
     {0, LIST(settings, settings_count), .of = &setting_list_fields},
     {0, LIST(features, feature_count), .of = &feature_fields},
     {0, AT(features_read_ms), FIELD_TIME},

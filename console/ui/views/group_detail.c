@@ -9,6 +9,7 @@
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
 #include "console/model/totals.h"
+#include "console/model/advice.h"
 
 struct line {
     const struct model_offset *offset; /* NULL for a member without partitions. */
@@ -250,7 +251,7 @@ static const char *describe_problem(const struct model_group *g, char out[TEXT_M
             text_add(out, " (%s-%d%s)", worst->topic, (int)worst->partition,
                      count > 1 ? TEXT_FORMAT(" and %s more", TEXT_COUNT(count - 1)) : "");
         }
-        text_add(out, "; %s", cause.remedy);
+        advice_add(out, "; %s", cause.remedy);
         return out;
     }
     if (uncommitted && group_type_of(g)->has_share_state) {

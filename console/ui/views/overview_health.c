@@ -12,6 +12,7 @@ enum {
     SEVERITY_CELLS = 11,
     SINCE_CELLS = 6,
     MAX_TEXT_ROWS = 3,
+    MAX_REMEDY_ROWS = 8,
     USUAL_NOTICES = 3,
     BRIEF_NAME_CELLS = 30,
     TALL_VIEW_ROWS = 40 /* The first notice is shown in full even before the cursor moves. */
@@ -134,7 +135,7 @@ static void draw_entry(const struct view *v, const struct entry *e, struct scree
 
 static void list_entries(const struct table *t, int columns, struct entries *out)
 {
-    struct area unlimited = {.rows = 2 * MAX_TEXT_ROWS, .columns = columns};
+    struct area unlimited = {.rows = MAX_TEXT_ROWS + MAX_REMEDY_ROWS, .columns = columns};
     out->count = 0;
     out->selected = -1;
     for (int notices = 0; notices < 2; notices++) {
@@ -202,7 +203,8 @@ struct overview_health_rows overview_measure_health(const struct view *v, struct
         problem_rows += i < e.problems ? e.at[i].full_rows : 0;
     }
     int notices = e.count - e.problems;
-    int cursor_extra = v->table.moved ? notice_extra : 0;
+    bool is_one_group = e.count == 1 && e.at[0].cause->group != NULL;
+    int cursor_extra = v->table.moved || is_one_group ? notice_extra : 0;
     bool has_room = e.count == 1 || area.rows >= TALL_VIEW_ROWS;
     int least = e.problems + MAX(problem_extra, MIN(notices, 1) + cursor_extra);
     return (struct overview_health_rows){

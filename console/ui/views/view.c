@@ -59,6 +59,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_MEMBERS:
         return ops == &view_groups || view_is_of_group(view_id_of(ops));
     case INPUT_EVACUATE:
+    case INPUT_DRAIN:
     case INPUT_WHAT_IF:
         return ops->elects == VIEW_ELECTS_BROKER;
     case INPUT_ADD:

@@ -110,6 +110,9 @@ unit_test(test_console_rebalance
 unit_test(test_console_reassignment_run
   SOURCES test_console_reassignment_run.c action_fixture.c bulk_action_fixture.c
   USES console_kinds console_actions console_ui console_model client wire base)
+unit_test(test_console_advice
+  SOURCES test_console_advice.c action_fixture.c bulk_action_fixture.c
+  USES console_kinds console_actions console_ui console_model client wire base)
 unit_test(test_console_placement
   SOURCES test_console_placement.c
   USES console_kinds console_actions console_model base)

@@ -63,6 +63,8 @@ static void test_preview_rows(void **state)
     } cases[] = {
         {"earliest", "a-1  offset 51 -> 10, new lag 91", 4},
         {"latest", "b-1  offset 51 -> 101, new lag 0", 4},
+        {"latest", "200 skipped, 0 read again", 4},
+        {"-7 a", "0 skipped, 14 read again", 2},
         {"70 b", "b-0  offset 50 -> 70, new lag 30", 2},
         {"+7 a:1", "a-1  offset 51 -> 58, new lag 43", 1},
         {"-7 a:1", "a-1  offset 51 -> 44, new lag 57", 1},

@@ -226,7 +226,7 @@ static void test_each_action_gets_own_entry(void **state)
     snprintf(id, sizeof id, "%s", action.entry_id);
     /* Close the evacuation before its outcome has been written to the journal. */
     action.state = ACTION_CLOSED;
-    action_offer_resume(&action, journal_entry_new());
+    action_offer_resume(&action, journal_entry_new(), NULL);
     journal_write_outcome(journal, &action);
     action_free(&action);
     journal_write_outcome(journal, &action);

@@ -13,6 +13,31 @@
 #include "tests/unit/console/screen_fixture.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
 
+static void test_progress_names_the_topic(void **state)
+{
+    (void)state;
+    static const int32_t ids[] = {1, 2, 3, 4};
+    struct action_row rows[3];
+    for (int i = 0; i < 3; i++) {
+        rows[i] = (struct action_row){
+            .topic = i < 2 ? "prod.eu-west-1.payments.billing.invoice-created.v2"
+                           : "prod.eu-west-1.payments.billing.refund-issued.v2",
+            .partition = i,
+            .before = 1,
+            .after = 2,
+            .size_bytes = 123456789,
+            .replicas = {ids, 3},
+            .to_replicas = {ids + 1, 3}};
+    }
+    ui_show(&ui, model);
+    keys(":barnabas broker drain 1\n");
+    ui.action.plan.rows = rows;
+    ui.action.plan.row_count = 3;
+    ui.action.batch.to = 2;
+    ui.action.state = ACTION_VERIFYING;
+    assert_true(screen_columns(screen) < 80 || shows("invoice-created.v2-1"));
+}
+
 static void offer_resume(void)
 {
     struct journal_entry *record = journal_entry_new();
@@ -20,8 +45,12 @@ static void offer_resume(void)
     record->title = "Evacuate the leaders of broker 1";
     record->user = "anna";
     record->reversible = true;
-    record->row_count = 120;
-    action_offer_resume(&ui.action, record);
+    static struct action_row rows[] = {{.topic = "orders", .after = 1},
+                                       {.topic = "orders", .partition = 1, .after = 9}};
+    record->phases = 1u << ACTION_PHASE_LEADERS;
+    record->rows = rows;
+    record->row_count = 2;
+    action_offer_resume(&ui.action, record, model);
 }
 
 static void test_golden(void **state)
@@ -543,6 +572,7 @@ static void test_no_hostile_name_reaches_the_screen(void **state)
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_progress_names_the_topic, start, stop),
         cmocka_unit_test_setup_teardown(test_golden, start, stop),
         cmocka_unit_test_setup_teardown(test_request_rate_is_shown, start, stop),
         cmocka_unit_test_setup_teardown(test_the_newest_rate_is_shown, start, stop),

@@ -1,0 +1,65 @@
+#include "console/actions/journal/journal_notices.h"
+
+#include <stdlib.h>
+
+#include "console/actions/engine/action_ops.h"
+
+enum { READ_EVERY_MS = 1000 };
+
+static void read_journal(struct journal_notices *n, const char *cluster_id)
+{
+    change_history_update(&n->list, cluster_id, NULL);
+    FOR_EACH(c, n->list.changes, n->list.count) {
+        if (c->listed && !c->running && c->entry->status[0] == '\0') {
+            change_history_update(&n->interrupted, cluster_id, c->entry->id);
+            return;
+        }
+    }
+    change_history_free(&n->interrupted);
+}
+
+static bool is_drained(const struct change_history *list, int32_t broker)
+{
+    FOR_EACH(c, list->changes, list->count) {
+        if (c->listed && c->entry->broker == broker) {
+            const struct action_ops *ops = action_kind_named(c->entry->kind);
+            return ops != NULL && ops->empties_broker;
+        }
+    }
+    return false;
+}
+
+static void describe_interrupted(const struct journal_entry *entry, struct model *draft)
+{
+    const struct action_ops *ops = action_kind_named(entry->kind);
+    bool can_resume = entry->is_procedure || (ops != NULL && ops->resume != NULL);
+    char *progress = journal_entry_format_progress(entry, draft, TEXT_BUFFER);
+    draft->interrupted = arena_printf(&draft->arena, "\"%s\" was interrupted%s%s", entry->title,
+                                      progress[0] == '\0' ? "" : " at ", progress);
+    draft->interrupted_advice = arena_printf(
+        &draft->arena, "%s %s; to dismiss it: barnabas change forget %s",
+        can_resume ? "to continue: barnabas change resume" : "check it: barnabas change describe",
+        entry->id, entry->id);
+}
+
+void journal_notices_apply(void *ctx, struct model *draft)
+{
+    struct journal_notices *n = ctx;
+    if (draft->cluster_id != NULL && llabs(draft->taken_ms - n->read_ms) >= READ_EVERY_MS) {
+        n->read_ms = draft->taken_ms;
+        read_journal(n, draft->cluster_id);
+    }
+    for (int i = 0; i < draft->broker_count; i++) {
+        draft->brokers[i].is_drained = is_drained(&n->list, draft->brokers[i].id);
+    }
+    draft->interrupted = draft->interrupted_advice = NULL;
+    if (n->interrupted.count > 0) {
+        describe_interrupted(n->interrupted.changes[0].entry, draft);
+    }
+}
+
+void journal_notices_free(struct journal_notices *n)
+{
+    change_history_free(&n->list);
+    change_history_free(&n->interrupted);
+}

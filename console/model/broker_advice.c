@@ -1,0 +1,107 @@
+#include "console/model/broker_advice.h"
+
+#include "console/model/advice.h"
+
+/* What can be done about the replicas of a broker that is down. */
+struct prospects {
+    bool can_elect;                     /* An offline partition has a live replica. */
+    bool can_move;                      /* A drain would move something. */
+    const struct model_partition *lost; /* A partition without a live replica, or NULL. */
+};
+
+static void add_partition(struct prospects *out, const struct model *m,
+                          const struct model_partition *p, int32_t broker, int live_brokers)
+{
+    const struct model_replica *own = model_find_replica(p, broker);
+    int live_replicas = 0;
+    FOR_EACH(r, p->replicas, p->replica_count) {
+        const struct model_broker *b = model_find_broker(m, r->broker);
+        live_replicas += b != NULL && b->alive;
+    }
+    if (p->leader != MODEL_NO_BROKER) {
+        out->can_move |= own != NULL && (live_replicas < live_brokers || model_is_reassigning(p));
+    } else if (live_replicas > 0) {
+        out->can_elect = true;
+    } else if (own != NULL && out->lost == NULL) {
+        out->lost = p;
+    }
+}
+
+/* Advises new, empty replicas for a partition. An unclean election then brings it online. */
+static void add_replacement(const struct model *m, const struct model_partition *p,
+                            char out[TEXT_MAX])
+{
+    char ids[TEXT_MAX] = "";
+    for (int i = 0, count = 0; i < m->broker_count && count < p->replica_count; i++) {
+        const struct model_broker *b =
+            &m->brokers[((size_t)p->partition + (size_t)i) % (size_t)m->broker_count];
+        if (b->alive) {
+            text_add(ids, "%s%d", count++ == 0 ? "" : ",", (int)b->id);
+        }
+    }
+    advice_add(out,
+               "; if its data is lost for good, start over with an empty log: barnabas partition "
+               "reassign %s:%d %s",
+               ADVICE_NAME(p->topic->name), (int)p->partition, ids);
+}
+
+void broker_advice_add_for_down(const struct model *m, const struct model_broker *b,
+                                char out[TEXT_MAX])
+{
+    struct prospects prospects = {0};
+    int id = (int)b->id;
+    int live_brokers = 0;
+    FOR_EACH(other, m->brokers, m->broker_count) {
+        live_brokers += other->alive;
+    }
+    if (live_brokers == 0 || model_quorum_is_lost(m)) {
+        return;
+    }
+    FOR_EACH(t, m->topics, m->topic_count) {
+        FOR_EACH(p, t->partitions, t->partition_count) {
+            add_partition(&prospects, m, p, b->id, live_brokers);
+        }
+    }
+    if (prospects.can_elect) {
+        advice_add(out,
+                   "; if it is gone for good, review the loss: barnabas partition elect-unclean");
+    } else if (b->replicas == 0) {
+        advice_add(out, "; if it is gone for good: barnabas broker unregister %d --confirm %d", id,
+                   id);
+    } else if (!prospects.can_move && prospects.lost != NULL) {
+        add_replacement(m, prospects.lost, out);
+    } else {
+        advice_add(out, "; if it is gone for good%s: barnabas broker drain %d",
+                   prospects.can_move ? "" : ", add a broker, then run", id);
+    }
+}
+
+void broker_advice_add_for_empty(const struct model_broker *b, char out[TEXT_MAX])
+{
+    int id = (int)b->id;
+    if (!b->is_drained) {
+        advice_add(out, "to use a new broker, run: barnabas broker fill %d; if ", id);
+    }
+    advice_add(out, "it is drained%s stop it, then run: barnabas broker unregister %d --confirm %d",
+               b->is_drained ? ";" : ",", id, id);
+}
+
+void broker_advice_add_for_voter(const struct model *m, char out[TEXT_MAX])
+{
+    FOR_EACH(v, m->quorum.nodes, m->quorum.node_count) {
+        int id = (int)v->node;
+        if (!model_reason_of_voter(MODEL_REASON_VOTER_UNRESPONSIVE, m, v)) {
+            continue;
+        }
+        /* Only a static quorum has voters without a directory id, and it cannot lose one. */
+        if (uuid_is_zero(&v->directory_id)) {
+            advice_add(
+                out, "; if node %d is gone for good, start a new node with its id and address", id);
+        } else {
+            advice_add(
+                out, "; if node %d is gone for good: barnabas quorum remove-voter %d --confirm %d",
+                id, id, id);
+        }
+        return;
+    }
+}

@@ -1,0 +1,134 @@
+"""Resolves incidents by running exactly the commands that the console advises, in a shell and at the prompt of an 80x24 screen."""
+import os
+import re
+import subprocess
+import unittest
+
+import rack_fixture
+from cluster_fixture import BARNABAS, Cluster, need
+from incident_fixture import IncidentTest, advised_commands, run_in_shell
+from secure_cluster_fixture import format_node
+from tmux_driver import Terminal
+
+TOPIC = 'prod.eu-west-1.payments.invoice-line-item-created.v2'
+
+
+class Advice(IncidentTest):
+    def start_dynamic_quorum(self):
+        self.cluster = Cluster(3, 'controller.quorum.auto.join.enable=true', 'min.insync.replicas=1')
+        self.addCleanup(self.cluster.close)
+        for node, option in zip(self.cluster.brokers, ['--standalone'] + ['--no-initial-controllers'] * 2):
+            node.settings = [re.sub(r'\d@', '', setting).replace('quorum.voters', 'quorum.bootstrap.servers') for setting in node.settings]
+            format_node(node, option)
+        self.cluster.start()
+        self.cluster.until('three voters', lambda: len((self.cluster.console('quorum') or {}).get('voters', [])) == 3)
+
+    def open_terminal(self):
+        self.terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.cluster.bootstrap), 80, 24)
+        self.addCleanup(self.terminal.close)
+
+    def advised(self, name):
+        """Waits until `cluster check` advises a command that starts with `name`, and returns the command."""
+        def find():
+            output = self.barnabas('cluster', 'check', '--sample', '0', status=None).stdout
+            return [command for command in advised_commands(output) if command.startswith('barnabas ' + name)]
+        return self.cluster.until(name, find, 120)[0]
+
+    def follow(self, name):
+        """A change is refused if the cluster changes during its preview, so the advice is read again."""
+        def attempt():
+            command = self.advised(name)
+            done = run_in_shell(command)
+            required = re.search('requires (--confirm .*)', done.stderr)
+            return (run_in_shell(command + ' ' + required[1]) if required else done).returncode == 0
+        self.cluster.until(name + ' succeeds', attempt, 120)
+
+    def type_from_screen(self, pattern):
+        def find():
+            return re.search('barnabas ' + pattern, ' '.join(self.terminal.screen().replace('│', ' ').split()))
+        self.terminal.keys('-l', ':' + self.cluster.until(pattern, find, 120)[0])
+        self.terminal.keys('Enter')
+
+    def test_broker_dies_for_good(self):
+        self.start_dynamic_quorum()
+        for topic, replicas in (TOPIC, 2), ('single', 1):
+            self.change('topic', 'create', topic, '3', str(replicas))
+            self.cluster.wait_in_sync(topic, 3, replicas)
+        self.cluster.broker(3).kill9()
+        self.open_terminal()
+        self.type_from_screen(r'broker drain \d')
+        self.terminal.expect('Drain broker 3')
+        self.terminal.keys('Escape')
+        # The drain exits with 1, because it skips the partition whose only replica is lost.
+        self.cluster.until('the drain', lambda: 'Partly done' in run_in_shell(self.advised('broker drain 3')).stdout)
+        self.follow('partition reassign single:')
+        self.follow('partition elect-unclean')
+        self.type_from_screen(r'broker unregister \d --confirm \d')
+        self.terminal.expect('(?s)Unregister broker 3.*type the name')
+        self.follow('broker unregister 3')
+        self.follow('quorum remove-voter 3')
+        self.expect_output(['cluster', 'check', '--sample', '0'], 0, '^ok')
+
+    @unittest.skipUnless(rack_fixture.FULL, 'ALL_VARIANTS is not set')
+    def test_destination_dies(self):
+        self.start_dynamic_quorum()
+        self.change('topic', 'create', TOPIC, '36', '2')
+        self.cluster.wait_in_sync(TOPIC, 36, 2)
+        self.change('broker', 'drain', '3')
+        self.expect_causes_in_check('it is drained; stop it')
+        self.cluster.kcat('-P', '-t', TOPIC, '-K:', data=b''.join(b'%d:%s\n' % (i, os.urandom(50000).hex().encode()) for i in range(1500)))
+        self.change('cluster', 'throttle', '10KB')
+        self.open_terminal()
+        self.terminal.expect('it is drained')
+        self.terminal.keys('2', 'G', 'O')
+        self.terminal.expect('current throttle')
+        self.terminal.keys('End')
+        self.terminal.expect('y: start')
+        self.terminal.keys('y')
+        self.terminal.expect(r'(?s)[1-9]\d* copying.*created.v2-\d')
+        self.cluster.broker(3).kill9()
+        self.terminal.expect('s: cancel its moves')
+        self.terminal.keys('s')
+        self.terminal.expect(r'Stopped: cancelled \d+ moves')
+        self.expect_causes_in_check(r'was interrupted at \d+ of 24 partitions')
+
+        self.cluster.broker(3).start()
+        resume = subprocess.Popen([BARNABAS, '-b', self.cluster.bootstrap, 'change', 'resume', 'last'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+        self.addCleanup(resume.kill)
+        self.advised('partition list-reassignments')
+        resume.kill()
+        resume.wait()
+        self.cluster.broker(3).kill9()
+        self.change('cluster', 'throttle', 'off')
+        self.assertIn('cancels its reassignment', run_in_shell(self.advised('broker drain 3')).stdout)
+        self.follow('broker unregister 3')
+        self.follow('change forget')
+
+    def expect_causes_in_check(self, pattern):
+        self.cluster.until(pattern, lambda: re.search(pattern, self.barnabas('cluster', 'check', '--sample', '0', status=None).stdout))
+
+    @unittest.skipUnless(rack_fixture.FULL, 'ALL_VARIANTS is not set')
+    def test_consumer_is_stuck_on_one_record(self):
+        group = "anna's invoices; $HOME of the legacy warehouse export"
+        self.cluster = rack_fixture.start(self, [(rack_fixture.COMBINED, None)])
+        self.change('topic', 'create', TOPIC, '1', '1')
+        self.change('topic', 'produce', TOPIC, 'first', 'poison', 'third')
+        self.commit(group, TOPIC, 0, join=False)
+        self.commit(group, TOPIC, 1)
+        self.open_terminal()
+        show, skip = advised_commands(self.barnabas('group', 'check', group, status=1).stdout)
+        self.assertEqual(re.findall('first|poison|third', run_in_shell(show).stdout), ['poison'])
+        self.type_from_screen('group reset .*?:0')
+        self.terminal.expect('(?s)offset 1 -> 2.*Stop its consumers first')
+        self.terminal.keys('n')
+        self.type_from_screen('topic consume .*?:0')
+        self.terminal.expect('poison')
+        remove, = advised_commands(run_in_shell(skip).stdout)
+        self.assertEqual(run_in_shell(remove).returncode, 0)
+        self.assertIn('1 skipped, 0 read again', run_in_shell(skip).stdout)
+        self.assertIn('Nothing to do', run_in_shell(skip).stdout)
+
+
+if __name__ == '__main__':
+    need('tmux', 'kcat')
+    unittest.main()
