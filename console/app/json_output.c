@@ -17,25 +17,14 @@
 #include "console/model/transactions.h"
 #include "console/ui/views/security.h"
 
-static json_t *number_of(int64_t value)
-{
-    return model_known(value) ? json_integer(value) : json_null();
-}
-
-static void set(json_t *object, const char *key, json_t *value)
-{
-    int failed = json_object_set_new(object, key, value);
-    ASSERT(failed == 0);
-}
-
 static json_t *encode_entries(struct field_value value, bool is_map)
 {
     json_t *all = is_map ? json_object() : json_array();
     for (int64_t i = 0; i < value.number; i++) {
         const struct field_entry *e = &value.entries[i];
-        json_t *one = e->text != NULL ? json_text_encode(e->text) : number_of(e->number);
+        json_t *one = e->text != NULL ? json_text_encode(e->text) : journal_number(e->number);
         if (is_map) {
-            set(all, e->name, one);
+            journal_set(all, e->name, one);
         } else {
             json_array_append_new(all, one);
         }
@@ -92,9 +81,9 @@ static json_t *encode_field(const struct field *f, const struct field_source *at
 static void annotate(json_t *object, const char *name, const char *key, int64_t number)
 {
     if (json_object_get(object, name) == NULL) {
-        set(object, name, json_object());
+        journal_set(object, name, json_object());
     }
-    set(json_object_get(object, name), key, json_integer(number));
+    journal_set(json_object_get(object, name), key, json_integer(number));
 }
 
 static json_t *encode_struct(const struct field_table *t, const struct field *outer,
@@ -107,7 +96,7 @@ static json_t *encode_struct(const struct field_table *t, const struct field *ou
             continue;
         }
         struct field_value value = field_read(f, at);
-        set(object, key, encode_value(f, at, value));
+        journal_set(object, key, encode_value(f, at, value));
         if (model_known(value.number) && value.is_lower_bound) {
             annotate(object, "lower_bounds", key, value.number);
         }
@@ -159,9 +148,9 @@ static json_t *client_list_of(const struct model *m, const struct view_target *t
         }
     }
     json_t *o = json_object();
-    set(o, "clients", list);
-    set(o, "omitted_per_second", json_of_struct(&rate_fields, m, all, &all->omitted));
-    set(o, "incomplete", json_text_encode(clients_describe_gap(m, gap) ? gap : NULL));
+    journal_set(o, "clients", list);
+    journal_set(o, "omitted_per_second", json_of_struct(&rate_fields, m, all, &all->omitted));
+    journal_set(o, "incomplete", json_text_encode(clients_describe_gap(m, gap) ? gap : NULL));
     arena_free(&arena);
     return o;
 }
@@ -237,11 +226,11 @@ void json_add_gaps(json_t *object, const struct gaps *gaps)
     static const char *const keys[GAP_KINDS] = {"incomplete", "not_checked"};
     for (int kind = 0; kind < GAP_KINDS; kind++) {
         if (gaps->counts[kind] > 0) {
-            set(object, keys[kind], json_text_encode(gaps->texts[kind]));
+            journal_set(object, keys[kind], json_text_encode(gaps->texts[kind]));
         }
     }
     if (gaps->counts[GAP_INCOMPLETE] > 0 && json_object_get(object, "complete") != NULL) {
-        set(object, "complete", json_false());
+        journal_set(object, "complete", json_false());
     }
 }
 
@@ -269,11 +258,12 @@ json_t *json_of_contexts(const struct view_contexts *c)
     FOR_EACH(x, c->items, c->count) {
         bool has_data = model_known(x->age_ms);
         json_t *o = json_object();
-        set(o, "context", json_text_encode(x->name));
-        set(o, "verdict", has_data ? json_text_encode(model_health_name(x->health)) : json_null());
-        set(o, "reachable", json_boolean(!x->unreachable));
-        set(o, "problem", json_text_encode(x->problem));
-        set(o, "bootstrap_servers", json_text_encode(x->bootstrap));
+        journal_set(o, "context", json_text_encode(x->name));
+        journal_set(o, "verdict",
+                    has_data ? json_text_encode(model_health_name(x->health)) : json_null());
+        journal_set(o, "reachable", json_boolean(!x->unreachable));
+        journal_set(o, "problem", json_text_encode(x->problem));
+        journal_set(o, "bootstrap_servers", json_text_encode(x->bootstrap));
         json_array_append_new(list, o);
     }
     return list;
@@ -290,33 +280,24 @@ void json_print_check(const struct model *m, enum model_health health, const cha
     json_t *o = json_object();
     struct arena arena = {0};
     struct field_source at = {m, NULL, m, &arena};
-    set(o, "cluster_id", json_text_encode(m->cluster_id));
-    set(o, "verdict", json_text_encode(model_health_name(health)));
-    set(o, "summary", json_text_encode(summary));
-    set(o, "causes", encode_field(field_find(&model_fields, "causes"), &at));
-    set(o, "reasons", encode_field(field_find(&model_fields, "reasons"), &at));
-    set(o, "taken_ms", encode_field(field_find(&model_fields, "taken_ms"), &at));
+    journal_set(o, "cluster_id", json_text_encode(m->cluster_id));
+    journal_set(o, "verdict", json_text_encode(model_health_name(health)));
+    journal_set(o, "summary", json_text_encode(summary));
+    journal_set(o, "causes", encode_field(field_find(&model_fields, "causes"), &at));
+    journal_set(o, "reasons", encode_field(field_find(&model_fields, "reasons"), &at));
+    journal_set(o, "taken_ms", encode_field(field_find(&model_fields, "taken_ms"), &at));
     arena_free(&arena);
     print(o, to);
-}
-
-static json_t *brokers_of(struct action_brokers b)
-{
-    json_t *list = json_array();
-    for (int i = 0; i < b.count; i++) {
-        json_array_append_new(list, json_integer(b.ids[i]));
-    }
-    return list;
 }
 
 /* Returns the JSON for a planned change to a config, topic, group or broker. */
 static json_t *object_of(const struct action_row *row)
 {
     json_t *o = json_object();
-    set(o, "name", json_text_encode(row->topic));
-    set(o, "old", json_text_encode(row->from_text));
-    set(o, "new", json_text_encode(row->to_text));
-    set(o, "skip_reason", json_text_encode(row->skip_reason));
+    journal_set(o, "name", json_text_encode(row->topic));
+    journal_set(o, "old", json_text_encode(row->from_text));
+    journal_set(o, "new", json_text_encode(row->to_text));
+    journal_set(o, "skip_reason", json_text_encode(row->skip_reason));
     return o;
 }
 
@@ -341,24 +322,24 @@ static json_t *changes_of(const struct action *a)
             continue;
         }
         json_t *o = json_object();
-        set(o, "topic", json_text_encode(plan->rows[i].topic));
-        set(o, "partition", json_integer(plan->rows[i].partition));
+        journal_set(o, "topic", json_text_encode(plan->rows[i].topic));
+        journal_set(o, "partition", json_integer(plan->rows[i].partition));
         journal_set_group_and_dirs(o, &plan->rows[i]);
         if (action_copies_locally(a)) {
-            set(o, "before", json_text_encode(plan->rows[i].from_text));
-            set(o, "after", json_text_encode(plan->rows[i].to_text));
+            journal_set(o, "before", json_text_encode(plan->rows[i].from_text));
+            journal_set(o, "after", json_text_encode(plan->rows[i].to_text));
         } else {
-            set(o, "before", number_of(plan->rows[i].before));
-            set(o, "after", number_of(leader_after(&plan->rows[i])));
+            journal_set(o, "before", journal_number(plan->rows[i].before));
+            journal_set(o, "after", journal_number(leader_after(&plan->rows[i])));
         }
         if (plan->rows[i].replicas.count > 0) {
-            set(o, "replicas_before", brokers_of(plan->rows[i].replicas));
-            set(o, "replicas_after", brokers_of(plan->rows[i].to_replicas));
+            journal_set(o, "replicas_before", journal_brokers(plan->rows[i].replicas));
+            journal_set(o, "replicas_after", journal_brokers(plan->rows[i].to_replicas));
         }
         if (plan->unclean) {
-            set(o, "logs", json_text_encode(plan->rows[i].detail));
+            journal_set(o, "logs", json_text_encode(plan->rows[i].detail));
         }
-        set(o, "skip_reason", json_text_encode(plan->rows[i].skip_reason));
+        journal_set(o, "skip_reason", json_text_encode(plan->rows[i].skip_reason));
         json_array_append_new(list, o);
     }
     return list;
@@ -393,27 +374,28 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     json_t *plan = json_object();
     char *kafka = planned ? action_kafka_command(a) : NULL;
     for (int i = 0; i < a->plan.detail_count; i++) {
-        set(plan, a->plan.details[i].label, json_text_encode(a->plan.details[i].text));
+        journal_set(plan, a->plan.details[i].label, json_text_encode(a->plan.details[i].text));
     }
-    set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
-    set(o, "plan", plan);
-    set(o, "changes", changes_of(a));
-    set(o, "left_out", journal_omissions(a->plan.omissions, a->plan.omission_count));
-    set(o, "irreversible_reason", json_text_encode(planned ? action_irreversible_reason(a) : NULL));
-    set(o, "brokers", loads_of(&a->plan));
-    set(o, "eta_ms", copy_progress_applies(a) ? json_integer(a->copy.eta_ms) : json_null());
-    set(o, "possible", json_boolean(a->plan.possible));
-    set(o, "notice", json_text_encode(a->plan.notice));
-    set(o, "kafka_command", json_text_encode(kafka));
+    journal_set(o, "action", json_text_encode(planned ? a->plan.title : NULL));
+    journal_set(o, "plan", plan);
+    journal_set(o, "changes", changes_of(a));
+    journal_set(o, "left_out", journal_omissions(a->plan.omissions, a->plan.omission_count));
+    journal_set(o, "irreversible_reason",
+                json_text_encode(planned ? action_irreversible_reason(a) : NULL));
+    journal_set(o, "brokers", loads_of(&a->plan));
+    journal_set(o, "eta_ms", copy_progress_applies(a) ? json_integer(a->copy.eta_ms) : json_null());
+    journal_set(o, "possible", json_boolean(a->plan.possible));
+    journal_set(o, "notice", json_text_encode(a->plan.notice));
+    journal_set(o, "kafka_command", json_text_encode(kafka));
     mem_free(kafka);
-    set(o, "result", json_text_encode(results[status]));
-    set(o, "message", json_text_encode(ended ? a->headline : ending));
-    set(o, "advice", json_text_encode(ended ? a->advice : ""));
-    set(o, "current_state", json_text_encode(ended ? a->observed : ""));
+    journal_set(o, "result", json_text_encode(results[status]));
+    journal_set(o, "message", json_text_encode(ended ? a->headline : ending));
+    journal_set(o, "advice", json_text_encode(ended ? a->advice : ""));
+    journal_set(o, "current_state", json_text_encode(ended ? a->observed : ""));
     struct action_progress t = action_progress(a);
-    set(o, "done", json_integer(t.done));
-    set(o, "failed", json_integer(t.failed));
-    set(o, "not_attempted", json_integer(t.left));
-    set(o, "id", json_text_encode(a->entry_id[0] == '\0' ? NULL : a->entry_id));
+    journal_set(o, "done", json_integer(t.done));
+    journal_set(o, "failed", json_integer(t.failed));
+    journal_set(o, "not_attempted", json_integer(t.left));
+    journal_set(o, "id", json_text_encode(a->entry_id[0] == '\0' ? NULL : a->entry_id));
     print(o, to);
 }

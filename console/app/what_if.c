@@ -3,6 +3,7 @@
 #include <sys/param.h>
 
 #include "console/actions/engine/kafka_command.h"
+#include "console/actions/journal/journal_files.h"
 #include "console/app/health_check.h"
 #include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
@@ -118,34 +119,26 @@ static void print_commands(const struct outage_report *r, const char *options, s
     print_moves(r, options, r->move_count, arena);
 }
 
-static json_t *json_ids(const int32_t *ids, int count)
-{
-    json_t *list = json_array();
-    for (int i = 0; i < count; i++) {
-        json_array_append_new(list, json_integer(ids[i]));
-    }
-    return list;
-}
-
 static json_t *json_partitions(const struct outage_report *r, const char *options,
                                struct arena *arena)
 {
     json_t *list = json_array();
     FOR_EACH(risk, r->partitions, r->partition_count) {
-        int64_t min_isr = risk->predicted.min_isr;
         json_t *move =
             risk->replica_count == 0
                 ? json_null()
-                : json_pack("{so so}", "replicas", json_ids(risk->replicas, risk->replica_count),
-                            "command", json_text_encode(move_command(risk, options, arena)));
+                : json_pack(
+                      "{so so}", "replicas",
+                      journal_brokers((struct action_brokers){risk->replicas, risk->replica_count}),
+                      "command", json_text_encode(move_command(risk, options, arena)));
         json_array_append_new(list,
                               json_pack("{so si ss si so so so}", "topic",
                                         json_text_encode(risk->partition->topic->name), "partition",
                                         (int)risk->partition->partition, "effect",
                                         outage_effect_name(risk->predicted.effect), "in_sync_left",
                                         risk->predicted.in_sync_left, "min_isr",
-                                        model_known(min_isr) ? json_integer(min_isr) : json_null(),
-                                        "move", move, "advice", json_text_encode(risk->advice)));
+                                        journal_number(risk->predicted.min_isr), "move", move,
+                                        "advice", json_text_encode(risk->advice)));
     }
     return list;
 }
@@ -184,8 +177,8 @@ static json_t *json_report(const struct outage_report *r, const char *options, s
         json_array_append_new(notes, json_text_encode(r->notes[i]));
     }
     return json_pack(
-        "{so so so sb so so so so so}", "nodes", json_ids(r->outage.nodes, r->outage.node_count),
-        "safe",
+        "{so so so sb so so so so so}", "nodes",
+        journal_brokers((struct action_brokers){r->outage.nodes, r->outage.node_count}), "safe",
         r->verdict.safety == OUTAGE_UNKNOWN ? json_null()
                                             : json_boolean(r->verdict.safety == OUTAGE_SAFE),
         "summary", json_text_encode(summary), "complete", r->is_complete, "notes", notes, "quorum",

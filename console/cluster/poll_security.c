@@ -41,10 +41,7 @@ static void on_users(struct call *c, const void *response)
 {
     const struct describe_user_scram_credentials_response *r = response;
     struct model *m = c->poll->draft;
-    size_t count = 0;
-    for (int i = 0; i < r->results.count; i++) {
-        count += (size_t)r->results.items[i].credential_infos.count;
-    }
+    size_t count = COUNT_NESTED(r->results, credential_infos);
     if (!begin_listing(c, SECURITY_USER, r->error_code, count)) {
         return;
     }
@@ -68,10 +65,7 @@ static void on_acls(struct call *c, const void *response)
 {
     const struct describe_acls_response *r = response;
     struct model *m = c->poll->draft;
-    size_t count = 0;
-    for (int i = 0; i < r->resources.count; i++) {
-        count += (size_t)r->resources.items[i].acls.count;
-    }
+    size_t count = COUNT_NESTED(r->resources, acls);
     m->security.no_authorizer = r->error_code == KAFKA_SECURITY_DISABLED;
     if (!begin_listing(c, SECURITY_ACL, m->security.no_authorizer ? KAFKA_NONE : r->error_code,
                        count)) {
@@ -109,10 +103,7 @@ static void on_quotas(struct call *c, const void *response)
 {
     const struct describe_client_quotas_response *r = response;
     struct model *m = c->poll->draft;
-    size_t count = 0;
-    for (int i = 0; i < r->entries.count; i++) {
-        count += (size_t)r->entries.items[i].values.count;
-    }
+    size_t count = COUNT_NESTED(r->entries, values);
     if (!begin_listing(c, SECURITY_QUOTA, r->error_code, count)) {
         return;
     }

@@ -711,3 +711,13 @@ void apply_quorum(struct model *draft, const struct describe_quorum_response *r,
     }
     apply_part_status(draft, MODEL_QUORUM, "DescribeQuorum", error, now_ms);
 }
+
+size_t count_nested(const void *items, int32_t count, size_t item_bytes, size_t count_offset)
+{
+    size_t total = 0;
+    for (int32_t i = 0, length = 0; i < count; i++) {
+        memcpy(&length, (const char *)items + (size_t)i * item_bytes + count_offset, sizeof length);
+        total += length > 0 ? (size_t)length : 0;
+    }
+    return total;
+}

@@ -259,20 +259,23 @@ static size_t decode_assignment(struct wire_bytes bytes, struct consumer_protoco
     return size;
 }
 
+/* The member must have room for the partitions. An impossible topic name is ignored. */
+static void assign(struct model *draft, struct model_member *m, struct wire_str name,
+                   const int32_t *partitions, int32_t count)
+{
+    const char *topic = group_update_topic(draft, name);
+    for (int32_t i = 0; topic != NULL && i < count; i++) {
+        m->partitions[m->partition_count++] = (struct model_assigned){topic, partitions[i]};
+    }
+}
+
 static void read_assignment(struct model *draft, struct model_member *m,
                             const struct consumer_protocol_assignment *a)
 {
-    size_t count = 0;
-    for (int32_t i = 0; i < a->assigned_partitions.count; i++) {
-        count += (size_t)a->assigned_partitions.items[i].partitions.count;
-    }
+    size_t count = COUNT_NESTED(a->assigned_partitions, partitions);
     m->partitions = arena_array(&draft->arena, count + 1, sizeof *m->partitions);
     FOR_EACH_ITEM(t, a->assigned_partitions) {
-        const char *topic = group_update_topic(draft, t->topic);
-        for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
-            m->partitions[m->partition_count++] =
-                (struct model_assigned){topic, t->partitions.items[j]};
-        }
+        assign(draft, m, t->topic, t->partitions.items, t->partitions.count);
     }
 }
 
@@ -354,39 +357,27 @@ void apply_classic_groups(struct model *draft, const struct describe_groups_resp
     }
 }
 
-static int32_t count_partitions(const struct consumer_group_describe_response_assignment *a)
-{
-    int32_t count = 0;
-    for (int32_t i = 0; i < a->topic_partitions.count; i++) {
-        count += a->topic_partitions.items[i].partitions.count;
-    }
-    return count;
-}
-
 /* Returns true if the member has yet to revoke or receive partitions of its target assignment. */
 static bool is_behind(const struct consumer_group_describe_response_member *m, int32_t epoch)
 {
     return m->member_epoch != epoch ||
-           count_partitions(&m->assignment) != count_partitions(&m->target_assignment);
+           COUNT_NESTED(m->assignment.topic_partitions, partitions) !=
+               COUNT_NESTED(m->target_assignment.topic_partitions, partitions);
 }
 
 static void read_consumer(struct model *draft, struct model_member *to,
                           const struct consumer_group_describe_response_member *from)
 {
-    int32_t count = count_partitions(&from->assignment);
-    *to = (struct model_member){
-        .member_id = group_update_text(draft, from->member_id),
-        .instance_id = wire_str_dup(&draft->arena, from->instance_id),
-        .client_id = group_update_text(draft, from->client_id),
-        .host = group_update_text(draft, from->client_host),
-        .epoch = from->member_epoch,
-        .partitions = arena_array(&draft->arena, (size_t)count + 1, sizeof *to->partitions)};
+    size_t count = COUNT_NESTED(from->assignment.topic_partitions, partitions);
+    *to = (struct model_member){.member_id = group_update_text(draft, from->member_id),
+                                .instance_id = wire_str_dup(&draft->arena, from->instance_id),
+                                .client_id = group_update_text(draft, from->client_id),
+                                .host = group_update_text(draft, from->client_host),
+                                .epoch = from->member_epoch,
+                                .partitions =
+                                    arena_array(&draft->arena, count + 1, sizeof *to->partitions)};
     FOR_EACH_ITEM(t, from->assignment.topic_partitions) {
-        const char *topic = group_update_topic(draft, t->topic_name);
-        for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
-            to->partitions[to->partition_count++] =
-                (struct model_assigned){topic, t->partitions.items[j]};
-        }
+        assign(draft, to, t->topic_name, t->partitions.items, t->partitions.count);
     }
 }
 
@@ -464,12 +455,7 @@ static void read_committed(struct model *draft, struct model_group *g,
                            const struct offset_fetch_response_group *from)
 {
     const struct model_group old = *g;
-    size_t count = 0;
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        count += from->topics.items[i].partitions.count > 0
-                     ? (size_t)from->topics.items[i].partitions.count
-                     : 0;
-    }
+    size_t count = COUNT_NESTED(from->topics, partitions);
     g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
     g->offset_count = 0;
     FOR_EACH_ITEM(t, from->topics) {
@@ -523,23 +509,14 @@ void apply_committed_offsets(struct model *draft, const struct offset_fetch_resp
 static struct model_member share_member_of(struct model *draft,
                                            const struct share_group_describe_response_member *from)
 {
-    const struct share_group_describe_response_topic *topics =
-        from->assignment.topic_partitions.items;
     struct model_member to = {.member_id = group_update_text(draft, from->member_id),
                               .client_id = group_update_text(draft, from->client_id),
                               .host = group_update_text(draft, from->client_host),
                               .epoch = from->member_epoch};
-    size_t count = 0;
-    for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
-        count += (size_t)topics[i].partitions.count;
-    }
+    size_t count = COUNT_NESTED(from->assignment.topic_partitions, partitions);
     to.partitions = arena_array(&draft->arena, count + 1, sizeof *to.partitions);
-    for (int32_t i = 0; i < from->assignment.topic_partitions.count; i++) {
-        const char *topic = group_update_topic(draft, topics[i].topic_name);
-        for (int32_t j = 0; topic != NULL && j < topics[i].partitions.count; j++) {
-            to.partitions[to.partition_count++] =
-                (struct model_assigned){topic, topics[i].partitions.items[j]};
-        }
+    FOR_EACH_ITEM(t, from->assignment.topic_partitions) {
+        assign(draft, &to, t->topic_name, t->partitions.items, t->partitions.count);
     }
     return to;
 }
@@ -555,10 +532,7 @@ static int by_topic(const void *a, const void *b)
 static void read_subscriptions(struct model *draft, struct model_group *g,
                                const struct share_group_describe_response_group *from)
 {
-    size_t count = 0;
-    for (int32_t i = 0; i < from->members.count; i++) {
-        count += (size_t)from->members.items[i].subscribed_topic_names.count;
-    }
+    size_t count = COUNT_NESTED(from->members, subscribed_topic_names);
     struct model_subscription *all = arena_array(&draft->arena, count + 1, sizeof *all);
     count = 0;
     FOR_EACH_ITEM(m, from->members) {
@@ -606,10 +580,7 @@ static void read_share_offsets(struct model *draft, struct model_group *g,
                                const struct describe_share_group_offsets_response_group *from)
 {
     const struct model_group old = *g;
-    size_t count = 0;
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        count += (size_t)from->topics.items[i].partitions.count;
-    }
+    size_t count = COUNT_NESTED(from->topics, partitions);
     g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
     g->offset_count = 0;
     for (int32_t i = 0; i < from->topics.count; i++) {
@@ -683,10 +654,7 @@ static void replace_commits(struct model *draft, struct model_group *g,
 {
     const struct model_group old = *g;
     int kept = from->has_all_offsets ? 0 : old.offset_count;
-    size_t count = (size_t)kept;
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        count += (size_t)from->topics.items[i].offsets.count;
-    }
+    size_t count = (size_t)kept + COUNT_NESTED(from->topics, offsets);
     if (!admit_offsets(draft, g, count * GROUP_PARTITION_BYTES)) {
         return;
     }

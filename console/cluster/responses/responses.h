@@ -129,4 +129,10 @@ void apply_streams_groups(struct model *draft, const struct streams_group_descri
 /* Records that a request to the group's coordinator failed. */
 void apply_group_error(struct model *draft, const char *group, const char *why);
 
+/* Returns the total length of the arrays `member` in all items of `array`. */
+#define COUNT_NESTED(array, member)                                                                \
+    count_nested((array).items, (array).count, sizeof *(array).items,                              \
+                 offsetof(__typeof__(*(array).items), member.count))
+size_t count_nested(const void *items, int32_t count, size_t item_bytes, size_t count_offset);
+
 #endif

@@ -28,10 +28,7 @@ static struct task_list tasks_of(const struct streams_group_describe_response_as
 
 static size_t count_tasks(struct task_list list)
 {
-    size_t count = 0;
-    for (int32_t i = 0; i < list.count; i++) {
-        count += (size_t)list.items[i].partitions.count;
-    }
+    size_t count = COUNT_NESTED(list, partitions);
     return count;
 }
 
