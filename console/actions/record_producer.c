@@ -312,8 +312,7 @@ static void send_batches(struct record_producer *p)
             continue;
         }
         if (p->client.leaders[i] < 0) {
-            char why[TEXT_MAX] = "";
-            text_add(why, "partition %d has no leader", (int)i);
+            char *why = TEXT_FORMAT("partition %d has no leader", (int)i);
             fail(p, true, why);
         } else {
             send_to_leader(p, p->client.leaders[i]);
@@ -339,9 +338,8 @@ static void advance(uv_timer_t *timer)
         assign_partitions(p);
         proceed(p);
     } else if (!p->audited) {
-        char what[TEXT_MAX] = "";
         struct err_text error;
-        text_add(what, "Produce records to %s%s", p->topic, p->source);
+        char *what = TEXT_FORMAT("Produce records to %s%s", p->topic, p->source);
         p->audited = journal_audit_produce(p->client.cluster_id, p->target->bootstrap, what, NULL,
                                            &error) == ERR_NONE;
         err_set(&p->result.error, "%s", p->audited ? "" : error.text);

@@ -103,7 +103,6 @@ static void print_model(const struct model *m, const struct view_target *target,
                         const struct options *o, const struct gaps *gaps, FILE *to)
 {
     enum output_format format = o->format;
-    char safe[TEXT_MAX];
     if (format == FORMAT_JSON) {
         json_print(m, target, gaps, to);
         return;
@@ -114,7 +113,7 @@ static void print_model(const struct model *m, const struct view_target *target,
     }
     if (target->id == VIEW_OVERVIEW) {
         fprintf(to, "cluster  %s\n",
-                m->cluster_id == NULL ? glyph(GLYPH_MISSING) : text_sanitize(m->cluster_id, safe));
+                m->cluster_id == NULL ? glyph(GLYPH_MISSING) : TEXT_SAFE(m->cluster_id));
     }
     if (describes_topic(o)) {
         print_overrides(model_find_settings(m, target->topic, MODEL_NO_BROKER), to);
@@ -123,7 +122,7 @@ static void print_model(const struct model *m, const struct view_target *target,
     for (int i = 0; o->details && target->id == VIEW_GROUPS && i < m->group_count; i++) {
         struct view_target group = {
             .id = VIEW_GROUP, .group = m->groups[i].group, .broker = MODEL_NO_BROKER};
-        fprintf(to, "\ngroup %s\n", text_sanitize(m->groups[i].group, safe));
+        fprintf(to, "\ngroup %s\n", TEXT_SAFE(m->groups[i].group));
         print_view(m, &group, to);
     }
     /* A terminal shows the same line from standard error. */
@@ -383,8 +382,7 @@ static int print_snapshot(const struct options *o, const struct model *m,
 {
     struct err_text text;
     if (!command_target_exists(target, m, &text)) {
-        char safe[TEXT_MAX];
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(text.text, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(text.text));
         return 3;
     }
     print_model(m, target, o, gaps, stdout);

@@ -34,9 +34,8 @@ struct consume {
 
 void topic_print_notice(const char *text)
 {
-    char safe[TEXT_MAX];
     if (text[0] != '\0') {
-        fprintf(stderr, "barnabas: %s\n", text_sanitize(text, safe));
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(text));
     }
 }
 
@@ -154,7 +153,6 @@ static void on_progress(void *ctx, const struct scan_report *report)
 {
     struct consume *c = ctx;
     char meter[TEXT_MAX];
-    char size[TEXT_MAX];
     c->report = *report;
     c->write_errno = fflush(stdout) != 0 ? errno : c->write_errno;
     if (report->finished || c->write_errno != 0) {
@@ -171,7 +169,7 @@ static void on_progress(void *ctx, const struct scan_report *report)
         }
     } else if (report->partitions > 0 && isatty(STDERR_FILENO)) {
         meter_with_percent(report->offsets_read, MAX(report->offsets_total, 1), 20, meter);
-        text_add(meter, "  %s read, %s found%s", text_size(report->counts.bytes, size),
+        text_add(meter, "  %s read, %s found%s", TEXT_SIZE(report->counts.bytes),
                  TEXT_COUNT(report->counts.matches),
                  report->problem_count > 0 ? ", with errors" : "");
         erase_progress(c);

@@ -155,8 +155,7 @@ void model_derive(struct model *draft)
     }
     group_flag_outages(draft);
     int64_t leader_end = MODEL_UNKNOWN;
-    for (int i = 0; i < draft->quorum.node_count; i++) {
-        const struct model_voter *v = &draft->quorum.nodes[i];
+    FOR_EACH(v, draft->quorum.nodes, draft->quorum.node_count) {
         leader_end = v->node == draft->quorum.leader ? v->end_offset : leader_end;
     }
     for (int i = 0; i < draft->quorum.node_count; i++) {

@@ -25,8 +25,7 @@ static struct model_throughput sum_topics(const struct model_topic *topics, int 
     struct field_value start = value_number(is_listed ? MODEL_NONE : MODEL_UNKNOWN);
     struct model_throughput sum = {start, start, start};
     for (int i = 0; i < count; i++) {
-        for (int j = 0; j < topics[i].partition_count; j++) {
-            const struct model_partition *p = &topics[i].partitions[j];
+        FOR_EACH(p, topics[i].partitions, topics[i].partition_count) {
             if (leader == MODEL_NO_BROKER || p->leader == leader) {
                 struct model_throughput part = model_partition_throughput(p);
                 value_add(&sum.rate_milli, part.rate_milli);

@@ -53,8 +53,7 @@ void column_fill(const struct column *column, const struct model *m, const struc
         column->value(row, c);
     }
     if (c->stale_ms > 0) {
-        char age[TEXT_MAX];
-        text_add(c->text, " (%s ago)", text_age(c->stale_ms, age));
+        text_add(c->text, " (%s ago)", TEXT_AGE(c->stale_ms));
         c->style = STYLE_WARNING;
     }
 }

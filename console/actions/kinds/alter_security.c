@@ -97,8 +97,7 @@ static bool add_undo_rows(struct action_plan *plan, const struct action_spec *sp
                           const struct model *m, struct err_text *text)
 {
     action_resource_begin(plan, spec->entry->row_count);
-    for (int i = 0; i < spec->entry->row_count; i++) {
-        const struct action_row *original = &spec->entry->rows[i];
+    FOR_EACH(original, spec->entry->rows, spec->entry->row_count) {
         struct security_entry e;
         if (!security_parse_name(&plan->arena, original->topic, &e) ||
             (e.kind == SECURITY_USER && original->from_text != NULL) || e.kind != kind_of(spec)) {
@@ -268,11 +267,10 @@ bool alter_security_review_acls(struct action_plan *plan, int first, const struc
             acl->resource_type == ACL_CLUSTER && loses_control(before, after, self, acl->host);
     }
     if (locks_out) {
-        char safe[TEXT_MAX];
         text_add(plan->notice,
                  "You may lock yourself out: %.100s could no longer manage ACLs, unless it is in "
                  "super.users.",
-                 text_sanitize(self, safe));
+                 TEXT_SAFE(self));
     }
     for (int i = first; i < plan->row_count; i++) {
         review_acl(plan, &plan->rows[i], before, after);

@@ -43,8 +43,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
     if (action_spec_split_topic(spec, m)) {
         return action_find_partition(spec, m, text) == NULL ? ERR_NOT_FOUND : ERR_NONE;
     }
-    for (int i = 0; i < spec->mark_count; i++) {
-        const struct action_mark *mark = &spec->marks[i];
+    FOR_EACH(mark, spec->marks, spec->mark_count) {
         if (mark->number >= 0 && model_find_partition(m, mark->topic, mark->number) == NULL) {
             err_set(text, "partition %.249s-%d does not exist", mark->topic, (int)mark->number);
             return ERR_NOT_FOUND;
@@ -55,8 +54,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
 
 static bool is_selected(const struct action_spec *spec, const struct model_partition *p)
 {
-    for (int i = 0; i < spec->mark_count; i++) {
-        const struct action_mark *mark = &spec->marks[i];
+    FOR_EACH(mark, spec->marks, spec->mark_count) {
         if ((mark->number < 0 || mark->number == p->partition) &&
             strcmp(mark->topic, p->topic->name) == 0) {
             return true;
@@ -98,8 +96,7 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
     }
     survey->partitions = arena_array(&q->arena, (size_t)offline, sizeof *survey->partitions);
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            const struct model_partition *p = &m->topics[i].partitions[j];
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
             if (model_partition_fault(p) == MODEL_OFFLINE && is_selected(spec, p)) {
                 survey->partitions[survey->count++] = replica_logs_of(q, m, p);
             }
@@ -140,8 +137,7 @@ static bool is_current(const struct partition_logs *logs, const struct model *m,
 /* Returns a log that its running broker may still be recovering, or NULL. */
 static const struct replica_log *find_opening(const struct partition_logs *p)
 {
-    for (int i = 0; i < p->count; i++) {
-        const struct replica_log *log = &p->logs[i];
+    FOR_EACH(log, p->logs, p->count) {
         if (log->is_live && log->error != KAFKA_NONE && log->error != KAFKA_KAFKA_STORAGE_ERROR) {
             return log;
         }
@@ -178,8 +174,7 @@ static const char *choose_leader(struct action_plan *plan, const struct action_s
     const struct replica_log *first = NULL;
     const struct replica_log *best = NULL;
     bool can_reorder = !model_is_reassigning(p);
-    for (int i = 0; i < logs->count; i++) {
-        const struct replica_log *log = &logs->logs[i];
+    FOR_EACH(log, logs->logs, logs->count) {
         const struct model_broker *b = model_find_broker(m, log->broker);
         if (log->is_live) {
             first = first == NULL ? log : first;
@@ -229,8 +224,7 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
     struct action_brokers unread = {ids, 0};
     int64_t discarded = 0;
     int64_t end_offset = -1;
-    for (int i = 0; i < plan->row_count; i++) {
-        const struct action_row *row = &plan->rows[i];
+    FOR_EACH(row, plan->rows, plan->row_count) {
         const struct election *e = row->data;
         discarded = model_sum(discarded, count_discarded(row));
         for (int k = 0; k < e->logs.count && row->skip_reason == NULL; k++) {
@@ -370,11 +364,10 @@ static enum batch_step advance(struct action *a, const struct model *m, char why
 
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     const struct action_row *row = &a->plan.rows[0];
     if (a->plan.row_count == 1) {
         text_add(headline, "Elected: broker %d leads %s-%d.", (int)row->after,
-                 text_sanitize(row->topic, safe), (int)row->partition);
+                 TEXT_SAFE(row->topic), (int)row->partition);
     } else {
         text_add(headline, "Elected: %s leaders.", TEXT_COUNT(a->plan.change_count));
     }
@@ -384,8 +377,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 {
     int online = 0;
     int unexpected = 0;
-    for (int i = 0; i < a->plan.row_count; i++) {
-        const struct action_row *row = &a->plan.rows[i];
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_partition *p = model_find_partition(m, row->topic, row->partition);
         if (row->skip_reason == NULL && p != NULL && p->leader != MODEL_NO_BROKER) {
             online++;

@@ -57,15 +57,14 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
                         const struct model *m, const struct action_plan *previewed,
                         struct err_text *text)
 {
-    char safe[TEXT_MAX];
     char after[64];
     const struct resource_change *t = spec->data;
     (void)previewed;
     (void)text;
     action_resource_begin(plan, 1);
-    text_add(plan->title, "Create topic %s", text_sanitize(spec->topic, safe));
+    text_add(plan->title, "Create topic %s", TEXT_SAFE(spec->topic));
     text_add(action_add_detail(plan, "partitions"), "%s",
-             t->partitions > 0 ? text_number(t->partitions, safe) : "the cluster's num.partitions");
+             t->partitions > 0 ? TEXT_NUMBER(t->partitions) : "the cluster's num.partitions");
     char *replicas = action_add_detail(plan, "replicas");
     if (t->replicas > 0) {
         text_add(replicas, "%d per partition", (int)t->replicas);
@@ -77,8 +76,8 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     action_resource_row(plan, spec->topic, NULL, t->partitions > 0 ? after : "default partitions");
     char *list = t->configs.count > 0 ? action_add_detail(plan, "configs") : NULL;
     for (int i = 0; i < t->configs.count; i++) {
-        text_add(list, "%s%s=", i == 0 ? "" : " ", text_sanitize(t->configs.items[i].key, safe));
-        text_add(list, "%s", text_sanitize(t->configs.items[i].value, safe));
+        text_add(list, "%s%s=", i == 0 ? "" : " ", TEXT_SAFE(t->configs.items[i].key));
+        text_add(list, "%s", TEXT_SAFE(t->configs.items[i].value));
     }
     if (!is_legal(spec->topic)) {
         text_add(plan->notice, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
@@ -107,8 +106,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
     if (t->replicas > 0) {
         bytes_printf(out, " --replication-factor %d", (int)t->replicas);
     }
-    for (int i = 0; i < t->configs.count; i++) {
-        const struct config_change *c = &t->configs.items[i];
+    FOR_EACH_ITEM(c, t->configs) {
         kafka_command_option(out, "--config", arena_printf(&scratch, "%s=%s", c->key, c->value));
     }
     arena_free(&scratch);

@@ -143,8 +143,7 @@ static void read_setting(struct arena *arena, struct model_setting *to, bool is_
             to->cluster_value = wire_str_dup(arena, synonym->value);
         }
     }
-    for (int32_t i = 0; i < from->synonyms.count; i++) {
-        const struct describe_configs_response_synonym *synonym = &from->synonyms.items[i];
+    FOR_EACH_ITEM(synonym, from->synonyms) {
         if (synonym->source != from->config_source) {
             to->fallback = convert_synonym(arena, from->name, synonym->name, synonym->value);
             return;
@@ -257,8 +256,7 @@ void read_resource_configs(struct arena *arena, const struct describe_configs_re
 static void complete_fallbacks(struct model *draft)
 {
     const struct model_settings *broker = NULL;
-    for (int i = 0; i < draft->settings_count; i++) {
-        const struct model_settings *s = &draft->settings[i];
+    FOR_EACH(s, draft->settings, draft->settings_count) {
         if (s->broker != MODEL_NO_BROKER && !s->loggers && s->count > 0 &&
             (broker == NULL || s->read_ms > broker->read_ms)) {
             broker = s;
@@ -297,8 +295,7 @@ void apply_all_configs(struct model *draft, const struct describe_configs_respon
 void apply_topic_overrides(struct model *draft, const struct describe_configs_response *r,
                            int64_t now_ms)
 {
-    for (int32_t i = 0; i < r->results.count; i++) {
-        const struct describe_configs_response_result *from = &r->results.items[i];
+    FOR_EACH_ITEM(from, r->results) {
         const char *name = wire_str_dup(&draft->arena, from->resource_name);
         struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
         if (t == NULL || from->error_code != KAFKA_NONE) {
@@ -313,8 +310,7 @@ void apply_topic_overrides(struct model *draft, const struct describe_configs_re
             .broker = MODEL_NO_BROKER,
             .read_ms = now_ms,
             .settings = arena_array(&draft->arena, count + 1, sizeof *s->settings)};
-        for (int32_t j = 0; j < from->configs.count; j++) {
-            const struct describe_configs_response_config *c = &from->configs.items[j];
+        FOR_EACH_ITEM(c, from->configs) {
             if (c->config_source == SOURCE_TOPIC && c->name.size > 0) {
                 read_setting(&draft->arena, &s->settings[s->count++], false, c);
             }

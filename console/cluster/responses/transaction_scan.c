@@ -104,8 +104,7 @@ static void add_open_transactions(struct transaction_scan *s, const char *topic,
 void transaction_scan_add_producers(struct transaction_scan *s,
                                     const struct describe_producers_response *r, bool repeated)
 {
-    for (int32_t i = 0; i < r->topics.count; i++) {
-        const struct describe_producers_response_topic *t = &r->topics.items[i];
+    FOR_EACH_ITEM(t, r->topics) {
         const char *topic = wire_str_dup(&s->arena, t->name);
         for (int32_t j = 0; j < t->partitions.count; j++) {
             int16_t error_code = t->partitions.items[j].error_code;

@@ -56,7 +56,6 @@ static void status_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
     const struct model_offset *o = l->offset;
-    char status[TEXT_MAX];
     if (o == NULL) {
         cell_text(c, "idle");
         c->style = STYLE_DIM;
@@ -69,7 +68,7 @@ static void status_value(const struct row *row, struct cell *c)
         cell_text(c, "ok (txn marker)");
         c->style = STYLE_GOOD;
     } else {
-        cell_text(c, model_offset_status(o, status));
+        cell_text(c, model_offset_status(o, TEXT_BUFFER));
         c->style = view_progress_style(o->progress);
     }
 }

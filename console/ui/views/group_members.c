@@ -86,8 +86,7 @@ static const struct column streams_columns[] = {
 static struct field_value lag_of(const struct model_group *g, const struct model_member *m)
 {
     struct field_value lag = value_number(MODEL_NONE);
-    for (int i = 0; i < m->partition_count; i++) {
-        const struct model_assigned *a = &m->partitions[i];
+    FOR_EACH(a, m->partitions, m->partition_count) {
         const struct model_offset *o =
             model_find_offset(g, g->offset_count, a->topic, a->partition);
         value_add(&lag, o == NULL ? value_number(MODEL_UNKNOWN) : totals_offset_lag(o));

@@ -129,8 +129,7 @@ static void rank_objects(const struct view *v, struct overview *o)
                  model_topic_throughput(&m->topics[i]).rate_milli.number);
         }
     }
-    for (int i = 0; i < m->group_count; i++) {
-        const struct model_group *g = &m->groups[i];
+    FOR_EACH(g, m->groups, m->group_count) {
         rank(&o->groups, g, g->muted ? MODEL_UNKNOWN : totals_group_lag(g).number);
     }
 }

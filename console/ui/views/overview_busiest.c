@@ -76,8 +76,6 @@ static int percent_of(int64_t part, int64_t whole)
 
 static void summarize_partition(const struct view *v, int name_cells, struct summary *out)
 {
-    char text[TEXT_MAX];
-    char number[TEXT_MAX] = "";
     const struct overview *o = v->extra;
     const struct overview_busiest *b = &o->busiest;
     const struct model_partition *p = b->partition;
@@ -88,16 +86,17 @@ static void summarize_partition(const struct view *v, int name_cells, struct sum
         return;
     }
     out->line = &b->partition_line;
-    text_add(number, "-%d", (int)p->partition);
-    text_add(out->name, "%s%s",
-             short_names_topic(v->model, p->topic->name, name_cells - text_cells(number), text),
-             number);
-    text_add(out->rate, "%s rec/s", text_group_digits(text_rate(p->rate_milli, text)));
+    char *number = TEXT_FORMAT("-%d", (int)p->partition);
+    text_add(
+        out->name, "%s%s",
+        short_names_topic(v->model, p->topic->name, name_cells - text_cells(number), TEXT_BUFFER),
+        number);
+    text_add(out->rate, "%s rec/s", text_group_digits(TEXT_RATE(p->rate_milli)));
     text_add(out->details[0], "%s %s %d%% %s broker %d", out->rate, dot,
              percent_of(p->rate_milli, o->throughput.rate_milli.number), dot, (int)p->leader);
     if (b->writer != NULL) {
         text_add(out->details[1], "%d%% from %s", percent_of(b->writer_rate_milli, p->rate_milli),
-                 client_label(b->writer->client_id, text));
+                 client_label(b->writer->client_id, TEXT_BUFFER));
     }
 }
 

@@ -100,9 +100,8 @@ static void shorten_group_cause(const struct model *m, struct model_cause *c, in
     replace_name(c->symptoms, 0, worst->topic,
                  short_names_topic(m, worst->topic, BRIEF_NAME_CELLS, text));
     if (text_cells(cause_text(c, text)) > cells) {
-        c->symptoms[0] = '\0';
-        text_add(c->symptoms, "lag %s%s", totals_group_lag(g).is_lower_bound ? ">=" : "",
-                 text_count(model_group_lag(g), text));
+        text_format(c->symptoms, "lag %s%s", totals_group_lag(g).is_lower_bound ? ">=" : "",
+                    text_count(model_group_lag(g), text));
     }
     if (text_cells(cause_text(c, text)) > cells || !model_known(model_group_lag(g))) {
         c->symptoms[0] = '\0';

@@ -191,11 +191,11 @@ static void draw_rate(const struct view *v, struct screen *s, struct area area, 
                bytes ? o->throughput.bytes_in : o->throughput.rate_milli);
     cell_group_digits(&now);
     bool current = m->unreachable_ms == 0 && model_known(now.number);
-    char title[TEXT_MAX] = "";
     /* The list of the busiest topics omits the internal ones, so it does not add up to this rate.
      */
-    text_add(title, "%s, %s", bytes ? "Bytes/s" : "Records/s",
-             area.columns >= LONG_TITLE_COLUMNS ? "including internal topics" : "all topics");
+    char *title = TEXT_FORMAT("%s, %s", bytes ? "Bytes/s" : "Records/s",
+                              area.columns >= LONG_TITLE_COLUMNS ? "including internal topics"
+                                                                 : "all topics");
     struct panel_frame frame = {title, current ? now.text : "unknown",
                                 current && !now.is_lower_bound ? STYLE_EMPHASIS : STYLE_WARNING,
                                 boxed};
