@@ -10,7 +10,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "common/base/assert.h"
 #include "common/wire/wire.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"

@@ -1,7 +1,6 @@
 #include "console/app/multi_cluster_monitor.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <uv.h>
 

@@ -1,7 +1,6 @@
 #include "console/app/restart_leaders.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "console/actions/engine/action_ops.h"

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 #include <jansson.h>
-#include <string.h>
 
 #include "common/base/mem.h"
 #include "console/app/topic_consume.h"

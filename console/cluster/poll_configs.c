@@ -1,7 +1,5 @@
 /* Polls configs and log directories. In a large cluster they are requested less often than
  * metadata and offsets. */
-#include <stdio.h>
-
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "console/model/clock.h"

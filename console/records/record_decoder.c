@@ -1,6 +1,5 @@
 #include "console/records/record_decoder.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "common/base/mem.h"

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <sys/param.h>
 
-#include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"

@@ -1,6 +1,5 @@
 #include "console/term/table.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>

@@ -3,7 +3,6 @@
  * Removed replicas are deleted only after the added ones have joined the ISR. Until then,
  * cancelling restores the original replicas. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "console/actions/kinds/partition_replay.h"

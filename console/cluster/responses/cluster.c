@@ -1,5 +1,4 @@
 /* Applies responses about brokers, topics, partitions, offsets and the metadata quorum. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>

@@ -1,5 +1,4 @@
 /* Applies DescribeConfigs and DescribeLogDirs responses. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,6 +1,5 @@
 #include "console/cluster/responses/transaction_scan.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/base/mem.h"
 #include "console/model/client_groups.h"
 #include "console/model/freshness.h"
 

@@ -1,9 +1,6 @@
 /* The damage view: one row for each damaged range of each replica. */
 #include "console/model/damage.h"
 
-#include <stdio.h>
-
-#include "common/base/mem.h"
 #include "console/ui/views/view.h"
 
 static const struct damaged_range *range_of(const struct row *row)

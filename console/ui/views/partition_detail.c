@@ -5,7 +5,6 @@
 
 #include "common/base/mem.h"
 #include "console/model/client_groups.h"
-#include "console/model/freshness.h"
 #include "console/term/panel.h"
 #include "console/ui/views/clients.h"
 #include "console/ui/views/replicas.h"

@@ -1,5 +1,3 @@
-#include <stdio.h>
-
 #include "console/ui/views/view.h"
 #include "console/model/freshness.h"
 
