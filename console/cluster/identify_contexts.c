@@ -66,9 +66,8 @@ void identify_contexts_remember(const struct target *t, const char *cluster_id)
     char *known = recall_id(t);
     char *path = id_path(t, &arena);
     if (path != NULL && (known == NULL || strcmp(known, cluster_id) != 0)) {
-        for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-            mkdir(arena_printf(&arena, "%.*s", (int)(slash - path), path), 0700);
-        }
+        state_directory_create(
+            arena_printf(&arena, "%.*s", (int)(strrchr(path, '/') - path), path));
         const char *temporary = arena_printf(&arena, "%s.%d", path, (int)getpid());
         FILE *out = fopen(temporary, "we");
         bool is_written = out != NULL && fprintf(out, "%s\n%s", t->bootstrap, cluster_id) > 0;

@@ -114,12 +114,7 @@ static enum err fail(const char *path, struct err_text *text)
 /* Creates and locks the directory. Returns its descriptor, or -1 with errno set. */
 static int lock_directory(char *path)
 {
-    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        mkdir(path, 0700); /* The open() below reports a failure. */
-        *slash = '/';
-    }
-    if (mkdir(path, 0700) != 0 && errno != EEXIST) {
+    if (state_directory_create(path) != 0) {
         return -1;
     }
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -1,13 +1,23 @@
-/* Locates the directory for the console's journal, recordings and muted groups. */
+/* Locates, creates and lists the directories of the console's journal, recordings and muted groups.
+ */
 #ifndef CONSOLE_MODEL_STATE_DIRECTORY_H
 #define CONSOLE_MODEL_STATE_DIRECTORY_H
 
 #include <stdbool.h>
+
+#include "common/base/arena.h"
 
 enum { STATE_PATH_BYTES = 4096 };
 
 /* Writes the path, which may not exist yet, leaving room for 64 more bytes. Returns false and
  * writes "" if neither XDG_STATE_HOME nor HOME is usable. */
 bool state_directory(char out[STATE_PATH_BYTES]);
+
+/* Creates a private directory and its missing parents. Returns 0, or else sets errno and returns
+ * the length of the part of `path` that could not be created. */
+size_t state_directory_create(char *path);
+/* Returns the sorted names in `folder` that end in `suffix`, followed by NULL. A folder that cannot
+ * be read has none. */
+char **state_directory_list(struct arena *arena, const char *folder, const char *suffix);
 
 #endif

@@ -1,6 +1,5 @@
 #include "console/actions/journal/journal_files.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -103,18 +102,9 @@ enum err journal_create_dirs(const char *root, struct err_text *text)
 {
     char path[JOURNAL_PATH_BYTES];
     snprintf(path, sizeof path, "%s/plans", root);
-    for (char *slash = strchr(path + 1, '/');; slash = strchr(slash + 1, '/')) {
-        if (slash != NULL) {
-            *slash = '\0';
-        }
-        if (mkdir(path, 0700) != 0 && errno != EEXIST) {
-            return fail(text, "mkdir", path);
-        }
-        if (slash == NULL) {
-            return ERR_NONE;
-        }
-        *slash = '/';
-    }
+    size_t failed_bytes = state_directory_create(path);
+    path[failed_bytes] = '\0';
+    return failed_bytes == 0 ? ERR_NONE : fail(text, "mkdir", path);
 }
 
 static void plan_path(const char *root, const char *id, char out[JOURNAL_PATH_BYTES])
@@ -274,38 +264,22 @@ int64_t journal_file_bytes(const char *root, const char *id)
     return stat(path, &st) == 0 ? st.st_size : -1;
 }
 
-static int newest_first(const void *a, const void *b)
-{
-    const char *const *x = a;
-    const char *const *y = b;
-    return strcmp(*y, *x);
-}
-
 int journal_list(const char *root, char ***ids)
 {
-    char path[JOURNAL_PATH_BYTES];
-    size_t count = 0;
-    size_t capacity = 0;
-    *ids = NULL;
-    snprintf(path, sizeof path, "%.4000s/plans", root);
-    DIR *folder = opendir(path);
-    struct dirent *entry;
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
-        size_t size = strlen(entry->d_name);
-        if (size > 6 && size < ACTION_ENTRY_ID_BYTES + 6 &&
-            strcmp(entry->d_name + size - 6, ".jsonl") == 0) {
-            char *id = mem_strdup(entry->d_name);
-            id[size - 6] = '\0';
-            *MEM_PUSH(*ids, count, capacity) = id;
-        }
+    struct arena arena = {0};
+    char **names = state_directory_list(&arena, arena_printf(&arena, "%s/plans", root), ".jsonl");
+    int count = 0;
+    for (char **name = names; *name != NULL; name++) {
+        *strrchr(*name, '.') = '\0';
+        names[count] = *name;
+        count += strlen(*name) < ACTION_ENTRY_ID_BYTES;
     }
-    if (folder != NULL) {
-        closedir(folder);
+    *ids = mem_array((size_t)count + 1, sizeof **ids);
+    for (int i = 0; i < count; i++) {
+        (*ids)[i] = mem_strdup(names[count - 1 - i]);
     }
-    if (count > 1) {
-        qsort(*ids, count, sizeof **ids, newest_first);
-    }
-    return (int)count;
+    arena_free(&arena);
+    return count;
 }
 
 static char *read_file(const char *path, size_t *size, struct err_text *text)

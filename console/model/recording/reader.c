@@ -6,7 +6,6 @@
  * it remain readable. */
 #include "console/model/recording/recording.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -21,6 +20,7 @@
 #include "common/base/mem.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
+#include "console/model/state_directory.h"
 
 struct index_entry {
     int file;
@@ -40,34 +40,16 @@ struct recording {
     ZSTD_DCtx *decompressor;
 };
 
-static int by_text(const void *a, const void *b)
-{
-    const char *const *x = a;
-    const char *const *y = b;
-    return strcmp(*x, *y);
-}
-
 /* Lists a directory's recording files, oldest first. Their names start with a 13-digit
  * timestamp. */
 static void list_folder(struct recording *t, const char *folder)
 {
-    DIR *d = opendir(folder);
-    struct dirent *entry;
-    char path[4096];
-    while (d != NULL && (entry = readdir(d)) != NULL) {
-        size_t size = strlen(entry->d_name);
-        size_t suffix = sizeof RECORDING_SUFFIX - 1;
-        if (size > suffix && strcmp(entry->d_name + size - suffix, RECORDING_SUFFIX) == 0 &&
-            (size_t)snprintf(path, sizeof path, "%s/%s", folder, entry->d_name) < sizeof path) {
-            *MEM_PUSH(t->files, t->file_count, t->file_capacity) = mem_strdup(path);
-        }
+    struct arena arena = {0};
+    for (char **name = state_directory_list(&arena, folder, RECORDING_SUFFIX); *name; name++) {
+        *MEM_PUSH(t->files, t->file_count, t->file_capacity) =
+            mem_strdup(arena_printf(&arena, "%s/%s", folder, *name));
     }
-    if (d != NULL) {
-        closedir(d);
-    }
-    if (t->file_count > 1) {
-        qsort(t->files, t->file_count, sizeof *t->files, by_text);
-    }
+    arena_free(&arena);
 }
 
 static bool read_all(int fd, void *to, size_t size, int64_t at)
@@ -273,29 +255,17 @@ enum err recording_load(struct recording *t, int index, const struct model **out
 
 void recording_find_newest(const char *folder, char *out, size_t size)
 {
-    DIR *d = opendir(folder);
-    struct dirent *entry;
-    char newest[256] = "";
+    struct arena arena = {0};
+    const char *newest = "";
     out[0] = '\0';
-    while (d != NULL && (entry = readdir(d)) != NULL) {
-        struct recording t = {0};
-        char path[4096];
-        if (entry->d_name[0] == '.' ||
-            (size_t)snprintf(path, sizeof path, "%s/%s", folder, entry->d_name) >= sizeof path) {
-            continue;
-        }
-        list_folder(&t, path);
-        for (size_t i = 0; i < t.file_count; i++) {
-            const char *name = strrchr(t.files[i], '/') + 1;
-            if (strcmp(name, newest) > 0) {
-                snprintf(newest, sizeof newest, "%s", name);
+    for (char **cluster = state_directory_list(&arena, folder, ""); *cluster != NULL; cluster++) {
+        const char *path = arena_printf(&arena, "%s/%s", folder, *cluster);
+        for (char **name = state_directory_list(&arena, path, RECORDING_SUFFIX); *name; name++) {
+            if (**cluster != '.' && strcmp(*name, newest) > 0) {
+                newest = *name;
                 snprintf(out, size, "%s", path);
             }
-            mem_free(t.files[i]);
         }
-        mem_free(t.files);
     }
-    if (d != NULL) {
-        closedir(d);
-    }
+    arena_free(&arena);
 }

@@ -4,7 +4,6 @@
  * previous one and appended with a single write.
  * Failure modes: a full disk or unwritable directory stops the recording and is reported once.
  * Files are not fsynced, so a power failure can lose the latest snapshots. */
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -23,6 +22,7 @@
 #include "console/model/recording/file_format.h"
 #include "console/model/recording/redact.h"
 #include "console/model/recording/recording.h"
+#include "console/model/state_directory.h"
 
 enum { CLUSTER_CHANGES_MAX = 16 };
 
@@ -115,18 +115,6 @@ void recorder_free(struct recorder *r)
     mem_free(r);
 }
 
-struct old_file {
-    char name[256];
-    int64_t bytes;
-};
-
-static int by_name(const void *a, const void *b)
-{
-    const struct old_file *x = a;
-    const struct old_file *y = b;
-    return strcmp(x->name, y->name);
-}
-
 /* Returns true if `name` has the form that roll_file() generates: <13-digit time>-<pid>.tape. */
 static bool is_recorder_file_name(const char *name)
 {
@@ -144,52 +132,26 @@ static bool is_recorder_file_name(const char *name)
  * limit. Files that the user has renamed or added are neither deleted nor counted. */
 static void prune(const char *folder, int64_t now_ms)
 {
-    struct old_file *files = NULL;
+    struct arena arena = {0};
+    char **names = state_directory_list(&arena, folder, RECORDING_SUFFIX);
+    int64_t total = RECORDING_FILE_BYTES; /* With all newer files. */
     size_t count = 0;
-    size_t capacity = 0;
-    int64_t total = RECORDING_FILE_BYTES;
-    DIR *d = opendir(folder);
-    struct dirent *entry;
-    struct stat stat;
-    while (d != NULL && (entry = readdir(d)) != NULL) {
-        if (is_recorder_file_name(entry->d_name) &&
-            fstatat(dirfd(d), entry->d_name, &stat, AT_SYMLINK_NOFOLLOW) == 0 &&
+    while (names[count] != NULL) {
+        count++;
+    }
+    while (count-- > 0) {
+        const char *path = arena_printf(&arena, "%s/%s", folder, names[count]);
+        struct stat stat;
+        if (is_recorder_file_name(names[count]) && lstat(path, &stat) == 0 &&
             S_ISREG(stat.st_mode)) {
-            struct old_file *f = MEM_PUSH(files, count, capacity);
-            snprintf(f->name, sizeof f->name, "%s", entry->d_name);
-            f->bytes = stat.st_size;
+            int64_t age_ms = now_ms - strtoll(names[count], NULL, 10);
             total += stat.st_size;
+            if (age_ms > RECORDING_KEEP_MS + RECORDING_FILE_MS || total > RECORDING_KEEP_BYTES) {
+                unlink(path);
+            }
         }
     }
-    if (count > 1) {
-        qsort(files, count, sizeof *files, by_name);
-    }
-    for (size_t i = 0; i < count; i++) {
-        int64_t began_ms = strtoll(files[i].name, NULL, 10);
-        bool old = now_ms - began_ms > RECORDING_KEEP_MS + RECORDING_FILE_MS;
-        if (old || total > RECORDING_KEEP_BYTES) {
-            unlinkat(dirfd(d), files[i].name, 0);
-            total -= files[i].bytes;
-        }
-    }
-    if (d != NULL) {
-        closedir(d);
-    }
-    mem_free(files);
-}
-
-/* Creates `path` and any missing parent directories. */
-static bool make_folders(char *path)
-{
-    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        bool made = mkdir(path, 0700) == 0 || errno == EEXIST;
-        *slash = '/';
-        if (!made) {
-            return false;
-        }
-    }
-    return mkdir(path, 0700) == 0 || errno == EEXIST;
+    arena_free(&arena);
 }
 
 /* Returns the cluster's directory. Unsafe characters in the cluster id are replaced by '_'. */
@@ -224,7 +186,7 @@ static enum err roll_file(struct recorder *r, const struct model *m, struct err_
     mem_free(r->cluster_id);
     r->cluster_id = mem_strdup(m->cluster_id);
     r->cluster_folder = folder_of(r, m->cluster_id);
-    if (!make_folders(r->cluster_folder)) {
+    if (state_directory_create(r->cluster_folder) != 0) {
         return stop_with_error(r, "create", r->cluster_folder, text);
     }
     prune(r->cluster_folder, m->taken_ms);
