@@ -54,44 +54,33 @@ static void add_reassigning(const struct model *m, struct arena *arena,
     r->topics.count = 0;
     for (int i = 0; i < m->topic_count && total < MAX_PARTITIONS; i++) {
         const struct model_topic *t = &m->topics[i];
-        int32_t *moving = NULL;
-        int32_t count = 0;
-        for (int j = 0; j < t->partition_count; j++) {
-            if (model_is_reassigning(&t->partitions[j])) {
-                if (moving == NULL) {
-                    moving = arena_array(arena, (size_t)t->partition_count, sizeof *moving);
-                }
-                moving[count++] = t->partitions[j].partition;
+        struct describe_log_dirs_request_topic *to = &r->topics.items[r->topics.count];
+        FOR_EACH(part, t->partitions, t->partition_count) {
+            if (!model_is_reassigning(part)) {
+                continue;
             }
-        }
-        if (count > 0) {
-            struct describe_log_dirs_request_topic *to = &r->topics.items[r->topics.count++];
-            to->topic = wire_str(arena_strdup(arena, t->name));
-            to->partitions.items = moving;
-            to->partitions.count = count;
-            total += count;
-        }
-    }
-}
-
-static bool any_reassigning(const struct model *m)
-{
-    for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            if (model_is_reassigning(&m->topics[i].partitions[j])) {
-                return true;
+            if (to->partitions.count == 0) {
+                to->topic = wire_str(arena_strdup(arena, t->name));
+                ITEMS_RESERVE(arena, to->partitions, t->partition_count);
+                r->topics.count++;
             }
+            to->partitions.items[to->partitions.count++] = part->partition;
         }
+        total += to->partitions.count;
     }
-    return false;
 }
 
 void poll_request_reassignment_sizes(struct poll *p)
 {
-    bool needed = any_reassigning(p->draft);
+    bool needed = false;
+    FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
+        FOR_EACH(part, t->partitions, t->partition_count) {
+            needed = needed || model_is_reassigning(part);
+        }
+    }
     for (int i = 0; needed && i < p->draft->broker_count; i++) {
         int32_t id = p->draft->brokers[i].id;
-        if (!p->draft->brokers[i].alive || poll_has_overdue_call(p, id)) {
+        if (!poll_can_call(p, id)) {
             continue;
         }
         struct call *c = poll_call_new(p, id, WIRE_DESCRIBE_LOG_DIRS, MODEL_LOG_DIRS, on_sizes);

@@ -425,16 +425,6 @@ bool table_mark(struct table *t, enum input input)
     }
 }
 
-/* Prints a line without its trailing spaces. */
-static void print_line(FILE *to, char *line)
-{
-    size_t size = strlen(line);
-    while (size > 0 && line[size - 1] == ' ') {
-        size--;
-    }
-    fprintf(to, "%.*s\n", (int)size, line);
-}
-
 /* Returns true if a spreadsheet would evaluate the cell (CWE-1236). A number or a sign is safe. */
 static bool is_formula(const char *text)
 {
@@ -501,7 +491,10 @@ void table_print(struct table *t, FILE *to)
             at += (size_t)snprintf(line + at, sizeof line - at, "%s%s", c == 0 ? "" : "  ", fitted);
             ASSERT(at < sizeof line);
         }
-        print_line(to, line);
+        while (at > 0 && line[at - 1] == ' ') {
+            at--;
+        }
+        fprintf(to, "%.*s\n", (int)at, line);
     }
 }
 

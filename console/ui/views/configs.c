@@ -23,9 +23,7 @@ static const char *readable(const char *name, const char *value, char buffer[TEX
 
 static void set_value(struct cell *c, const char *name, const char *value)
 {
-    char buffer[TEXT_MAX];
-    const char *shown = readable(name, value, buffer);
-    cell_text(c, value[0] == '\0' ? "\"\"" : shown);
+    cell_text(c, value[0] == '\0' ? "\"\"" : readable(name, value, TEXT_BUFFER));
 }
 
 static void value_value(const struct row *row, struct cell *c)

@@ -76,11 +76,6 @@ static void add_heading(struct table *t, const char *title)
     table_add(t, (struct row){{title, IS_HEADING}, NULL, NULL});
 }
 
-static void add_term(struct table *t, const char *name, const struct term *term)
-{
-    table_add(t, (struct row){{name, IS_TERM}, term, NULL});
-}
-
 /* Lists the keys that are special to the screen from which help was opened, and then all keys. */
 static void add_keys(struct view *v)
 {
@@ -139,7 +134,8 @@ static void add_terms(struct table *t)
         if (terms[i].heading != NULL) {
             add_heading(t, terms[i].heading);
         }
-        add_term(t, terms[i].name != NULL ? terms[i].name : glyph(terms[i].symbol), &terms[i].term);
+        const char *name = terms[i].name != NULL ? terms[i].name : glyph(terms[i].symbol);
+        table_add(t, (struct row){{name, IS_TERM}, &terms[i].term, NULL});
     }
 }
 

@@ -260,27 +260,24 @@ static bool open_user(const struct view *v, const struct row *row, struct view_t
 
 static void load_entries(struct view *v)
 {
-    struct arena arena = {0};
     struct security_command c;
     struct security_list list = v->model->security.entries[v->id - VIEW_USERS];
     bool filtered =
-        v->scope.command != NULL && security_parse_command(&arena, v->scope.command, &c, NULL);
+        v->scope.command != NULL && security_parse_command(&v->arena, v->scope.command, &c, NULL);
     for (int i = 0; i < list.count; i++) {
         if (!filtered || security_command_selects(&c, &list.items[i])) {
             table_add(&v->table, (struct row){{list.items[i].name, 0}, &list.items[i], NULL});
         }
     }
-    arena_free(&arena);
 }
 
 /* Lists the ACLs that cover the resource, starting with the deciding one. */
 static void load_explanation(struct view *v)
 {
-    struct arena arena = {0};
     struct security_command c;
     struct security_list acls = v->model->security.entries[SECURITY_ACL];
     struct acl_explanation *x = v->extra = mem_zalloc(sizeof *x);
-    if (v->scope.command != NULL && security_parse_command(&arena, v->scope.command, &c, NULL)) {
+    if (v->scope.command != NULL && security_parse_command(&v->arena, v->scope.command, &c, NULL)) {
         const struct acl *request = &c.entries.items[0].acl;
         acl_explain(v->model, request, x);
         if (x->rule != NULL) {
@@ -295,7 +292,6 @@ static void load_explanation(struct view *v)
             }
         }
     }
-    arena_free(&arena);
 }
 
 const struct acl_explanation *security_view_explanation(const struct view *v)
