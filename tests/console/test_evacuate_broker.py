@@ -188,7 +188,7 @@ class Maintenance(unittest.TestCase):
         self.expect(self.leaders, {2: 90, 3: 90})
         terminal.keys('Enter')
         terminal.keys('2')
-        terminal.expect(r'^ *1 +(\S+ +)?evacuated +0 ')
+        terminal.expect(r'^ *1 +(\S+ +)?evacuated +none +0 ')
         terminal.keys('g', 'E')  # On a broker whose leadership was moved away, the E key moves it back.
         terminal.expect('^Undo: Evacuate the leaders of broker 1$')
         self.confirm(terminal, '^y: apply')

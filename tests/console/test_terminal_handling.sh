@@ -91,7 +91,7 @@ for _ in 1 2 3 4 5 6 7 8; do
         mux resize-window -t test -x "${size%x*}" -y "${size#*x}"
     done
 done
-expect 'the first row'
+expect 'Short forms'
 keys g
 expect '^key +what it does'
 settled=$(screen)

@@ -132,10 +132,15 @@ static const struct column columns[] = {
     {FIELD(broker, "uptime_ms"), 6, 0, TEXT_RIGHT, 7},
     {FIELD(broker, "restart_count"), 7, 0, TEXT_RIGHT, 6, view_warn_if_positive},
 };
+enum { RESPONSE_COLUMN = 11 };
 
 static void load(struct view *v)
 {
+    v->table.columns[RESPONSE_COLUMN].rank = columns[RESPONSE_COLUMN].rank;
     FOR_EACH(b, v->model->brokers, v->model->broker_count) {
+        if (b->alive && broker_is_slow(b, SLOW_RESPONSES)) {
+            v->table.columns[RESPONSE_COLUMN].rank = 0; /* It explains the state "slow". */
+        }
         if (model_reason_of_broker(v->scope.reason, b)) {
             table_add(&v->table, (struct row){{"", b->id}, b, v->model});
         }
