@@ -43,6 +43,7 @@ struct cluster_link {
     int64_t backoff_ms;
     int64_t retry_ms;    /* earliest time of the next connection attempt */
     struct err_text why; /* message of the last failure, or "" */
+    int64_t tried_ms;    /* when `tried` was last set */
 };
 
 /* A request that has not completed yet. It stays on the client's `waiting` list until its broker is
@@ -65,6 +66,7 @@ struct pending_request {
     enum err error;
     int16_t kafka_error;
     char *why;
+    int64_t created_ms;
 };
 
 /* The cached coordinator of a group. Entries are kept until the cluster is freed. */

@@ -153,13 +153,18 @@ void links_describe_errors(const struct cluster *c, struct err_text *text)
 }
 
 /* Once connecting has failed at every known address, fails the requests that are waiting for any
- * available broker. */
+ * available broker. A timeout may come long after the other failures, so a request that is newer
+ * than one of those waits for the next round. */
 static void fail_if_all_tried(struct cluster *c, enum err error)
 {
+    int64_t oldest_ms = INT64_MAX;
     LIST_FOREACH(node, &c->links) {
         const struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
         if (link->state == LINK_READY || (is_candidate(link) && !link->tried)) {
             return;
+        }
+        if (error == ERR_TIMEOUT && is_candidate(link) && link->tried_ms < oldest_ms) {
+            oldest_ms = link->tried_ms;
         }
     }
     c->unreachable = true;
@@ -167,7 +172,7 @@ static void fail_if_all_tried(struct cluster *c, enum err error)
     links_describe_errors(c, &why);
     LIST_FOREACH(node, &c->waiting) {
         struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
-        if (pending->kind == CLUSTER_ANY) {
+        if (pending->kind == CLUSTER_ANY && pending->created_ms <= oldest_ms) {
             pending_fail(pending, error, 0, why.text);
         }
     }
@@ -224,6 +229,7 @@ static void link_record_failure(struct cluster_link *link, enum link_state previ
     }
     if (!was_ready) {
         link->tried = true;
+        link->tried_ms = now_ms;
         fail_if_all_tried(c, error);
     }
 }
