@@ -166,7 +166,7 @@ class SecureConnection(unittest.TestCase):
 
     def test_unreachable_advertised_address(self):
         code, out, errors = self.run_once('FAR', '--command-config', self.far())
-        self.assertEqual(code, 0)
+        self.assertEqual(code, 3)  # The listing lacks what only that broker knows.
         self.assertIn('broker 1 cannot be reached at the address it advertises: connect to kafka-1.internal:', errors)
         self.assertIn('or use --map or --socks5', errors)
         proxy = Proxy({'kafka-1.internal': '127.0.0.1'})

@@ -136,7 +136,7 @@ class Scenario:
         for broker in self.cluster.brokers:
             broker.process.terminate()
         for broker in self.cluster.brokers:
-            assert broker.stop() == 0, broker.log()[-4000:]
+            assert broker.process.wait(60) == 0, broker.log()[-4000:]
 
 
 def main():

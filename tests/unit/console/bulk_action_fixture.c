@@ -144,8 +144,9 @@ void bulk_apply_batch(struct cluster_state *s, struct action *a)
             p->leaving = 0;
         } else {
             memset(p->replicas, 0, sizeof p->replicas);
-            memcpy(p->replicas, action_row_assignment(row, a->batch.phase).ids,
-                   (size_t)row->to_replicas.count * sizeof *p->replicas);
+            for (int k = 0; k < row->to_replicas.count; k++) {
+                p->replicas[k] = action_row_assignment(row, a->batch.phase).ids[k];
+            }
             /* The controller replaces a leader that is no longer a replica. */
             p->leader =
                 p->leader == MODEL_NO_BROKER || action_brokers_contain(row->to_replicas, p->leader)
