@@ -101,6 +101,7 @@ void pending_new(struct cluster *c, struct cluster_target target,
         ASSERT(target.group != NULL);
         pending->coordinator = discovery_get_coordinator(c, target.group);
     }
+    pending->created_ms = now_ms;
     list_push(&c->waiting, &pending->node);
     heap_push(&c->due, &pending->due, pending->deadline_ms);
     c->dirty = true;
