@@ -227,10 +227,7 @@ class RandomDamage(unittest.TestCase):
             self.assertEqual(broker.process.wait(60), 0)
             self.assertEqual(glob.glob(broker.data + '/[pl]*-stray'), [], 'a replica was discarded')
             verify = subprocess.run([BARNABASD, 'verify', broker.data], capture_output=True, text=True, timeout=120)
-            # A snapshot has replaced damaged metadata below the log start offset, but its file is deleted only later.
-            obsolete = verify.stdout.count('none is needed, because these records are below the log start offset')
-            only_obsolete = 0 < obsolete == verify.stdout.count('remedy:')
-            self.assertEqual(verify.returncode, 5 if only_obsolete else 0, verify.stdout + verify.stderr)
+            self.assertEqual(verify.returncode, 0, verify.stdout + verify.stderr)
 
     def test_flips_under_traffic(self):
         try:

@@ -198,11 +198,6 @@ struct flipped_bytes {
     int64_t first_offset; /* The damage lies within the offsets [first_offset, next_offset). */
     int64_t next_offset;
     bool is_lost; /* The file was cut or removed, which may affect other offsets too. */
-    /* A cut also destroys the batches [durable_end, written_end), which await their commit. */
-    int64_t durable_end;
-    int64_t written_end;
-    int64_t uncommitted_us; /* When one of them was last uncommitted. */
-    int64_t stopped_us;     /* When the server first stopped after the cut, or 0. */
     char path[256];
     int64_t at;                         /* The file position of the first damaged byte. */
     int stored[FLIP_CONTEXT_MAX_BYTES]; /* That byte and the ones before it, after the damage. */
@@ -291,15 +286,15 @@ struct simulation_result {
 };
 struct simulation_options {
     uint64_t seed;
-    uint64_t max_events;                       /* Stop after this many events; 0 for never. */
-    uint64_t servers;                          /* Cluster size; 0 picks one at random. */
-    bool transactions;                         /* Run transactions with every seed. */
-    bool share_groups;                         /* Run a share group with every seed. */
-    bool tiering;                              /* Use tiered storage with every seed. */
-    bool dir_moves;                            /* Move replicas with every seed. */
-    bool full_follower;                        /* The only fault is one full disk. */
-    bool hung_disk;                            /* The only fault is a hung or slow disk. */
-    bool damage;                               /* Damage batches with every seed. */
+    uint64_t max_events; /* Stop after this many events; 0 for never. */
+    uint64_t servers;    /* Cluster size; 0 picks one at random. */
+    bool transactions;   /* Run transactions with every seed. */
+    bool share_groups;   /* Run a share group with every seed. */
+    bool tiering;        /* Use tiered storage with every seed. */
+    bool dir_moves;      /* Move replicas with every seed. */
+    bool full_follower;  /* The only fault is one full disk. */
+    bool hung_disk;      /* The only fault is a hung or slow disk. */
+    bool damage;         /* Damage batches with every seed. */
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */

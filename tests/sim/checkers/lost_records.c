@@ -18,8 +18,6 @@
 #include "tests/sim/checkers/replica_state_internal.h"
 
 enum { POLL_US = 20000, REPAIR_US = 30000000, DEADLINE_US = 170000000, RETURN_MS = 30000 };
-/* The delay in broker/log/dir/dir_commits.c, and time for the sync itself. */
-enum { COMMIT_POINT_SYNC_US = 150000 };
 
 struct loss_checker {
     struct simulation *run;
@@ -297,26 +295,7 @@ static bool has_lost_start(const struct simulation *run, const struct replica *r
     return is_lost;
 }
 
-/* Returns true if a cut destroyed the only copy of batches before their commit, and the server
- * stopped before that commit's point was synced. The disk then looks as after a torn write. The
- * broker must still list the damage to the earlier batches, and keep their offsets. */
-static bool has_lost_last_commit(const struct simulation *run, struct flipped_bytes *flip,
-                                 const struct replica *replica)
-{
-    int64_t high = checker_high_watermark(run->checker, flip->tracked);
-    if (flip->stopped_us == 0) {
-        int64_t now_us = sim_now_us(run->sim);
-        flip->uncommitted_us = high < flip->written_end ? now_us : flip->uncommitted_us;
-        flip->stopped_us = flip->server->broker == NULL ? now_us : 0;
-        return false;
-    }
-    return lists_loss(replica) && replica->leading && replica->replica_count == 1 &&
-           flip->stopped_us - flip->uncommitted_us <= COMMIT_POINT_SYNC_US &&
-           log_end(replica->log) >= flip->durable_end &&
-           log_end(replica->log) < flip->written_end && log_end(replica->log) < high;
-}
-
-static void watch_damaged_replica(struct loss_checker *self, struct flipped_bytes *flip)
+static void watch_damaged_replica(struct loss_checker *self, const struct flipped_bytes *flip)
 {
     const struct tracked_log *tracked = checker_log(self->run->checker, flip->tracked);
     const struct broker *broker = flip->server->broker;
@@ -333,7 +312,6 @@ static void watch_damaged_replica(struct loss_checker *self, struct flipped_byte
     replica = replica != NULL && replica_log(replica) != NULL ? replica : NULL;
     struct log_damage *start = &self->missing_start[flip->server->id - 1][flip->tracked];
     self->has_ended |= replica != NULL && has_lost_start(self->run, replica, start);
-    self->has_ended |= has_lost_last_commit(self->run, flip, replica);
     *start = (struct log_damage){0};
     for (size_t i = 0; replica != NULL && i < log_damage_count(replica->log); i++) {
         const struct log_damage *range = log_damage_at(replica->log, i);

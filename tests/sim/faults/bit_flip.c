@@ -129,8 +129,6 @@ static void lose_segment(struct simulation *run, const struct batch_choice *choi
         return;
     }
     flip.is_lost = true;
-    flip.durable_end = log->durable;
-    flip.written_end = log_assigned_end(log);
     if (how <= CUT_IN_BATCH && sim_disk_get(node, flip.path, &content)) {
         flip.at =
             choice->batch_at + (how == CUT_IN_BATCH ? random_below(run, choice->batch_size) : 0);
