@@ -1,0 +1,20 @@
+# A private API: stores an operator's request for the active controller. Any broker forwards it.
+# It needs ALTER on the cluster, as AlterPartitionReassignments does.
+# The enums are in common/wire/self_healing.h. A request can be repeated safely. It applies to all of
+# its brokers, or fails with a message that is fit to show, and changes nothing:
+#   UNSUPPORTED_VERSION         the state is HEALING_UNSUPPORTED, so the client must move replicas itself
+#   BROKER_ID_NOT_REGISTERED    an unknown broker
+#   INVALID_REPLICATION_FACTOR  a drain would leave too few brokers for a topic
+#   INVALID_REQUEST             anything else that is impossible
+request alter_self_healing_request versions 0 flexible 0- key 20004
+  operation int8 0-  # enum healing_operation
+  trigger int8 0-  # enum healing_trigger. Only for HEALING_START and HEALING_CANCEL.
+  broker_ids []int32 0-  # Empty to pause or resume, and for the triggers of the whole cluster.
+  # Only for HEALING_START: the limit for each broker, or 0 for self.healing.max.bytes.per.second.
+  # Starting a running goal again changes its limit.
+  max_bytes_per_second int64 0-
+  validate_only bool 0-
+response alter_self_healing_response versions 0 flexible 0- key 20004
+  throttle_time_ms int32 0-
+  error_code int16 0-
+  error_message string 0- null 0- default null

@@ -1,0 +1,67 @@
+/* The enums and limits of DescribeSelfHealing and AlterSelfHealing (see their schemas). The numbers
+ * are part of the protocol. */
+#ifndef COMMON_WIRE_SELF_HEALING_H
+#define COMMON_WIRE_SELF_HEALING_H
+
+#include <stdbool.h>
+
+enum { HEALING_MAX_LISTED_MOVES = 100, HEALING_MAX_DECISIONS = 50 };
+
+/* Why replicas move, most urgent first. A goal is a trigger and, for most triggers, a broker. */
+enum healing_trigger {
+    HEALING_REBUILD, /* The broker is down, or one of its log directories has failed. */
+    HEALING_DRAIN,
+    HEALING_RACK, /* For the whole cluster: partitions are not spread over the racks. */
+    HEALING_DISK, /* For the whole cluster: disks are above the threshold. */
+    HEALING_FILL,
+    HEALING_REBALANCE, /* For the whole cluster. */
+    HEALING_TRIGGER_COUNT
+};
+
+/* What the controller does unasked. A drain and a rebalance are always HEALING_MODE_OFF. */
+enum healing_mode { HEALING_MODE_OFF, HEALING_MODE_PROPOSE, HEALING_MODE_AUTO };
+
+enum healing_state {
+    HEALING_ACTIVE,
+    HEALING_PAUSED, /* By an operator. No move starts; the running moves finish. */
+    /* Too many brokers are down. Only the rebuilds and drains of such brokers that an operator has
+     * requested start moves. */
+    HEALING_HALTED,
+    HEALING_UNSUPPORTED /* A node runs Apache Kafka or an older release. */
+};
+
+enum healing_goal_state {
+    HEALING_GOAL_WAITING,  /* For self.healing.rebuild.delay.ms to pass. */
+    HEALING_GOAL_PLANNING, /* The number of waiting moves is not known yet. */
+    HEALING_GOAL_PROPOSED, /* For an operator to accept, with HEALING_START. */
+    HEALING_GOAL_RUNNING,
+    HEALING_GOAL_BLOCKED, /* No move can progress. The goal continues when the cause is gone. */
+    HEALING_GOAL_DONE     /* A drained broker can now be switched off. */
+};
+
+enum healing_operation {
+    /* Stores an intent, whatever the trigger's mode. This is also how a proposal is accepted, and
+     * how a rebuild starts before its delay has passed. Cancelled moves may be tried again. */
+    HEALING_START,
+    /* Removes an intent, and cancels the goal's running moves. A drained broker may receive
+     * replicas again. An automatic goal becomes a proposal for as long as its cause lasts. */
+    HEALING_CANCEL,
+    HEALING_PAUSE,
+    HEALING_RESUME,
+    /* A broker in maintenance is not rebuilt, and no replica is moved to it. The mark stays until
+     * HEALING_END_MAINTENANCE. */
+    HEALING_BEGIN_MAINTENANCE,
+    HEALING_END_MAINTENANCE,
+    HEALING_OPERATION_COUNT
+};
+
+/* Each returns a static lower-case word, such as "rebuild", or "unknown" for any other number. */
+const char *healing_trigger_name(int trigger);
+const char *healing_mode_name(int mode);
+const char *healing_state_name(int state);
+const char *healing_goal_state_name(int state);
+
+/* Whether a goal of this trigger names a broker. */
+bool healing_trigger_has_broker(int trigger);
+
+#endif
