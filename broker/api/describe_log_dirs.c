@@ -8,6 +8,7 @@
 #include "broker/config/cordoned_dirs.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/scrub/scrubber.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/replica/statistics.h"
 
 enum { MAX_LISTED_RANGES = 1000 }; /* For each directory. */
@@ -208,6 +209,15 @@ static bool step(struct request *request)
     return false;
 }
 
+bool api_dir_is_cordoned(const struct api_context *api, const struct log_dir *dir)
+{
+    /* A controller without self-healing ignores a drain, and leaves the registration uncordoned. */
+    const struct image_broker *self = image_broker(api->image, api->settings->node_id);
+    return cordoned_dirs_contain(api->settings, log_dir_path(dir)) ||
+           (self != NULL && self->cordoned_log_dir_count >= self->log_dir_count &&
+            stored_table_has_drain(api->image, self->id));
+}
+
 void api_describe_log_dirs(struct request *request)
 {
     const struct describe_log_dirs_request *body = request->body;
@@ -225,7 +235,7 @@ void api_describe_log_dirs(struct request *request)
             result->error_code = KAFKA_KAFKA_STORAGE_ERROR;
             continue;
         }
-        result->is_cordoned = cordoned_dirs_contain(api->settings, log_dir_path(api->dirs[i]));
+        result->is_cordoned = api_dir_is_cordoned(api, api->dirs[i]);
         if (body->include_integrity) {
             result->integrity = describe_integrity(request, api->dirs[i]);
         }

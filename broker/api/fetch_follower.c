@@ -82,5 +82,8 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     } else if (fetch->offsets_changed) {
         fetch_respond_within(part, OFFSETS_LINGER_MS);
     }
+    if (fetch->move_delay_ms > 0) {
+        fetch_respond_within(part, fetch->move_delay_ms);
+    }
     return more;
 }

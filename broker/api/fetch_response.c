@@ -94,7 +94,7 @@ static struct fetch_response_partition put_part(struct request *request, struct 
     }
     if (part->range.size > 0 && fetch_replica_id(request) >= 0) {
         replicas_note_served(request->api->replicas, &part->topic_id, part->requested.partition,
-                             &part->follower);
+                             &part->follower, part->range.size);
     } else if (part->range.size > 0 && is_from_console(request)) {
         counters_add(request->api->counters, COUNTER_CONSOLE_BYTES_OUT, part->range.size);
     } else if (part->range.size > 0) {

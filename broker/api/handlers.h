@@ -144,6 +144,8 @@ void api_alter_replica_log_dirs(struct request *request);
 void api_alter_configs(struct request *request);
 /* Responds to IncrementalAlterConfigs and returns true if it has an invalid cordoned.log.dirs. */
 bool api_reject_invalid_cordon(struct request *request);
+/* Returns true if cordoned.log.dirs or a drain cordons the directory. */
+bool api_dir_is_cordoned(const struct api_context *api, const struct log_dir *dir);
 void api_describe_client_quotas(struct request *request);
 void api_describe_log_dirs(struct request *request);
 void api_describe_statistics(struct request *request);

@@ -10,8 +10,8 @@
 #include "common/base/mem.h"
 
 static const struct setting_def *const BROKER_PARTS[] = {
-    table_cluster, table_group,    table_log,    table_object_store,
-    table_remote,  table_security, table_server,
+    table_cluster, table_group,    table_log,          table_object_store,
+    table_remote,  table_security, table_self_healing, table_server,
 };
 static const struct setting_def *const TOPIC_PARTS[] = {table_topic};
 static const struct setting_def *const GROUP_PARTS[] = {table_per_group};

@@ -113,7 +113,8 @@ static struct config_view view_broker(const struct broker_settings *bs, const ch
         .def = info.def,
         .name = info.name,
         .value = sensitive ? NULL : info.effective_text,
-        .read_only = is_scoped(&info) || !(info.def->flags & SETTING_DYNAMIC_BROKER),
+        .read_only = is_scoped(&info) ||
+                     !(info.def->flags & (SETTING_DYNAMIC_BROKER | SETTING_DYNAMIC_CLUSTER)),
         .sensitive = sensitive,
         .type = kafka_type(info.def->type),
     };

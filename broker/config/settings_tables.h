@@ -11,6 +11,7 @@ extern const struct setting_def table_object_store[];
 extern const struct setting_def table_per_group[];
 extern const struct setting_def table_remote[];
 extern const struct setting_def table_security[];
+extern const struct setting_def table_self_healing[];
 extern const struct setting_def table_server[];
 extern const struct setting_def table_subscription[];
 extern const struct setting_def table_topic[];

@@ -263,7 +263,7 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
     }
     const struct setting_def *def = settings_table_resolve(bs->broker_table, name);
     ASSERT(def != NULL && layer < SETTING_LAYERS);
-    if (!(def->flags & SETTING_DYNAMIC_BROKER)) {
+    if (!(def->flags & (SETTING_DYNAMIC_BROKER | SETTING_DYNAMIC_CLUSTER))) {
         err_set(text,
                 "%.150s cannot be changed dynamically: change it in the broker's configuration "
                 "file and restart it",
@@ -288,6 +288,10 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
     }
     if (layer == SETTING_LAYER_CLUSTER && !(def->flags & SETTING_DYNAMIC_CLUSTER)) {
         err_set(text, "%.150s cannot be set cluster-wide: specify a broker id", name);
+        return ERR_INVALID;
+    }
+    if (layer == SETTING_LAYER_BROKER && !(def->flags & SETTING_DYNAMIC_BROKER)) {
+        err_set(text, "%.150s cannot be set for one broker: set it cluster-wide", name);
         return ERR_INVALID;
     }
     return group_limits_check(bs, name, value, text);

@@ -3,6 +3,7 @@
 
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
+#include "broker/metadata/stored_tables.h"
 #include "common/wire/messages.h"
 
 static void abort_open_transaction(const struct controller *controller, struct record_list *records)
@@ -55,6 +56,7 @@ void bootstrap_records(struct controller *controller, struct record_list *record
     for (enum image_entry_kind kind = 0; bootstrap != NULL && kind < IMAGE_ENTRY_KINDS; kind++) {
         image_each_entry(bootstrap, kind, add_entry, records);
     }
+    stored_table_put(records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER, "true");
     struct end_transaction_record end;
     wire_defaults(&wire_end_transaction_record, &end);
     record_list_add(records, RECORD_END_TRANSACTION, 0, &end);

@@ -5,6 +5,7 @@
 #define BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 
 #include "broker/controller/controller.h"
+#include "broker/controller/disk_usage.h"
 #include "broker/env/audit.h"
 #include "broker/env/scheduler.h"
 #include "common/base/hash.h"
@@ -144,6 +145,7 @@ struct controller {
     bool follows_outage;
     int64_t longest_ping_gap_ms;
     int32_t brokers_min_isr; /* the highest min_isr in the session of a registered broker */
+    struct disk_usage disk_usage;
     struct broker_load *loads;
     struct env_timer session_timer;
     struct env_timer balance_timer;
@@ -466,8 +468,6 @@ void placement_reset(struct controller *controller);
 bool manual_replicas_valid(const struct image *image, const struct image_partition *current,
                            const int32_t *replicas, int32_t count, int32_t replication_factor,
                            struct err_text *text);
-/* Returns true if the broker must receive no new replicas (KIP-1066). */
-bool all_dirs_cordoned(const struct image_broker *broker);
 /* Validates a manual assignment and adds the partition's record. Returns false with a message in
  * `text` if the assignment is invalid or has no active broker. */
 bool add_manual_partition(struct controller *controller, const struct uuid *topic_id,

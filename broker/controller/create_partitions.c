@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/controller/cordons.h"
 #include "broker/metadata/internal_topics.h"
 #include "common/wire/messages.h"
 
@@ -20,11 +21,14 @@ bool manual_replicas_valid(const struct image *image, const struct image_partiti
                     replicas[i]);
             return false;
         }
-        if (all_dirs_cordoned(image_broker(image, replicas[i])) &&
+        if (cordons_exclude_broker(image, image_broker(image, replicas[i])) &&
             (current == NULL || !ids_contain(current->replicas, replicas[i]))) {
             err_set(text,
-                    "all log directories of broker %" PRId32
-                    " are cordoned; uncordon one, or choose another broker",
+                    stored_table_has_drain(image, replicas[i])
+                        ? "broker %" PRId32
+                          " is cordoned by a drain; cancel the drain, or choose another broker"
+                        : "all log directories of broker %" PRId32
+                          " are cordoned; uncordon one, or choose another broker",
                     replicas[i]);
             return false;
         }

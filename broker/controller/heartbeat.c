@@ -7,6 +7,7 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/controller/cordons.h"
 #include "common/wire/messages.h"
 
 enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
@@ -333,6 +334,7 @@ void sessions_begin(struct controller *controller)
 
 void sessions_end(struct controller *controller)
 {
+    disk_usage_clear(&controller->disk_usage);
     env_timer_cancel(controller->env, &controller->session_timer);
     struct session *session = NULL;
     struct session *next = NULL;
@@ -422,15 +424,6 @@ static void enter_state(struct controller *controller, const struct image_broker
                 changed);
 }
 
-static bool same_dirs(const struct uuid *a, int32_t a_count, const struct uuid *b, int32_t b_count)
-{
-    bool same = a_count == b_count;
-    for (int32_t i = 0; same && i < a_count; i++) {
-        same = uuid_equal(&a[i], &b[i]);
-    }
-    return same;
-}
-
 /* Returns how many of the broker's registered log directories the heartbeat reports as offline.
  * Fills `out` with those directories, followed by the ones that are still online. */
 static int32_t newly_offline(const struct image_broker *broker,
@@ -479,18 +472,13 @@ static void update_cordoned(struct controller *controller, const struct image_br
                             const struct broker_heartbeat_request *request,
                             struct record_list *records)
 {
-    if (request->cordoned_log_dirs.count >= 0 &&
-        image_broker_record_version(controller->image) >= 4 &&
-        !same_dirs(request->cordoned_log_dirs.items, request->cordoned_log_dirs.count,
-                   broker->cordoned_log_dirs, broker->cordoned_log_dir_count)) {
-        struct broker_registration_change_record record = registration_change(broker);
-        record.cordoned_log_dirs.items = request->cordoned_log_dirs.items;
-        record.cordoned_log_dirs.count = request->cordoned_log_dirs.count;
-        record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 3, &record);
+    int32_t count = cordons_update(controller->image, broker, request->cordoned_log_dirs.items,
+                                   request->cordoned_log_dirs.count, records);
+    if (count >= 0) {
         logger_info(controller_logger(controller),
                     "controller: broker %" PRId32 " has cordoned %" PRId32 " of %" PRId32
                     " log directories; cordoned directories receive no new partitions",
-                    broker->id, record.cordoned_log_dirs.count, broker->log_dir_count);
+                    broker->id, count, broker->log_dir_count);
     }
 }
 
@@ -591,6 +579,8 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     }
     hung_disks_on_heartbeat(controller, session, call, records);
     update_cordoned(controller, broker, request, records);
+    disk_usage_on_heartbeat(&controller->disk_usage, controller->image, call,
+                            env_now_ms(controller->env));
     response->is_caught_up = request->current_metadata_offset >= broker->epoch;
     response->is_fenced = next == FENCED || next == SHUTDOWN_NOW;
     response->should_shut_down = next == SHUTDOWN_NOW;

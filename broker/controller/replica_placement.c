@@ -12,6 +12,7 @@
 #include <sys/param.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/controller/cordons.h"
 
 enum { EVEN_OUT_PASSES = 4, EVEN_OUT_PARTITIONS_PER_BROKER = 4 };
 
@@ -84,25 +85,10 @@ void placement_reset(struct controller *controller)
     }
 }
 
-bool all_dirs_cordoned(const struct image_broker *broker)
-{
-    /* A cordoned directory that has failed is no longer in log_dirs, so the counts are not enough.
-     */
-    for (int32_t i = 0; i < broker->log_dir_count; i++) {
-        bool cordoned = false;
-        for (int32_t k = 0; k < broker->cordoned_log_dir_count; k++) {
-            cordoned = cordoned || uuid_equal(&broker->log_dirs[i], &broker->cordoned_log_dirs[k]);
-        }
-        if (!cordoned) {
-            return false;
-        }
-    }
-    return broker->log_dir_count > 0;
-}
-
 static bool count_usable(void *ctx, const struct image_broker *broker)
 {
-    *(int32_t *)ctx += !all_dirs_cordoned(broker);
+    struct placer *placer = ctx;
+    placer->count += !cordons_exclude_broker(placer->controller->image, broker);
     return true;
 }
 
@@ -110,7 +96,7 @@ static bool add_candidate(void *ctx, const struct image_broker *broker)
 {
     struct placer *placer = ctx;
     struct broker_load *load = find_load(placer->controller, broker->id);
-    bool usable = !all_dirs_cordoned(broker);
+    bool usable = !cordons_exclude_broker(placer->controller->image, broker);
     bool active = usable && !broker->fenced && !broker->in_controlled_shutdown;
     if (!active && load != NULL) {
         remove_load(placer->controller, load);
@@ -317,13 +303,14 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
                       struct placement *out, struct err_text *text)
 {
     ASSERT(partition_count > 0 && replication_factor > 0);
-    int32_t usable = 0;
-    image_each_broker(controller->image, count_usable, &usable);
+    struct placer counted = {.controller = controller};
+    image_each_broker(controller->image, count_usable, &counted);
+    int32_t usable = counted.count;
     if (replication_factor > usable) {
         err_set(text,
                 "%" PRId32 " replica(s) per partition were requested, but only %" PRId32
-                " broker(s) can host them; lower the replication factor, add brokers or uncordon "
-                "log directories",
+                " broker(s) can host them; lower the replication factor, add brokers, cancel a "
+                "drain or uncordon log directories",
                 replication_factor, usable);
         return false;
     }

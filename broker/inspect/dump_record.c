@@ -9,6 +9,7 @@
 #include "broker/config/broker_config.h"
 #include "broker/inspect/dump_internal.h"
 #include "broker/metadata/record_serde.h"
+#include "broker/metadata/stored_tables.h"
 #include "common/base/utf8.h"
 #include "common/sasl/scram.h"
 #include "common/wire/json.h"
@@ -217,7 +218,9 @@ static void append_coordinator_record(enum dump_decoder decoder, const struct re
 /* Only brokers have secret settings. As in Kafka, an unknown setting counts as one. */
 static void redact_config(struct dump *dump, struct config_record *config, struct arena *arena)
 {
-    if (config->resource_type != RESOURCE_BROKER || config->value.size < 0) {
+    enum stored_table table;
+    if (config->resource_type != RESOURCE_BROKER || config->value.size < 0 ||
+        stored_table_of_resource(config->resource_type, config->resource_name, &table)) {
         return;
     }
     if (dump->settings == NULL) {

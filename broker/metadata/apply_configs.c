@@ -24,6 +24,12 @@ static size_t group_config_bytes(const struct configs_node *node, struct wire_st
 enum err apply_config(struct apply_ctx *ctx, const void *msg)
 {
     const struct config_record *record = msg;
+    enum stored_table table;
+    if (stored_table_of_resource(record->resource_type, record->resource_name, &table)) {
+        stored_table_apply(ctx->image, table, wire_str_dup(ctx->arena, record->name),
+                           wire_str_dup(ctx->arena, record->value));
+        return ERR_NONE;
+    }
     enum image_resource type = (enum image_resource)record->resource_type;
     const char *name = record->resource_name.data;
     size_t size = size_of(record->resource_name);

@@ -30,6 +30,9 @@ struct image *image_clone(const struct image *image)
     for (enum image_entry_kind kind = 0; kind < IMAGE_ENTRY_KINDS; kind++) {
         clone->entries[kind] = pmap_clone(&image->entries[kind]);
     }
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        clone->tables[table] = pmap_clone(&image->tables[table]);
+    }
     clone->broker_index = pmap_clone(&image->broker_index);
     clone->pending = NULL;
     clone->pending_count = 0;
@@ -54,6 +57,9 @@ static void clear(struct image *image)
     pmap_clear(&image->features);
     for (enum image_entry_kind kind = 0; kind < IMAGE_ENTRY_KINDS; kind++) {
         pmap_clear(&image->entries[kind]);
+    }
+    for (enum stored_table table = 0; table < STORED_TABLE_COUNT; table++) {
+        pmap_clear(&image->tables[table]);
     }
     pmap_clear(&image->broker_index);
     for (size_t i = 0; i < image->pending_count; i++) {

@@ -9,6 +9,7 @@
 #include "broker/metadata/image.h"
 #include "broker/metadata/copy_on_write_map.h"
 #include "broker/metadata/security_entries.h"
+#include "broker/metadata/stored_tables.h"
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
@@ -69,6 +70,7 @@ struct image {
     struct pmap configs;
     struct pmap features;
     struct pmap entries[IMAGE_ENTRY_KINDS];
+    struct pmap tables[STORED_TABLE_COUNT];
     struct pmap broker_index; /* maps brokers to partitions; see partitions_by_broker.c */
     int64_t next_producer_id;
     size_t partition_count;
@@ -133,6 +135,10 @@ void configs_set(struct configs_node *node, const char *key, size_t key_size, co
                  size_t value_size);
 void configs_unset(struct configs_node *node, const char *key, size_t key_size);
 bool configs_remove(struct image *image, enum image_resource type, const char *name, size_t size);
+
+/* Sets a row, or deletes it if `value` is NULL. */
+void stored_table_apply(struct image *image, enum stored_table table, const char *key,
+                        const char *value);
 
 struct broker_node *broker_new(void);
 struct controller_node *controller_new_node(void);

@@ -32,17 +32,23 @@ struct writer {
     image_put_fn *put;
     void *ctx;
     enum err error;
+    enum stored_table table; /* the table whose rows are being written */
 };
 
-static bool put(struct writer *w, enum record_key key, int16_t version, const void *msg)
+static bool flush_record(struct writer *w)
 {
-    ASSERT(w->error == ERR_NONE && w->records.count == 0);
-    record_list_add(&w->records, key, version, msg);
+    ASSERT(w->error == ERR_NONE && w->records.count == 1);
     struct wire_bytes record = record_list_at(&w->records, 0);
     w->error = record.size > 0 ? w->put(w->ctx, record.data, (size_t)record.size) : ERR_UNSUPPORTED;
     record_list_truncate(&w->records, 0);
     arena_free(&w->arena);
     return w->error == ERR_NONE;
+}
+
+static bool put(struct writer *w, enum record_key key, int16_t version, const void *msg)
+{
+    record_list_add(&w->records, key, version, msg);
+    return flush_record(w);
 }
 
 static void *copy(struct writer *w, const void *items, int32_t count, size_t size)
@@ -214,6 +220,13 @@ static bool write_configs(void *ctx, const struct image_configs *configs)
     return ok;
 }
 
+static bool write_row(void *ctx, const struct stored_row *row)
+{
+    struct writer *w = ctx;
+    stored_table_put(&w->records, w->table, row->key, row->value);
+    return flush_record(w);
+}
+
 static void write_producer_ids(struct writer *w)
 {
     if (w->image->next_producer_id <= 0) {
@@ -253,6 +266,9 @@ enum err image_write(const struct image *image, image_put_fn *each, void *ctx)
     }
     if (w.error == ERR_NONE) {
         image_each_configs(image, write_configs, &w);
+    }
+    for (; w.error == ERR_NONE && w.table < STORED_TABLE_COUNT; w.table++) {
+        stored_table_each(image, w.table, "", write_row, &w);
     }
     image_each_entry(image, IMAGE_QUOTA, write_entry, &w);
     if (w.error == ERR_NONE) {

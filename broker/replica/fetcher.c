@@ -32,6 +32,9 @@ enum { RESTART_DELAY_MS = 10, RESTART_DOUBLINGS_MAX = 4 };
 /* A response is overdue this long after max_wait_ms, or after its latest bytes. Catch-up fetches
  * read from the leader's disk, so they start with a few doublings. */
 enum { OVERDUE_MS = 750, CATCH_UP_DOUBLINGS = 2, OVERDUE_DOUBLINGS_MAX = 6 };
+/* A self-healing move fetches as much as its rate allows in this time. Such a fetch also waits no
+ * longer, so that the next move can join without cancelling it, which would waste its bytes. */
+enum { MOVE_STEP_MS = 50 };
 
 struct fetcher {
     struct replica_manager *manager;
@@ -214,6 +217,21 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
     part->high_watermark = replica->high_watermark;
 }
 
+static void limit_move(const struct replica *replica, struct fetch_request_partition *part,
+                       int64_t *wake_ms)
+{
+    int64_t rate = follower_move_rate(replica);
+    if (rate == 0) {
+        return;
+    }
+    int64_t step_bytes = rate / (1000 / MOVE_STEP_MS) + 1;
+    if (step_bytes < part->partition_max_bytes) {
+        part->partition_max_bytes = (int32_t)step_bytes;
+    }
+    int64_t end_ms = env_now_ms(replica->manager->env) + MOVE_STEP_MS;
+    *wake_ms = end_ms < *wake_ms ? end_ms : *wake_ms;
+}
+
 /* Removes the partition from the session. The next request lists it as forgotten. */
 static void leave_session(struct fetcher *fetcher, struct replica *replica)
 {
@@ -293,7 +311,8 @@ static void add_partitions(struct fetcher *fetcher, struct fetch_request *reques
             topic->partitions.count = 0;
         }
         remove_from_forgotten(fetcher, &replica->key);
-        fill_partition(fetcher, replica, parts++);
+        fill_partition(fetcher, replica, parts);
+        limit_move(replica, parts++, wake_ms);
         topic->partitions.count++;
     }
 }
@@ -439,7 +458,8 @@ static bool has_new_partition(const struct fetcher *fetcher)
     int64_t now = env_now_ms(fetcher->manager->env);
     LIST_FOREACH(node, &fetcher->pending) {
         const struct replica *replica = CONTAINER_OF(node, struct following, pending)->replica;
-        if (!replica->following->in_session && follower_ready(replica, now)) {
+        if (!replica->following->in_session && follower_ready(replica, now) &&
+            follower_move_rate(replica) == 0) {
             return true;
         }
     }

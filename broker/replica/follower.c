@@ -403,6 +403,13 @@ static void handle_error(struct replica *replica, int16_t error)
     }
 }
 
+int64_t follower_move_rate(const struct replica *replica)
+{
+    return replica->following->has_caught_up
+               ? 0
+               : move_throttle_rate(replica, replica->manager->config.broker_id);
+}
+
 /* Moves a lagging partition to a separate catch-up fetcher, so that it does not delay in-sync
  * partitions. A partition is lagging if it is still below the leader's high watermark after a large
  * Fetch response. It moves back once it reaches the high watermark. A partition whose single
@@ -464,6 +471,11 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
     if (following->failures == failures_before) {
         following->failures = 0;
     }
+    if (part->records.size > 0) {
+        move_throttle_charge(&replica->manager->moves_in, follower_move_rate(replica),
+                             env_now_ms(replica->manager->env), part->records.size);
+    }
+    following->has_caught_up |= log_assigned_end(replica->log) >= part->high_watermark;
     if (replica->throttled_follower && part->records.size > 0) {
         throttle_record(&replica->manager->follower_throttle, env_now_ms(replica->manager->env),
                         part->records.size);
@@ -518,6 +530,11 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
     if (following->retry_at_ms <= now_ms && (throttled || is_kept_out_of_isr(replica))) {
         following->retry_at_ms = now_ms + PAUSE_MS;
     }
+    int32_t delay_ms =
+        move_throttle_delay_ms(&replica->manager->moves_in, follower_move_rate(replica), now_ms);
+    if (following->retry_at_ms <= now_ms && delay_ms > 0) {
+        following->retry_at_ms = now_ms + delay_ms;
+    }
 }
 
 bool follower_ready(const struct replica *replica, int64_t now_ms)
@@ -550,6 +567,10 @@ void follower_start(struct replica *replica, int32_t source)
     following->isolated_until_ms = INT64_MIN;
     following->leader_high_watermark = -1;
     following->leader_log_start = -1;
+    if (follower_move_rate(replica) > 0) {
+        following->behind = true;
+        log_set_separate_commit(replica->log, true);
+    }
     fetcher_join(replica);
     update_writing(replica);
     replica_log_line(replica, LOGGER_INFO,

@@ -324,6 +324,21 @@ static bool serve_recovering_leader(const struct replica *replica, struct replic
     return valid && fetch->fetch_offset < fetch->limit_offset;
 }
 
+/* A follower that has caught up is not delayed, because the high watermark waits for it. */
+static int32_t throttle_move(const struct replica *replica, struct follower *follower)
+{
+    int64_t rate =
+        isr_maximal_has(replica, follower->id) ? 0 : move_throttle_rate(replica, follower->id);
+    if (rate == 0 || follower_caught_up(replica, follower)) {
+        return 0;
+    }
+    /* The follower throttles itself until it reaches the high watermark of a response. It must not
+     * count as caught up before that, although the log may grow while its fetch is delayed. */
+    follower->last_fetch_leader_end = log_end(replica->log);
+    return move_throttle_delay_ms(&replica->manager->moves_out, rate,
+                                  env_now_ms(replica->manager->env));
+}
+
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch)
 {
     ASSERT(fetch->replica_id >= 0);
@@ -333,6 +348,7 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     fetch->leader_log_start_offset = -1;
     fetch->offsets_changed = false;
     fetch->needs_recheck = false;
+    fetch->move_delay_ms = 0;
     /* Check leadership separately from replica_check(), which would reject the fetch if this leader
      * has lost contact with the cluster. A follower's fetch must still be accepted then, since it
      * shows that this broker is still the leader. */
@@ -379,15 +395,18 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
         throttle_exceeded(&replica->manager->leader_throttle, env_now_ms(replica->manager->env))) {
         return false;
     }
-    return fetch->fetch_offset < fetch->limit_offset;
+    fetch->move_delay_ms = throttle_move(replica, follower);
+    return fetch->move_delay_ms == 0 && fetch->fetch_offset < fetch->limit_offset;
 }
 
 void replicas_note_served(struct replica_manager *manager, const struct uuid *topic_id,
-                          int32_t partition, const struct replica_fetch *fetch)
+                          int32_t partition, const struct replica_fetch *fetch, int64_t bytes)
 {
     const struct replica *replica = replicas_find(manager, topic_id, partition);
     struct follower *follower = replica != NULL ? followers_find(replica, fetch->replica_id) : NULL;
     if (follower != NULL) {
         follower->served_offset = fetch->fetch_offset;
+        move_throttle_charge(&manager->moves_out, move_throttle_rate(replica, follower->id),
+                             env_now_ms(manager->env), bytes);
     }
 }

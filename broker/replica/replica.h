@@ -43,9 +43,10 @@ struct replica_settings {
 
 /* Limits in bytes per second (KIP-73, KIP-113). INT64_MAX means unlimited. */
 struct throttle_rates {
-    int64_t leader;   /* leader.replication.throttled.rate */
-    int64_t follower; /* follower.replication.throttled.rate */
-    int64_t dir_move; /* replica.alter.log.dirs.io.max.bytes.per.second */
+    int64_t leader;       /* leader.replication.throttled.rate */
+    int64_t follower;     /* follower.replication.throttled.rate */
+    int64_t self_healing; /* self.healing.max.bytes.per.second */
+    int64_t dir_move;     /* replica.alter.log.dirs.io.max.bytes.per.second */
 };
 
 /* Replication configs. A value of 0 selects the Kafka default shown in the comment. */
@@ -354,6 +355,8 @@ struct replica_fetch {
     /* True if the leader replication throttle applies. The caller must then pass the number of
      * bytes sent to replicas_charge_leader_quota. */
     bool throttled;
+    /* If positive, records are withheld from a self-healing move; call again after this time. */
+    int32_t move_delay_ms;
     /* True if the follower is outside the ISR. Its next incremental fetch must then evaluate this
      * partition even if it is unchanged, so that the follower can rejoin the ISR. */
     bool needs_recheck;
@@ -375,9 +378,9 @@ struct replica_fetch {
  *
  * Source: KIP-320, KIP-595; Kafka's Partition.fetchRecords. */
 bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch);
-/* Records that the response to a follower's fetch includes records of the partition. */
+/* Records that the response to a follower's fetch includes `bytes` of the partition. */
 void replicas_note_served(struct replica_manager *manager, const struct uuid *topic_id,
-                          int32_t partition, const struct replica_fetch *fetch);
+                          int32_t partition, const struct replica_fetch *fetch, int64_t bytes);
 
 /* Charges bytes sent for throttled partitions to the leader replication quota (KIP-73). */
 void replicas_charge_leader_quota(struct replica_manager *manager, int64_t bytes);

@@ -2,6 +2,7 @@
 #ifndef BROKER_REPLICA_REPLICA_INTERNAL_H
 #define BROKER_REPLICA_REPLICA_INTERNAL_H
 
+#include "broker/replica/move_throttle.h"
 #include "common/base/hash.h"
 
 #include "broker/metrics/counters.h"
@@ -195,6 +196,9 @@ struct replica_manager {
     struct list remote_lookups; /* See read.c. */
     struct replica_throttle leader_throttle;
     struct replica_throttle follower_throttle;
+    struct move_throttle moves_out;
+    struct move_throttle moves_in;
+    int64_t default_move_rate; /* self.healing.max.bytes.per.second */
     struct isolation isolation;
     uint64_t hung_dirs; /* See replicas_set_hung_dirs(). */
     uint64_t unreliable_dirs;

@@ -207,8 +207,9 @@ struct following {
     int32_t source; /* The broker to fetch from: the leader, except during leader recovery. */
     /* The offset from which the source lacks this replica's committed records, or -1. */
     int64_t conflict_offset;
-    bool behind;      /* The replica is far behind and uses the catch-up fetcher. */
-    struct list node; /* Entry in the fetcher's list of partitions. */
+    bool behind;        /* The replica is far behind and uses the catch-up fetcher. */
+    bool has_caught_up; /* The log has reached the high watermark of a response. */
+    struct list node;   /* Entry in the fetcher's list of partitions. */
     /* Entry in the fetcher's list of partitions whose fetch position may have changed. */
     struct list pending;
     /* True if the partition is in the leader's fetch session, with the fetch position in
@@ -249,6 +250,9 @@ void follower_stop(struct replica *replica);
 void follower_stop_awaiting_write(struct replica *replica);
 /* Advances the high watermark and log start offset, and wakes the fetcher once writes finish. */
 void follower_advance(struct replica *replica);
+/* Returns the bytes per second at which a self-healing move copies this replica, or 0 if it is not
+ * limited. The limit ends once the replica has caught up, because producers then wait for it. */
+int64_t follower_move_rate(const struct replica *replica);
 /* Delays the next fetch if the replication quota is exceeded (KIP-73) or the disk is still full
  * after a leadership handoff. */
 void follower_maybe_pause(struct replica *replica, int64_t now_ms);

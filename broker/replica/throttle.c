@@ -84,13 +84,14 @@ bool throttle_list_has(const struct throttled_partitions *list, int32_t partitio
 
 void throttle_load_rates(struct replica_manager *manager)
 {
-    struct throttle_rates rates = {INT64_MAX, INT64_MAX, INT64_MAX};
+    struct throttle_rates rates = {INT64_MAX, INT64_MAX, INT64_MAX, INT64_MAX};
     if (manager->config.throttle_rates != NULL) {
         manager->config.throttle_rates(manager->config.ctx, &rates);
     }
     manager->leader_throttle.rate = rates.leader;
     manager->follower_throttle.rate = rates.follower;
     manager->moves.throttle.rate = rates.dir_move;
+    manager->default_move_rate = rates.self_healing;
 }
 
 void replicas_charge_leader_quota(struct replica_manager *manager, int64_t bytes)

@@ -18,6 +18,7 @@
  * leaderships and the other brokers have seen the change. If several nodes stop together, the
  * active controller stops last. The broker stops anyway after SHUTDOWN_SILENCE_MS without a
  * response, or after SHUTDOWN_MAX_MS in total. */
+#include "broker/controller/mixed_cluster.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
@@ -176,14 +177,16 @@ static void fill_features(struct broker *broker, struct broker_registration_requ
 {
     size_t count = 0;
     const struct controller_feature *features = controller_default_features(&count);
-    request->features.items =
-        arena_array(&broker->registration.request.arena, count, sizeof *request->features.items);
-    request->features.count = (int32_t)count;
+    request->features.items = arena_array(&broker->registration.request.arena, count + 1,
+                                          sizeof *request->features.items);
+    request->features.count = (int32_t)count + 1;
     for (size_t i = 0; i < count; i++) {
         request->features.items[i].name = wire_str(features[i].name);
         request->features.items[i].min_supported_version = features[i].min;
         request->features.items[i].max_supported_version = features[i].max;
     }
+    request->features.items[count].name = wire_str(BARNABAS_FEATURE);
+    request->features.items[count].max_supported_version = BARNABAS_LEVEL_LATEST;
 }
 
 static void fill_online_dirs(struct broker *broker, struct broker_registration_request *request)
@@ -371,6 +374,7 @@ static void on_heartbeat(void *ctx, const void *body)
         return;
     }
     int64_t delay_ms = log_position_report_prepare(broker, response);
+    delay_ms = disk_usage_report_prepare(broker, response, delay_ms);
     if (fenced && self->metadata_stalled) {
         replicas_resign_all(broker->replicas);
     } else if (!fenced) {
@@ -495,6 +499,7 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     hung_disks_fill_heartbeat(broker, request);
     request->confirms_logs = true;
     log_position_report_fill(broker, request);
+    disk_usage_report_fill(broker, request);
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 

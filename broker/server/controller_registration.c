@@ -10,6 +10,7 @@
  * - The active controller accepts every registration, so two controllers with the same node id
  *   replace each other's. The one that started later exits. A combined node cannot get that far,
  *   because it waits until its broker is registered. */
+#include "broker/controller/mixed_cluster.h"
 #include "broker/server/server_internal.h"
 
 /* Fewer reversions could be delayed requests of a process that has exited. */
@@ -59,14 +60,16 @@ static void fill_features(struct broker *broker, struct controller_registration_
 {
     size_t count = 0;
     const struct controller_feature *features = controller_default_features(&count);
-    request->features.items = arena_array(&broker->controller_registration.request.arena, count,
+    request->features.items = arena_array(&broker->controller_registration.request.arena, count + 1,
                                           sizeof *request->features.items);
-    request->features.count = (int32_t)count;
+    request->features.count = (int32_t)count + 1;
     for (size_t i = 0; i < count; i++) {
         request->features.items[i].name = wire_str(features[i].name);
         request->features.items[i].min_supported_version = features[i].min;
         request->features.items[i].max_supported_version = features[i].max;
     }
+    request->features.items[count].name = wire_str(BARNABAS_FEATURE);
+    request->features.items[count].max_supported_version = BARNABAS_LEVEL_LATEST;
 }
 
 /* Returns true if this controller is not yet registered and a leader can accept the request. */

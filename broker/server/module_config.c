@@ -120,6 +120,7 @@ void module_config_throttle_rates(void *ctx, struct throttle_rates *rates)
     const struct settings *values = broker->settings->values;
     rates->leader = settings_long(values, "leader.replication.throttled.rate");
     rates->follower = settings_long(values, "follower.replication.throttled.rate");
+    rates->self_healing = settings_long(values, "self.healing.max.bytes.per.second");
     rates->dir_move = settings_long(values, "replica.alter.log.dirs.io.max.bytes.per.second");
 }
 

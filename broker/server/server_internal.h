@@ -59,6 +59,8 @@ struct registration {
     bool heartbeat_outdated; /* Send another heartbeat as soon as the one in flight completes. */
     struct broker_heartbeat_request_log_position *positions; /* For the next heartbeat. */
     int32_t position_count;
+    bool are_sizes_wanted; /* The next heartbeat has the replica sizes at sizes_cursor. */
+    int32_t sizes_cursor;
     bool replicas_opened;
     int64_t opening_since_ms; /* When the broker began to open its replicas. */
     /* When the broker stopped applying metadata because its disk was full. stalled_offset is the
@@ -287,6 +289,12 @@ bool broker_lifecycle_begin_controlled_shutdown(struct broker *broker);
 /* Sends a heartbeat now, because the list of brokers that this one cannot reach has changed. */
 void broker_lifecycle_report_unreachable_brokers(void *broker);
 void broker_lifecycle_stop(struct broker *broker);
+
+void disk_usage_report_fill(struct broker *broker, struct broker_heartbeat_request *request);
+/* Notes which sizes a response asks for. Returns the next heartbeat's delay, at most `delay_ms`. */
+int64_t disk_usage_report_prepare(struct broker *broker,
+                                  const struct broker_heartbeat_response *response,
+                                  int64_t delay_ms);
 
 /* Sends a heartbeat at once if a local replica has lost its leader. */
 void log_position_report_on_metadata(struct broker *broker, const struct image_delta *delta);

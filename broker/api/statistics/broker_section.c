@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "broker/api/statistics/sections.h"
-#include "broker/config/cordoned_dirs.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/metrics/counters.h"
@@ -142,7 +141,7 @@ static void fill_log_dir(struct request *request, const struct log_dir *dir,
     log_dir_space(dir, &out->usable_bytes, &out->total_bytes);
     out->is_full = log_dir_full(dir);
     out->is_hung = replicas_dir_is_hung(request->api->replicas, dir);
-    out->is_cordoned = cordoned_dirs_contain(request->api->settings, log_dir_path(dir));
+    out->is_cordoned = api_dir_is_cordoned(request->api, dir);
     out->sync_latency = copy_histogram(request, log_dir_sync_durations(dir));
     out->pending_io_ms = log_dir_pending_io_ms(dir);
     out->damage_events = damage.found + damage.repaired + damage.skipped;

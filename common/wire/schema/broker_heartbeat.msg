@@ -20,6 +20,18 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
     end_offset int64 0-  # -1 if the log is offline
     high_watermark int64 0-
     readable_offsets int64 0-  # the length of the log without its damaged ranges
+  dir_spaces []dir_space 0- tag 10120 0- ignorable  # the online log directories
+    id uuid 0-
+    total_bytes int64 0-
+    free_bytes int64 0-
+    is_cordoned bool 0-
+  replica_sizes []replica_size 0- tag 10121 0- ignorable
+    topic_id uuid 0-
+    partition int32 0-
+    size_bytes int64 0-
+    is_moving bool 0-  # listed because self-healing moves the partition, and not as part of a slice
+  sizes_cursor int32 0- tag 10122 0- default -1 ignorable  # the slice of all replicas that replica_sizes includes
+  next_sizes_cursor int32 0- tag 10123 0- default -1 ignorable  # -1 after the last slice
 response broker_heartbeat_response versions 0-2 flexible 0- key 63
   throttle_time_ms int32 0-
   error_code int16 0-
@@ -34,3 +46,4 @@ response broker_heartbeat_response versions 0-2 flexible 0- key 63
     topic_id uuid 0-
     partition int32 0-
     leader_epoch int32 0-
+  sizes_cursor int32 0- tag 10122 0- default -1 ignorable  # the slice of replica sizes that the controller wants; 0 is the first

@@ -54,6 +54,16 @@ public class SettingsTable {
         intend("extra", "replica.contact.timeout.ms");
         // Kafka's controllers wait for a whole session.
         intend("extra", "broker.unresponsive.timeout.ms");
+        // Kafka's controllers move no replicas of their own accord.
+        intend("extra", "self.healing.disk.mode");
+        intend("extra", "self.healing.disk.threshold.percent");
+        intend("extra", "self.healing.fill.mode");
+        intend("extra", "self.healing.max.bytes.per.second");
+        intend("extra", "self.healing.max.failed.brokers");
+        intend("extra", "self.healing.max.moves.per.broker");
+        intend("extra", "self.healing.rack.mode");
+        intend("extra", "self.healing.rebuild.delay.ms");
+        intend("extra", "self.healing.rebuild.mode");
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");

@@ -1,0 +1,27 @@
+/* The self.healing.* settings. */
+#ifndef BROKER_CONFIG_SELF_HEALING_CONFIG_H
+#define BROKER_CONFIG_SELF_HEALING_CONFIG_H
+
+#include "broker/config/broker_config.h"
+
+enum self_healing_mode { SELF_HEALING_OFF, SELF_HEALING_PROPOSE, SELF_HEALING_AUTO };
+
+/* Fields are named after the settings. */
+struct self_healing_config {
+    enum self_healing_mode rebuild_mode;
+    enum self_healing_mode rack_mode;
+    enum self_healing_mode disk_mode;
+    enum self_healing_mode fill_mode;
+    int64_t rebuild_delay_ms;
+    int64_t max_bytes_per_second;
+    int32_t disk_threshold_percent;
+    int32_t max_moves_per_broker;
+    int32_t max_failed_brokers;
+};
+
+/* Returns the effective values, including dynamic ones. `is_new_cluster` says that the metadata has
+ * the row STORED_KEY_NEW_CLUSTER, which decides the default of rebuild_mode. */
+struct self_healing_config self_healing_config_resolve(const struct broker_settings *bs,
+                                                       bool is_new_cluster);
+
+#endif

@@ -1,0 +1,197 @@
+/* Failure modes: the controller repeats its cursor until that slice arrives, so a lost or repeated
+ * heartbeat does no harm. A broker that restarts begins again. */
+#include "broker/controller/disk_usage.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/hash.h"
+#include "common/base/mem.h"
+#include "common/wire/messages.h"
+
+struct usage_entry {
+    int32_t broker_id;
+    int64_t broker_epoch;
+    struct broker_usage pub;
+    int32_t cursor; /* the next slice of the collection, or -1 after the last */
+    size_t collected_count;
+    UT_hash_handle hh;
+};
+
+static int compare_partitions(const void *left, const void *right)
+{
+    const struct replica_size *a = left;
+    const struct replica_size *b = right;
+    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
+    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+}
+
+void replica_sizes_sort(struct replica_sizes *sizes)
+{
+    if (sizes->count > 1) {
+        qsort(sizes->items, sizes->count, sizeof *sizes->items, compare_partitions);
+    }
+}
+
+int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid *topic_id,
+                           int32_t partition, int32_t broker_id)
+{
+    struct replica_size key = {.topic_id = *topic_id, .partition = partition};
+    const struct replica_size *at =
+        sizes->count > 0 ? bsearch(&key, sizes->items, sizes->count, sizeof key, compare_partitions)
+                         : NULL;
+    if (at == NULL) {
+        return -1;
+    }
+    while (at > sizes->items && compare_partitions(at - 1, &key) == 0) {
+        at--;
+    }
+    int64_t bytes = -1;
+    for (; at < sizes->items + sizes->count && compare_partitions(at, &key) == 0; at++) {
+        if ((broker_id < 0 || at->broker_id == broker_id) && at->bytes > bytes) {
+            bytes = at->bytes;
+        }
+    }
+    return bytes;
+}
+
+void replica_sizes_free(struct replica_sizes *sizes)
+{
+    mem_free(sizes->items);
+    *sizes = (struct replica_sizes){0};
+}
+
+/* Removes the entries whose broker epoch has ended, or all of them if `image` is NULL. */
+static void remove_outdated(struct disk_usage *usage, const struct image *image)
+{
+    struct usage_entry *entry = NULL;
+    struct usage_entry *next = NULL;
+    HASH_ITER(hh, usage->brokers, entry, next)
+    {
+        const struct image_broker *broker =
+            image != NULL ? image_broker(image, entry->broker_id) : NULL;
+        if (broker == NULL || broker->epoch != entry->broker_epoch) {
+            HASH_DEL(usage->brokers, entry);
+            mem_free(entry->pub.dirs);
+            replica_sizes_free(&entry->pub.moving);
+            mem_free(entry);
+        }
+    }
+}
+
+void disk_usage_clear(struct disk_usage *usage)
+{
+    remove_outdated(usage, NULL);
+    replica_sizes_free(&usage->collected);
+    usage->is_collecting = false;
+}
+
+static struct usage_entry *find_entry(const struct disk_usage *usage, int32_t id, int64_t epoch)
+{
+    struct usage_entry *entry = NULL;
+    HASH_FIND(hh, usage->brokers, &id, sizeof id, entry);
+    return entry != NULL && entry->broker_epoch == epoch ? entry : NULL;
+}
+
+const struct broker_usage *disk_usage_of(const struct disk_usage *usage,
+                                         const struct image_broker *broker)
+{
+    const struct usage_entry *entry = find_entry(usage, broker->id, broker->epoch);
+    return entry != NULL ? &entry->pub : NULL;
+}
+
+static void store_dirs(struct broker_usage *to, const struct broker_heartbeat_request *request)
+{
+    int32_t count = request->dir_spaces.count;
+    to->dir_count = count < DISK_USAGE_LIST_MAX ? count : DISK_USAGE_LIST_MAX;
+    mem_free(to->dirs);
+    to->dirs = mem_array((size_t)to->dir_count + 1, sizeof *to->dirs);
+    for (int32_t i = 0; i < to->dir_count; i++) {
+        const struct broker_heartbeat_request_dir_space *dir = &request->dir_spaces.items[i];
+        to->dirs[i] =
+            (struct dir_usage){dir->id, dir->total_bytes, dir->free_bytes, dir->is_cordoned};
+    }
+}
+
+/* Appends either the moving replicas or the slice, and returns their number. */
+static size_t store_sizes(struct replica_sizes *to, const struct broker_heartbeat_request *request,
+                          bool is_moving)
+{
+    size_t count = 0;
+    for (int32_t i = 0; i < request->replica_sizes.count && count < DISK_USAGE_LIST_MAX; i++) {
+        const struct broker_heartbeat_request_replica_size *size = &request->replica_sizes.items[i];
+        if (size->is_moving == is_moving) {
+            *MEM_PUSH(to->items, to->count, to->capacity) = (struct replica_size){
+                size->topic_id, size->partition, request->broker_id, size->size_bytes};
+            count++;
+        }
+    }
+    return count;
+}
+
+void disk_usage_on_heartbeat(struct disk_usage *usage, const struct image *image,
+                             struct api_call *call, int64_t now_ms)
+{
+    const struct broker_heartbeat_request *request = call->request;
+    struct broker_heartbeat_response *response = call->response;
+    struct usage_entry *entry = find_entry(usage, request->broker_id, request->broker_epoch);
+    if (entry == NULL) {
+        remove_outdated(usage, image);
+        entry = mem_zalloc(sizeof *entry);
+        entry->broker_id = request->broker_id;
+        entry->broker_epoch = request->broker_epoch;
+        HASH_ADD(hh, usage->brokers, broker_id, sizeof entry->broker_id, entry);
+    }
+    entry->pub.reported_ms = now_ms;
+    store_dirs(&entry->pub, request);
+    entry->pub.moving.count = 0;
+    store_sizes(&entry->pub.moving, request, true);
+    replica_sizes_sort(&entry->pub.moving);
+    if (!usage->is_collecting || entry->cursor < 0) {
+        return;
+    }
+    if (request->sizes_cursor == entry->cursor) {
+        entry->collected_count += store_sizes(&usage->collected, request, false);
+        bool is_plausible =
+            entry->collected_count <= image_partition_count(image) + DISK_USAGE_LIST_MAX;
+        bool has_more = is_plausible && request->next_sizes_cursor > entry->cursor;
+        entry->cursor = has_more ? request->next_sizes_cursor : -1;
+    }
+    response->sizes_cursor = entry->cursor;
+}
+
+void disk_usage_collect_sizes(struct disk_usage *usage)
+{
+    replica_sizes_free(&usage->collected);
+    usage->is_collecting = true;
+    for (struct usage_entry *entry = usage->brokers; entry != NULL; entry = entry->hh.next) {
+        entry->cursor = 0;
+        entry->collected_count = 0;
+    }
+}
+
+struct completion {
+    const struct disk_usage *usage;
+    bool is_complete;
+};
+
+static bool check_reported(void *ctx, const struct image_broker *broker)
+{
+    struct completion *completion = ctx;
+    const struct usage_entry *entry = find_entry(completion->usage, broker->id, broker->epoch);
+    completion->is_complete &= broker->fenced || (entry != NULL && entry->cursor < 0);
+    return completion->is_complete;
+}
+
+bool disk_usage_take_sizes(struct disk_usage *usage, const struct image *image,
+                           struct replica_sizes *out)
+{
+    struct completion completion = {usage, usage->is_collecting};
+    image_each_broker(image, check_reported, &completion);
+    if (completion.is_complete) {
+        *out = usage->collected;
+        usage->collected = (struct replica_sizes){0};
+        usage->is_collecting = false;
+    }
+    return completion.is_complete;
+}

@@ -1,0 +1,45 @@
+#include "broker/controller/mixed_cluster.h"
+
+#include <string.h>
+
+struct search {
+    int16_t level;
+    int32_t found_id;
+};
+
+static bool supports(const struct image_feature_range *features, int32_t count, int16_t level)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (strcmp(features[i].name, BARNABAS_FEATURE) == 0) {
+            return features[i].max >= level;
+        }
+    }
+    return false;
+}
+
+static bool check_broker(void *ctx, const struct image_broker *broker)
+{
+    struct search *search = ctx;
+    if (!supports(broker->features, broker->feature_count, search->level)) {
+        search->found_id = broker->id;
+    }
+    return search->found_id < 0;
+}
+
+int32_t mixed_cluster_find_node(const struct image *image, const struct controller_writer *quorum,
+                                int32_t own_id, int16_t level)
+{
+    for (int32_t i = 0; quorum->voter_at != NULL && quorum->voter_at(quorum->ctx, i) >= 0; i++) {
+        int32_t id = quorum->voter_at(quorum->ctx, i);
+        const struct image_controller *voter = image_controller(image, id);
+        /* A combined node registers its broker first, and that registration is checked below. */
+        bool is_supported = voter != NULL ? supports(voter->features, voter->feature_count, level)
+                                          : image_broker(image, id) != NULL;
+        if (id != own_id && !is_supported) {
+            return id;
+        }
+    }
+    struct search search = {level, -1};
+    image_each_broker(image, check_broker, &search);
+    return search.found_id;
+}

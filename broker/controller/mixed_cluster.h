@@ -1,0 +1,19 @@
+/* Finds the nodes that lack a function of this release: Apache Kafka, or an older Barnabas.
+ *
+ * A node lists a private feature in its registration. Every kind of controller stores that list, so
+ * it is known for a dead node and after a failover. The feature is never finalized, because other
+ * software could then not join the cluster. */
+#ifndef BROKER_CONTROLLER_MIXED_CLUSTER_H
+#define BROKER_CONTROLLER_MIXED_CLUSTER_H
+
+#include "broker/controller/controller.h"
+
+#define BARNABAS_FEATURE "barnabas.version"
+enum { BARNABAS_LEVEL_SELF_HEALING = 1, BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_SELF_HEALING };
+
+/* Returns the id of a registered broker or of a voter that does not support `level`, or -1. A voter
+ * that has never registered counts as one, unless it is this node, `own_id`. */
+int32_t mixed_cluster_find_node(const struct image *image, const struct controller_writer *quorum,
+                                int32_t own_id, int16_t level);
+
+#endif

@@ -1,0 +1,86 @@
+/* Reports free space and replica sizes in heartbeats (controller/disk_usage.h). The cursor of a
+ * collection is a slot of the replicas' change table, which a replica keeps for its lifetime. */
+#include "broker/controller/disk_usage.h"
+#include "broker/metadata/owned_moves.h"
+#include "broker/replica/statistics.h"
+#include "broker/server/server_internal.h"
+
+enum { SLICE_DELAY_MS = 10 };
+
+struct report {
+    struct broker *broker;
+    struct broker_heartbeat_request *request;
+};
+
+static void fill_dirs(struct broker *broker, struct broker_heartbeat_request *request)
+{
+    request->dir_spaces.items =
+        arena_array(&broker->registration.request.arena, (size_t)broker->dir_count,
+                    sizeof *request->dir_spaces.items);
+    for (int i = 0; i < broker->dir_count; i++) {
+        if (!log_dir_failed(broker->dirs[i])) {
+            struct broker_heartbeat_request_dir_space *out =
+                &request->dir_spaces.items[request->dir_spaces.count++];
+            out->id = *log_dir_id(broker->dirs[i]);
+            out->is_cordoned = module_config_dir_is_cordoned(broker, broker->dirs[i]);
+            log_dir_space(broker->dirs[i], &out->free_bytes, &out->total_bytes);
+        }
+    }
+}
+
+static void add_size(struct broker_heartbeat_request *request, const struct replica *replica,
+                     bool is_moving)
+{
+    if (replica != NULL && !replica_is_deleted(replica) && replica_log(replica) != NULL) {
+        request->replica_sizes.items[request->replica_sizes.count++] =
+            (struct broker_heartbeat_request_replica_size){.topic_id = *replica_topic_id(replica),
+                                                           .partition = replica_partition(replica),
+                                                           .size_bytes =
+                                                               log_bytes(replica_log(replica)),
+                                                           .is_moving = is_moving};
+    }
+}
+
+static bool add_moving(void *ctx, const struct stored_row *row)
+{
+    const struct report *report = ctx;
+    struct owned_move move;
+    if (owned_move_parse(row, &move)) {
+        add_size(report->request,
+                 replicas_find(report->broker->replicas, &move.topic_id, move.partition), true);
+    }
+    return report->request->replica_sizes.count < DISK_USAGE_LIST_MAX;
+}
+
+void disk_usage_report_fill(struct broker *broker, struct broker_heartbeat_request *request)
+{
+    struct registration *self = &broker->registration;
+    fill_dirs(broker, request);
+    size_t capacity = stored_table_count(broker->image, STORED_MOVES) +
+                      (self->are_sizes_wanted ? DISK_USAGE_LIST_MAX : 0);
+    request->replica_sizes.items =
+        arena_array(&self->request.arena, capacity, sizeof *request->replica_sizes.items);
+    stored_table_each(broker->image, STORED_MOVES, "", add_moving,
+                      &(struct report){broker, request});
+    if (!self->are_sizes_wanted) {
+        return;
+    }
+    const struct change_table *table = replicas_changes(broker->replicas);
+    int32_t slot = self->sizes_cursor;
+    for (; slot < table->count && slot - self->sizes_cursor < DISK_USAGE_LIST_MAX; slot++) {
+        add_size(request, change_table_at(table, slot), false);
+    }
+    request->sizes_cursor = self->sizes_cursor;
+    request->next_sizes_cursor = slot < table->count ? slot : -1;
+    self->are_sizes_wanted = false;
+}
+
+int64_t disk_usage_report_prepare(struct broker *broker,
+                                  const struct broker_heartbeat_response *response,
+                                  int64_t delay_ms)
+{
+    struct registration *self = &broker->registration;
+    self->sizes_cursor = response->sizes_cursor;
+    self->are_sizes_wanted = response->sizes_cursor >= 0 && !response->is_fenced;
+    return self->are_sizes_wanted && delay_ms > SLICE_DELAY_MS ? SLICE_DELAY_MS : delay_ms;
+}
