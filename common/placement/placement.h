@@ -14,7 +14,7 @@
 #include "common/base/arena.h"
 
 enum {
-    /* A disk is relieved to this far below the threshold, and optional moves fill none further. */
+    /* A disk is relieved to this far below the threshold, and balancing fills none further. */
     PLACEMENT_HYSTERESIS_PERCENT = 5,
     /* A new replica needs space for its size and for this many seconds of writes. */
     PLACEMENT_GROWTH_SECONDS = 60
@@ -143,7 +143,7 @@ struct placement_change {
 };
 
 struct placement_blocked {
-    int partition;  /* An index, or -1 for a disk that stays above the threshold. */
+    int partition;  /* An index; -1 for a disk left above the threshold or too full to fill. */
     int32_t broker; /* The broker that the replica or the data should leave, or -1. */
     int dir;        /* The index of that disk, or -1. */
     enum placement_cause cause;
@@ -153,7 +153,7 @@ struct placement {
     /* At most one per partition: fewest live copies first, then in the order of the cluster. */
     struct placement_change *changes;
     int count;
-    /* A partition is in both lists if PLACEMENT_VACATE can replace only some of its replicas. */
+    /* A partition is in both lists if only some of its replicas can be vacated or spread. */
     struct placement_blocked *blocked;
     int blocked_count;
     int fewer_racks; /* The number of changes that have to leave a partition on fewer racks. */

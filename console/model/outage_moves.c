@@ -1,23 +1,11 @@
-/* A partition survives if min ISR replicas are on other brokers. Replicas move off the lost
- * brokers until that holds. The last one stays, and the replication factor grows instead: to move
- * it would only shift the risk to another rack. */
+/* A partition survives if min ISR replicas are on other brokers. The planner chooses the moves that
+ * make this true, and the other partitions at risk get advice. */
 #include "console/model/outage_moves.h"
 
-#include <string.h>
+#include <limits.h>
 #include <sys/param.h>
 
-#include "console/model/dir_contents.h"
-
-struct planner {
-    const struct outage *outage;
-    struct arena *arena;
-    int64_t *gained; /* The replicas that each broker has received, in the snapshot's order. */
-};
-
-struct assignment {
-    int32_t *brokers;
-    int count;
-};
+#include "console/model/planning.h"
 
 static int needed_replicas(const struct model_partition *p, int replica_count)
 {
@@ -36,102 +24,55 @@ bool outage_target_survives(const struct outage *o, const struct model_partition
     return outside == kept || outside >= needed_replicas(p, kept);
 }
 
-static int count_spared(const struct outage *o, struct assignment a)
+static const char *advise_blocked(const struct outage *o, enum placement_cause cause)
 {
-    int count = 0;
-    for (int i = 0; i < a.count; i++) {
-        count += outage_spares(o, a.brokers[i]);
+    if (cause != PLACEMENT_CAUSE_NO_BROKER) {
+        return cause == PLACEMENT_CAUSE_NO_SPACE ? "add a broker, or free disk space"
+                                                 : placement_cause_text(cause);
     }
-    return count;
-}
-
-/* Returns the number of replicas in the broker's rack, or -1 if the broker has one itself. */
-static int count_rack_replicas(const struct model *m, struct assignment a,
-                               const struct model_broker *b)
-{
-    int count = 0;
-    for (int i = 0; i < a.count; i++) {
-        const struct model_broker *other = model_find_broker(m, a.brokers[i]);
-        if (other == b) {
-            return -1;
-        }
-        count += other != NULL && other->rack != NULL && b->rack != NULL &&
-                 strcmp(other->rack, b->rack) == 0;
-    }
-    return count;
-}
-
-/* Prefers the rack with the fewest of the partition's replicas, then the least loaded broker. */
-static const struct model_broker *choose_broker(const struct planner *planner, struct assignment a)
-{
-    const struct model *m = planner->outage->model;
-    const struct model_broker *best = NULL;
-    int best_in_rack = 0;
-    int64_t best_load = 0;
-    for (int i = 0; i < m->broker_count; i++) {
-        const struct model_broker *b = &m->brokers[i];
-        int in_rack = count_rack_replicas(m, a, b);
-        int64_t load = b->replicas + planner->gained[i];
-        if (in_rack >= 0 && outage_spares(planner->outage, b->id) && !model_broker_is_cordoned(b) &&
-            (best == NULL || in_rack < best_in_rack ||
-             (in_rack == best_in_rack && load < best_load))) {
-            best = b;
-            best_in_rack = in_rack;
-            best_load = load;
+    FOR_EACH(b, o->model->brokers, o->model->broker_count) {
+        if (outage_spares(o, b->id)) {
+            return "add a broker, or lower min.insync.replicas";
         }
     }
-    return best;
+    return "add a broker";
 }
 
-/* Returns the position of the last replica on a lost broker, or a.count if it is the only one. */
-static int choose_position(const struct outage *o, struct assignment a)
+static ptrdiff_t index_of(const struct planning *input, const struct model *m,
+                          const struct model_partition *p)
 {
-    int lost = 0;
-    int last = a.count;
-    for (int i = 0; i < a.count; i++) {
-        if (outage_includes(o, a.brokers[i])) {
-            lost++;
-            last = i;
-        }
-    }
-    return lost > 1 ? last : a.count;
+    return input->first_of_topic[p->topic - m->topics] + (p - p->topic->partitions);
 }
 
-static void plan_move(struct planner *planner, struct outage_partition_risk *risk)
+static void plan_moves(struct outage_report *r, const struct planning *input, struct arena *arena,
+                       struct arena *scratch)
 {
-    const struct outage *o = planner->outage;
-    const struct model_partition *p = risk->partition;
-    size_t capacity = (size_t)p->replica_count + (size_t)needed_replicas(p, o->model->broker_count);
-    struct assignment a = {arena_array(planner->arena, capacity, sizeof *a.brokers),
-                           p->replica_count};
-    for (int i = 0; i < p->replica_count; i++) {
-        a.brokers[i] = p->replicas[i].broker;
-    }
-    while (count_spared(o, a) < needed_replicas(p, a.count)) {
-        const struct model_broker *to = choose_broker(planner, a);
-        if (to == NULL) {
-            risk->advice = count_spared(o, a) == 0 ? "add a broker"
-                                                   : "add a broker, or lower min.insync.replicas";
-            return;
+    const struct outage *o = &r->outage;
+    struct placement_goal goal = {PLACEMENT_SURVIVE, o->nodes, .broker_count = o->node_count};
+    struct placement plan = placement_plan(&input->cluster, goal, arena);
+    const struct planning_outcome *outcomes = planning_outcomes(input, &plan, scratch);
+    for (int i = 0; i < r->partition_count; i++) {
+        struct outage_partition_risk *risk = &r->partitions[i];
+        struct planning_outcome outcome = outcomes[index_of(input, o->model, risk->partition)];
+        if (outcome.change != NULL) {
+            risk->replicas = outcome.change->replicas;
+            risk->replica_count = outcome.change->replica_count;
+            r->move_count++;
+        } else if (outcome.cause != PLACEMENT_CAUSE_NONE) {
+            risk->advice = advise_blocked(o, outcome.cause);
         }
-        int at = choose_position(o, a);
-        a.count += at == a.count;
-        a.brokers[at] = to->id;
-        planner->gained[to - o->model->brokers]++;
     }
-    risk->replicas = a.brokers;
-    risk->replica_count = a.count;
 }
 
 /* Returns the advice for a partition whose assignment is good, or NULL if it is healthy too. */
-static const char *advise_recovery(const struct planner *planner, const struct model_partition *p)
+static const char *advise_recovery(const struct outage *o, const struct model_partition *p,
+                                   struct arena *arena)
 {
-    const struct outage *o = planner->outage;
     FOR_EACH(r, p->replicas, p->replica_count) {
         if (outage_includes(o, r->broker) || (r->in_sync && outage_spares(o, r->broker))) {
             continue;
         }
-        return arena_printf(planner->arena,
+        return arena_printf(arena,
                             !outage_spares(o, r->broker) ? "start broker %d"
                             : r->offline                 ? "repair the disk of broker %d"
                                                          : "wait until broker %d is in sync",
@@ -143,8 +84,8 @@ static const char *advise_recovery(const struct planner *planner, const struct m
 void outage_plan_moves(struct outage_report *r, struct arena *arena)
 {
     const struct outage *o = &r->outage;
-    struct planner planner = {
-        o, arena, arena_array(arena, (size_t)o->model->broker_count + 1, sizeof *planner.gained)};
+    struct arena scratch = {0};
+    struct planning input = {0};
     struct outage with_quorum = *o;
     with_quorum.loses_quorum = false;
     for (int i = 0; i < r->partition_count; i++) {
@@ -158,10 +99,16 @@ void outage_plan_moves(struct outage_report *r, struct arena *arena)
                                ? "wait for its reassignment"
                                : "cancel its reassignment, which does not remove the risk";
         } else if (outage_target_survives(o, p)) {
-            risk->advice = advise_recovery(&planner, p);
+            risk->advice = advise_recovery(o, p, arena);
         } else {
-            plan_move(&planner, risk);
+            input = input.partitions == NULL ? planning_of(o->model, &scratch) : input;
+            struct placement_partition *to_move = &input.partitions[index_of(&input, o->model, p)];
+            to_move->selected = true;
+            to_move->min_isr = needed_replicas(p, INT_MAX);
         }
-        r->move_count += risk->replica_count > 0;
     }
+    if (input.partitions != NULL) {
+        plan_moves(r, &input, arena, &scratch);
+    }
+    arena_free(&scratch);
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "console/model/meter.h"
+#include "console/model/planning.h"
 #include "console/model/tiering.h"
 
 /* Returns the broker's entry. An unknown broker gets the spare entry after the last one. */
@@ -48,7 +49,7 @@ void broker_load_project(struct action_plan *plan, const struct model *m)
     plan->load_count = m->broker_count;
     for (int i = 0; i < m->topic_count; i++) {
         FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            int64_t bytes = broker_load_partition_bytes(p);
+            int64_t bytes = planning_partition_bytes(p);
             load_of(plan, m, p->leader)->before.leaders++;
             for (int k = 0; k < p->replica_count; k++) {
                 add_replica(&load_of(plan, m, p->replicas[k].broker)->before, bytes, 1);
@@ -119,24 +120,11 @@ char *broker_load_line(const struct action_plan *plan, int index, int columns, c
     return out;
 }
 
-int64_t broker_load_partition_bytes(const struct model_partition *p)
-{
-    int64_t largest = MODEL_UNKNOWN;
-    for (int i = 0; i < p->replica_count; i++) {
-        int64_t size = p->replicas[i].size_bytes;
-        if (model_known(size) && p->replicas[i].broker == p->leader && !tiering_applies(p)) {
-            return size;
-        }
-        largest = model_known(size) && size > largest ? size : largest;
-    }
-    return largest;
-}
-
 void broker_load_size_row(struct action_row *row, const struct model *m,
                           const struct model_partition *p)
 {
     int64_t most_copied = MODEL_UNKNOWN;
-    row->size_bytes = broker_load_partition_bytes(p);
+    row->size_bytes = planning_partition_bytes(p);
     for (int i = 0; tiering_applies(p) && i < row->to_replicas.count; i++) {
         if (action_row_adds(row, row->to_replicas.ids[i])) {
             int64_t bytes = tiering_bytes_to_copy(m, p, row->to_replicas.ids[i]);

@@ -25,10 +25,6 @@ void broker_load_project(struct action_plan *plan, const struct model *m);
 /* Formats the chart's line for plan->loads[index], or its heading, for a window of `columns` cells.
  * The bars show bytes, or leaders if the plan only reorders replicas. Returns `out`. */
 char *broker_load_line(const struct action_plan *plan, int index, int columns, char out[TEXT_MAX]);
-/* Returns the disk space that a replica takes, or MODEL_UNKNOWN: the size of the leader's log, or
- * else of the largest replica. A new replica of a tiered partition starts small and then grows to
- * the local retention, so the largest one counts there. */
-int64_t broker_load_partition_bytes(const struct model_partition *p);
 /* Sets size_bytes and skipped_bytes of a row that already has both assignments. */
 void broker_load_size_row(struct action_row *row, const struct model *m,
                           const struct model_partition *p);

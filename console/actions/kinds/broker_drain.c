@@ -10,7 +10,7 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
         return b != NULL;
     }
     text_add(plan->title, "Drain broker %d of all replicas", (int)b->id);
-    rebalance_plan(plan, m, (struct placement_goal){.kind = PLACEMENT_DRAIN, .broker = b->id},
+    rebalance_plan(plan, m, (struct rebalance_goal){.kind = PLACEMENT_VACATE, .broker = b->id},
                    false);
     action_warn_hidden_topics(plan, m);
     return true;

@@ -37,7 +37,7 @@ static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
         text_add(plan->notice, "Cannot restore broker %d until all its replicas are in sync.",
                  (int)b->id);
     }
-    rebalance_plan(plan, m, (struct placement_goal){.kind = PLACEMENT_LEADERS, .broker = b->id},
+    rebalance_plan(plan, m, (struct rebalance_goal){.kind = PLACEMENT_LEADERS, .broker = b->id},
                    unavailable || b->out_of_sync > 0);
     return true;
 }

@@ -9,7 +9,7 @@ static bool plan_leaders(struct action_plan *plan, const struct action_spec *spe
     if (!rebalance_reuse(plan, m, previewed)) {
         text_add(plan->title, "Balance the brokers by leaders");
         rebalance_plan(plan, m,
-                       (struct placement_goal){.kind = PLACEMENT_LEADERS, .broker = spec->broker},
+                       (struct rebalance_goal){.kind = PLACEMENT_LEADERS, .broker = spec->broker},
                        false);
     }
     return true;
@@ -45,7 +45,7 @@ static bool plan_bytes(struct action_plan *plan, const struct action_spec *spec,
     if (!rebalance_reuse(plan, m, previewed)) {
         text_add(plan->title, "Balance the brokers by bytes");
         rebalance_plan(plan, m,
-                       (struct placement_goal){.kind = PLACEMENT_BYTES, .broker = spec->broker},
+                       (struct rebalance_goal){.kind = PLACEMENT_BYTES, .broker = spec->broker},
                        await_sizes(plan, m));
     }
     return true;

@@ -147,7 +147,6 @@ static bool plan_generation(struct action_plan *plan, const struct action_spec *
     const struct request *request = spec->data;
     const struct json_file *f = &request->file;
     bool *topics = arena_array(&plan->arena, (size_t)m->topic_count + 1, sizeof *topics);
-    bool *brokers = arena_array(&plan->arena, (size_t)m->broker_count + 1, sizeof *brokers);
     bool valid = json_file_check(f, m, text);
     if (!valid || rebalance_reuse(plan, m, previewed)) {
         return valid;
@@ -165,7 +164,6 @@ static bool plan_generation(struct action_plan *plan, const struct action_spec *
                                : "is down");
             return false;
         }
-        brokers[b - m->brokers] = true;
     }
     FOR_EACH(e, f->entries, f->count) {
         const struct model_topic *t = model_find_topic(m, e->topic);
@@ -180,8 +178,8 @@ static bool plan_generation(struct action_plan *plan, const struct action_spec *
     text_add(plan->title, "Move the topics in %s to brokers ", TEXT_SAFE(f->path));
     action_brokers_list(plan->title, request->brokers);
     rebalance_plan(plan, m,
-                   (struct placement_goal){PLACEMENT_TOPICS, MODEL_NO_BROKER, .topics = topics,
-                                           .brokers = brokers},
+                   (struct rebalance_goal){PLACEMENT_TOPICS, MODEL_NO_BROKER, .topics = topics,
+                                           .brokers = request->brokers},
                    false);
     return true;
 }

@@ -27,26 +27,70 @@ static void cancel_move(struct action_plan *plan, const struct model_partition *
     row->size_bytes = row->skipped_bytes = 0;
 }
 
-static void add_rows(struct action_plan *plan, const struct model *m, struct placement_goal goal,
-                     const struct placement *placement)
+static void add_row(struct action_plan *plan, const struct model *m, struct rebalance_goal goal,
+                    const struct model_partition *p, struct planning_outcome outcome)
 {
-    plan->rows = arena_array(&plan->arena, (size_t)placement->count + 1, sizeof *plan->rows);
-    FOR_EACH(change, placement->changes, placement->count) {
-        struct action_row *row = action_add_partition(plan, change->partition);
-        row->replicas = action_replicas_of(plan, change->partition);
+    const struct placement_change *change = outcome.change;
+    struct action_row *row = action_add_partition(plan, p);
+    row->replicas = row->to_replicas = action_replicas_of(plan, p);
+    if (change != NULL) {
         row->to_replicas = (struct action_brokers){change->replicas, change->replica_count};
-        broker_load_size_row(row, m, change->partition);
-        row->skip_reason = change->skip_reason;
-        const struct model_replica *own = model_find_replica(change->partition, goal.broker);
-        if (goal.kind == PLACEMENT_DRAIN && own != NULL && own->adding &&
-            model_known(row->before)) {
-            cancel_move(plan, change->partition, row);
-        }
-        if (row->skip_reason == NULL) {
-            row->after = change->leader;
-            plan->change_count += action_row_changes(plan, row);
+    }
+    broker_load_size_row(row, m, p);
+    if (outcome.cause == PLACEMENT_CAUSE_NO_BROKER && goal.kind == PLACEMENT_REPLICATION_FACTOR) {
+        row->skip_reason = "not enough live brokers";
+    } else if (outcome.cause != PLACEMENT_CAUSE_NONE) {
+        row->skip_reason = placement_cause_text(outcome.cause);
+    }
+    const struct model_replica *own = model_find_replica(p, goal.broker);
+    if (goal.kind == PLACEMENT_VACATE && own != NULL && own->adding && model_known(row->before)) {
+        cancel_move(plan, p, row);
+    }
+    if (row->skip_reason == NULL) {
+        row->after = change != NULL ? change->leader : p->leader;
+        plan->change_count += action_row_changes(plan, row);
+    }
+}
+
+/* Runs the planner, and adds the rows in the order of the snapshot. */
+static struct placement add_rows(struct action_plan *plan, const struct model *m,
+                                 struct rebalance_goal goal)
+{
+    struct arena scratch = {0};
+    struct planning input = planning_of(m, &scratch);
+    for (int i = 0; i < m->broker_count && goal.kind != PLACEMENT_LEADERS; i++) {
+        /* A broker that has replicas but leads none may have been evacuated for maintenance. */
+        const struct model_broker *b = &m->brokers[i];
+        input.brokers[i].evacuated = b->replicas > 0 && b->leaders == 0 && b->id != goal.broker;
+    }
+    int capacity = 1;
+    for (int i = 0; i < input.cluster.partition_count; i++) {
+        struct placement_partition *p = &input.partitions[i];
+        p->selected =
+            goal.topics != NULL ? goal.topics[p->topic] : &m->topics[p->topic] == goal.topic;
+        capacity += p->selected;
+    }
+    struct action_brokers named =
+        goal.broker == MODEL_NO_BROKER ? goal.brokers : (struct action_brokers){&goal.broker, 1};
+    struct placement placement =
+        placement_plan(&input.cluster,
+                       (struct placement_goal){goal.kind, named.ids, named.count,
+                                               .replication_factor = goal.replication_factor},
+                       &plan->arena);
+    const struct planning_outcome *outcome = planning_outcomes(&input, &placement, &scratch);
+    capacity = MAX(capacity, placement.count + placement.blocked_count);
+    plan->rows = arena_array(&plan->arena, (size_t)capacity, sizeof *plan->rows);
+    for (int i = 0; i < m->topic_count; i++) {
+        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
+            bool is_listed = goal.topics != NULL && goal.topics[i] && !model_is_reassigning(p);
+            if (is_listed || outcome->change != NULL || outcome->cause != PLACEMENT_CAUSE_NONE) {
+                add_row(plan, m, goal, p, *outcome);
+            }
+            outcome++;
         }
     }
+    arena_free(&scratch);
+    return placement;
 }
 
 static void describe_changes(struct action_plan *plan)
@@ -161,7 +205,8 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
         return p != NULL && model_is_reassigning(p) && action_has_target_replicas(p, row->replicas);
     }
     bool valid = p != NULL && uuid_equal(&p->topic->id, &row->topic_id) &&
-                 placement_obstacle(p) == NULL && p->replica_count == row->replicas.count;
+                 !model_is_reassigning(p) && p->leader != MODEL_NO_BROKER &&
+                 p->replica_count == row->replicas.count;
     for (int i = 0; valid && i < row->replicas.count; i++) {
         valid = p->replicas[i].broker == row->replicas.ids[i];
     }
@@ -229,7 +274,7 @@ static void warn_uneven_leaders(struct action_plan *plan, const struct model *m)
     }
 }
 
-void rebalance_plan(struct action_plan *plan, const struct model *m, struct placement_goal goal,
+void rebalance_plan(struct action_plan *plan, const struct model *m, struct rebalance_goal goal,
                     bool refused)
 {
     bool resizes = goal.kind == PLACEMENT_REPLICATION_FACTOR;
@@ -237,8 +282,15 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct plac
     plan->needs_verification = true;
     plan->copies_data = goal.kind != PLACEMENT_LEADERS;
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
-    struct placement placement = placement_plan(m, goal, &plan->arena);
-    add_rows(plan, m, goal, &placement);
+    struct placement placement = add_rows(plan, m, goal);
+    FOR_EACH(blocked, placement.blocked, placement.blocked_count) {
+        /* To run the rest of the plan would fill the disks and still not reach the goal. */
+        if (blocked->cause == PLACEMENT_CAUSE_NO_SPACE && !refused) {
+            text_add(plan->notice, "Cannot reassign: the destination brokers do not have enough "
+                                   "free disk space. Free some space or add a broker.");
+            refused = true;
+        }
+    }
     rebalance_review(plan, m, refused);
     if (plan->possible && plan->copies_data && !resizes) {
         warn_uneven_leaders(plan, m);

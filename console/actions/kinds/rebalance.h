@@ -3,14 +3,24 @@
 #define CONSOLE_ACTIONS_KINDS_REBALANCE_H
 
 #include "console/actions/kinds/partition_replay.h"
-#include "console/actions/kinds/placement.h"
+#include "console/model/planning.h"
+
+/* A placement_goal in terms of the snapshot. */
+struct rebalance_goal {
+    enum placement_kind kind;
+    int32_t broker; /* The id of a broker in the snapshot, or MODEL_NO_BROKER. */
+    const struct model_topic *topic;
+    int replication_factor;
+    const bool *topics; /* For PLACEMENT_TOPICS, a flag for each topic of the snapshot. */
+    struct action_brokers brokers; /* Their destinations. */
+};
 
 /* Copies `previewed`, which may be NULL, to `plan` and returns true if all its reassignments are
  * still valid. Partition sizes change constantly, so a new plan would never match the preview. */
 bool rebalance_reuse(struct action_plan *plan, const struct model *m,
                      const struct action_plan *previewed);
 /* Plans `goal`. If `refused`, plan->notice already says why the plan cannot run. */
-void rebalance_plan(struct action_plan *plan, const struct model *m, struct placement_goal goal,
+void rebalance_plan(struct action_plan *plan, const struct model *m, struct rebalance_goal goal,
                     bool refused);
 /* Completes a plan whose rows are set: adds its totals and warnings, and decides if it can run. */
 void rebalance_review(struct action_plan *plan, const struct model *m, bool refused);

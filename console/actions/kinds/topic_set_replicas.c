@@ -24,7 +24,7 @@ static bool plan_replicas(struct action_plan *plan, const struct action_spec *sp
     text_add(plan->title, "Set the replication factor of topic %s to %d", TEXT_SAFE(spec->topic),
              factor);
     rebalance_plan(plan, m,
-                   (struct placement_goal){PLACEMENT_REPLICATION_FACTOR, MODEL_NO_BROKER, t,
+                   (struct rebalance_goal){PLACEMENT_REPLICATION_FACTOR, MODEL_NO_BROKER, t,
                                            .replication_factor = factor},
                    false);
     action_warn_replicas(warning, factor, factor + 1, t->min_insync);

@@ -115,7 +115,7 @@ unit_test(test_console_advice
   USES console_kinds console_actions console_ui console_model client wire base)
 unit_test(test_console_placement
   SOURCES test_console_placement.c
-  USES console_kinds console_actions console_model base)
+  USES console_model placement base)
 unit_test(test_console_evacuate_leaders
   SOURCES test_console_evacuate_leaders.c action_fixture.c bulk_action_fixture.c
   USES console_app console_kinds console_actions console_ui console_model client wire base

@@ -101,7 +101,7 @@ static void test_effects_and_remedies(void **state)
         {"123o", 2, "3", ""},
         {"45o", 1, "4", "offline: wait until broker 5 is in sync"},
         {"45e6o", 2, "4", "under-min-isr: wait until broker 5 is in sync"},
-        {"45e", 2, "4,5", "offline: 4,3,2"},
+        {"45e", 2, "4,5", "offline: 4,2,3"},
         {"456a", 3, "4", "under-min-isr: cancel its reassignment, which does not remove the risk"},
         {"4r5a", 1, "4", "offline: wait for its reassignment"},
         {"456", 2, "1,2", ""},

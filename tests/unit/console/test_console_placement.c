@@ -6,8 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/actions/kinds/placement.h"
-#include "console/actions/engine/broker_load.h"
+#include "console/model/planning.h"
 
 enum { MAX_BROKERS = 32, MIB = 1 << 20 };
 
@@ -98,27 +97,30 @@ static int count_racks(const struct model_partition *p, struct shape s)
 static int run(struct model *m, struct shape s, enum placement_kind kind, int32_t broker)
 {
     struct arena arena = {0};
-    struct placement_goal goal = {.kind = kind, .broker = broker};
-    struct placement plan = placement_plan(m, goal, &arena);
+    struct placement_goal goal = {.kind = kind, .brokers = &broker, .broker_count = broker >= 0};
+    struct planning input = planning_of(m, &arena);
+    struct placement plan = placement_plan(&input.cluster, goal, &arena);
     int copies = 0;
     int fewer_racks = 0;
     for (int i = 0; i < plan.count; i++) {
         const struct placement_change *c = &plan.changes[i];
+        int topic = input.partitions[c->partition].topic;
         struct model_partition *p =
-            model_partition_of(c->partition->topic, c->partition->partition);
+            &m->topics[topic].partitions[c->partition - input.first_of_topic[topic]];
         int racks = count_racks(p, s);
-        CHECK(c->skip_reason == NULL && c->replica_count == s.factor);
+        CHECK(plan.blocked_count == 0 && c->replica_count == s.factor);
         for (int k = 0; k < c->replica_count; k++) {
             copies += model_find_replica(p, c->replicas[k]) == NULL;
         }
-        assign(m, p, c->replicas, c->replica_count, broker_load_partition_bytes(p));
+        assign(m, p, c->replicas, c->replica_count, planning_partition_bytes(p));
         CHECK(count_racks(p, (struct shape){0}) == s.factor); /* The brokers are distinct. */
         fewer_racks += count_racks(p, s) < racks;
     }
     CHECK(fewer_racks == plan.fewer_racks);
-    CHECK(fewer_racks == 0 || (kind == PLACEMENT_DRAIN && s.brokers < 2 * s.racks));
+    CHECK(fewer_racks == 0 || (kind == PLACEMENT_VACATE && s.brokers < 2 * s.racks));
     model_derive(m);
-    CHECK(placement_plan(m, goal, &arena).count == 0);
+    input = planning_of(m, &arena);
+    CHECK(placement_plan(&input.cluster, goal, &arena).count == 0);
     arena_free(&arena);
     return copies;
 }
@@ -180,10 +182,10 @@ static void check_balance(const struct model *m, struct shape s, int brokers)
 static void spread_and_drain(struct model *m, struct shape s)
 {
     int last = s.brokers - 1;
-    int copies = run(m, s, PLACEMENT_SPREAD, last);
+    int copies = run(m, s, PLACEMENT_FILL, last);
     CHECK(copies > 0 && copies == m->brokers[last].replicas); /* No plan can copy fewer. */
     check_balance(m, s, s.brokers);
-    CHECK(run(m, s, PLACEMENT_DRAIN, last) == copies && m->brokers[last].replicas == 0);
+    CHECK(run(m, s, PLACEMENT_VACATE, last) == copies && m->brokers[last].replicas == 0);
     check_balance(m, s, last);
 }
 
@@ -222,7 +224,7 @@ static void test_new_broker_gets_a_share_of_each_topic(void **state)
     (void)state;
     struct shape s = {.brokers = 5, .topics = 4, .partitions = 9, .factor = 3, .empty_topic = true};
     struct model *m = build(s);
-    assert_int_equal(run(m, s, PLACEMENT_SPREAD, 4), 77 * 3 / 5);
+    assert_int_equal(run(m, s, PLACEMENT_FILL, 4), 77 * 3 / 5);
     struct imbalance is = measure(m, s, 5);
     assert_true(is.topic < 1 && is.bytes < 0.06 && is.leaders < 0.05);
     assert_int_equal(run(m, s, PLACEMENT_BYTES, MODEL_NO_BROKER), 0);
@@ -240,9 +242,9 @@ static void test_100000_partitions(void **state)
                           .factor = 3,
                           .uneven = true};
         struct model *m = build(s);
-        run(m, s, PLACEMENT_SPREAD, 29);
+        run(m, s, PLACEMENT_FILL, 29);
         assert_true(measure(m, s, 30).bytes < 0.05);
-        run(m, s, PLACEMENT_DRAIN, 29);
+        run(m, s, PLACEMENT_VACATE, 29);
         assert_true(measure(m, s, 29).bytes < 0.05);
         model_unref(m);
     }

@@ -207,9 +207,8 @@ static void test_insufficient_disk_space(void **state)
     cluster.full = 4;
     preview(&action_drain, "1");
     assert_false(action.plan.possible);
-    assert_true(panel_contains(&action,
-                               "Cannot reassign: 12.0 MiB would be copied to broker 4, which does "
-                               "not have enough free disk space."));
+    assert_true(panel_contains(
+        &action, "Cannot reassign: the destination brokers do not have enough free disk space."));
     bulk_init(&cluster, 2);
     cluster.full = 4;
     preview(&action_drain, "1");

@@ -1,0 +1,1 @@
+module(placement USES base)

@@ -1,0 +1,146 @@
+/* Makes the changes that a goal requires, greedily. Large partitions go first, because they are the
+ * hardest to fit. */
+#include <limits.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "common/placement/planner.h"
+
+/* Takes back the changes to a partition that cannot reach its goal. */
+static void revert_if_blocked(struct planner *p, struct item *it)
+{
+    while (it->cause != PLACEMENT_CAUSE_NONE && it->count > it->original_count) {
+        planner_count_replica(p, it, it->brokers[--it->count], -1);
+    }
+    for (int i = 0; it->cause != PLACEMENT_CAUSE_NONE && i < it->count; i++) {
+        planner_move(p, it, it->brokers[i], it->original[i]);
+    }
+}
+
+static bool has_leaving_replica(const struct planner *p, const struct item *it)
+{
+    bool leaves = false;
+    for (int i = 0; i < it->count; i++) {
+        leaves |= planner_must_leave(p, it, i);
+    }
+    return leaves && (p->goal.kind != PLACEMENT_TOPICS || it->partition->selected);
+}
+
+static int fewest_copies_first(const void *a, const void *b)
+{
+    int order = (*(struct item *const *)a)->live_copies - (*(struct item *const *)b)->live_copies;
+    return order != 0 ? order : planner_largest_first(a, b);
+}
+
+/* Replaces one lost replica, or one intact replica, of those that must leave. Returns false if none
+ * is left or it cannot be replaced. */
+static bool replace_one(struct planner *p, struct item *it, bool lost)
+{
+    for (int i = 0; i < it->count && it->cause == PLACEMENT_CAUSE_NONE; i++) {
+        if (planner_must_leave(p, it, i) && planner_is_lost(p, it, i) == lost) {
+            enum limit limit = lost ? LIMIT_RESERVE : LIMIT_THRESHOLD;
+            it->stuck_on = it->brokers[i];
+            it->cause = it->obstacle != PLACEMENT_CAUSE_NONE
+                            ? it->obstacle
+                            : planner_place(p, it, it->brokers[i], limit, INT_MAX);
+            return it->cause == PLACEMENT_CAUSE_NONE;
+        }
+    }
+    return false;
+}
+
+void planner_vacate(struct planner *p)
+{
+    planner_select(p, has_leaving_replica, fewest_copies_first);
+    /* If space is short, every partition gets a second copy before any gets a third. */
+    bool unfinished = true;
+    for (int copies = 1; unfinished; copies++) {
+        unfinished = false;
+        for (int i = 0; i < p->order_count; i++) {
+            unfinished |= p->order[i]->live_copies > copies || replace_one(p, p->order[i], true);
+        }
+    }
+    for (int i = 0; i < p->order_count; i++) {
+        while (replace_one(p, p->order[i], false)) {
+        }
+        if (p->goal.kind == PLACEMENT_TOPICS) {
+            revert_if_blocked(p, p->order[i]);
+        }
+    }
+}
+
+static void remove_least_needed(struct planner *p, struct item *it)
+{
+    const int *of_topic = planner_topic_counts(p, it->topic, REPLICAS);
+    struct score best = NO_SCORE;
+    int at = 0;
+    for (int i = 0; i < it->count; i++) {
+        int b = it->brokers[i];
+        struct score score = {{!planner_will_be_in_sync(it, b), i > 0, in_rack(p, it, b, b),
+                               of_topic[b], p->nodes[b].load[measure_of(it)]}};
+        if (p->nodes[b].broker->id != it->partition->leader && is_better(&score, &best)) {
+            best = score;
+            at = i;
+        }
+    }
+    planner_count_replica(p, it, it->brokers[at], -1);
+    it->count--;
+    memmove(it->brokers + at, it->brokers + at + 1, (size_t)(it->count - at) * sizeof *it->brokers);
+}
+
+static bool is_selected(const struct planner *p, const struct item *it)
+{
+    (void)p;
+    return it->partition->selected;
+}
+
+void planner_resize(struct planner *p)
+{
+    int wanted = MAX(p->goal.replication_factor, 1);
+    planner_select(p, is_selected, planner_largest_first);
+    for (int i = 0; i < p->order_count; i++) {
+        struct item *it = p->order[i];
+        if (it->count != wanted || it->obstacle == PLACEMENT_CAUSE_REASSIGNING) {
+            it->cause = it->obstacle;
+        }
+        while (it->cause == PLACEMENT_CAUSE_NONE && it->count > wanted) {
+            remove_least_needed(p, it);
+        }
+        while (it->cause == PLACEMENT_CAUSE_NONE && it->count < wanted) {
+            it->cause = planner_place(p, it, NONE, LIMIT_THRESHOLD, INT_MAX);
+        }
+        revert_if_blocked(p, it);
+    }
+}
+
+/* Moves replicas off the named brokers until enough are elsewhere. The last one stays, and the
+ * replication factor grows instead: to move it would only shift the risk to another rack. */
+static void add_survivors(struct planner *p, struct item *it)
+{
+    while (it->cause == PLACEMENT_CAUSE_NONE) {
+        int survivors = 0;
+        int at_risk = 0;
+        int from = NONE;
+        for (int i = 0; i < it->count; i++) {
+            const struct node *n = &p->nodes[it->brokers[i]];
+            survivors += !n->named && n->broker->alive && !n->broker->slow;
+            at_risk += n->named;
+            from = n->named && at_risk > 1 ? it->brokers[i] : from;
+        }
+        if (survivors >= MAX(MIN(it->partition->min_isr, it->count), 1)) {
+            return;
+        }
+        it->cause = it->obstacle != PLACEMENT_CAUSE_NONE
+                        ? it->obstacle
+                        : planner_place(p, it, from, LIMIT_THRESHOLD, INT_MAX);
+    }
+}
+
+void planner_survive(struct planner *p)
+{
+    planner_select(p, is_selected, NULL);
+    for (int i = 0; i < p->order_count; i++) {
+        add_survivors(p, p->order[i]);
+        revert_if_blocked(p, p->order[i]);
+    }
+}
