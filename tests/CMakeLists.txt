@@ -29,7 +29,7 @@ endfunction()
 
 # Each test is labelled with the name of its folder, for ctest -L. The label "slow" keeps a test out of the quick run.
 foreach(dir support unit broker real_and_simulated_io sim fuzz bench/log
-    bench/failover bench/suite integration console service lint)
+    bench/failover bench/placement bench/suite integration console service lint)
   set(CMAKE_DIRECTORY_LABELS ${dir})
   add_subdirectory(${dir})
 endforeach()

@@ -11,6 +11,8 @@ static const struct {
     bool balances_leaders;
 } kinds[] = {
     [PLACEMENT_VACATE] = {planner_vacate, PLACEMENT_RULE_DRAIN, LIMIT_THRESHOLD, true, true},
+    [PLACEMENT_RACKS] = {planner_repair_racks, PLACEMENT_RULE_RACK, LIMIT_THRESHOLD, false, true},
+    [PLACEMENT_DISKS] = {planner_relieve_disks, PLACEMENT_RULE_DISK, LIMIT_HYSTERESIS, false, true},
     [PLACEMENT_FILL] = {NULL, PLACEMENT_RULE_FILL, LIMIT_HYSTERESIS, true, true},
     [PLACEMENT_BYTES] = {NULL, PLACEMENT_RULE_BALANCE, LIMIT_HYSTERESIS, true, true},
     [PLACEMENT_LEADERS] = {NULL, PLACEMENT_RULE_LEADER, LIMIT_HYSTERESIS, false, true},
