@@ -127,10 +127,10 @@ static void begin_progress(struct progress *p, struct controller *controller, st
 static bool accept_request(const struct controller *controller, struct api_call *call, size_t count)
 {
     if (!controller->config.has_authorizer) {
-        controller_reject(call, KAFKA_SECURITY_DISABLED, NO_AUTHORIZER);
+        task_reject(call, KAFKA_SECURITY_DISABLED, NO_AUTHORIZER);
     } else if (count > CONTROLLER_RECORDS_PER_CALL_MAX) {
-        controller_reject(call, KAFKA_POLICY_VIOLATION,
-                          "the request has more than 10000 elements; split it");
+        task_reject(call, KAFKA_POLICY_VIOLATION,
+                    "the request has more than 10000 elements; split it");
     }
     return call->error_code == KAFKA_NONE;
 }
@@ -141,7 +141,7 @@ static bool accept_codes(struct api_call *call, const struct acl *acls, size_t c
     for (size_t i = 0; i < count; i++) {
         const char *problem = acl_check_unknown(&acls[i]);
         if (problem != NULL) {
-            controller_reject(call, KAFKA_INVALID_REQUEST, problem);
+            task_reject(call, KAFKA_INVALID_REQUEST, problem);
             return false;
         }
     }
@@ -319,9 +319,9 @@ static bool begin_deletion(struct progress *p, struct controller *controller, st
     }
     if (unnamed > 1 &&
         unnamed * image_entry_count(controller->image, IMAGE_ACL) > COMPARISONS_MAX) {
-        controller_reject(call, KAFKA_POLICY_VIOLATION,
-                          "too many filters have no resource name, for the number of ACLs in the "
-                          "cluster; split the request");
+        task_reject(call, KAFKA_POLICY_VIOLATION,
+                    "too many filters have no resource name, for the number of ACLs in the "
+                    "cluster; split the request");
         return false;
     }
     fill_filter_results(call, KAFKA_NONE, NULL);
@@ -342,9 +342,9 @@ void delete_acls_handle(struct controller *controller, struct api_call *call,
             return;
         }
         if (!find_matches(p, filter, &response->filter_results.items[p->handled])) {
-            controller_reject(call, KAFKA_INVALID_REQUEST,
-                              "the filters have more than 10000 matches, so nothing was deleted; "
-                              "use narrower filters");
+            task_reject(call, KAFKA_INVALID_REQUEST,
+                        "the filters have more than 10000 matches, so nothing was deleted; "
+                        "use narrower filters");
             return;
         }
     }

@@ -16,19 +16,6 @@ enum { GROUP_CONFIGS_MAX_MIB = 64 };
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
-void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
-                       struct wire_str key, struct wire_str value)
-{
-    ASSERT(key.size > 0 && name.size >= 0);
-    struct config_record record;
-    wire_defaults(&wire_config_record, &record);
-    record.resource_type = (int8_t)type;
-    record.resource_name = name;
-    record.name = key;
-    record.value = value;
-    record_list_add(records, RECORD_CONFIG, 0, &record);
-}
-
 int16_t config_check(const struct controller *controller, enum image_resource type,
                      const char *name, const char *key, const char *value, struct err_text *text)
 {
@@ -466,8 +453,8 @@ static bool count_resources(struct controller *controller, struct api_call *call
                             struct progress *p, int32_t count)
 {
     if (count > CONTROLLER_RECORDS_PER_CALL_MAX) {
-        controller_reject(call, KAFKA_POLICY_VIOLATION,
-                          "the request has more than 10000 resources; split it");
+        task_reject(call, KAFKA_POLICY_VIOLATION,
+                    "the request has more than 10000 resources; split it");
         return false;
     }
     while (p->counted < count) {
@@ -480,9 +467,9 @@ static bool count_resources(struct controller *controller, struct api_call *call
         resource->bytes = config_bytes(controller->image, resource, call->arena);
         p->bytes += resource->bytes;
         if (count > 1 && p->bytes > REQUEST_CONFIG_BYTES_MAX) {
-            controller_reject(call, KAFKA_POLICY_VIOLATION,
-                              "the current and new configs of the request's resources exceed "
-                              "2 MiB; split the request");
+            task_reject(call, KAFKA_POLICY_VIOLATION,
+                        "the current and new configs of the request's resources exceed "
+                        "2 MiB; split the request");
             return false;
         }
     }
@@ -524,7 +511,7 @@ static void alter_resources(struct controller *controller, struct api_call *call
     const struct image *next_image =
         task_is_paused(controller) ? NULL : task_apply_records(controller);
     if (next_image != NULL) {
-        elr_clear_unsafe(controller, next_image, records);
+        failover_clear_unsafe_elrs(controller, next_image, records);
     }
 }
 

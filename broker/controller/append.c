@@ -2,7 +2,57 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/image_slices.h"
 #include "broker/metrics/counters.h"
+#include "common/wire/messages.h"
+
+const struct logger *controller_logger(const struct controller *controller)
+{
+    return env_logger(controller->env);
+}
+
+static void free_discarded(struct env_post *post)
+{
+    struct controller *controller = CONTAINER_OF(post, struct controller, free_discarded);
+    int32_t slice_items = controller->config.slice_items;
+    int64_t items_left = slice_items > 0 ? slice_items : INT64_MAX;
+    while (controller->discarded_count > 0) {
+        if (!image_free_slice(controller->discarded[controller->discarded_count - 1],
+                              &items_left)) {
+            env_post(controller->env, post);
+            return;
+        }
+        controller->discarded_count--;
+    }
+}
+
+void controller_discard_image(struct controller *controller, struct image *image)
+{
+    if (image != NULL) {
+        *MEM_PUSH(controller->discarded, controller->discarded_count,
+                  controller->discarded_capacity) = image;
+        free_discarded(&controller->free_discarded);
+    }
+}
+
+void append_init(struct controller *controller)
+{
+    list_init(&controller->uncommitted);
+    env_post_init(&controller->free_discarded, free_discarded);
+}
+
+void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
+                       struct wire_str key, struct wire_str value)
+{
+    ASSERT(key.size > 0 && name.size >= 0);
+    struct config_record record;
+    wire_defaults(&wire_config_record, &record);
+    record.resource_type = (int8_t)type;
+    record.resource_name = name;
+    record.name = key;
+    record.value = value;
+    record_list_add(records, RECORD_CONFIG, 0, &record);
+}
 
 static void resign(struct controller *controller, enum err error, const char *reason)
 {

@@ -1,9 +1,10 @@
-/* Updates leaders and ISRs when a broker or log directory goes offline, or a broker returns. */
+/* Updates leaders, ISRs and ELRs when a broker or log directory goes offline, a broker returns, or
+ * min.insync.replicas changes. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
 
-enum { ELECTION_RETRY_MS = 500, ELECTION_BUSY_RETRY_MS = 10 };
+enum { ELECTION_BUSY_RETRY_MS = 10 };
 
 struct failover {
     struct controller *controller;
@@ -171,7 +172,7 @@ bool failover_elect_leaderless(struct controller *controller)
     return ok;
 }
 
-static void retry_elections(struct env_timer *timer)
+void failover_on_election_timer(struct env_timer *timer)
 {
     struct controller *controller = CONTAINER_OF(timer, struct controller, election_timer);
     if (controller_is_busy(controller)) {
@@ -182,17 +183,41 @@ static void retry_elections(struct env_timer *timer)
     }
 }
 
-void failover_retry_later(struct controller *controller)
+struct clearing {
+    struct controller *controller;
+    const struct image *image; /* the image with the pending records applied */
+    struct record_list *records;
+    int32_t cleared;
+};
+
+static bool clear_where_unsafe(void *ctx, const struct image_topic *topic,
+                               const struct image_partition *partition)
 {
-    if (!env_timer_armed(&controller->election_timer)) {
-        controller->election_timer.fire = retry_elections;
-        env_timer_after(controller->env, &controller->election_timer, ELECTION_RETRY_MS);
+    struct clearing *clearing = ctx;
+    struct arena arena = {0};
+    struct partition_change change = partition_change_of(clearing->controller, topic, partition,
+                                                         &arena, "min.insync.replicas changed");
+    change.min_isr = elr_min_isr(clearing->controller, clearing->image, topic->name);
+    struct image_partition after;
+    if (elr_high_watermark_can_advance(&change, partition)) {
+        clearing->cleared += partition_change_add(&change, clearing->records, &after);
     }
+    arena_free(&arena);
+    return true;
 }
 
-void failover_retry_now(struct controller *controller)
+void failover_clear_unsafe_elrs(struct controller *controller, const struct image *next_image,
+                                struct record_list *records)
 {
-    if (env_timer_armed(&controller->election_timer)) {
-        env_timer_after(controller->env, &controller->election_timer, 0);
+    if (records->count == 0) {
+        return;
+    }
+    struct clearing clearing = {controller, next_image, records, 0};
+    image_each_with_elr(controller->image, clear_where_unsafe, &clearing);
+    if (clearing.cleared > 0) {
+        logger_info(controller_logger(controller),
+                    "controller: cleared the eligible leader replicas of %" PRId32
+                    " partition(s) whose ISR satisfies the new min.insync.replicas",
+                    clearing.cleared);
     }
 }

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
-#include "broker/metadata/image_slices.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
  * eligible leader replicas (KIP-966) and cordoned directories. */
@@ -42,11 +41,6 @@ struct controller_config controller_config_default(void)
     return config;
 }
 
-const struct logger *controller_logger(const struct controller *controller)
-{
-    return env_logger(controller->env);
-}
-
 static void run_completions(struct env_post *post)
 {
     struct controller *controller = CONTAINER_OF(post, struct controller, completion);
@@ -58,30 +52,6 @@ static void run_completions(struct env_post *post)
         ASSERT(call->submitted && call->done != NULL);
         call->submitted = false;
         call->done(call);
-    }
-}
-
-static void free_discarded(struct env_post *post)
-{
-    struct controller *controller = CONTAINER_OF(post, struct controller, free_discarded);
-    int32_t slice_items = controller->config.slice_items;
-    int64_t items_left = slice_items > 0 ? slice_items : INT64_MAX;
-    while (controller->discarded_count > 0) {
-        if (!image_free_slice(controller->discarded[controller->discarded_count - 1],
-                              &items_left)) {
-            env_post(controller->env, post);
-            return;
-        }
-        controller->discarded_count--;
-    }
-}
-
-void controller_discard_image(struct controller *controller, struct image *image)
-{
-    if (image != NULL) {
-        *MEM_PUSH(controller->discarded, controller->discarded_count,
-                  controller->discarded_capacity) = image;
-        free_discarded(&controller->free_discarded);
     }
 }
 
@@ -103,11 +73,11 @@ struct controller *controller_new(struct env *env, const struct controller_confi
     controller->committed = image_new();
     controller->epoch = -1;
     controller->appended_offset = -1;
-    list_init(&controller->uncommitted);
     list_init(&controller->waiting);
     list_init(&controller->completed);
     env_post_init(&controller->completion, run_completions);
-    env_post_init(&controller->free_discarded, free_discarded);
+    append_init(controller);
+    controller->election_timer.fire = failover_on_election_timer;
     tasks_init(controller);
     return controller;
 }

@@ -1,6 +1,12 @@
 /* State and helpers shared by the files of the controller module. A request enters in
  * request_dispatch.c, and every change to a partition's leader, ISR or replicas goes through
- * partition_change.c. */
+ * partition_change.c.
+ *
+ * Calls go only down this list, and the lint rejects a cycle:
+ * 1. controller.c and request_dispatch.c;
+ * 2. the handlers and the timers;
+ * 3. broker_failover.c, then partition_change.c, then its rules, such as eligible_leaders.c;
+ * 4. task.c, session.c and election.c, then append.c and image_queries.c. */
 #ifndef BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 #define BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 
@@ -168,11 +174,31 @@ struct controller_api {
     void (*handle)(struct controller *controller, struct api_call *call,
                    struct record_list *records);
     void (*reject)(struct api_call *call, int16_t error, const char *message);
+    /* Optional. Returns true if a response without records need not wait for a commit. */
+    bool (*is_committed)(const struct controller *controller, const struct api_call *call);
+    /* Optional. Runs after the request's records are appended, and may append more. */
+    void (*appended)(struct controller *controller);
 };
 
-/* request_dispatch.c */
+/* Completes every pending request with NOT_CONTROLLER. */
+void calls_reject_waiting(struct controller *controller);
+
+/* task.c */
 
 void tasks_init(struct controller *controller);
+void task_submit(struct controller *controller, const struct controller_api *api,
+                 struct api_call *call);
+/* Replaces the response with an error for the whole request. Handlers use task_reject(). */
+void call_set_error(const struct controller_api *api, struct api_call *call, int16_t error,
+                    const char *message);
+void task_reject(struct api_call *call, int16_t error, const char *message);
+/* Completes the request with NOT_CONTROLLER. */
+void call_reject_inactive(struct controller *controller, const struct controller_api *api,
+                          struct api_call *call);
+/* Adds an audit line for the request that is being handled. `fmt` begins with a verb. The line is
+ * written when the request's records are committed, and discarded if they are not appended. */
+void controller_audit(struct controller *controller, const struct api_call *call, const char *fmt,
+                      ...) __attribute__((format(printf, 3, 4)));
 /* Returns the handler's state, which is zeroed at first and lasts for all of the request's slices.
  * `release` may be NULL; it also runs if the request is cancelled. */
 void *task_state(struct controller *controller, size_t size, void (*release)(void *state));
@@ -194,12 +220,15 @@ const struct image *task_apply_records(struct controller *controller);
 bool controller_is_busy(const struct controller *controller);
 void tasks_finish(struct controller *controller);
 void calls_committed(struct controller *controller, int64_t last_offset);
-/* Completes every pending request with NOT_CONTROLLER. */
-void calls_reject_waiting(struct controller *controller);
+void tasks_reject(struct controller *controller); /* with NOT_CONTROLLER */
 void tasks_drop(struct controller *controller);
 
 /* append.c */
 
+void append_init(struct controller *controller);
+/* Adds a ConfigRecord. A null `value` deletes the config. */
+void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
+                       struct wire_str key, struct wire_str value);
 /* Applies record `index` to `image`, as the record after the image's offset. Logs an error and
  * returns false if the record is invalid, which is a bug. */
 bool controller_apply_record(const struct controller *controller, struct image *image,
@@ -222,20 +251,17 @@ struct image *controller_image_with(const struct controller *controller,
 /* Frees an image, which may be NULL. If that takes more than a slice, it continues later. */
 void controller_discard_image(struct controller *controller, struct image *image);
 const struct logger *controller_logger(const struct controller *controller);
-/* Adds an audit line for the request that is being handled. `fmt` begins with a verb. The line is
- * written when the request's records are committed, and discarded if they are not appended. */
-void controller_audit(struct controller *controller, const struct api_call *call, const char *fmt,
-                      ...) __attribute__((format(printf, 3, 4)));
 
 /* Adds the records needed on activation: an abort of any open metadata transaction, and the feature
  * levels of a new cluster. */
 void bootstrap_records(struct controller *controller, struct record_list *records);
 
+/* session.c */
+
 struct session *session_of(struct controller *controller, int32_t broker_id); /* NULL if none */
-/* Returns true if the response to a heartbeat that added no records depends on committed metadata
- * only, so that it need not wait for other changes to commit. */
-bool broker_heartbeat_is_committed(const struct controller *controller,
-                                   const struct api_call *call);
+int64_t session_end_ms(const struct controller *controller, const struct session *session);
+/* Returns true if the broker runs in this controller's process. */
+bool session_is_local(const struct controller *controller, int32_t broker_id);
 /* Returns true if the broker is unfenced and its session has not expired. */
 bool session_is_valid(struct controller *controller, const struct image_broker *broker);
 /* Returns true if broker `reporter` has a session, and says that it cannot reach broker `id`. */
@@ -245,6 +271,13 @@ bool session_is_connected(struct controller *controller, const struct image_brok
 struct session *session_if_heard(struct controller *controller, int32_t broker_id);
 /* Returns true if the broker seems to have failed, although it may not be fenced yet. */
 bool session_is_silent(struct controller *controller, int32_t broker_id);
+
+/* heartbeat.c */
+
+/* Returns true if the response to a heartbeat that added no records depends on committed metadata
+ * only, so that it need not wait for other changes to commit. */
+bool broker_heartbeat_is_committed(const struct controller *controller,
+                                   const struct api_call *call);
 /* Notes that the process `incarnation_id` tried to register as `broker`, whose session must be
  * valid. Returns true if the broker has kept sending heartbeats since that process first tried,
  * which proves that the process is a duplicate and not the broker's restart or replacement. */
@@ -308,10 +341,6 @@ bool partition_change_is_healthy(const struct partition_change *change, int32_t 
 /* Removes all members that are not healthy from the target ISR, in a new leader epoch. Returns
  * false, and leaves `change` as it is, if fewer than min.insync.replicas would remain. */
 bool partition_change_drop_unhealthy(struct partition_change *change);
-/* Returns true if broker `id` will be active after the change. */
-bool partition_change_may_lead(const struct partition_change *change, int32_t id);
-/* Returns true if the replica's log directory is online or has not been assigned yet. */
-bool partition_change_has_directory(const struct partition_change *change, int32_t id);
 /* Returns true if broker `id` is a healthy member of the current ISR, and has its log directory. */
 bool partition_change_may_elect(const struct partition_change *change, int32_t id);
 /* Runs the leader election for `change` and adds a PartitionChangeRecord to `records`. Returns
@@ -330,9 +359,23 @@ bool partition_change_leader_is_empty(const struct partition_change *change,
  * replica could not be elected because its log directory is missing. */
 bool partition_change_blocked_by_directory(const struct partition_change *change,
                                            const struct image_partition *after);
+bool unclean_allowed(const struct controller *controller, const struct image_topic *topic);
+
+/* election.c */
+
+/* Returns true if broker `id` will be active after the change. */
+bool election_may_lead(const struct partition_change *change, int32_t id);
+/* Returns true if the replica's log directory is online or has not been assigned yet. */
+bool election_has_directory(const struct partition_change *change, int32_t id);
+/* Schedules another attempt at the elections that wait for a broker, including requested ones. */
+void election_retry_later(struct controller *controller);
+/* Brings that attempt forward, if one is scheduled. */
+void election_retry_now(struct controller *controller);
+
+/* image_queries.c */
+
 /* Returns true if the broker is registered, unfenced and not in controlled shutdown. */
 bool broker_active(const struct image *image, int32_t broker_id);
-bool unclean_allowed(const struct controller *controller, const struct image_topic *topic);
 int32_t ids_index_of(struct image_ids ids, int32_t id); /* -1 if `id` is absent */
 bool ids_contain_all(struct image_ids ids, struct image_ids of);
 struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids excluded);
@@ -352,11 +395,8 @@ int32_t elr_min_isr(const struct controller *controller, const struct image *ima
 void elr_before_election(struct partition_change *change, struct image_partition *after);
 /* Updates the ELR and the last known leader in `after` to reflect the election's result. */
 void elr_after_election(const struct partition_change *change, struct image_partition *after);
-/* Adds records that clear the ELR of each partition whose ISR will satisfy min.insync.replicas
- * in `next_image`, which is the result of `records`. The high watermark of such a partition can
- * advance again, so its ELR members may no longer have all committed records. */
-void elr_clear_unsafe(struct controller *controller, const struct image *next_image,
-                      struct record_list *records);
+bool elr_high_watermark_can_advance(const struct partition_change *change,
+                                    const struct image_partition *partition);
 /* Adds the config records that ELR requires: min.insync.replicas is set cluster-wide, and
  * per-broker overrides are removed. */
 void elr_add_required_configs(struct controller *controller, struct record_list *records);
@@ -445,10 +485,12 @@ size_t failover_restore_broker(struct controller *controller, int32_t broker_id,
 /* Elects a leader for every leaderless partition that has a candidate, and appends the records.
  * Returns false if the append failed. */
 bool failover_elect_leaderless(struct controller *controller);
-/* Schedules another attempt at the elections that wait for a broker, including requested ones. */
-void failover_retry_later(struct controller *controller);
-/* Brings that attempt forward, if one is scheduled. */
-void failover_retry_now(struct controller *controller);
+void failover_on_election_timer(struct env_timer *timer);
+/* Adds records that clear the ELR of each partition whose ISR will satisfy min.insync.replicas
+ * in `next_image`, which is the result of `records`. The high watermark of such a partition can
+ * advance again, so its ELR members may no longer have all committed records. */
+void failover_clear_unsafe_elrs(struct controller *controller, const struct image *next_image,
+                                struct record_list *records);
 
 struct placement {
     int32_t *replicas; /* replication_factor broker ids per partition, allocated in the arena */
@@ -506,9 +548,6 @@ bool duplicates_take_first(struct duplicates *duplicates, struct wire_str name);
 /* Suits task_state() if the state begins with a struct duplicates. */
 void duplicates_free(void *duplicates);
 
-/* Adds a ConfigRecord. A null `value` deletes the config. */
-void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
-                       struct wire_str key, struct wire_str value);
 /* Returns 0, or INVALID_CONFIG with a message in `text` if the config name is empty. */
 int16_t config_check_name(struct wire_str key, struct err_text *text);
 /* One resource is handled in one turn. Returns 0, or POLICY_VIOLATION with a message in `text` if a

@@ -254,7 +254,7 @@ void elect_leaders_handle(struct controller *controller, struct api_call *call,
     struct election_request *election = task_state(controller, sizeof *election, release_election);
     bool all = request->topic_partitions.count < 0;
     if (election->call == NULL && should_wait(controller, call, election)) {
-        failover_retry_later(controller);
+        election_retry_later(controller);
         task_defer(controller);
         return;
     }

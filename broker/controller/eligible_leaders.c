@@ -75,8 +75,8 @@ int32_t elr_min_isr(const struct controller *controller, const struct image *ima
  *
  * Partition leaders cap min.insync.replicas at the replication factor, but this check does not need
  * to. The cap matters only when all replicas are in the ISR, and then the ELR is empty anyway. */
-static bool high_watermark_can_advance(const struct partition_change *change,
-                                       const struct image_partition *partition)
+bool elr_high_watermark_can_advance(const struct partition_change *change,
+                                    const struct image_partition *partition)
 {
     ASSERT(change->min_isr > 0);
     return partition->isr.count >= change->min_isr;
@@ -97,7 +97,7 @@ void elr_before_election(struct partition_change *change, struct image_partition
     if (elr_enabled(change->controller->image)) {
         int32_t *ids = arena_array(change->arena, (size_t)after->replicas.count, sizeof *ids);
         int32_t count = 0;
-        int32_t end = high_watermark_can_advance(change, after) ? 0 : after->replicas.count;
+        int32_t end = elr_high_watermark_can_advance(change, after) ? 0 : after->replicas.count;
         for (int32_t i = 0; i < end; i++) {
             int32_t id = after->replicas.ids[i];
             bool has_all = ids_contain(before->isr, id) || ids_contain(before->elr, id);
@@ -147,7 +147,7 @@ static struct image_ids without_lost(const struct partition_change *change, stru
 void elr_after_election(const struct partition_change *change, struct image_partition *after)
 {
     bool enabled = elr_enabled(change->controller->image);
-    if (!enabled || high_watermark_can_advance(change, after)) {
+    if (!enabled || elr_high_watermark_can_advance(change, after)) {
         after->elr.count = 0;
     }
     if (after->leader != NO_BROKER) {
@@ -157,45 +157,6 @@ void elr_after_election(const struct partition_change *change, struct image_part
         set_last_known_leader(change, after);
     }
     ASSERT(after->elr.count <= after->replicas.count);
-}
-
-struct clearing {
-    struct controller *controller;
-    const struct image *image; /* the image with the pending records applied */
-    struct record_list *records;
-    int32_t cleared;
-};
-
-static bool clear_where_unsafe(void *ctx, const struct image_topic *topic,
-                               const struct image_partition *partition)
-{
-    struct clearing *clearing = ctx;
-    struct arena arena = {0};
-    struct partition_change change = partition_change_of(clearing->controller, topic, partition,
-                                                         &arena, "min.insync.replicas changed");
-    change.min_isr = elr_min_isr(clearing->controller, clearing->image, topic->name);
-    struct image_partition after;
-    if (high_watermark_can_advance(&change, partition)) {
-        clearing->cleared += partition_change_add(&change, clearing->records, &after);
-    }
-    arena_free(&arena);
-    return true;
-}
-
-void elr_clear_unsafe(struct controller *controller, const struct image *next_image,
-                      struct record_list *records)
-{
-    if (records->count == 0) {
-        return;
-    }
-    struct clearing clearing = {controller, next_image, records, 0};
-    image_each_with_elr(controller->image, clear_where_unsafe, &clearing);
-    if (clearing.cleared > 0) {
-        logger_info(controller_logger(controller),
-                    "controller: cleared the eligible leader replicas of %" PRId32
-                    " partition(s) whose ISR satisfies the new min.insync.replicas",
-                    clearing.cleared);
-    }
 }
 
 struct override_removal {

@@ -15,74 +15,6 @@ enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
  * several, some time apart, to prove that the broker is still running. */
 enum { PROOF_HEARTBEATS = 2, PROOF_SPACING_MS = 500, CONTENDER_SILENCE_MS = 2000 };
 
-struct session *session_of(struct controller *controller, int32_t broker_id)
-{
-    struct session *session = NULL;
-    HASH_FIND(hh, controller->sessions, &broker_id, sizeof broker_id, session);
-    return session;
-}
-
-static int64_t session_end_ms(const struct controller *controller, const struct session *session)
-{
-    return session->last_heartbeat_ms + session->stalled_ms + controller->config.session_timeout_ms;
-}
-
-bool session_is_valid(struct controller *controller, const struct image_broker *broker)
-{
-    const struct session *session = session_of(controller, broker->id);
-    return session != NULL && session->broker_epoch == broker->epoch && !broker->fenced &&
-           env_now_ms(controller->env) < session_end_ms(controller, session);
-}
-
-bool session_is_connected(struct controller *controller, const struct image_broker *broker)
-{
-    const struct session *session = session_of(controller, broker->id);
-    return session != NULL && session->broker_epoch == broker->epoch && session->connected;
-}
-
-struct session *session_if_heard(struct controller *controller, int32_t broker_id)
-{
-    struct session *session = session_of(controller, broker_id);
-    const struct image_broker *broker = image_broker(controller->image, broker_id);
-    bool is_current = session != NULL && broker != NULL && session->broker_epoch == broker->epoch;
-    return is_current && session->is_heard ? session : NULL;
-}
-
-static bool is_own_broker(const struct controller *controller, int32_t broker_id)
-{
-    const struct image_broker *broker = image_broker(controller->image, broker_id);
-    return broker != NULL &&
-           uuid_equal(&broker->incarnation_id, &controller->config.incarnation_id);
-}
-
-/* Brokers that fail together time out within one interval of each other. When the first does, the
- * others have therefore used more than half of their timeout. */
-bool session_is_silent(struct controller *controller, int32_t broker_id)
-{
-    const struct session *session = session_of(controller, broker_id);
-    int64_t now_ms = env_now_ms(controller->env);
-    if (is_own_broker(controller, broker_id)) {
-        return false;
-    }
-    if (session == NULL || (session->is_heard ? !session->connected : controller->follows_outage)) {
-        return true;
-    }
-    if (session->ping.timeout_ms > 0 &&
-        session->last_heartbeat_ms < now_ms - CONTROLLER_PING_INTERVAL_MS &&
-        now_ms - session->ping.last_ms > controller->config.unresponsive_timeout_ms / 2) {
-        return true;
-    }
-    return session_end_ms(controller, session) - now_ms <=
-           controller->config.session_timeout_ms / 2;
-}
-
-bool session_reports_unreachable(struct controller *controller, int32_t reporter, int32_t id)
-{
-    const struct session *session = session_of(controller, reporter);
-    return session != NULL &&
-           ids_contain((struct image_ids){session->unreachable, session->unreachable_count}, id);
-}
-
 static void store_unreachable(struct session *session,
                               const struct broker_heartbeat_request *request)
 {
@@ -224,7 +156,7 @@ static void extend_sole_session(struct controller *controller)
 {
     struct session *session = session_of(controller, controller->config.node_id);
     if (session != NULL && image_broker_count(controller->image) == 1 &&
-        is_own_broker(controller, session->broker_id)) {
+        session_is_local(controller, session->broker_id)) {
         session->stalled_ms = env_now_ms(controller->env) - session->last_heartbeat_ms;
     }
 }
@@ -508,7 +440,7 @@ static void renew_session(struct controller *controller, struct session *session
                           const struct image_broker *broker)
 {
     if (!session->is_heard || session_is_silent(controller, broker->id)) {
-        failover_retry_now(controller);
+        election_retry_now(controller);
     }
     session->last_heartbeat_ms = env_now_ms(controller->env);
     if (!session->is_heard || broker->fenced) {

@@ -28,22 +28,6 @@ struct isr_scan {
     size_t led_capacity;
 };
 
-bool hung_disks_has_replica(struct controller *controller, const struct image_partition *partition,
-                            int32_t broker_id)
-{
-    const struct session *session = session_of(controller, broker_id);
-    const struct image_broker *broker = image_broker(controller->image, broker_id);
-    int32_t index = ids_index_of(partition->replicas, broker_id);
-    if (session == NULL || broker == NULL || session->broker_epoch != broker->epoch || index < 0) {
-        return false;
-    }
-    const struct hang_report *report = &session->hang;
-    /* If all directories hang, the replica's need not be known. */
-    return report->is_metadata_hung ||
-           (report->dir_count > 0 && report->dir_count >= broker->log_dir_count) ||
-           uuids_contain(report->dirs, report->dir_count, &partition->directories[index]);
-}
-
 /* Returns the partition's leader after the change, if any. */
 static int32_t remove_hung_replicas(struct isr_scan *scan, const struct image_topic *topic,
                                     const struct image_partition *partition)

@@ -29,35 +29,6 @@
 #include "common/base/config.h"
 #include "common/wire/messages.h"
 
-bool broker_active(const struct image *image, int32_t broker_id)
-{
-    const struct image_broker *broker = image_broker(image, broker_id);
-    return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown;
-}
-
-bool ids_contain_all(struct image_ids ids, struct image_ids of)
-{
-    for (int32_t i = 0; i < of.count; i++) {
-        if (!ids_contain(ids, of.ids[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
-struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids excluded)
-{
-    int32_t *left = arena_array(arena, (size_t)ids.count + 1, sizeof *left);
-    int32_t count = 0;
-    for (int32_t i = 0; i < ids.count; i++) {
-        if (!ids_contain(excluded, ids.ids[i])) {
-            left[count++] = ids.ids[i];
-        }
-    }
-    ASSERT(count <= ids.count);
-    return (struct image_ids){left, count};
-}
-
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic)
 {
     static const char key[] = "unclean.leader.election.enable";
@@ -126,51 +97,9 @@ void partition_change_exclude(struct partition_change *change, int32_t broker_id
     }
 }
 
-struct uuid default_directory(const struct image *image, int32_t broker_id)
-{
-    const struct image_broker *broker = image_broker(image, broker_id);
-    ASSERT(broker != NULL);
-    bool one = broker->log_dir_count == 1 && broker->cordoned_log_dir_count == 0;
-    return one ? broker->log_dirs[0] : uuid_from_number(DIRECTORY_UNASSIGNED);
-}
-
-bool uuids_contain(const struct uuid *ids, int32_t count, const struct uuid *id)
-{
-    for (int32_t i = 0; i < count; i++) {
-        if (uuid_equal(&ids[i], id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-int32_t ids_index_of(struct image_ids ids, int32_t id)
-{
-    for (int32_t i = 0; i < ids.count; i++) {
-        if (ids.ids[i] == id) {
-            return i;
-        }
-    }
-    return -1;
-}
-
-bool partition_change_has_directory(const struct partition_change *change, int32_t id)
-{
-    int32_t index = ids_index_of(change->partition->replicas, id);
-    const struct image_broker *broker = image_broker(change->controller->image, id);
-    return index >= 0 && broker != NULL &&
-           image_has_directory(broker, &change->partition->directories[index]);
-}
-
-bool partition_change_may_lead(const struct partition_change *change, int32_t id)
-{
-    return id != NO_BROKER && id != change->leaving &&
-           (id == change->returning || broker_active(change->controller->image, id));
-}
-
 static bool may_lead_with_directory(const struct partition_change *change, int32_t id)
 {
-    return partition_change_may_lead(change, id) && partition_change_has_directory(change, id);
+    return election_may_lead(change, id) && election_has_directory(change, id);
 }
 
 bool partition_change_is_healthy(const struct partition_change *change, int32_t id)
@@ -218,7 +147,7 @@ static bool may_lead_clean(const struct partition_change *change, int32_t id)
     /* The election makes an ELR member the whole ISR, so it must be known to be running. */
     if (eligible && (session_if_heard(change->controller, id) == NULL ||
                      session_is_silent(change->controller, id))) {
-        failover_retry_later(change->controller);
+        election_retry_later(change->controller);
         return false;
     }
     return true;
@@ -246,7 +175,7 @@ static int32_t find_replica(const struct partition_change *change,
 bool partition_change_leader_is_empty(const struct partition_change *change,
                                       const struct image_partition *after)
 {
-    return after->leader != NO_BROKER && !partition_change_has_directory(change, after->leader);
+    return after->leader != NO_BROKER && !election_has_directory(change, after->leader);
 }
 
 bool partition_change_blocked_by_directory(const struct partition_change *change,
@@ -257,8 +186,8 @@ bool partition_change_blocked_by_directory(const struct partition_change *change
         int32_t id = after->replicas.ids[i];
         bool is_candidate = ids_contain(after->isr, id) || ids_contain(after->elr, id) ||
                             ids_contain(after->last_known_elr, id);
-        blocked = blocked || (is_candidate && partition_change_may_lead(change, id) &&
-                              !partition_change_has_directory(change, id));
+        blocked = blocked || (is_candidate && election_may_lead(change, id) &&
+                              !election_has_directory(change, id));
     }
     return blocked;
 }
@@ -279,7 +208,7 @@ static int32_t elect_without_proof(const struct partition_change *change)
     enum unclean_wait wait = unclean_recovery_wait(change);
     if (wait == UNCLEAN_WAIT_REPORT ||
         (wait == UNCLEAN_WAIT_RETURN && change->election == ELECT_UNCLEAN)) {
-        failover_retry_later(change->controller);
+        election_retry_later(change->controller);
         return NO_BROKER;
     }
     return unclean_recovery_choose(change);
@@ -310,7 +239,7 @@ static void elect(struct partition_change *change, struct image_partition *after
             change->elects_last_known = may_lead_as_last_known(change, after->leader);
         }
     }
-    ASSERT(after->leader == NO_BROKER || partition_change_may_lead(change, after->leader));
+    ASSERT(after->leader == NO_BROKER || election_may_lead(change, after->leader));
     ASSERT(after->leader == NO_BROKER || ids_contain(after->isr, after->leader));
 }
 
@@ -347,7 +276,7 @@ static bool directories_differ(const struct partition_change *change,
         int32_t id = after->replicas.ids[i];
         int32_t index = ids_index_of(before->replicas, id);
         bool newly_elected = id == after->leader && id != before->leader;
-        if (index < 0 || (newly_elected && !partition_change_has_directory(change, id))) {
+        if (index < 0 || (newly_elected && !election_has_directory(change, id))) {
             to[i] = default_directory(change->controller->image, id);
             differ = true;
         } else {
@@ -430,7 +359,7 @@ static void log_change(const struct partition_change *change, const struct image
         err_set(&failures->first_offline, "%s-%" PRId32, change->topic->name, before->partition);
     }
     if (elected && after->recovery == IMAGE_RECOVERING &&
-        (!in_sync || !partition_change_has_directory(change, after->leader)) &&
+        (!in_sync || !election_has_directory(change, after->leader)) &&
         failures->unclean_count++ == 0) {
         err_set(&failures->first_unclean, "%s-%" PRId32, change->topic->name, before->partition);
     }

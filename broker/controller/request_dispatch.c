@@ -1,76 +1,42 @@
-/* Dispatches requests to their handlers and appends the resulting records.
- *
- * A request is handled against the controller's latest image, but its response is delayed until its
- * records are committed. A request that writes no records also waits, because it may have read
- * uncommitted state. An ordinary heartbeat does not, so that a slow commit cannot end a session.
- *
- * A client's large request is handled, and its records are applied, in slices that use the client's
- * share of the event loop. It is still appended as one batch, and other requests wait until then.
- * While a node's request waits, every iteration of the loop runs a slice, so that busy clients
- * cannot delay heartbeats for long. */
+/* The table of the controller's APIs. task.c runs their handlers. */
 #include "broker/controller/controller_internal.h"
-#include "broker/metadata/image_slices.h"
-#include "broker/metrics/counters.h"
 #include "common/wire/messages.h"
 
-#define NOT_ACTIVE "this node is not the active controller"
+/* A config change may have enabled unclean leader election. */
+static void elect_after_config_change(struct controller *controller)
+{
+    (void)failover_elect_leaderless(controller); /* A failed append is logged. */
+}
 
-enum { ATOMIC_RECORDS_MAX = 2 * CONTROLLER_RECORDS_PER_CALL_MAX };
-
-/* A request, from its submission until its records are appended. */
-struct controller_task {
-    struct controller *controller;
-    struct api_call *call;
-    const struct controller_api *api;
-    struct list node; /* Entry in one of the controller's queues. */
-    struct turn turn;
-    int64_t items_left; /* What remains of the current slice. */
-    int64_t since_us;   /* When the task was submitted, and later when it started. */
-    bool is_paused;
-    bool is_deferred;
-    bool is_handled;
-    void *state;
-    void (*release)(void *state);
-    struct record_list records;
-    /* The result of the first `applied_count` records. NULL if there are none or one is invalid. */
-    struct image *image;
-    size_t applied_count;
-};
+#define API(key, name) .api_key = (key), .handle = name##_handle, .reject = name##_reject
 
 static const struct controller_api apis[] = {
-    {WIRE_CREATE_TOPICS, false, create_topics_handle, create_topics_reject},
-    {WIRE_DELETE_TOPICS, false, delete_topics_handle, delete_topics_reject},
-    {WIRE_CREATE_ACLS, false, create_acls_handle, create_acls_reject},
-    {WIRE_DELETE_ACLS, false, delete_acls_handle, delete_acls_reject},
-    {WIRE_ALTER_CONFIGS, false, alter_configs_handle, alter_configs_reject},
-    {WIRE_CREATE_PARTITIONS, false, create_partitions_handle, create_partitions_reject},
-    {WIRE_CREATE_DELEGATION_TOKEN, false, create_delegation_token_handle,
-     create_delegation_token_reject},
-    {WIRE_RENEW_DELEGATION_TOKEN, false, renew_delegation_token_handle,
-     renew_delegation_token_reject},
-    {WIRE_EXPIRE_DELEGATION_TOKEN, false, expire_delegation_token_handle,
-     expire_delegation_token_reject},
-    {WIRE_ALTER_CLIENT_QUOTAS, false, alter_client_quotas_handle, alter_client_quotas_reject},
-    {WIRE_ELECT_LEADERS, false, elect_leaders_handle, elect_leaders_reject},
-    {WIRE_INCREMENTAL_ALTER_CONFIGS, false, incremental_alter_configs_handle,
-     incremental_alter_configs_reject},
-    {WIRE_ALTER_PARTITION_REASSIGNMENTS, false, alter_partition_reassignments_handle,
-     alter_partition_reassignments_reject},
-    {WIRE_LIST_PARTITION_REASSIGNMENTS, false, list_partition_reassignments_handle,
-     list_partition_reassignments_reject},
-    {WIRE_ALTER_USER_SCRAM_CREDENTIALS, false, alter_user_scram_credentials_handle,
-     alter_user_scram_credentials_reject},
-    {WIRE_ALTER_PARTITION, true, alter_partition_handle, alter_partition_reject},
-    {WIRE_UPDATE_FEATURES, false, update_features_handle, update_features_reject},
-    {WIRE_BROKER_REGISTRATION, true, broker_registration_handle, broker_registration_reject},
-    {WIRE_BROKER_HEARTBEAT, true, broker_heartbeat_handle, broker_heartbeat_reject},
-    {WIRE_UNREGISTER_BROKER, true, unregister_broker_handle, unregister_broker_reject},
-    {WIRE_ALLOCATE_PRODUCER_IDS, true, allocate_producer_ids_handle, allocate_producer_ids_reject},
-    {WIRE_CONTROLLER_REGISTRATION, true, controller_registration_handle,
-     controller_registration_reject},
-    {WIRE_ASSIGN_REPLICAS_TO_DIRS, true, assign_replicas_to_dirs_handle,
-     assign_replicas_to_dirs_reject},
-    {WIRE_UNREGISTER_CONTROLLER, false, unregister_controller_handle, unregister_controller_reject},
+    {API(WIRE_CREATE_TOPICS, create_topics)},
+    {API(WIRE_DELETE_TOPICS, delete_topics)},
+    {API(WIRE_CREATE_ACLS, create_acls)},
+    {API(WIRE_DELETE_ACLS, delete_acls)},
+    {API(WIRE_ALTER_CONFIGS, alter_configs), .appended = elect_after_config_change},
+    {API(WIRE_CREATE_PARTITIONS, create_partitions)},
+    {API(WIRE_CREATE_DELEGATION_TOKEN, create_delegation_token)},
+    {API(WIRE_RENEW_DELEGATION_TOKEN, renew_delegation_token)},
+    {API(WIRE_EXPIRE_DELEGATION_TOKEN, expire_delegation_token)},
+    {API(WIRE_ALTER_CLIENT_QUOTAS, alter_client_quotas)},
+    {API(WIRE_ELECT_LEADERS, elect_leaders)},
+    {API(WIRE_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs),
+     .appended = elect_after_config_change},
+    {API(WIRE_ALTER_PARTITION_REASSIGNMENTS, alter_partition_reassignments)},
+    {API(WIRE_LIST_PARTITION_REASSIGNMENTS, list_partition_reassignments)},
+    {API(WIRE_ALTER_USER_SCRAM_CREDENTIALS, alter_user_scram_credentials)},
+    {API(WIRE_ALTER_PARTITION, alter_partition), .may_span_batches = true},
+    {API(WIRE_UPDATE_FEATURES, update_features)},
+    {API(WIRE_BROKER_REGISTRATION, broker_registration), .may_span_batches = true},
+    {API(WIRE_BROKER_HEARTBEAT, broker_heartbeat), .may_span_batches = true,
+     .is_committed = broker_heartbeat_is_committed},
+    {API(WIRE_UNREGISTER_BROKER, unregister_broker), .may_span_batches = true},
+    {API(WIRE_ALLOCATE_PRODUCER_IDS, allocate_producer_ids), .may_span_batches = true},
+    {API(WIRE_CONTROLLER_REGISTRATION, controller_registration), .may_span_batches = true},
+    {API(WIRE_ASSIGN_REPLICAS_TO_DIRS, assign_replicas_to_dirs), .may_span_batches = true},
+    {API(WIRE_UNREGISTER_CONTROLLER, unregister_controller)},
 };
 
 static const struct controller_api *api_of(int16_t api_key)
@@ -88,388 +54,14 @@ bool controller_handles(int16_t api_key)
     return api_of(api_key) != NULL;
 }
 
-static void complete_call(struct controller *controller, struct api_call *call)
+void controller_submit(struct controller *controller, struct api_call *call)
 {
-    ASSERT(call->submitted && call->node.next == &call->node);
-    list_push(&controller->completed, &call->node);
-    env_post(controller->env, &controller->completion);
+    task_submit(controller, api_of(call->api_key), call);
 }
 
 void controller_reject(struct api_call *call, int16_t error, const char *message)
 {
-    const struct wire_api *wire = wire_api_of(call->api_key);
-    const struct controller_api *api = api_of(call->api_key);
-    ASSERT(wire != NULL && api != NULL && error != 0);
-    wire_defaults(wire->response, call->response);
-    api->reject(call, error, message);
-    call->error_code = error;
-}
-
-static void reject_call(struct controller *controller, struct api_call *call, int16_t error,
-                        const char *message)
-{
-    controller_reject(call, error, message);
-    logger_debug(controller_logger(controller), "controller: rejected %s with error code %d: %s",
-                 wire_api_of(call->api_key)->name, error, message);
-    complete_call(controller, call);
-}
-
-/* Responds with an error to a request whose records could not be appended to the metadata log. */
-static void reject_failed_append(struct controller *controller, struct api_call *call,
-                                 enum err error)
-{
-    if (error == ERR_INVALID) {
-        reject_call(controller, call, KAFKA_UNKNOWN_SERVER_ERROR,
-                    "internal controller error; see the controller's log for details");
-    } else if (error == ERR_TOO_LARGE) {
-        reject_call(controller, call, KAFKA_POLICY_VIOLATION,
-                    "the changes do not fit in one metadata batch; split the request");
-    } else {
-        reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
-    }
-}
-
-void controller_audit(struct controller *controller, const struct api_call *call, const char *fmt,
-                      ...)
-{
-    va_list args;
-    va_start(args, fmt);
-    audit_vadd(&controller->audit, call->principal != NULL ? call->principal : "this node", fmt,
-               args);
-    va_end(args);
-}
-
-/* Attaches the request's audit lines to its last batch. */
-static void finish_audit(struct controller *controller, bool is_accepted, bool has_records)
-{
-    if (!is_accepted) {
-        audit_discard(&controller->audit);
-    } else if (has_records) {
-        ASSERT(!list_empty(&controller->uncommitted));
-        CONTAINER_OF(controller->uncommitted.prev, struct uncommitted_batch, node)->audit =
-            controller->audit;
-        controller->audit = (struct audit_batch){0};
-    } else {
-        /* The quorum writes an upgrade of kraft.version itself, and does not report the commit. */
-        audit_write(controller->env, &controller->audit, false);
-    }
-}
-
-void *task_state(struct controller *controller, size_t size, void (*release)(void *state))
-{
-    struct controller_task *task = controller->task;
-    if (task->state == NULL) {
-        task->state = mem_zalloc(size);
-        task->release = release;
-    }
-    return task->state;
-}
-
-bool task_may_continue(struct controller *controller, size_t bytes)
-{
-    struct controller_task *task = controller->task;
-    task->is_paused = task->items_left <= 0;
-    task->items_left -= image_slice_items(bytes);
-    return !task->is_paused;
-}
-
-void task_count_items(struct controller *controller, int64_t count)
-{
-    controller->task->items_left -= count;
-}
-
-bool task_is_paused(const struct controller *controller)
-{
-    return controller->task->is_paused;
-}
-
-const struct image *task_apply_records(struct controller *controller)
-{
-    struct controller_task *task = controller->task;
-    if (task->image == NULL && task->applied_count == 0) {
-        task->image = image_clone(controller->image);
-    }
-    while (task->image != NULL && task->applied_count < task->records.count) {
-        size_t index = task->applied_count;
-        if (!task_may_continue(controller, (size_t)record_list_at(&task->records, index).size)) {
-            return NULL;
-        }
-        size_t before = image_partition_count(task->image);
-        task->applied_count++;
-        if (!controller_apply_record(controller, task->image, &task->records, index)) {
-            image_free(task->image);
-            task->image = NULL;
-        } else if (image_partition_count(task->image) < before) {
-            task_count_items(controller, (int64_t)(before - image_partition_count(task->image)));
-        }
-    }
-    return task->image;
-}
-
-bool controller_is_busy(const struct controller *controller)
-{
-    return controller->task != NULL || !list_empty(&controller->node_tasks);
-}
-
-/* Lets the waiting tasks start, and discards what the current one has not appended. */
-static void release_controller(struct controller *controller)
-{
-    controller->task = NULL;
-    controller->failures = (struct partition_failures){0};
-    audit_discard(&controller->audit);
-    if (!list_empty(&controller->node_tasks) || !list_empty(&controller->client_tasks)) {
-        env_post(controller->env, &controller->resume);
-    }
-}
-
-void task_defer(struct controller *controller)
-{
-    ASSERT(controller->task->records.count == 0 && !controller->task->api->may_span_batches);
-    controller->task->is_paused = true;
-    controller->task->is_deferred = true;
-}
-
-void tasks_resume_deferred(struct controller *controller)
-{
-    list_splice(&controller->client_tasks, &controller->deferred_tasks);
-    env_post(controller->env, &controller->resume);
-}
-
-static void task_free(struct controller_task *task)
-{
-    if (task->controller->task == task) {
-        release_controller(task->controller);
-    }
-    if (task->release != NULL) {
-        task->release(task->state);
-    }
-    task->call->task = NULL;
-    list_remove(&task->node);
-    scheduler_cancel_turn(&task->turn);
-    record_list_free(&task->records);
-    controller_discard_image(task->controller, task->image);
-    mem_free(task->state);
-    mem_free(task);
-}
-
-/* Returns false after rejecting the request. */
-static bool append_records(struct controller_task *task)
-{
-    struct controller *controller = task->controller;
-    enum err error = ERR_NONE;
-    if (!task->api->may_span_batches && task->records.count > ATOMIC_RECORDS_MAX) {
-        reject_call(
-            controller, task->call, KAFKA_POLICY_VIOLATION,
-            "the request would generate too many metadata records; split it into smaller requests");
-        return false;
-    }
-    if (task->records.count > 0 && task->api->may_span_batches) {
-        error = controller_append(controller, &task->records, false);
-    } else if (task->records.count > 0) {
-        error = controller_append_applied(controller, &task->records, task->image);
-        task->image = NULL;
-    }
-    if (error != ERR_NONE) {
-        reject_failed_append(controller, task->call, error);
-    }
-    return error == ERR_NONE;
-}
-
-static void time_task(struct controller_task *task, enum timed_event event)
-{
-    const struct env *env = task->controller->env;
-    int64_t now_us = env_stopwatch_us(env);
-    counters_add_time(env->counters, event, now_us - task->since_us);
-    task->since_us = now_us;
-}
-
-static void finish_task(struct controller_task *task)
-{
-    struct controller *controller = task->controller;
-    struct api_call *call = task->call;
-    controller->task = NULL;
-    bool ok = append_records(task);
-    bool is_committed = call->api_key == WIRE_BROKER_HEARTBEAT && task->records.count == 0 &&
-                        broker_heartbeat_is_committed(controller, call);
-    finish_audit(controller, ok, task->records.count > 0);
-    time_task(task, TIMED_CONTROLLER_PROCESSING);
-    release_controller(controller);
-    task_free(task);
-    if (!ok) {
-        return;
-    }
-    if (call->api_key == WIRE_ALTER_CONFIGS || call->api_key == WIRE_INCREMENTAL_ALTER_CONFIGS) {
-        /* A config change may have enabled unclean leader election, so retry the election for
-         * partitions without a leader. */
-        failover_elect_leaderless(controller);
-    }
-    call->wait_offset = controller->appended_offset;
-    if (is_committed || list_empty(&controller->uncommitted)) {
-        complete_call(controller, call);
-    } else {
-        list_push(&controller->waiting, &call->node);
-    }
-}
-
-static void run_slice(struct controller_task *task)
-{
-    struct controller *controller = task->controller;
-    bool is_atomic = !task->api->may_span_batches;
-    int32_t slice_items = controller->config.slice_items;
-    task->items_left = is_atomic && slice_items > 0 ? slice_items : INT64_MAX;
-    task->is_paused = false;
-    if (!task->is_handled) {
-        task->api->handle(controller, task->call, &task->records);
-        task->is_handled = !task->is_paused;
-    }
-    if (task->is_handled && is_atomic && task->records.count > 0 &&
-        task->records.count <= ATOMIC_RECORDS_MAX) {
-        (void)task_apply_records(controller);
-    }
-    if (task->is_deferred) {
-        task->is_deferred = false;
-        list_push(&controller->deferred_tasks, &task->node);
-        release_controller(controller);
-    } else if (task->is_paused) {
-        scheduler_request_turn(controller->env, task->call->scheduler_client, &task->turn);
-    } else {
-        finish_task(task);
-    }
-}
-
-static void reject_inactive(struct controller_task *task)
-{
-    struct controller *controller = task->controller;
-    struct api_call *call = task->call;
-    task_free(task);
-    reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
-}
-
-static void start_task(struct controller_task *task)
-{
-    struct controller *controller = task->controller;
-    ASSERT(controller->task == NULL);
-    if (controller->epoch == -1 || controller->resigned) {
-        reject_inactive(task);
-        return;
-    }
-    list_remove(&task->node);
-    time_task(task, TIMED_CONTROLLER_QUEUE);
-    controller->task = task;
-    wire_defaults(wire_api_of(task->call->api_key)->response, task->call->response);
-    run_slice(task);
-}
-
-static void on_turn(struct turn *turn)
-{
-    struct controller_task *task = CONTAINER_OF(turn, struct controller_task, turn);
-    if (task->controller->task == task) {
-        run_slice(task);
-    } else if (!controller_is_busy(task->controller)) {
-        start_task(task);
-    }
-}
-
-void tasks_finish(struct controller *controller)
-{
-    while (controller->task != NULL) {
-        run_slice(controller->task);
-    }
-    LIST_FOREACH(node, &controller->node_tasks) {
-        start_task(CONTAINER_OF(node, struct controller_task, node));
-    }
-}
-
-static void on_resume(struct env_post *post)
-{
-    struct controller *controller = CONTAINER_OF(post, struct controller, resume);
-    if (controller->task == NULL) {
-        tasks_finish(controller);
-        /* The scheduler decides which client goes next. */
-        LIST_FOREACH(node, &controller->client_tasks) {
-            struct controller_task *task = CONTAINER_OF(node, struct controller_task, node);
-            scheduler_request_turn(controller->env, task->call->scheduler_client, &task->turn);
-        }
-    } else if (!list_empty(&controller->node_tasks)) {
-        env_post(controller->env, post);
-        run_slice(controller->task);
-    }
-}
-
-void tasks_init(struct controller *controller)
-{
-    list_init(&controller->node_tasks);
-    list_init(&controller->client_tasks);
-    list_init(&controller->deferred_tasks);
-    env_post_init(&controller->resume, on_resume);
-}
-
-static void end_all_tasks(struct controller *controller, void (*end)(struct controller_task *task))
-{
-    if (controller->task != NULL) {
-        end(controller->task);
-    }
-    list_splice(&controller->client_tasks, &controller->node_tasks);
-    list_splice(&controller->client_tasks, &controller->deferred_tasks);
-    LIST_FOREACH(node, &controller->client_tasks) {
-        end(CONTAINER_OF(node, struct controller_task, node));
-    }
-    env_post_cancel(controller->env, &controller->resume);
-}
-
-void tasks_drop(struct controller *controller)
-{
-    end_all_tasks(controller, task_free);
-}
-
-void controller_submit(struct controller *controller, struct api_call *call)
-{
-    const struct controller_api *api = api_of(call->api_key);
-    ASSERT(api != NULL && !call->submitted && call->done != NULL);
-    struct controller_task *task = mem_zalloc(sizeof *task);
-    task->controller = controller;
-    task->call = call;
-    task->api = api;
-    task->since_us = env_stopwatch_us(controller->env);
-    task->turn.run = on_turn;
-    task->turn.activity = wire_api_of(call->api_key)->name;
-    list_init(&task->node);
-    list_init(&call->node);
-    call->task = task;
-    call->submitted = true;
-    call->wait_offset = -1;
-    call->error_code = 0;
-    if (!controller_is_busy(controller)) {
-        start_task(task);
-        return;
-    }
-    list_push(api->may_span_batches ? &controller->node_tasks : &controller->client_tasks,
-              &task->node);
-    env_post(controller->env, &controller->resume);
-}
-
-void controller_cancel(struct controller *controller, struct api_call *call)
-{
-    if (call->submitted) {
-        ASSERT(controller != NULL);
-        call->submitted = false;
-        list_remove(&call->node);
-        if (call->task != NULL) {
-            task_free(call->task);
-        }
-    }
-}
-
-void calls_committed(struct controller *controller, int64_t last_offset)
-{
-    while (!list_empty(&controller->waiting)) {
-        struct api_call *call = CONTAINER_OF(controller->waiting.next, struct api_call, node);
-        if (call->wait_offset > last_offset) {
-            return;
-        }
-        list_remove(&call->node);
-        complete_call(controller, call);
-    }
+    call_set_error(api_of(call->api_key), call, error, message);
 }
 
 void calls_reject_waiting(struct controller *controller)
@@ -477,7 +69,7 @@ void calls_reject_waiting(struct controller *controller)
     ASSERT(controller->epoch == -1);
     while (!list_empty(&controller->waiting)) {
         struct api_call *call = CONTAINER_OF(list_pop(&controller->waiting), struct api_call, node);
-        reject_call(controller, call, KAFKA_NOT_CONTROLLER, NOT_ACTIVE);
+        call_reject_inactive(controller, api_of(call->api_key), call);
     }
-    end_all_tasks(controller, reject_inactive);
+    tasks_reject(controller);
 }

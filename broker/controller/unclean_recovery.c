@@ -120,7 +120,7 @@ void unclean_recovery_on_heartbeat(struct controller *controller, struct session
         if (position != NULL) {
             position->is_reported = true;
             position->log = *log;
-            failover_retry_now(controller);
+            election_retry_now(controller);
         }
     }
     struct position_request wanted = {.session = session};
@@ -172,12 +172,12 @@ enum unclean_wait unclean_recovery_wait(const struct partition_change *change)
     for (int32_t i = 0; i < change->replicas.count; i++) {
         int32_t id = change->replicas.ids[i];
         const struct session *session = session_if_heard(change->controller, id);
-        if (!partition_change_may_lead(change, id)) {
+        if (!election_may_lead(change, id)) {
             lacks_broker |= image_broker(change->controller->image, id) != NULL;
             continue;
         }
         if (session == NULL ||
-            (ids_contain(change->elr, id) && partition_change_has_directory(change, id) &&
+            (ids_contain(change->elr, id) && election_has_directory(change, id) &&
              session_is_silent(change->controller, id))) {
             return UNCLEAN_WAIT_REPORT;
         }
@@ -233,7 +233,7 @@ static int32_t best_reported_replica(const struct partition_change *change)
     for (int32_t i = 0; i < change->replicas.count; i++) {
         int32_t id = change->replicas.ids[i];
         const struct broker_heartbeat_request_log_position *log = log_of(change, id);
-        if (log != NULL && partition_change_may_lead(change, id) &&
+        if (log != NULL && election_may_lead(change, id) &&
             (best == NULL || is_more_complete(log, best, committed_end))) {
             best = log;
             best_id = id;
@@ -249,7 +249,7 @@ enum rank { RANK_NONE, RANK_OFFLINE, RANK_EMPTY, RANK_ADDING, RANK_ORIGINAL, RAN
 static enum rank rank_of(const struct partition_change *change, int32_t id)
 {
     const struct broker_heartbeat_request_log_position *log = log_of(change, id);
-    if (log != NULL ? log->end_offset < 0 : !partition_change_has_directory(change, id)) {
+    if (log != NULL ? log->end_offset < 0 : !election_has_directory(change, id)) {
         return RANK_OFFLINE;
     }
     if (log != NULL && log->end_offset == 0) {
@@ -268,8 +268,8 @@ int32_t unclean_recovery_choose(const struct partition_change *change)
     enum rank best = RANK_NONE;
     for (int32_t i = 0; i < change->replicas.count; i++) {
         int32_t id = change->replicas.ids[i];
-        bool is_candidate = partition_change_may_lead(change, id) &&
-                            (id == best_reported || log_of(change, id) == NULL);
+        bool is_candidate =
+            election_may_lead(change, id) && (id == best_reported || log_of(change, id) == NULL);
         if (is_candidate && rank_of(change, id) > best) {
             best = rank_of(change, id);
             leader = id;

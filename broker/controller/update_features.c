@@ -337,7 +337,7 @@ void update_features_handle(struct controller *controller, struct api_call *call
     } else {
         struct image *next_image = controller_image_with(controller, records, 0);
         if (next_image != NULL) { /* Otherwise the append fails. */
-            elr_clear_unsafe(controller, next_image, records);
+            failover_clear_unsafe_elrs(controller, next_image, records);
         }
         image_free(next_image);
     }

@@ -1,5 +1,6 @@
 """Checks that module dependencies are acyclic, and that includes and symbols follow the declared dependencies."""
 
+import graphlib
 import os
 import re
 import subprocess
@@ -9,6 +10,7 @@ from source_tree import Finding
 INCLUDE = re.compile(r'\s*#\s*include\s+"([^"]+)"')
 KIND_TEST = re.compile(r'[=!]= &action_\w+|strcmp\((\S*(entry|r)->kind|\S*ops\S*->name|action_name\(\S*\)), "')
 NET_USERS = ("broker/os", "console", "tests")
+MODULES_WITHOUT_FILE_CYCLES = ("controller",)
 
 
 def check_parent_includes(tree):
@@ -68,20 +70,20 @@ def check_includes(tree):
 
 
 def symbols(archive):
-    """Returns a static library's defined symbols, and a map from each undefined symbol to an object file using it."""
+    """Returns two maps for a static library: from a symbol to the file that defines it, and to the files using it."""
     done = subprocess.run(["nm", "-P", "-g", archive], capture_output=True, text=True, check=True)
-    defined = set()
+    defined = {}
     undefined = {}
     member = ""
     for line in done.stdout.split("\n"):
         head = re.match(r".*\[(.*)\]:$", line)
         fields = line.split()
         if head:
-            member = head.group(1)
+            member = head.group(1).removesuffix(".o")
         elif len(fields) >= 2 and fields[1] in "Uvw":
-            undefined.setdefault(fields[0], member)
+            undefined.setdefault(fields[0], []).append(member)
         elif len(fields) >= 2:
-            defined.add(fields[0])
+            defined[fields[0]] = member
     return defined, undefined
 
 
@@ -95,14 +97,28 @@ def check_symbols(tree):
         tables[module.name] = symbols(module.archive)
     for name, (own, undefined) in sorted(tables.items()):
         closure = tree.closure(name)
-        for symbol, member in sorted(undefined.items()):
+        for symbol, users in sorted(undefined.items()):
             definers = [other for other, table in tables.items() if symbol in table[0]]
             if symbol not in own and definers and not closure.intersection(definers):
-                source = re.sub(r"\.o$", "", member)
-                yield Finding("symbol", f"{tree.modules[name].folder}/{source}", 1,
+                yield Finding("symbol", f"{tree.modules[name].folder}/{users[0]}", 1,
                               f"{symbol} is in {definers[0]}, which {name} does not use",
                               f"add {definers[0]} to USES if it is a lower layer, or else use a callback",
                               symbol)
+
+
+def check_file_cycles(tree):
+    for module in tree.modules.values():
+        if module.name not in MODULES_WITHOUT_FILE_CYCLES or not os.path.exists(module.archive):
+            continue
+        defined, undefined = symbols(module.archive)
+        order = graphlib.TopologicalSorter()
+        for symbol in sorted(undefined.keys() & defined.keys()):
+            order.add(defined[symbol], *undefined[symbol])
+        try:
+            order.prepare()
+        except graphlib.CycleError as error:
+            yield Finding("cycle", module.folder + "/CMakeLists.txt", 1, " calls ".join(error.args[1]),
+                          "move the shared function to a lower file, or else use a callback")
 
 
 def check_action_kinds(tree):
@@ -115,4 +131,4 @@ def check_action_kinds(tree):
 
 
 CHECKS = [check_parent_includes, check_action_kinds]
-MODULE_CHECKS = [check_dependencies, check_includes, check_symbols]
+MODULE_CHECKS = [check_dependencies, check_includes, check_symbols, check_file_cycles]
