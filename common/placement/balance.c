@@ -12,7 +12,12 @@
 enum {
     TOLERANCE_DIVISOR = 20, /* A difference under 1/20 of the mean load is not worth a copy. */
     SWAP_CANDIDATES = 32,
-    MAX_GROUPS = 8
+    MAX_GROUPS = 8,
+    /* A search starts no sweep after this much work, which takes about a second. Only hundreds of
+     * thousands of partitions need more; their plan is then valid, but less even than possible. */
+    MAX_WORK = 400000000,
+    WORK_PER_PARTITION = 60, /* The unit is a look at one destination. */
+    WORK_PER_SWAP = 8
 };
 
 /* The conditions under which one sweep moves a replica or a leadership. */
@@ -33,6 +38,7 @@ struct group {
 struct search {
     struct planner *p;
     struct rule rule;
+    int64_t work;
     double mean[MEASURE_COUNT];
     double least_space_bytes[LEADERS]; /* Of the partitions that are balanced by each measure. */
     struct group groups[LEADERS][MAX_GROUPS];
@@ -192,6 +198,7 @@ static void search_group(struct search *s, struct item *it, int from, struct gro
     int limit = topic_limit(s, it, of_topic[from]);
     for (int i = 0; i < g.count && limit >= 0; i++) {
         int to = g.brokers[i];
+        s->work++;
         if (of_topic[to] > limit) {
             continue;
         }
@@ -249,6 +256,7 @@ static bool swap_replica(struct search *s, struct item *it, int a)
     for (int i = 1; i < t->item_count && i <= SWAP_CANDIDATES; i++) {
         struct item *other = &t->items[((int)(it - t->items) + i) % t->item_count];
         int64_t amount = it->bytes - other->bytes;
+        s->work += WORK_PER_SWAP;
         for (int k = 0; k < other->count; k++) {
             int b = other->brokers[k];
             if ((narrows_gap(s, BYTES, a, b, amount) || narrows_gap(s, BYTES, b, a, -amount)) &&
@@ -279,7 +287,8 @@ static bool swap_replicas(struct search *s)
 static void sweep(struct search *s, const struct rule *rules, size_t count,
                   bool (*improve)(struct search *s, struct item *it))
 {
-    for (size_t turn = 0, idle = 0; idle < count; turn++) {
+    for (size_t turn = 0, idle = 0; idle < count && s->work < MAX_WORK; turn++) {
+        s->work += (int64_t)s->p->order_count * WORK_PER_PARTITION;
         idle++;
         s->rule = rules[turn % count];
         for (int i = 0; i < s->p->order_count; i++) {
@@ -306,8 +315,8 @@ void planner_balance_replicas(struct planner *p)
                                                {2, true, 0.5}, {1, true, 0.5},    {1, true, 0}};
     static const struct rule bytes_first[] = {
         {2, true, 0.5}, {1, true, 0.5}, {1, true, 0}, {INT_MIN / 2, true, 0}};
-    /* Large partitions are the hardest to fit, but a new broker must not get only those. */
-    planner_select(p, may_change, p->goal.kind == PLACEMENT_FILL ? NULL : planner_largest_first);
+    /* Moving large partitions evens out bytes soonest, but a new broker must not get only those. */
+    planner_select(p, may_change, p->goal.kind == PLACEMENT_BYTES ? planner_largest_first : NULL);
     struct search s = begin_search(p);
     group_destinations(&s);
     if (p->goal.kind == PLACEMENT_BYTES) {
@@ -316,7 +325,7 @@ void planner_balance_replicas(struct planner *p)
     }
     do {
         sweep(&s, topics_first, sizeof topics_first / sizeof *topics_first, improve_replicas);
-    } while (swap_replicas(&s));
+    } while (s.work < MAX_WORK && swap_replicas(&s));
 }
 
 static bool may_lead(const struct planner *p, const struct item *it, int broker)

@@ -26,12 +26,6 @@ static bool has_leaving_replica(const struct planner *p, const struct item *it)
     return leaves && (p->goal.kind != PLACEMENT_TOPICS || it->partition->selected);
 }
 
-static int fewest_copies_first(const void *a, const void *b)
-{
-    int order = (*(struct item *const *)a)->live_copies - (*(struct item *const *)b)->live_copies;
-    return order != 0 ? order : planner_largest_first(a, b);
-}
-
 /* Replaces one lost replica, or one intact replica, of those that must leave. Returns false if none
  * is left or it cannot be replaced. */
 static bool replace_one(struct planner *p, struct item *it, bool lost)
@@ -51,7 +45,7 @@ static bool replace_one(struct planner *p, struct item *it, bool lost)
 
 void planner_vacate(struct planner *p)
 {
-    planner_select(p, has_leaving_replica, fewest_copies_first);
+    planner_select(p, has_leaving_replica, planner_largest_first);
     /* If space is short, every partition gets a second copy before any gets a third. */
     bool unfinished = true;
     for (int copies = 1; unfinished; copies++) {

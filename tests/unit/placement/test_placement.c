@@ -155,7 +155,7 @@ static void test_space_is_reserved(void **state)
     assert_string_equal(describe(goal), "0!space@0 1!moving@1");
 
     f.replicas[1][f.partitions[1].replica_count++] = (struct placement_replica){2, .adding = true};
-    EXPECT(VACATE, "0", "0!space@0");
+    EXPECT(VACATE, "01", "0!space@0 1!moving@1");
     p->size_bytes = -1;
     EXPECT(VACATE, "0", "0!space@0");
 }
