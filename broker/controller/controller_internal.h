@@ -186,7 +186,7 @@ void calls_reject_waiting(struct controller *controller);
 /* task.c */
 
 void tasks_init(struct controller *controller);
-void task_submit(struct controller *controller, const struct controller_api *api,
+void call_submit(struct controller *controller, const struct controller_api *api,
                  struct api_call *call);
 /* Replaces the response with an error for the whole request. Handlers use task_reject(). */
 void call_set_error(const struct controller_api *api, struct api_call *call, int16_t error,

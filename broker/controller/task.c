@@ -385,7 +385,7 @@ void tasks_reject(struct controller *controller)
     end_all_tasks(controller, reject_inactive);
 }
 
-void task_submit(struct controller *controller, const struct controller_api *api,
+void call_submit(struct controller *controller, const struct controller_api *api,
                  struct api_call *call)
 {
     ASSERT(api != NULL && !call->submitted && call->done != NULL);
