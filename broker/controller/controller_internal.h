@@ -6,12 +6,13 @@
  * 1. controller.c and request_dispatch.c;
  * 2. the handlers and the timers;
  * 3. broker_failover.c, then partition_change.c, then its rules, such as eligible_leaders.c;
- * 4. task.c, session.c and election.c, then append.c and image_queries.c. */
+ * 4. task.c, session.c and election.c, then append.c, evidence.c and image_queries.c. */
 #ifndef BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 #define BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
 
 #include "broker/controller/controller.h"
 #include "broker/controller/disk_usage.h"
+#include "broker/controller/evidence.h"
 #include "broker/env/audit.h"
 #include "broker/env/scheduler.h"
 #include "common/base/hash.h"
@@ -47,29 +48,13 @@ struct uncommitted_batch {
     struct audit_batch audit;
 };
 
-/* What a broker's pings have shown in one broker epoch. See unresponsive_brokers.c. */
-struct session_ping {
-    int32_t timeout_ms;   /* the longer of the two nodes' timeouts; 0 before the first ping */
-    int64_t last_ms;      /* the last ping, moved forward by this node's stalls */
-    bool is_unresponsive; /* the timeout has expired since the last ping */
-};
-
 /* A broker's heartbeat session. Sessions exist only in the active controller's memory. */
 struct session {
     int32_t broker_id;
     int64_t broker_epoch;
-    int64_t last_heartbeat_ms;
-    int64_t stalled_ms;      /* how long this node did not run since then */
+    struct evidence evidence;
     int64_t metadata_offset; /* the metadata log offset reported in the broker's latest heartbeat */
     int64_t controlled_shutdown_offset; /* the offset at which controlled shutdown began, or -1 */
-    /* True if the broker has sent this controller a heartbeat on a connection that is still
-     * open. */
-    bool connected;
-    struct hang_report {
-        struct uuid *dirs;
-        int32_t dir_count;
-        bool is_metadata_hung;
-    } hang; /* the hung disks in the broker's latest heartbeat */
     /* Another process that is trying to register with this broker's id; see session_outlives(). */
     struct {
         struct uuid incarnation_id;
@@ -77,14 +62,9 @@ struct session {
         int64_t attempt_ms; /* Its latest attempt. */
         int32_t heartbeats; /* The broker's heartbeats since its first attempt. */
     } contender;
-    /* The brokers that this one cannot fetch from, according to its latest heartbeat. */
-    int32_t unreachable[CONTROLLER_UNREACHABLE_MAX];
-    int32_t unreachable_count;
     int32_t min_isr; /* the broker's default min.insync.replicas, or 0 if it reports none */
     bool never_confirms_logs; /* Its heartbeats lack the tag; see reassignment_state.c. */
-    struct session_ping ping;
-    bool is_heard;       /* this controller has received a heartbeat in this broker epoch */
-    int64_t returned_ms; /* when it received the first one, or last unfenced the broker */
+    int64_t returned_ms;      /* when this controller first heard or last unfenced the broker */
     /* The log positions of the broker's leaderless replicas. See unclean_recovery.c. */
     bool reports_positions;
     struct replica_position *positions;
@@ -186,8 +166,8 @@ void calls_reject_waiting(struct controller *controller);
 /* task.c */
 
 void tasks_init(struct controller *controller);
-void call_submit(struct controller *controller, const struct controller_api *api,
-                 struct api_call *call);
+void tasks_enqueue(struct controller *controller, const struct controller_api *api,
+                   struct api_call *call);
 /* Replaces the response with an error for the whole request. Handlers use task_reject(). */
 void call_set_error(const struct controller_api *api, struct api_call *call, int16_t error,
                     const char *message);
@@ -264,8 +244,13 @@ int64_t session_end_ms(const struct controller *controller, const struct session
 bool session_is_local(const struct controller *controller, int32_t broker_id);
 /* Returns true if the broker is unfenced and its session has not expired. */
 bool session_is_valid(struct controller *controller, const struct image_broker *broker);
-/* Returns true if broker `reporter` has a session, and says that it cannot reach broker `id`. */
-bool session_reports_unreachable(struct controller *controller, int32_t reporter, int32_t id);
+/* Returns the result of evidence_judge() for the broker now. */
+unsigned session_faults(struct controller *controller, int32_t broker_id,
+                        struct evidence_scope scope);
+/* The same for its replica of `partition`, as a follower of `leader`, which may be NO_BROKER. */
+unsigned session_replica_faults(struct controller *controller,
+                                const struct image_partition *partition, int32_t broker_id,
+                                int32_t leader);
 bool session_is_connected(struct controller *controller, const struct image_broker *broker);
 /* Returns the session if this controller has had a heartbeat in the broker's epoch, or NULL. */
 struct session *session_if_heard(struct controller *controller, int32_t broker_id);
@@ -336,8 +321,12 @@ struct partition_change partition_change_of(struct controller *controller,
  * elected. Also permits an unclean election if the topic has
  * unclean.leader.election.enable=true. */
 void partition_change_exclude(struct partition_change *change, int32_t broker_id);
-/* Returns true if broker `id` is active and responsive, and its replica's disk is not hung. */
-bool partition_change_is_healthy(const struct partition_change *change, int32_t id);
+/* Returns the healthy members of the current ISR. Unless `leader` is NO_BROKER, it comes first, and
+ * the others must be able to fetch from it. */
+struct image_ids partition_change_healthy_isr(const struct partition_change *change,
+                                              int32_t leader);
+/* Returns true if enough replicas would remain with this ISR. */
+bool partition_change_isr_suffices(const struct partition_change *change, struct image_ids isr);
 /* Removes all members that are not healthy from the target ISR, in a new leader epoch. Returns
  * false, and leaves `change` as it is, if fewer than min.insync.replicas would remain. */
 bool partition_change_drop_unhealthy(struct partition_change *change);
@@ -451,16 +440,12 @@ void delegation_tokens_stop(struct controller *controller);
 void leader_rebalance_start(struct controller *controller);
 void leader_rebalance_stop(struct controller *controller);
 
-/* Returns true if the broker's latest heartbeat reported that the disk of this replica hangs. */
-bool hung_disks_has_replica(struct controller *controller, const struct image_partition *partition,
-                            int32_t broker_id);
 struct broker_heartbeat_request;
 /* Returns true if a broker whose metadata log hangs is to become, or remain, fenced. */
 bool hung_disks_require_fencing(const struct controller *controller,
                                 const struct image_broker *broker,
                                 const struct broker_heartbeat_request *request);
-/* Stores a heartbeat's report of hung disks, adds the resulting records, and fills in the
- * response's private fields. */
+/* Adds the records for a heartbeat's hung disks, and fills in the response's private fields. */
 void hung_disks_on_heartbeat(struct controller *controller, struct session *session,
                              struct api_call *call, struct record_list *records);
 

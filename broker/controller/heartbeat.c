@@ -15,13 +15,24 @@ enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
  * several, some time apart, to prove that the broker is still running. */
 enum { PROOF_HEARTBEATS = 2, PROOF_SPACING_MS = 500, CONTENDER_SILENCE_MS = 2000 };
 
-static void store_unreachable(struct session *session,
-                              const struct broker_heartbeat_request *request)
+/* Each heartbeat replaces the broker's earlier reports. */
+static void store_reports(struct evidence *evidence, const struct broker_heartbeat_request *request)
 {
-    session->unreachable_count = 0;
+    struct fault_report report = {.kind = FAULT_HUNG_METADATA, .reporter = request->broker_id};
+    evidence_withdraw(evidence, report.reporter);
+    if (request->is_metadata_hung) {
+        evidence_add(evidence, report);
+    }
+    report.kind = FAULT_HUNG_DIRECTORY;
+    for (int32_t i = 0; i < request->hung_log_dirs.count; i++) {
+        report.directory = request->hung_log_dirs.items[i];
+        evidence_add(evidence, report);
+    }
+    report.kind = FAULT_BROKEN_LINK;
     for (int32_t i = 0; i < request->unreachable_brokers.count && i < CONTROLLER_UNREACHABLE_MAX;
          i++) {
-        session->unreachable[session->unreachable_count++] = request->unreachable_brokers.items[i];
+        report.leader = request->unreachable_brokers.items[i];
+        evidence_add(evidence, report);
     }
 }
 
@@ -69,7 +80,7 @@ void controller_broker_disconnected(struct controller *controller, int32_t broke
     struct session *session = session_of(controller, broker_id);
     ASSERT(session == NULL || controller->epoch != -1);
     if (session != NULL && session->broker_epoch == broker_epoch) {
-        session->connected = false;
+        session->evidence.connected = false;
     }
 }
 
@@ -157,7 +168,8 @@ static void extend_sole_session(struct controller *controller)
     struct session *session = session_of(controller, controller->config.node_id);
     if (session != NULL && image_broker_count(controller->image) == 1 &&
         session_is_local(controller, session->broker_id)) {
-        session->stalled_ms = env_now_ms(controller->env) - session->last_heartbeat_ms;
+        session->evidence.stalled_ms =
+            env_now_ms(controller->env) - session->evidence.last_heartbeat_ms;
     }
 }
 
@@ -180,7 +192,7 @@ static void expire_sessions(struct env_timer *timer)
             continue;
         }
         const struct image_broker *broker = image_broker(controller->image, session->broker_id);
-        int64_t silent_ms = env_now_ms(controller->env) - session->last_heartbeat_ms;
+        int64_t silent_ms = env_now_ms(controller->env) - session->evidence.last_heartbeat_ms;
         struct err_text reason;
         err_set(&reason, "session expired; no heartbeat for %" PRId64 " ms", silent_ms);
         if (!fence(controller, broker, reason.text)) {
@@ -203,19 +215,21 @@ bool controller_broker_died(struct controller *controller, int32_t broker_id, in
         return false;
     }
     ASSERT(session != NULL && session->broker_epoch == broker_epoch);
-    return session->last_heartbeat_ms <= since_ms && fence(controller, broker, reason);
+    return session->evidence.last_heartbeat_ms <= since_ms && fence(controller, broker, reason);
 }
 
 void controller_broker_unresponsive(struct controller *controller, int32_t broker_id,
                                     int64_t since_ms)
 {
     struct session *session = session_of(controller, broker_id);
-    if (session == NULL || session->connected || since_ms >= session->last_heartbeat_ms) {
+    if (session == NULL || session->evidence.connected ||
+        since_ms >= session->evidence.last_heartbeat_ms) {
         return;
     }
     ASSERT(controller->epoch != -1);
-    int64_t earliest_ms = session->last_heartbeat_ms - controller->config.session_timeout_ms / 2;
-    session->last_heartbeat_ms = since_ms > earliest_ms ? since_ms : earliest_ms;
+    int64_t earliest_ms =
+        session->evidence.last_heartbeat_ms - controller->config.session_timeout_ms / 2;
+    session->evidence.last_heartbeat_ms = since_ms > earliest_ms ? since_ms : earliest_ms;
     schedule_expiry(controller);
 }
 
@@ -230,17 +244,12 @@ static struct session *session_start(struct controller *controller, int32_t brok
     }
     ASSERT(broker_epoch >= 0 && controller->epoch != -1);
     session->broker_epoch = broker_epoch;
-    session->last_heartbeat_ms = env_now_ms(controller->env);
-    session->stalled_ms = 0;
-    session->ping = (struct session_ping){0};
+    mem_free(session->evidence.reports);
+    session->evidence = (struct evidence){.last_heartbeat_ms = env_now_ms(controller->env)};
     session->metadata_offset = -1;
     session->controlled_shutdown_offset = -1;
-    session->connected = true;
     session->contender.incarnation_id = (struct uuid){0};
-    session->is_heard = false;
     unclean_recovery_drop_positions(session, NULL);
-    session->hang.dir_count = 0;
-    session->hang.is_metadata_hung = false;
     ensure_expiry_scheduled(controller);
     return session;
 }
@@ -249,7 +258,6 @@ static bool begin_session(void *ctx, const struct image_broker *broker)
 {
     struct controller *controller = ctx;
     struct session *session = session_start(controller, broker->id, broker->epoch);
-    session->connected = false; /* This controller has not received a heartbeat yet. */
     if (broker->in_controlled_shutdown) {
         session->controlled_shutdown_offset = image_offset(controller->image);
     }
@@ -274,7 +282,7 @@ void sessions_end(struct controller *controller)
     {
         HASH_DEL(controller->sessions, session);
         unclean_recovery_drop_positions(session, NULL);
-        mem_free(session->hang.dirs);
+        mem_free(session->evidence.reports);
         mem_free(session);
     }
 }
@@ -420,9 +428,10 @@ static void count_heartbeat_for_contender(struct session *session,
     if (request->want_shut_down) {
         session->contender.heartbeats = 0; /* The contender may be this broker's replacement. */
     } else if (session->contender.heartbeats < PROOF_HEARTBEATS &&
-               session->last_heartbeat_ms - session->contender.since_ms >= PROOF_SPACING_MS) {
+               session->evidence.last_heartbeat_ms - session->contender.since_ms >=
+                   PROOF_SPACING_MS) {
         session->contender.heartbeats++;
-        session->contender.since_ms = session->last_heartbeat_ms;
+        session->contender.since_ms = session->evidence.last_heartbeat_ms;
     }
 }
 
@@ -439,16 +448,16 @@ bool broker_heartbeat_is_committed(const struct controller *controller, const st
 static void renew_session(struct controller *controller, struct session *session,
                           const struct image_broker *broker)
 {
-    if (!session->is_heard || session_is_silent(controller, broker->id)) {
+    if (!session->evidence.is_heard || session_is_silent(controller, broker->id)) {
         election_retry_now(controller);
     }
-    session->last_heartbeat_ms = env_now_ms(controller->env);
-    if (!session->is_heard || broker->fenced) {
-        session->returned_ms = session->last_heartbeat_ms;
+    session->evidence.last_heartbeat_ms = env_now_ms(controller->env);
+    if (!session->evidence.is_heard || broker->fenced) {
+        session->returned_ms = session->evidence.last_heartbeat_ms;
     }
-    session->stalled_ms = 0;
-    session->connected = true;
-    session->is_heard = true;
+    session->evidence.stalled_ms = 0;
+    session->evidence.connected = true;
+    session->evidence.is_heard = true;
 }
 
 void broker_heartbeat_handle(struct controller *controller, struct api_call *call,
@@ -493,7 +502,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     unclean_recovery_on_heartbeat(controller, session, call);
     session->metadata_offset = request->current_metadata_offset;
     count_heartbeat_for_contender(session, request);
-    store_unreachable(session, request);
+    store_reports(&session->evidence, request);
     store_min_isr(controller, session, request->min_insync_replicas);
     session->never_confirms_logs = !request->confirms_logs;
     if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {

@@ -9,8 +9,7 @@
  * All replicas of such a broker count as hung, since it cannot learn of leader changes. The
  * response tells it which partitions it still leads, and it is fenced once it is in no ISR.
  *
- * Failure modes: a partition is left as it is if fewer than min.insync.replicas would remain.
- * Reports are not stored in the metadata; a new controller gets them with the next heartbeats. */
+ * Failure modes: a partition is left as it is if fewer than min.insync.replicas would remain. */
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
@@ -28,29 +27,22 @@ struct isr_scan {
     size_t led_capacity;
 };
 
-/* Returns the partition's leader after the change, if any. */
-static int32_t remove_hung_replicas(struct isr_scan *scan, const struct image_topic *topic,
-                                    const struct image_partition *partition)
-{
-    struct arena arena = {0};
-    struct partition_change change =
-        partition_change_of(scan->controller, topic, partition, &arena, scan->reason.text);
-    struct image_partition after = *partition;
-    if (partition_change_drop_unhealthy(&change)) {
-        scan->changed += partition_change_add(&change, scan->records, &after);
-    }
-    arena_free(&arena);
-    return after.leader;
-}
-
 static bool scan_partition(void *ctx, const struct image_topic *topic,
                            const struct image_partition *partition)
 {
     struct isr_scan *scan = ctx;
-    bool must_change =
-        scan->may_change && hung_disks_has_replica(scan->controller, partition, scan->broker_id);
-    int32_t leader = must_change ? remove_hung_replicas(scan, topic, partition) : partition->leader;
-    if (leader == scan->broker_id) {
+    struct image_partition after = *partition;
+    unsigned faults =
+        session_replica_faults(scan->controller, partition, scan->broker_id, NO_BROKER);
+    struct arena arena = {0};
+    if (scan->may_change && (faults & (FAULT_HUNG_METADATA | FAULT_HUNG_DIRECTORY)) != 0) {
+        struct partition_change change =
+            partition_change_of(scan->controller, topic, partition, &arena, scan->reason.text);
+        scan->changed += partition_change_drop_unhealthy(&change) &&
+                         partition_change_add(&change, scan->records, &after);
+    }
+    arena_free(&arena);
+    if (after.leader == scan->broker_id) {
         *MEM_PUSH(scan->led, scan->led_count, scan->led_capacity) =
             (struct broker_heartbeat_response_led_partition){.topic_id = topic->id,
                                                              .partition = partition->partition};
@@ -83,16 +75,7 @@ void hung_disks_on_heartbeat(struct controller *controller, struct session *sess
 {
     const struct broker_heartbeat_request *request = call->request;
     struct broker_heartbeat_response *response = call->response;
-    struct hang_report *report = &session->hang;
-    mem_free(report->dirs);
-    *report = (struct hang_report){.is_metadata_hung = request->is_metadata_hung};
-    if (request->hung_log_dirs.count > 0) {
-        report->dir_count = request->hung_log_dirs.count;
-        report->dirs = mem_array((size_t)report->dir_count, sizeof *report->dirs);
-        for (int32_t i = 0; i < report->dir_count; i++) {
-            report->dirs[i] = request->hung_log_dirs.items[i];
-        }
-    } else if (!report->is_metadata_hung) {
+    if (request->hung_log_dirs.count <= 0 && !request->is_metadata_hung) {
         return;
     }
     /* The image lacks this heartbeat's earlier records, which a second change could contradict. */
@@ -110,13 +93,13 @@ void hung_disks_on_heartbeat(struct controller *controller, struct session *sess
     /* The broker's resignations are final, so they must follow from committed state. A heartbeat
      * without records does not wait for a commit, which the hung disk may prevent. */
     const struct image *image = records->count > 0 ? controller->image : controller->committed;
-    if (records->count == 0 && report->is_metadata_hung) {
+    if (records->count == 0 && request->is_metadata_hung) {
         scan.may_change = false;
         scan.led_count = 0;
         image_each_isr_partition(image, scan.broker_id, scan_partition, &scan);
     }
     response->hang_handled_offset = image_offset(image);
-    if (report->is_metadata_hung && scan.led_count > 0) {
+    if (request->is_metadata_hung && scan.led_count > 0) {
         response->led_partitions.count = (int32_t)scan.led_count;
         response->led_partitions.items =
             arena_dup(call->arena, scan.led, scan.led_count * sizeof *scan.led);

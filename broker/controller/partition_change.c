@@ -26,6 +26,7 @@
 #include <strings.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/min_isr.h"
 #include "common/base/config.h"
 #include "common/wire/messages.h"
 
@@ -102,27 +103,41 @@ static bool may_lead_with_directory(const struct partition_change *change, int32
     return election_may_lead(change, id) && election_has_directory(change, id);
 }
 
-bool partition_change_is_healthy(const struct partition_change *change, int32_t id)
+/* Silence alone is too weak a reason to remove a replica or to pass over it. */
+static bool is_healthy(const struct partition_change *change, int32_t id, int32_t leader)
 {
-    const struct session *session = session_of(change->controller, id);
-    return broker_active(change->controller->image, id) &&
-           (session == NULL || !session->ping.is_unresponsive) &&
-           !hung_disks_has_replica(change->controller, change->partition, id);
+    unsigned faults = session_replica_faults(change->controller, change->partition, id, leader);
+    return faults == 0 || faults == FAULT_SILENT;
+}
+
+struct image_ids partition_change_healthy_isr(const struct partition_change *change, int32_t leader)
+{
+    struct image_ids isr = change->partition->isr;
+    int32_t *ids = arena_array(change->arena, (size_t)isr.count + 1, sizeof *ids);
+    int32_t count = 0;
+    if (leader != NO_BROKER) {
+        ids[count++] = leader;
+    }
+    for (int32_t i = 0; i < isr.count; i++) {
+        if (isr.ids[i] != leader && is_healthy(change, isr.ids[i], leader)) {
+            ids[count++] = isr.ids[i];
+        }
+    }
+    return (struct image_ids){ids, count};
+}
+
+bool partition_change_isr_suffices(const struct partition_change *change, struct image_ids isr)
+{
+    return isr.count >= min_isr_required(change->min_isr, change->partition->replicas.count);
 }
 
 bool partition_change_drop_unhealthy(struct partition_change *change)
 {
-    int32_t *healthy = arena_array(change->arena, (size_t)change->isr.count, sizeof *healthy);
-    int32_t count = 0;
-    for (int32_t i = 0; i < change->isr.count; i++) {
-        if (partition_change_is_healthy(change, change->isr.ids[i])) {
-            healthy[count++] = change->isr.ids[i];
-        }
-    }
-    if (count < change->min_isr || are_all_silent(change, (struct image_ids){healthy, count})) {
+    struct image_ids healthy = partition_change_healthy_isr(change, NO_BROKER);
+    if (!partition_change_isr_suffices(change, healthy) || are_all_silent(change, healthy)) {
         return false;
     }
-    change->isr = (struct image_ids){healthy, count};
+    change->isr = healthy;
     change->needs_new_epoch = true;
     return true;
 }
@@ -130,7 +145,7 @@ bool partition_change_drop_unhealthy(struct partition_change *change)
 bool partition_change_may_elect(const struct partition_change *change, int32_t id)
 {
     return ids_contain(change->partition->isr, id) && may_lead_with_directory(change, id) &&
-           partition_change_is_healthy(change, id);
+           is_healthy(change, id, NO_BROKER);
 }
 
 /* Returns true if the broker can be elected without data loss: it is in the ISR, or the ISR is

@@ -56,7 +56,7 @@ bool controller_handles(int16_t api_key)
 
 void controller_submit(struct controller *controller, struct api_call *call)
 {
-    call_submit(controller, api_of(call->api_key), call);
+    tasks_enqueue(controller, api_of(call->api_key), call);
 }
 
 void controller_reject(struct api_call *call, int16_t error, const char *message)

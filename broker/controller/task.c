@@ -385,8 +385,8 @@ void tasks_reject(struct controller *controller)
     end_all_tasks(controller, reject_inactive);
 }
 
-void call_submit(struct controller *controller, const struct controller_api *api,
-                 struct api_call *call)
+void tasks_enqueue(struct controller *controller, const struct controller_api *api,
+                   struct api_call *call)
 {
     ASSERT(api != NULL && !call->submitted && call->done != NULL);
     struct controller_task *task = mem_zalloc(sizeof *task);

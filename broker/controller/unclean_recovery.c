@@ -88,11 +88,11 @@ static bool ask_if_unreported(void *ctx, const struct image_topic *topic,
         position = mem_zalloc(sizeof *position);
         position->key = (struct position_key){topic->id, partition->partition};
         position->leader_epoch = partition->leader_epoch;
-        position->asked_ms = session->last_heartbeat_ms;
+        position->asked_ms = session->evidence.last_heartbeat_ms;
         HASH_ADD(hh, session->positions, key, sizeof position->key, position);
     }
     if (!position->is_reported &&
-        session->last_heartbeat_ms - position->asked_ms < REPORT_WAIT_MS) {
+        session->evidence.last_heartbeat_ms - position->asked_ms < REPORT_WAIT_MS) {
         *MEM_PUSH(wanted->items, wanted->count, wanted->capacity) =
             (struct broker_heartbeat_response_wanted_position){.topic_id = topic->id,
                                                                .partition = partition->partition,

@@ -33,10 +33,10 @@ static struct session *begin_watching(struct controller *controller, int32_t bro
         own_ms == 0 || broker_id == controller->config.node_id) {
         return NULL;
     }
-    if (session->ping.timeout_ms == 0) {
-        session->ping.last_ms = env_now_ms(controller->env);
+    if (session->evidence.ping_timeout_ms == 0) {
+        session->evidence.last_ping_ms = env_now_ms(controller->env);
     }
-    session->ping.timeout_ms = timeout_ms > own_ms ? timeout_ms : own_ms;
+    session->evidence.ping_timeout_ms = timeout_ms > own_ms ? timeout_ms : own_ms;
     return session;
 }
 
@@ -48,16 +48,15 @@ int32_t controller_broker_pinged(struct controller *controller, int32_t broker_i
         return 0;
     }
     int64_t now_ms = env_now_ms(controller->env);
-    int64_t gap_ms = now_ms - session->ping.last_ms;
+    int64_t gap_ms = now_ms - session->evidence.last_ping_ms;
     controller->longest_ping_gap_ms = max_of(controller->longest_ping_gap_ms, gap_ms);
-    if (session->ping.is_unresponsive) {
+    if (evidence_withdraw(&session->evidence, controller->config.node_id)) {
         logger_info(controller_logger(controller),
                     "controller: broker %" PRId32 " responds again after %" PRId64 " ms", broker_id,
                     gap_ms);
     }
-    session->ping.last_ms = now_ms;
-    session->ping.is_unresponsive = false;
-    return broker_active(controller->image, broker_id) ? session->ping.timeout_ms : 0;
+    session->evidence.last_ping_ms = now_ms;
+    return broker_active(controller->image, broker_id) ? session->evidence.ping_timeout_ms : 0;
 }
 
 void controller_watch_predecessor(struct controller *controller, int32_t broker_id,
@@ -65,10 +64,10 @@ void controller_watch_predecessor(struct controller *controller, int32_t broker_
 {
     struct session *session = begin_watching(controller, broker_id, broker_epoch, timeout_ms);
     /* After a slow election, the other voters may have been unreachable too. */
-    if (session != NULL && silent_ms < 2 * (int64_t)session->ping.timeout_ms) {
+    if (session != NULL && silent_ms < 2 * (int64_t)session->evidence.ping_timeout_ms) {
         /* A predecessor that is alive has one interval in which to find this controller. */
-        int64_t most_ms = session->ping.timeout_ms - CONTROLLER_PING_INTERVAL_MS;
-        session->ping.last_ms -= silent_ms < most_ms ? silent_ms : most_ms;
+        int64_t most_ms = session->evidence.ping_timeout_ms - CONTROLLER_PING_INTERVAL_MS;
+        session->evidence.last_ping_ms -= silent_ms < most_ms ? silent_ms : most_ms;
     }
 }
 
@@ -77,11 +76,11 @@ void controller_on_stall(struct controller *controller, int64_t stall_ms)
     int64_t now_ms = env_now_ms(controller->env);
     for (struct session *session = controller->sessions; session != NULL;
          session = session->hh.next) {
-        int64_t ping_ms = session->ping.last_ms + stall_ms;
-        int64_t silent_ms = now_ms - session->last_heartbeat_ms;
-        int64_t stalled_ms = session->stalled_ms + stall_ms;
-        session->ping.last_ms = ping_ms < now_ms ? ping_ms : now_ms;
-        session->stalled_ms = stalled_ms < silent_ms ? stalled_ms : silent_ms;
+        int64_t ping_ms = session->evidence.last_ping_ms + stall_ms;
+        int64_t silent_ms = now_ms - session->evidence.last_heartbeat_ms;
+        int64_t stalled_ms = session->evidence.stalled_ms + stall_ms;
+        session->evidence.last_ping_ms = ping_ms < now_ms ? ping_ms : now_ms;
+        session->evidence.stalled_ms = stalled_ms < silent_ms ? stalled_ms : silent_ms;
     }
 }
 
@@ -94,13 +93,13 @@ static int64_t last_fetch_ms(const struct controller *controller, int32_t node_i
 static int64_t silence_of(const struct controller *controller, const struct session *session)
 {
     return env_now_ms(controller->env) -
-           max_of(session->ping.last_ms, last_fetch_ms(controller, session->broker_id));
+           max_of(session->evidence.last_ping_ms, last_fetch_ms(controller, session->broker_id));
 }
 
 static bool is_watched(const struct controller *controller, const struct session *session)
 {
     const struct image_broker *broker = image_broker(controller->image, session->broker_id);
-    return session->ping.timeout_ms > 0 && broker != NULL && !broker->fenced &&
+    return session->evidence.ping_timeout_ms > 0 && broker != NULL && !broker->fenced &&
            broker->epoch == session->broker_epoch;
 }
 
@@ -140,12 +139,13 @@ static bool hears_half_of_brokers(const struct controller *controller)
     return heard >= silent;
 }
 
-static bool has_timed_out(const struct controller *controller, const struct session *session)
+static bool has_timed_out(struct controller *controller, const struct session *session)
 {
-    int32_t timeout_ms = session->ping.timeout_ms;
-    return is_watched(controller, session) && !session->ping.is_unresponsive &&
-           silence_of(controller, session) >= timeout_ms &&
-           env_now_ms(controller->env) >= controller->isolated_ms + timeout_ms;
+    int32_t timeout_ms = session->evidence.ping_timeout_ms;
+    struct evidence_scope scope = {.leader = NO_BROKER};
+    return is_watched(controller, session) && silence_of(controller, session) >= timeout_ms &&
+           env_now_ms(controller->env) >= controller->isolated_ms + timeout_ms &&
+           (session_faults(controller, session->broker_id, scope) & FAULT_UNRESPONSIVE) == 0;
 }
 
 static bool replace_broker(struct controller *controller, struct session *session)
@@ -153,7 +153,9 @@ static bool replace_broker(struct controller *controller, struct session *sessio
     struct record_list records = {0};
     struct err_text event;
     err_set(&event, "has not responded for %" PRId64 " ms", silence_of(controller, session));
-    session->ping.is_unresponsive = true;
+    struct fault_report report = {.kind = FAULT_UNRESPONSIVE,
+                                  .reporter = controller->config.node_id};
+    evidence_add(&session->evidence, report);
     size_t changed =
         failover_remove_unresponsive(controller, session->broker_id, &records, event.text);
     logger_warn(controller_logger(controller),

@@ -5,6 +5,7 @@
  *
  * Failure modes: when the leader epoch changes, delayed produces fail with NOT_LEADER_OR_FOLLOWER
  * and delayed fetches are re-evaluated. A log failure gives KAFKA_STORAGE_ERROR. */
+#include "broker/metadata/min_isr.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -23,8 +24,7 @@ int64_t replica_local_end(const struct replica *replica)
 
 int32_t replica_min_isr(const struct replica *replica)
 {
-    int32_t wanted = replica->settings->min_insync_replicas;
-    return wanted < replica->replica_count ? wanted : replica->replica_count;
+    return min_isr_required(replica->settings->min_insync_replicas, replica->replica_count);
 }
 
 void replica_fire_watches(struct replica *replica)

@@ -29,9 +29,10 @@ static void check_fencing(const struct server *active, const struct server *fenc
 {
     const struct controller *controller = active->broker->controller;
     const struct fencing_state *state = &active->fencing;
-    int64_t silent_ms = env_now_ms(controller->env) - session->last_heartbeat_ms;
-    bool requested = session->connected && silent_ms == 0;
-    if (session->connected && state->stall_start_ms >= session->last_heartbeat_ms &&
+    int64_t silent_ms = env_now_ms(controller->env) - session->evidence.last_heartbeat_ms;
+    bool requested = session->evidence.connected && silent_ms == 0;
+    if (session->evidence.connected &&
+        state->stall_start_ms >= session->evidence.last_heartbeat_ms &&
         active->broker->phase < BROKER_STOPPING && fenced != active) {
         silent_ms -= state->stall_end_ms - state->stall_start_ms - STALL_MIN_MS;
     }
@@ -59,7 +60,7 @@ static void check_replacement(const struct server *active, const struct server *
     }
     const struct failure_detector *detector = &replaced->broker->failure_detector;
     int64_t left_ms = detector->lease_end_ms - env_now_ms(replaced->broker->env);
-    int64_t silent_ms = env_now_ms(active->broker->env) - session->ping.last_ms;
+    int64_t silent_ms = env_now_ms(active->broker->env) - session->evidence.last_ping_ms;
     bool is_granted = detector->leader_epoch == active->broker->controller->epoch &&
                       detector->leader.response_ms > 0;
     if (is_granted && left_ms > STALL_MIN_MS + silent_ms * DRIFT_PERCENT / 100) {
@@ -114,7 +115,9 @@ static void check_controller(struct simulation *run, struct server *active)
         const struct server *server = &run->servers[b];
         const struct image_broker *peer = image_broker(controller->image, server->id);
         const struct session *session = session_of(controller, server->id);
-        bool is_unresponsive = session != NULL && session->ping.is_unresponsive;
+        struct evidence_scope scope = {.leader = NO_BROKER};
+        bool is_unresponsive =
+            (session_faults(controller, server->id, scope) & FAULT_UNRESPONSIVE) != 0;
         if (peer != NULL && peer->fenced && peer->epoch == state->unfenced_epochs[b]) {
             has_fenced = true;
             if (session != NULL && is_running(server, peer->epoch)) {

@@ -3,6 +3,7 @@ unit_test(test_controller_topics SOURCES test_controller_topics.c ${fixture} USE
 unit_test(test_controller_placement SOURCES test_controller_placement.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_brokers SOURCES test_controller_brokers.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_sessions SOURCES test_controller_sessions.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
+unit_test(test_controller_evidence SOURCES test_controller_evidence.c USES controller base)
 unit_test(test_controller_isr SOURCES test_controller_isr.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_elect_leaders SOURCES test_controller_elect_leaders.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_directories SOURCES test_controller_directories.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
