@@ -244,10 +244,10 @@ static const struct command commands[] = {
      .action = &action_reassign, .file_action = &action_reassign_file,
      .file_help = "FILE is a reassignment file of kafka-reassign-partitions.sh, or with BROKERS "
                   "its file of topics to move. verify exits with 1 until the cluster matches the "
-                  "file, and then removes the throttles",
+                  "file, and then removes the throttles, as cancel does",
      .file_synopsis = "@FILE [verify|cancel|BROKERS]",
-     .options =
-         MOVE_OPTIONS " replica-alter-log-dirs-throttle disallow-replication-factor-change no-wait",
+     .options = MOVE_OPTIONS " replica-alter-log-dirs-throttle disallow-replication-factor-change "
+                             "preserve-throttles no-wait",
      .example = "orders-0 2,3,1"},
     {"partition list-reassignments", "", "list the reassignments in progress",
      .view = &view_reassignments},

@@ -238,6 +238,8 @@ static const struct option_row rows[] = {
      "first limit moves between log directories to RATE per second", .parse = parse_dir_throttle},
     {"disallow-replication-factor-change", 0, NULL,
      "refuse to change a partition's number of replicas", OFFSET(copy.keeps_factor)},
+    {"preserve-throttles", 0, NULL, "keep the throttles after verify or cancel",
+     OFFSET(copy.keeps_throttles)},
     {"no-wait", 0, NULL,
      "start all reassignments at once and exit, instead of running them in batches",
      OFFSET(copy.no_wait)},

@@ -148,6 +148,23 @@ class Files(Fixture):
         self.console('change', 'undo', change['id'])
         self.expect(locations, before)
 
+    def test_cancellation_removes_throttles(self):
+        """As in ReassignPartitionsCommand.cancelAssignment, but not while another move needs them."""
+        self.create('slow', [1], [1], records=(b'x' * 999 + b'\n') * 4000)
+        moves = [entry('slow', i, replicas=[2]) for i in (0, 1)]
+
+        def throttled():
+            return self.console('cluster', 'throttle', 'off', '--dry-run').count('-> not throttled')
+        self.console('partition', 'reassign', self.file(moves), '--no-wait', '--throttle', '1000')
+        self.assertIn('throttles stay', self.console('partition', 'reassign', self.file(moves[:1]), 'cancel'))
+        self.expect(lambda: [len(view[0]['replicas']) for view in self.views('slow')], [1] * 3)
+        self.expect(throttled, 4)
+        cancel = 'partition', 'reassign', self.file(moves), 'cancel'
+        self.assertNotIn('throttles are removed', self.console(*cancel, '--preserve-throttles', '--dry-run'))
+        self.assertIn('throttles are removed', self.console(*cancel))
+        self.expect(throttled, 0)
+        self.expect_replicas('slow', [1], [1])
+
     def test_offsets_and_deletion(self):
         for topic in 'ab':
             self.create(topic, [1], records=b'x\n' * 10)

@@ -70,9 +70,10 @@ struct action_mark {
 /* The options of a command that moves replicas. Rates are in bytes per second; 0 changes none. */
 struct action_copy_options {
     int64_t rate;
-    int64_t dir_rate;  /* For moves between the log directories of a broker. */
-    bool no_wait;      /* Submit all reassignments at once, and leave them to the cluster. */
-    bool keeps_factor; /* Refuse to change a replication factor. */
+    int64_t dir_rate;     /* For moves between the log directories of a broker. */
+    bool no_wait;         /* Submit all reassignments at once, and leave them to the cluster. */
+    bool keeps_factor;    /* Refuse to change a replication factor. */
+    bool keeps_throttles; /* Do not remove the throttles after a verification or cancellation. */
 };
 
 /* The parameters of a requested action. Release it with action_spec_free(), or pass it to

@@ -33,7 +33,15 @@ int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_si
     return rate->value == NULL ? MODEL_DENIED : strtoll(rate->value, NULL, 10);
 }
 
-bool throttle_has_dir_rate(const struct model *m, int32_t broker)
+bool throttle_has_rate(const struct model *m, int32_t broker, int64_t rate)
+{
+    int64_t wanted = rate > 0 ? rate : MODEL_NONE;
+    return throttle_rate_of(m, broker, THROTTLE_LEADER) == wanted &&
+           throttle_rate_of(m, broker, THROTTLE_FOLLOWER) == wanted;
+}
+
+/* Returns true if the broker has its own limit for moves between its log directories. */
+static bool has_dir_rate(const struct model *m, int32_t broker)
 {
     const struct model_settings *s = model_find_settings(m, NULL, broker);
     const struct model_setting *rate =
@@ -64,6 +72,41 @@ void throttle_add_dir_rate(struct action_plan *plan, int32_t broker, int64_t rat
         has_row ? &plan->rows[plan->row_count - 1] : action_resource_row(plan, name, NULL, NULL);
     row->detail = rate > 0 ? arena_printf(&plan->arena, "%" PRId64, rate) : NULL;
     row->data = arena_dup(&plan->arena, &change, sizeof change);
+}
+
+bool throttle_add_brokers(struct action_plan *plan, const struct model *m, int64_t rate)
+{
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        const struct model_settings *s = model_find_settings(m, NULL, b->id);
+        if (!b->alive) {
+            continue;
+        }
+        if (s == NULL || s->read_ms == 0) {
+            action_await_settings(plan, s, TEXT_FORMAT("broker %d", (int)b->id));
+            return false;
+        }
+        if (!throttle_has_rate(m, b->id, rate)) {
+            throttle_add_broker(plan, m, b->id, rate);
+        }
+        if (rate == 0 && has_dir_rate(m, b->id)) {
+            throttle_add_dir_rate(plan, b->id, 0);
+        }
+    }
+    return true;
+}
+
+void throttle_warn_down_brokers(struct action_plan *plan, const struct model *m)
+{
+    char ids[TEXT_MAX] = "";
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        if (!b->alive) {
+            text_add(ids, "%s%d", ids[0] == '\0' ? "" : ",", (int)b->id);
+        }
+    }
+    if (ids[0] != '\0') {
+        text_add(action_add_notice(plan), "Brokers that are down keep their current throttle: %s.",
+                 ids);
+    }
 }
 
 bool throttle_row_is_broker(const struct action_row *row)

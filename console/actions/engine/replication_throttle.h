@@ -17,8 +17,8 @@ enum throttle_side { THROTTLE_LEADER, THROTTLE_FOLLOWER, THROTTLE_SIDES };
 /* Returns a broker's rate in bytes per second, MODEL_NONE if it has none, MODEL_DENIED if it hides
  * the value, or MODEL_UNKNOWN if its configs have not been read. */
 int64_t throttle_rate_of(const struct model *m, int32_t broker, enum throttle_side side);
-/* Returns true if the broker has its own limit for moves between its log directories. */
-bool throttle_has_dir_rate(const struct model *m, int32_t broker);
+/* Returns true if both of the broker's rates equal `rate`, where 0 stands for none. */
+bool throttle_has_rate(const struct model *m, int32_t broker, int64_t rate);
 /* Adds a row to `plan` that sets a broker's rates; a `rate` of 0 removes them. Brokers must be
  * added before topics. */
 void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_t broker,
@@ -26,6 +26,12 @@ void throttle_add_broker(struct action_plan *plan, const struct model *m, int32_
 /* Does the same for the rate of moves between the broker's log directories. If both rates change,
  * this call must directly follow throttle_add_broker(). */
 void throttle_add_dir_rate(struct action_plan *plan, int32_t broker, int64_t rate);
+/* Adds the live brokers that have another rate; 0 also removes the rate for log directories.
+ * Returns false, and sets the plan's notice, if some broker's configs have not been read. */
+bool throttle_add_brokers(struct action_plan *plan, const struct model *m, int64_t rate);
+/* Warns that brokers that are down keep their rates, because a broker config change must be sent
+ * to that broker. */
+void throttle_warn_down_brokers(struct action_plan *plan, const struct model *m);
 /* Any other row is a topic's, with the list of leaders in to_text and of followers in detail. */
 bool throttle_row_is_broker(const struct action_row *row);
 /* Sends such rows of r->plan: one request to each broker, and one for all topics. */
@@ -58,6 +64,8 @@ bool throttle_request_rate(struct action *a, int64_t rate);
  * action's state and makes a->throttle.update its next request. `m` is NULL if no snapshot shows
  * which partitions are moving now. */
 void throttle_reconcile(struct action *a, const struct model *m);
+/* Does the same for an update that the caller has built. */
+void throttle_begin_update(struct action *a);
 /* Ends that request and restores the state. `error` is NULL if the request succeeded. */
 void throttle_end_update(struct action *a, const char *error, int64_t now_ms);
 

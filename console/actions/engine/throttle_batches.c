@@ -123,10 +123,15 @@ void throttle_reconcile(struct action *a, const struct model *m)
         t->snapshot = model_ref(m);
         model_unref(previous);
         t->listed = t->listed || t->update_lists;
-        t->updating = true;
-        t->suspended = a->state;
-        a->state = ACTION_READY;
+        throttle_begin_update(a);
     }
+}
+
+void throttle_begin_update(struct action *a)
+{
+    a->throttle.updating = true;
+    a->throttle.suspended = a->state;
+    a->state = ACTION_READY;
 }
 
 void throttle_end_update(struct action *a, const char *error, int64_t now_ms)

@@ -47,57 +47,6 @@ static bool amend(struct action *running, const struct action_spec *spec)
     return throttle_request_rate(running, rate_of(spec));
 }
 
-/* Returns true if both of the broker's rates equal `rate`, where 0 stands for none. */
-static bool has_rate(const struct model *m, int32_t broker, int64_t rate)
-{
-    int64_t wanted = rate > 0 ? rate : MODEL_NONE;
-    return throttle_rate_of(m, broker, THROTTLE_LEADER) == wanted &&
-           throttle_rate_of(m, broker, THROTTLE_FOLLOWER) == wanted;
-}
-
-/* Plans setting the throttle rate of every live broker to `rate` (0 removes the throttle). Returns
- * false if some broker's current configs have not been fetched. */
-static bool add_brokers(struct action_plan *plan, const struct model *m, int64_t rate)
-{
-    for (int i = 0; i < m->broker_count; i++) {
-        char id[16];
-        char resource[32];
-        const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
-        if (!m->brokers[i].alive) {
-            continue;
-        }
-        snprintf(id, sizeof id, "%d", (int)m->brokers[i].id);
-        if (s == NULL || s->read_ms == 0) {
-            snprintf(resource, sizeof resource, "broker %s", id);
-            action_await_settings(plan, s, resource);
-            return false;
-        }
-        if (!has_rate(m, m->brokers[i].id, rate)) {
-            throttle_add_broker(plan, m, m->brokers[i].id, rate);
-        }
-        if (rate == 0 && throttle_has_dir_rate(m, m->brokers[i].id)) {
-            throttle_add_dir_rate(plan, m->brokers[i].id, 0);
-        }
-    }
-    return true;
-}
-
-/* Warns that brokers that are down will keep their old throttle rate, because a broker config
- * change must be sent to that broker. */
-static void warn_down_brokers(struct action_plan *plan, const struct model *m)
-{
-    int count = 0;
-    for (int i = 0; i < m->broker_count; i++) {
-        if (!m->brokers[i].alive) {
-            text_add(count == 0 ? action_add_notice(plan) : plan->notice, "%s%d",
-                     count == 0 ? "Brokers that are down keep their current throttle: " : ",",
-                     (int)m->brokers[i].id);
-            count++;
-        }
-    }
-    text_add(plan->notice, "%s", count > 0 ? "." : "");
-}
-
 static bool plan_throttle(struct action_plan *plan, const struct action_spec *spec,
                           const struct model *m, const struct action_plan *previewed,
                           struct err_text *text)
@@ -121,7 +70,7 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
                  "a partition that is written faster than this will never finish moving");
     }
     int throttled = 0;
-    bool read = add_brokers(plan, m, rate_of(spec));
+    bool read = throttle_add_brokers(plan, m, rate_of(spec));
     for (int i = 0; read && i < m->topic_count; i++) {
         const struct model_topic *t = &m->topics[i];
         throttled += t->throttled;
@@ -142,7 +91,7 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
              plan->already_applied ? "Nothing to do: the throttles are already set as requested."
                                    : "");
     if (read) {
-        warn_down_brokers(plan, m);
+        throttle_warn_down_brokers(plan, m);
     }
     return true;
 }
@@ -219,8 +168,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     int topics = 0;
     for (int i = 0; i < m->broker_count; i++) {
         brokers += model_known(throttle_rate_of(m, m->brokers[i].id, THROTTLE_LEADER));
-        applied =
-            applied && (!m->brokers[i].alive || has_rate(m, m->brokers[i].id, rate_of(&a->spec)));
+        applied = applied && (!m->brokers[i].alive ||
+                              throttle_has_rate(m, m->brokers[i].id, rate_of(&a->spec)));
     }
     for (int i = 0; i < m->topic_count; i++) {
         topics += m->topics[i].throttled;

@@ -16,6 +16,8 @@
 
 enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };
 
+#define REMOVAL_ADVICE "To remove the throttles, run: barnabas cluster throttle off"
+
 struct request {
     struct json_file file;
     struct action_brokers brokers; /* The destinations for a file of topics. */
@@ -184,11 +186,29 @@ static bool plan_generation(struct action_plan *plan, const struct action_spec *
     return true;
 }
 
+/* The rates belong to brokers, so they stay while any other reassignment may need them. `own` is
+ * the number of reassignments that the plan cancels. Explains the decision in the plan's notice. */
+static bool may_remove_throttles(struct action_plan *plan, const struct action_spec *spec,
+                                 const struct model *m, int own)
+{
+    int others = -own;
+    FOR_EACH(t, m->topics, m->topic_count) {
+        FOR_EACH(p, t->partitions, t->partition_count) {
+            others += model_is_reassigning(p);
+        }
+    }
+    if (others > 0) {
+        text_add(plan->notice, "Other partitions are being reassigned, so any throttles stay.");
+    }
+    return others == 0 && !spec->copy.keeps_throttles;
+}
+
 static bool plan_cancellation(struct action_plan *plan, const struct action_spec *spec,
                               const struct model *m, const struct action_plan *previewed,
                               struct err_text *text)
 {
     const struct json_file *f = file_of(spec);
+    int moving = 0;
     (void)previewed;
     if (!begin_plan(plan, f, m, "Cancel the reassignments")) {
         return true;
@@ -209,6 +229,7 @@ static bool plan_cancellation(struct action_plan *plan, const struct action_spec
                 replica_dirs_add(plan, row, m, e->replicas.ids[i], at.dir->path, text);
             }
         }
+        moving += model_is_reassigning(p);
         plan->row_count -= !action_row_changes(plan, row);
     }
     plan->batch_rows = plan->change_count = plan->row_count;
@@ -216,9 +237,14 @@ static bool plan_cancellation(struct action_plan *plan, const struct action_spec
     plan->irreversible = "the copied data is discarded; reassign again";
     plan->possible = plan->change_count > 0;
     plan->already_applied = !plan->possible;
-    text_add(plan->notice, "%s",
-             plan->possible ? "Throttles stay until `cluster throttle off`."
-                            : "Nothing to do: none of the partitions is being moved.");
+    if (!plan->possible) {
+        text_add(plan->notice,
+                 "Nothing to do: none of the partitions is being moved. " REMOVAL_ADVICE);
+    } else if (may_remove_throttles(plan, spec, m, moving)) {
+        plan->needs_verification = true;
+        text_add(plan->notice, "Any throttles are removed afterwards.");
+        throttle_warn_down_brokers(plan, m);
+    }
     return true;
 }
 
@@ -255,22 +281,8 @@ static bool add_throttle_removal(struct action_plan *plan, const struct json_fil
                                  const struct model *m)
 {
     action_resource_begin(plan, m->broker_count + f->count + 1);
-    FOR_EACH(b, m->brokers, m->broker_count) {
-        const struct model_settings *s = model_find_settings(m, NULL, b->id);
-        if (!b->alive) {
-            continue;
-        }
-        if (s == NULL || s->read_ms == 0) {
-            action_await_settings(plan, s, TEXT_FORMAT("broker %d", (int)b->id));
-            return false;
-        }
-        if (throttle_rate_of(m, b->id, THROTTLE_LEADER) != MODEL_NONE ||
-            throttle_rate_of(m, b->id, THROTTLE_FOLLOWER) != MODEL_NONE) {
-            throttle_add_broker(plan, m, b->id, 0);
-        }
-        if (throttle_has_dir_rate(m, b->id)) {
-            throttle_add_dir_rate(plan, b->id, 0);
-        }
+    if (!throttle_add_brokers(plan, m, 0)) {
+        return false;
     }
     FOR_EACH(e, f->entries, f->count) {
         const struct model_topic *t = model_find_topic(m, e->topic);
@@ -281,12 +293,40 @@ static bool add_throttle_removal(struct action_plan *plan, const struct json_fil
     return true;
 }
 
+/* Removes the throttles once the copies have ended, so that none of them runs unthrottled. */
+static enum batch_step advance_cancellation(struct action *a, const struct model *m,
+                                            char why[TEXT_MAX])
+{
+    struct action_plan *removal = &a->throttle.update;
+    if (!batch_is_last_request(a)) {
+        return batch_advance(a, m, why);
+    }
+    if (removal->possible) { /* It has been sent. */
+        text_add(why, "%s The moves are cancelled", a->throttle.error);
+        return a->throttle.error[0] == '\0' ? BATCH_STEP_END : BATCH_STEP_STOP;
+    }
+    arena_free(&removal->arena);
+    *removal = (struct action_plan){0};
+    bool has_ended = rebalance_verify(a, m, TEXT_BUFFER);
+    if (!has_ended || !add_throttle_removal(removal, file_of(&a->spec), m)) {
+        bool is_late = m->taken_ms - a->response_ms > ACTION_VERIFY_TIMEOUT_MS;
+        text_add(why, "any throttles stay, because %s",
+                 has_ended ? "the brokers' configs cannot be read" : "partitions are still moving");
+        return is_late || (has_ended && !removal->pending) ? BATCH_STEP_STOP : BATCH_STEP_WAIT;
+    }
+    if (removal->row_count == 0) {
+        return BATCH_STEP_END;
+    }
+    removal->possible = true;
+    throttle_begin_update(a);
+    return BATCH_STEP_SEND;
+}
+
 static bool plan_verification(struct action_plan *plan, const struct action_spec *spec,
                               const struct model *m, const struct action_plan *previewed,
                               struct err_text *text)
 {
     const struct json_file *f = file_of(spec);
-    bool is_busy = false;
     bool valid = json_file_check(f, m, text);
     (void)previewed;
     if (!valid || !begin_plan(plan, f, m, "Verify the reassignments")) {
@@ -298,19 +338,14 @@ static bool plan_verification(struct action_plan *plan, const struct action_spec
         row->skip_reason = find_difference(plan, row, e, m);
         plan->row_count -= row->skip_reason == NULL;
     }
-    FOR_EACH(t, m->topics, m->topic_count) {
-        FOR_EACH(p, t->partitions, t->partition_count) {
-            is_busy |= model_is_reassigning(p);
-        }
-    }
     text_add(action_add_detail(plan, "partitions"), "%d of %d completed",
              f->count - plan->row_count, f->count);
     if (plan->row_count > 0) {
         text_add(plan->notice, "The cluster does not match the file, so any throttles stay.");
-    } else if (is_busy) {
+    } else if (!may_remove_throttles(plan, spec, m, 0)) {
         plan->already_applied = true;
-        text_add(plan->notice, "Other partitions are being reassigned, so any throttles stay.");
     } else if (add_throttle_removal(plan, f, m)) {
+        throttle_warn_down_brokers(plan, m);
         plan->volatile_rows = true;
         plan->possible = plan->change_count > 0;
         plan->already_applied = !plan->possible;
@@ -357,8 +392,11 @@ static const struct action_ops generation = {
     .name = "move-topics", .plan = plan_generation, REBALANCE_OPS};
 ACTION_REGISTER(generation);
 
-static const struct action_ops cancellation = {
-    .name = "cancel-file", .poll_scope = poll_scope, .plan = plan_cancellation, REBALANCE_PLAN_OPS};
+static const struct action_ops cancellation = {.name = "cancel-file",
+                                               .poll_scope = poll_throttles,
+                                               .advance = advance_cancellation,
+                                               .plan = plan_cancellation,
+                                               REBALANCE_PLAN_OPS};
 ACTION_REGISTER(cancellation);
 
 static const struct action_ops verification = {

@@ -335,8 +335,9 @@ void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])
 void rebalance_done(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline,
-             a->plan.needs_verification ? "Done: %d partition%s reassigned."
-                                        : "The cluster accepted the request for %d partition%s.",
+             a->plan.needs_verification && a->plan.irreversible == NULL
+                 ? "Done: %d partition%s reassigned."
+                 : "The cluster accepted the request for %d partition%s.",
              action_progress(a).done, action_plural(action_progress(a).done));
     if (action_ops_of(a)->empties_broker) {
         text_add(headline,
