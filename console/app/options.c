@@ -292,8 +292,8 @@ static const struct option_row rows[] = {
     {"no-decode", 0, NULL, "do not decode keys and values that have a schema",
      OFFSET(records.no_decode)},
     {"input-format", 0, "lines|json",
-     "what standard input holds: a value on each line (default), or the output of topic consume "
-     "--format json",
+     "what standard input holds: a value on each line, or the output of topic consume --format "
+     "json (default: detected from the first line)",
      OFFSET(records.input_format)},
     {"to-context", 0, "NAME",
      "the destination's cluster in console.ini (default: the same cluster)",

@@ -14,12 +14,18 @@
 #define DECODED_FIELDS                                                                             \
     "key_decoded key_schema_id key_schema_guid value_decoded value_schema_id value_schema_guid"
 
-bool record_input_is_json(struct wire_bytes line)
+bool record_input_detect(struct wire_bytes input, bool *is_json)
 {
     static const char start[] = "{\"partition\":";
     static const char field[] = ",\"value_bytes\":";
-    return line.size > (int32_t)strlen(start) && memcmp(line.data, start, strlen(start)) == 0 &&
-           memmem(line.data, (size_t)line.size, field, strlen(field)) != NULL;
+    /* `topic tail` prints an array, with its brackets on their own lines. */
+    int32_t skipped = input.size >= 2 && memcmp(input.data, "[\n", 2) == 0 ? 2 : 0;
+    const uint8_t *line = input.data + skipped;
+    const uint8_t *end = memchr(line, '\n', (size_t)(input.size - skipped));
+    size_t size = end == NULL ? 0 : (size_t)(end - line);
+    *is_json = size > strlen(start) && memcmp(line, start, strlen(start)) == 0 &&
+               memmem(line, size, field, strlen(field)) != NULL;
+    return end != NULL;
 }
 
 /* Returns NULL if the field is absent or null. */

@@ -4,8 +4,8 @@
 
 #include "console/records/message.h"
 
-/* Returns true if `line` resembles such a record. */
-bool record_input_is_json(struct wire_bytes line);
+/* Finds out whether `input` starts with such a record. Returns false if that needs more input. */
+bool record_input_detect(struct wire_bytes input, bool *is_json);
 /* Parses one line of `topic consume` or `topic tail` into `out`, whose data goes into `arena`. Only
  * the value is required: the partition defaults to ANY_PARTITION, and the timestamp to now.
  *

@@ -20,6 +20,8 @@
 
 enum { READ_BYTES = 1 << 20, MAX_LINE_BYTES = 64 << 20, MAX_PENDING = 20000 };
 
+#define SPOOL_ERROR_FORMAT "cannot buffer the input in a temporary file: %s; set TMPDIR"
+
 struct produce {
     const struct options *options;
     struct query destination;
@@ -33,6 +35,7 @@ struct produce {
     struct err_text input_error;
 
     /* For JSON, which is read twice: to validate all of it, and to produce it. */
+    bool is_json;
     struct destination topic;
     struct arena parsed;
     FILE *spool; /* While validating, the file that receives the input; otherwise NULL. */
@@ -99,7 +102,12 @@ static void add_record(struct produce *p, struct wire_bytes line)
 
 static bool reads_json(const struct record_options *r)
 {
-    return r->input_format != NULL && strcmp(r->input_format, "json") == 0;
+    return r->input_format == NULL ? r->keep_partitions : strcmp(r->input_format, "json") == 0;
+}
+
+static bool has_key_or_headers(const struct record_options *r)
+{
+    return r->key != NULL || r->key_separator != NULL || r->header_count > 0;
 }
 
 static void add_json_record(struct produce *p, struct wire_bytes line)
@@ -126,19 +134,39 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
     }
 }
 
-static void add_line(struct produce *p, struct wire_bytes line)
+static void begin_json(struct produce *p)
+{
+    char path[PATH_MAX];
+    const char *directory = getenv("TMPDIR");
+    snprintf(path, sizeof path, "%s/barnabas-XXXXXX",
+             directory != NULL && directory[0] != '\0' ? directory : "/tmp");
+    destination_init(&p->topic, &p->session, p->options, p->producer);
+    int fd = mkstemp(path);
+    p->spool = fd < 0 ? NULL : fdopen(fd, "w");
+    if (p->spool == NULL || unlink(path) != 0) {
+        err_set(&p->input_error, SPOOL_ERROR_FORMAT, strerror(errno));
+    }
+}
+
+/* Decides between JSON and plain lines. Returns false if that needs more input. */
+static bool choose_format(struct produce *p, const struct bytes *input)
 {
     const struct record_options *r = &p->options->records;
-    p->line_number++;
-    if (reads_json(r)) {
-        add_json_record(p, line);
-    } else if (p->line_number == 1 && r->input_format == NULL && record_input_is_json(line)) {
-        err_set(&p->input_error,
-                "the input is the JSON of topic consume; add --input-format json to restore its "
-                "records, or --input-format lines to produce each line as a value");
-    } else {
-        add_record(p, line);
+    p->is_json = reads_json(r);
+    if (!p->is_json && r->input_format == NULL && !has_key_or_headers(r)) {
+        if (!record_input_detect((struct wire_bytes){input->data, (int32_t)input->size},
+                                 &p->is_json)) {
+            return false;
+        }
+        topic_print_notice(
+            p->is_json ? "the input is the JSON of topic consume, so its records are restored once "
+                         "it ends; --input-format lines produces each line as a value instead"
+                       : "");
     }
+    if (p->is_json) {
+        begin_json(p);
+    }
+    return true;
 }
 
 /* Produces and removes the complete lines. The first `searched` bytes contain no newline. */
@@ -147,7 +175,9 @@ static void produce_lines(struct produce *p, struct bytes *input, size_t searche
     size_t start = 0;
     for (size_t i = searched; i < input->size && !has_failed(p); i++) {
         if (input->data[i] == '\n') {
-            add_line(p, (struct wire_bytes){input->data + start, (int32_t)(i - start)});
+            p->line_number++;
+            (p->is_json ? add_json_record : add_record)(
+                p, (struct wire_bytes){input->data + start, (int32_t)(i - start)});
             start = i + 1;
         }
     }
@@ -162,6 +192,7 @@ static void produce_lines(struct produce *p, struct bytes *input, size_t searche
 static void produce_file(struct produce *p, int fd)
 {
     struct bytes input = {0};
+    bool has_format = p->is_json;
     bool shows_progress = isatty(STDERR_FILENO) && !isatty(fd);
     if (isatty(fd)) {
         fprintf(stderr, "Type one record per line. Press Ctrl+D to finish.\n");
@@ -177,10 +208,14 @@ static void produce_file(struct produce *p, int fd)
             break;
         }
         input.size = kept + (size_t)size;
-        if (size == 0 && kept > 0) {
+        if (size == 0 && kept > 0 && input.data[kept - 1] != '\n') {
             bytes_append(&input, "\n", 1);
         }
-        produce_lines(p, &input, kept);
+        if (!has_format && !choose_format(p, &input) && size > 0) {
+            continue;
+        }
+        produce_lines(p, &input, has_format ? kept : 0);
+        has_format = true;
         if (shows_progress) {
             fprintf(stderr, "%10" PRId64 " %s\r", p->line_number,
                     p->spool != NULL ? "checked" : "records");
@@ -189,31 +224,20 @@ static void produce_file(struct produce *p, int fd)
     bytes_free(&input);
 }
 
-static void produce_json(struct produce *p)
+static void produce_input(struct produce *p)
 {
-    char path[PATH_MAX];
-    const char *directory = getenv("TMPDIR");
-    snprintf(path, sizeof path, "%s/barnabas-XXXXXX",
-             directory != NULL && directory[0] != '\0' ? directory : "/tmp");
-    destination_init(&p->topic, &p->session, p->options, p->producer);
-    int fd = mkstemp(path);
-    FILE *spool = fd < 0 ? NULL : fdopen(fd, "w");
-    if (spool != NULL) {
-        unlink(path);
-        p->spool = spool;
-        produce_file(p, STDIN_FILENO);
-        p->spool = NULL;
+    produce_file(p, STDIN_FILENO);
+    FILE *spool = p->spool;
+    if (spool == NULL) {
+        return;
     }
-    if (spool == NULL || fflush(spool) != 0 || ferror(spool) || lseek(fd, 0, SEEK_SET) != 0) {
-        err_set(&p->input_error, "cannot buffer the input in %s: %s; set TMPDIR", path,
-                strerror(errno));
-    } else {
-        p->line_number = 0;
-        produce_file(p, fd);
+    p->spool = NULL;
+    p->line_number = 0;
+    if (fflush(spool) != 0 || ferror(spool) || lseek(fileno(spool), 0, SEEK_SET) != 0) {
+        err_set(&p->input_error, SPOOL_ERROR_FORMAT, strerror(errno));
     }
-    if (spool != NULL) {
-        fclose(spool);
-    }
+    produce_file(p, fileno(spool));
+    fclose(spool);
 }
 
 bool topic_produce_is_allowed(const struct options *o, const char *cluster_id,
@@ -249,10 +273,8 @@ static void produce_all(struct produce *p)
     }
     if (o->records.tombstone || o->records.value != NULL) {
         add_record(p, message_text_bytes(o->records.value));
-    } else if (reads_json(&o->records)) {
-        produce_json(p);
     } else if (o->word_count == 1) {
-        produce_file(p, STDIN_FILENO);
+        produce_input(p);
     }
     for (int i = 1; i < o->word_count && !has_failed(p); i++) {
         add_record(p, message_text_bytes(o->words[i]));
@@ -304,10 +326,9 @@ static int check_options(const struct options *o, int32_t partition, struct err_
         err_set(error, "--input-format %.80s: expected lines or json", r->input_format);
         return RUN_ACTION_USAGE;
     }
-    if (reads_json(r) && (o->word_count > 1 || r->key != NULL || r->value != NULL ||
-                          r->key_separator != NULL || r->header_count > 0)) {
-        err_set(error, "--input-format json takes keys, values and headers only from standard "
-                       "input, as in < FILE");
+    if (reads_json(r) && (o->word_count > 1 || r->value != NULL || has_key_or_headers(r))) {
+        err_set(error, "--input-format json and --keep-partitions take keys, values and headers "
+                       "only from standard input, as in < FILE");
         return RUN_ACTION_USAGE;
     }
     if (r->keep_partitions && (!reads_json(r) || partition != ANY_PARTITION)) {

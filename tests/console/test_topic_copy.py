@@ -63,7 +63,7 @@ class Copy(RecordsTest):
         for verb in 'consume', 'tail':
             self.destination(2, suffix=verb)
             data = self.barnabas('topic', verb, self.topic, '--format', 'json').encode()
-            self.barnabas('topic', 'produce', self.to, '--input-format', 'json', '--keep-partitions', data=data)
+            self.barnabas('topic', 'produce', self.to, '--keep-partitions', data=data)
             self.assertTrue(sorted(self.read(self.to, form)) == expected)
 
     def test_invalid_json_produces_nothing(self):
@@ -85,10 +85,11 @@ class Copy(RecordsTest):
         self.produce('--input-format', 'json', data=self.barnabas(*consume).encode(), status=1)
         self.assertRegex(self.stderr, 'line 1: .*--no-decode')
         data = self.barnabas(*consume, '--no-decode').encode()
-        self.produce(data=data, status=1)
-        self.assertIn('add --input-format json', self.stderr)
-        self.produce('--input-format', 'json', data=data)
-        self.assertEqual(self.read(self.topic), [b'\x08\5'] * 2)
+        array = self.barnabas('topic', 'tail', self.topic, '--format', 'json').encode()
+        for detected in data.rstrip(), array, b'[\n', b'[\n1':
+            self.produce(data=detected)
+        self.produce('--input-format', 'lines', data=data)
+        self.assertEqual(self.read(self.topic), [b'\x08\5'] * 3 + [b'[', b'[', b'1', data.rstrip()])
 
     def test_interrupt_and_resume(self):
         self.create(3)
