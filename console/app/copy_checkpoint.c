@@ -7,6 +7,10 @@
 
 #include "common/base/mem.h"
 #include "console/actions/journal/journal_files.h"
+#include "console/model/clock.h"
+
+#define SUFFIX ".json"
+enum { MAX_FILES = 1000 };
 
 static int compare_positions(const void *left, const void *right)
 {
@@ -41,18 +45,36 @@ static json_t *encode(const struct copy_checkpoint *c, const struct query *q)
                      "copied", copied);
 }
 
-bool copy_checkpoint_save(struct copy_checkpoint *c, const struct query *q, struct err_text *error)
+/* Writes the start of a new file's path, and deletes the oldest files of abandoned copies. */
+static bool prepare_folder(char path[STATE_PATH_BYTES], struct err_text *error)
 {
-    char root[STATE_PATH_BYTES];
-    char written[STATE_PATH_BYTES + 16];
-    bool is_new = c->path[0] == '\0';
-    if (is_new &&
-        (journal_root(root, error) != ERR_NONE || journal_create_dirs(root, error) != ERR_NONE)) {
+    struct arena arena = {0};
+    if (journal_root(path, error) != ERR_NONE) {
         return false;
     }
-    snprintf(written, sizeof written, "%s%s-XXXXXX", is_new ? root : c->path,
-             is_new ? "/copy" : "");
-    int fd = mkstemp(written);
+    char *folder = arena_printf(&arena, "%s/copies", path);
+    state_directory_create(folder); /* If this fails, so does the creation of the file. */
+    char **names = state_directory_list(&arena, folder, SUFFIX);
+    for (int i = 0; names[i] != NULL; i++) {
+        if (i + 1 >= MAX_FILES) {
+            unlink(arena_printf(&arena, "%s/%s", folder, names[i + 1 - MAX_FILES]));
+        }
+    }
+    snprintf(path, STATE_PATH_BYTES, "%s/%lld", folder, (long long)(clock_ms() / 1000));
+    arena_free(&arena);
+    return true;
+}
+
+bool copy_checkpoint_save(struct copy_checkpoint *c, const struct query *q, struct err_text *error)
+{
+    char start[STATE_PATH_BYTES];
+    char written[STATE_PATH_BYTES + 16];
+    bool is_new = c->path[0] == '\0';
+    if (is_new && !prepare_folder(start, error)) {
+        return false;
+    }
+    snprintf(written, sizeof written, "%s-XXXXXX" SUFFIX, is_new ? start : c->path);
+    int fd = mkstemps(written, (int)strlen(SUFFIX));
     bool saved = fd >= 0 && journal_append(fd, encode(c, q), written, error) == ERR_NONE &&
                  (is_new || rename(written, c->path) == 0);
     if (!saved) {

@@ -431,7 +431,7 @@ static void print_summary(const struct copy *c, const struct produce_result *r)
     } else if (o->dry_run) {
         printf("Dry run: would copy %s. To copy, omit --dry-run; a copy cannot be undone.\n", what);
     } else {
-        printf("Copied %s. The source is unchanged.\n", what);
+        printf("Copied %s. The original records remain.\n", what);
     }
     fflush(stdout);
     if (r->unknown > 0) {

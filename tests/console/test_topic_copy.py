@@ -121,7 +121,13 @@ class Copy(RecordsTest):
         self.destination(4, configs=[('max.message.bytes', '1000')])
         self.append(batch_of([os.urandom(2000).hex().encode()], keys=[b'k1'], is_gzip=True))
         self.fill(100)
+        folder = self.home + '/barnabas/copies/'
+        os.makedirs(folder)
+        abandoned = ['%010d.json' % i for i in range(1001)]
+        for name in abandoned:
+            open(folder + name, 'w').close()
         result = json.loads(self.copy('--format', 'json', status=1))
+        self.assertEqual(sorted(os.listdir(folder)), abandoned[2:] + [os.path.basename(result['checkpoint'])])
         self.assertIn('max.message.bytes', result['error'])
         self.assertEqual(result['copied'], len(self.read(self.to)))
         self.assertGreater(result['copied'], 0)
