@@ -69,6 +69,7 @@ static int report(const struct action_run *run, int status)
         }
     } else if (run->refused) {
         print_plan(a, &o->target, stdout);
+        fflush(stdout); /* In a log of both streams, the reason must follow the plan. */
         fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(run->message));
     } else {
         if (!run->plan_printed || a->replanned) {
@@ -76,7 +77,7 @@ static int report(const struct action_run *run, int status)
         }
         print_outcome(run, stdout);
     }
-    return fflush(stdout) == 0 ? status : RUN_ACTION_UNKNOWN;
+    return fflush(stdout) == 0 && !ferror(stdout) ? status : RUN_ACTION_UNKNOWN;
 }
 
 /* Reads the password before connecting, so that typing it does not count against the timeout. */

@@ -301,7 +301,7 @@ static void leave_out_topic(struct planner *pl, const struct action_row *row)
         action_leave_out(pl->plan, row->topic, -1, "deleted records cannot be restored");
     } else if (t != NULL && row->from_text == NULL) {
         action_leave_out(pl->plan, row->topic, -1,
-                         "it may hold records; to remove it, run: barnabas topic delete %s", name);
+                         "it may hold records; `barnabas topic delete %s` removes it", name);
     } else if (t != NULL &&
                action_same_text(row->to_text, format_count(pl, t->partition_count, "partition"))) {
         action_leave_out(pl->plan, row->topic, -1, "partitions cannot be removed");

@@ -48,7 +48,7 @@ static struct manifest_config read_config(struct yaml_reader *r, struct yaml_mem
         return c;
     }
     /* Brokers ignore white space around a value, and report the value without it. */
-    const char *value = yaml_reader_text(r, m, "");
+    const char *value = yaml_reader_join(r, m);
     value += strspn(value, " \t\r\n");
     int size = (int)strlen(value);
     while (size > 0 && isspace((unsigned char)value[size - 1])) {
@@ -106,7 +106,6 @@ static void add_entry(struct yaml_reader *r, struct bytes *entries, struct manif
 static void read_acl(struct yaml_reader *r, const yaml_node_t *node, struct bytes *entries)
 {
     struct yaml_mapping m;
-    char operations[TEXT_MAX] = "";
     yaml_reader_mapping(r, node, "principal resource operations permission host", &m);
     struct yaml_member list = yaml_reader_require(r, &m, "operations");
     struct yaml_member resource = yaml_reader_require(r, &m, "resource");
@@ -117,10 +116,7 @@ static void read_acl(struct yaml_reader *r, const yaml_node_t *node, struct byte
     if (!allows && strcasecmp(yaml_reader_text(r, permission, ""), "deny") != 0) {
         yaml_reader_fail(r, permission.line, "permission: expected allow or deny");
     }
-    for (int i = 0; i < yaml_reader_length(r, list); i++) {
-        text_add(operations, "%s%s", i == 0 ? "" : ",",
-                 yaml_reader_text(r, yaml_reader_item(r, list, i), ""));
-    }
+    const char *operations = yaml_reader_join(r, list);
     /* Unlike `acl allow`, a filter accepts the ineffective ACLs that an export may contain. The
      * resource is first parsed alone, so that an error has the right line. */
     const char *words[] = {"acl", "delete", "*", yaml_reader_text(r, resource, ""), operations};

@@ -1,15 +1,15 @@
 #include "console/manifest/yaml_reader.h"
 
-#include <errno.h>
 #include <stdarg.h>
 
 #include "common/base/assert.h"
+#include "common/base/buf.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
+#include "common/secrets/read_file.h"
 #include "console/model/command.h"
 
 enum {
-    MAX_FILE_BYTES = 16 << 20,
     MAX_TOKENS = 3000000,
     MAX_DEPTH = 16,
     MAX_ANCHORS = 1000,
@@ -102,19 +102,13 @@ static void load_document(struct yaml_reader *r, const uint8_t *data, size_t siz
 
 const yaml_node_t *yaml_reader_open(struct yaml_reader *r)
 {
-    uint8_t *data = mem_alloc(MAX_FILE_BYTES + 1);
-    FILE *file = fopen(r->path, "re");
-    size_t size = file == NULL ? 0 : fread(data, 1, MAX_FILE_BYTES + 1, file);
-    r->failed = file == NULL || ferror(file) || size > MAX_FILE_BYTES;
-    if (r->failed) {
-        err_set(r->text, "cannot read %s: %s", r->path,
-                size > MAX_FILE_BYTES ? "it is larger than 16 MiB; split it" : strerror(errno));
+    char *data = NULL;
+    size_t size = 0;
+    r->failed = file_read(r->path, &data, &size, r->text) != ERR_NONE;
+    if (!r->failed) {
+        check_tokens(r, (const uint8_t *)data, size);
+        load_document(r, (const uint8_t *)data, size);
     }
-    if (file != NULL) {
-        fclose(file);
-    }
-    check_tokens(r, data, size);
-    load_document(r, data, size);
     mem_free(data);
     return r->failed ? NULL : yaml_document_get_root_node(&r->document);
 }
@@ -272,4 +266,22 @@ struct yaml_member yaml_reader_item(struct yaml_reader *r, struct yaml_member li
 {
     const yaml_node_t *node = visit_node(r, list.value->data.sequence.items.start[index]);
     return (struct yaml_member){list.key, line_of(node->start_mark), node};
+}
+
+const char *yaml_reader_join(struct yaml_reader *r, struct yaml_member m)
+{
+    struct bytes joined = {0};
+    if (m.value == NULL || m.value->type != YAML_SEQUENCE_NODE) {
+        return yaml_reader_text(r, m, "");
+    }
+    for (int i = 0; i < yaml_reader_length(r, m); i++) {
+        bytes_printf(&joined, "%s%s", i == 0 ? "" : ",",
+                     yaml_reader_text(r, yaml_reader_item(r, m, i), ""));
+    }
+    if (joined.size > INT16_MAX) {
+        yaml_reader_fail(r, m.line, "the value exceeds %d bytes", INT16_MAX);
+    }
+    const char *text = joined.size == 0 ? "" : arena_strdup(r->arena, (const char *)joined.data);
+    bytes_free(&joined);
+    return text;
 }

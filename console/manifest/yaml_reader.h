@@ -55,5 +55,7 @@ const char *yaml_reader_text(struct yaml_reader *r, struct yaml_member m, const 
 bool yaml_reader_is_null(struct yaml_member m); /* An unquoted null or ~. */
 int yaml_reader_length(struct yaml_reader *r, struct yaml_member list);
 struct yaml_member yaml_reader_item(struct yaml_reader *r, struct yaml_member list, int index);
+/* Returns a scalar, or the scalars of a list separated by commas; "" if the member is absent. */
+const char *yaml_reader_join(struct yaml_reader *r, struct yaml_member m);
 
 #endif

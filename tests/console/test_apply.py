@@ -31,10 +31,10 @@ topics:
     preallocate: TRUE
     min.cleanable.dirty.ratio: 0.12345678901234567890
     leader.replication.throttled.replicas: "*"
-    follower.replication.throttled.replicas: 0:1
+    follower.replication.throttled.replicas: ["0:1", "0:2"]
 acls:
 - {principal: "User:CN=é b,O=%41", resource: topic:shop.*, operations: [consumer]}
-- {principal: User:*, resource: group:a b%2A, operations: [all], permission: deny, host: 10.0.0.1}
+- {principal: User:*, resource: group:a b%2A, operations: all, permission: deny, host: 10.0.0.1}
 quotas:
 - {user: "*", client: 010, limits: {produce: 10MB, request_percentage: 1e3}}
 - {ip: 10.0.0.1, limits: {connections: 5}}
@@ -146,7 +146,7 @@ class Files(Case):
                 ('&a {<<: *a }', ':1: merge keys are nested'),
                 (bomb, 'once its aliases are expanded'),
                 ('[' * 100000, '16 levels'),
-                ('#' * (17 << 20), 'larger than 16 MiB')):
+                ('#' * (17 << 20), 'larger than 16 MB')):
             with self.subTest(error):
                 self.assertIn(error, self.apply(text, status=2))
         self.assertIn('covers only', self.apply('prefix: shop.', '--prune', '--prefix', 's', status=2))
@@ -215,7 +215,7 @@ class Changes(Case):
         self.assertEqual(changes(new, '--prune', '--prefix', 'a.', *CONFIRM, status=0), [
             'topic a.new', 'config a.new flush.ms', 'config a.kept flush.ms', 'topic a.kept', 'topic a.gone',
             'quota user=a.kept consumer_byte_rate', 'quota user=a.gone consumer_byte_rate', 'acl allow User:x Read topic:a.gone'])
-        self.assertIn('4 restored, 3 left out', self.console('change', 'undo', 'last', status=1))
+        self.assertRegex(self.console('change', 'undo', 'last', status=1), r'4 restored, 3 left out.\n.*`barnabas topic delete \S+ -b \S+`')
         old['topics'].append(new['topics'][1])
         self.assertEqual(changes(old, '--prune', '--dry-run'), ['topic a.gone', 'config a.gone flush.ms'])
 
