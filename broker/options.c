@@ -60,7 +60,7 @@ static const struct option_row server_options[] = {
      .help = "print the effective settings and their sources, with secrets hidden, and exit"},
     {"--verbose", NULL, STORE(verbose), .help = "log DEBUG messages"},
     {"--version", NULL, STORE(version), .help = "print the version and exit"},
-    {"--help", "settings|man", OPT_HELP,
+    {"--help", "settings|man", OPT_HELP, .letter = 'h',
      .help = "print this help, the list of settings or the manual page, and exit"},
     {0},
 };
@@ -287,7 +287,8 @@ static void add_options(struct parser *p, const struct command_row *command,
             (struct option){row->name + 2, has_arg, NULL, FIRST_OPTION + p->count};
         p->options[p->count++] = (struct known_option){row, command, false};
         if (row->letter != 0) {
-            snprintf(p->letters + strlen(p->letters), 3, "%c%s", row->letter, has_arg ? ":" : "");
+            snprintf(p->letters + strlen(p->letters), 3, "%c%s", row->letter,
+                     has_arg == required_argument ? ":" : "");
         }
     }
 }

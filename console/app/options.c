@@ -405,7 +405,9 @@ static void report_unknown_option(const char *word, struct err_text *text)
         }
     }
     const char *command = command_find_by_keywords(&command_table, COMMAND_IN_SHELL, name);
-    if (nearest != NULL) {
+    if (strstr(bare, "-json-file") != NULL || strcmp(bare, "from-file") == 0) {
+        err_set(text, "unknown option %.80s; pass the file as @FILE, and see --help", name);
+    } else if (nearest != NULL) {
         err_set(text, "unknown option %.80s; did you mean --%s?", name, nearest);
     } else if (command != NULL) {
         err_set(text, "unknown option %.80s; did you mean the command \"%s\"?", name, command);

@@ -134,7 +134,8 @@ bool command_check_count(const struct command *c, int count, struct err_text *te
             max++;
         }
     }
-    err_set(text, "usage: %s", command_usage(c, TEXT_BUFFER));
+    bool has_other_form = c->file_action != NULL && c->synopsis != c->file_synopsis;
+    err_set(text, "usage: %s%s", command_usage(c, TEXT_BUFFER), has_other_form ? ", or @FILE" : "");
     return count >= min && (count <= max || strstr(c->synopsis, "...") != NULL);
 }
 

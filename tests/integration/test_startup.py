@@ -36,6 +36,7 @@ class Arguments(unittest.TestCase):
             self.assertLessEqual(len(text.splitlines()), 45, command)
             self.assertLessEqual(max(map(len, text.splitlines())), 80, command)
             self.assertIn(word, manual)
+            self.assertEqual(run(*command.split(), '-h').stdout, text)
 
     def test_options_of_another_command(self):
         for line, message in (('-s', '--standalone requires the format command'), ('format --lost 1', 'requires the recover-quorum command'),

@@ -49,6 +49,10 @@ static void test_errors_name_the_option(void **state)
     (void)state;
     static const char *const cases[][2] = {
         {"--nonsense", "unknown option --nonsense; see --help"},
+        {"group reset g --from-file f",
+         "unknown option --from-file; pass the file as @FILE, and see --help"},
+        {"partition reassign plan.json",
+         "usage: partition reassign TOPIC-PARTITION BROKERS|cancel, or @FILE"},
         {"-x", "unknown option -x; see --help"},
         {"-", "unknown option -; see --help"},
         {"cluster check --wait=yes", "--wait takes no value"},
