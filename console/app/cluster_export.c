@@ -94,7 +94,6 @@ static void probe_hidden_topics(struct exporter *x, const struct model *m, const
 
 static int print_manifest(struct exporter *x, const struct options *o)
 {
-    char safe[TEXT_MAX];
     const char *prefix = o->prefix == NULL ? "" : o->prefix;
     const struct model *m = model_ref(x->session.model);
     if (m->parts[MODEL_ACLS].state != MODEL_READ) {
@@ -116,7 +115,7 @@ static int print_manifest(struct exporter *x, const struct options *o)
     size_t gap_count = json_array_size(gaps);
     for (size_t i = 0; i < gap_count && i < GAPS_SHOWN; i++) {
         fprintf(stderr, "barnabas: the export is incomplete (%zu of %zu): %s\n", i + 1, gap_count,
-                text_sanitize(json_string_value(json_array_get(gaps, i)), safe));
+                TEXT_SAFE(json_string_value(json_array_get(gaps, i))));
     }
     json_decref(manifest);
     return written && gap_count == 0 ? RUN_ACTION_DONE : RUN_ACTION_UNKNOWN;
@@ -125,7 +124,6 @@ static int print_manifest(struct exporter *x, const struct options *o)
 int cluster_export_run(const struct options *o)
 {
     static const struct session_events events = {on_snapshot, on_poll_end, NULL, NULL};
-    char safe[TEXT_MAX];
     struct exporter x = {.timeout_ms = o->timeout_ms};
     struct session *s = &x.session;
     struct err_text why;
@@ -147,7 +145,7 @@ int cluster_export_run(const struct options *o)
         status = x.has_metadata ? print_manifest(&x, o) : RUN_ACTION_UNKNOWN;
     }
     if (!x.has_metadata) {
-        fprintf(stderr, "barnabas: nothing was exported: %s\n", text_sanitize(why.text, safe));
+        fprintf(stderr, "barnabas: nothing was exported: %s\n", TEXT_SAFE(why.text));
     }
     session_close(s);
     return status;

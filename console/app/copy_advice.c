@@ -24,7 +24,7 @@ static void add_connection(struct bytes *out, const struct target *t)
 static void add_position(struct bytes *out, const char *option, struct position p)
 {
     if (p.kind == POSITION_TIME) {
-        bytes_printf(out, " %s %sZ", option, time_format_utc(p.value, (char[TEXT_MAX]){0}));
+        bytes_printf(out, " %s %sZ", option, time_format_utc(p.value, TEXT_BUFFER));
     } else if (p.kind == POSITION_OFFSET || p.value > 0) {
         bytes_printf(out, " %s %" PRId64, option, p.kind == POSITION_OFFSET ? p.value : -p.value);
     } else {

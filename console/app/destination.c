@@ -99,8 +99,7 @@ bool destination_accepts(struct destination *d, const struct message *m, struct 
             fprintf(stderr,
                     "barnabas: warning: records may expire at once, before they are consumed: one "
                     "is %s old, and the retention.ms of %s is %s; use --new-timestamps\n",
-                    text_age(age_ms, (char[TEXT_MAX]){0}), topic,
-                    text_age(d->retention_ms, (char[TEXT_MAX]){0}));
+                    TEXT_AGE(age_ms), topic, TEXT_AGE(d->retention_ms));
         }
         return true;
     }

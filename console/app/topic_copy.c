@@ -71,7 +71,7 @@ static bool has_failed(const struct copy *c)
 static bool fail(struct copy *c, const char *why)
 {
     if (!has_failed(c)) {
-        err_set(&c->error, "%s", text_sanitize(why, (char[TEXT_MAX]){0}));
+        err_set(&c->error, "%s", TEXT_SAFE(why));
     }
     return false;
 }
@@ -353,7 +353,6 @@ static bool begin_copy(struct copy *c)
     const struct topic_client *from = scanner_client(c->scanner);
     const struct topic_client *to = c->destination.client;
     const char *confirmed = o->confirm[o->confirm[1] != NULL];
-    char source[TEXT_MAX] = "";
     if (o->records.keep_partitions && c->checkpoint.range_count > to->partition_count) {
         err_set(&c->error, "--keep-partitions requires %d partitions, but %s has %d",
                 c->checkpoint.range_count, to->topic, (int)to->partition_count);
@@ -370,8 +369,8 @@ static bool begin_copy(struct copy *c)
                 to->topic);
         return false;
     }
-    text_add(source, "%s of cluster %s", from->topic, from->cluster_id);
-    record_producer_set_source(c->producer, source);
+    record_producer_set_source(c->producer,
+                               TEXT_FORMAT("%s of cluster %s", from->topic, from->cluster_id));
     if (!copy_checkpoint_save(&c->checkpoint, &c->source, &c->error)) {
         return false;
     }
@@ -416,7 +415,7 @@ static void print_summary(const struct copy *c, const struct produce_result *r)
     int64_t count = o->dry_run ? c->selected : r->produced;
     text_add(what, "%s record%s", TEXT_COUNT(count), count == 1 ? "" : "s");
     if (count == c->selected) {
-        text_add(what, " (%s)", text_size(c->selected_bytes, (char[TEXT_MAX]){0}));
+        text_add(what, " (%s)", TEXT_SIZE(c->selected_bytes));
     }
     text_add(what, " from %s to %s", o->words[0], o->words[1]);
     if (o->records.to_context != NULL) {

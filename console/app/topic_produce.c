@@ -123,8 +123,7 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
     }
     if (e == ERR_INVALID ||
         (e == ERR_NONE && p->spool != NULL && !destination_accepts(&p->topic, &m, &error))) {
-        err_set(&p->input_error, "line %" PRId64 ": %s", p->line_number,
-                text_sanitize(error.text, (char[TEXT_MAX]){0}));
+        err_set(&p->input_error, "line %" PRId64 ": %s", p->line_number, TEXT_SAFE(error.text));
     } else if (e == ERR_NONE && p->options->dry_run) {
         p->completed++;
     } else if (e == ERR_NONE && p->spool != NULL) {

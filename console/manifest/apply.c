@@ -148,8 +148,7 @@ static void read_page(struct action_query *q, const void *response, void *item)
     const struct describe_configs_response *r = response;
     struct config_pages *p = item;
     struct model_settings *settings = q->data;
-    for (int i = 0; i < r->results.count; i++) {
-        const struct describe_configs_response_result *from = &r->results.items[i];
+    FOR_EACH_ITEM(from, r->results) {
         int at = p->from;
         while (at < p->to && !wire_str_is(from->resource_name, p->wanted->topics[at].name)) {
             at++;
@@ -193,9 +192,8 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
 
 static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
-    char safe[TEXT_MAX];
     const struct apply_row *data = row->data;
-    text_add(out, "%s%s", text_sanitize(data->description, safe),
+    text_add(out, "%s%s", TEXT_SAFE(data->description),
              data->is_destructive ? "  [destructive]" : "");
 }
 

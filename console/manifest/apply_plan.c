@@ -91,13 +91,12 @@ static void complete_config(struct planner *pl, struct apply_row data, int repli
 
 static void plan_creation(struct planner *pl, const struct manifest_topic *w)
 {
-    char size[TEXT_MAX] = "";
-    text_add(size, "%s, %s", format_count(pl, w->partitions.value, "partition"),
-             format_count(pl, w->replicas.value, "replica"));
+    char *size = TEXT_FORMAT("%s, %s", format_count(pl, w->partitions.value, "partition"),
+                             format_count(pl, w->replicas.value, "replica"));
     action_resource_row(pl->plan, name_topic(pl, w->name), NULL, size);
     text_add(size, " (new)");
     complete_row(pl, (struct apply_row){.line = w->line, .wanted = w}, size);
-    for (const struct manifest_config *c = w->configs; c < w->configs + w->config_count; c++) {
+    FOR_EACH(c, w->configs, w->config_count) {
         char value[TEXT_MAX] = "";
         struct apply_row data = {.line = c->line, .wanted = w, .change = c->change};
         if (c->change.value != NULL) {
@@ -276,8 +275,7 @@ static void plan_entries(struct planner *pl, enum security_kind kind, enum apply
         refuse(pl, "--prune", line, security_unavailable(pl->model, kind, why));
     }
     for (; pl->step <= last_step; pl->step++) {
-        for (int i = 0; i < pl->wanted->entry_count; i++) {
-            const struct manifest_entry *w = &pl->wanted->entries[i];
+        FOR_EACH(w, pl->wanted->entries, pl->wanted->entry_count) {
             plan_entry(pl, &w->entry, w->entry.value, w->line);
         }
         for (int i = 0; prunes && i < now.count; i++) {
@@ -355,12 +353,11 @@ static int count_possible_rows(const struct planner *pl)
 bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                 const struct action_plan *previewed, struct err_text *text)
 {
-    char safe[TEXT_MAX];
     const struct apply_spec *s = spec->data;
     struct planner pl = {plan, spec, &s->wanted, s->prune_prefix, .model = m};
     (void)previewed;
     (void)text;
-    text_add(plan->title, "Apply %s", spec->undo ? "" : text_sanitize(s->wanted.path, safe));
+    text_add(plan->title, "Apply %s", spec->undo ? "" : TEXT_SAFE(s->wanted.path));
     action_resource_begin(plan, count_possible_rows(&pl));
     for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {
         leave_out_topic(&pl, &spec->entry->rows[i]);
@@ -380,7 +377,7 @@ bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const 
         plan->row_count = plan->change_count = plan->omission_count = 0;
         text_add(plan->notice, "Waiting for the cluster's configs, ACLs and quotas.");
     } else if (pl.error != NULL) {
-        text_add(plan->notice, "Cannot apply %s", text_sanitize(pl.error, safe));
+        text_add(plan->notice, "Cannot apply %s", TEXT_SAFE(pl.error));
         return true;
     } else if (plan->row_count == 0) {
         plan->already_applied = true;

@@ -143,8 +143,7 @@ static void read_topics(struct admin_request *r, const struct apply_row *first, 
         RECORD_TOPICS(r, ((const struct delete_topics_response *)body)->responses, name)
     } else {
         const struct metadata_response *response = body;
-        for (int i = 0; i < response->topics.count; i++) {
-            const struct metadata_response_topic *t = &response->topics.items[i];
+        FOR_EACH_ITEM(t, response->topics) {
             record_topic(r, t->name,
                          check_right(first->may_be_denied ? t->topic_authorized_operations : -1,
                                      KAFKA_DELETE, KAFKA_TOPIC_AUTHORIZATION_FAILED,

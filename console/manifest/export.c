@@ -25,8 +25,7 @@ static json_t *ensure_member(json_t *object, const char *key, json_t *(*create)(
 
 static void add_gap(json_t *gaps, const struct model_topic *t, const char *what, const char *why)
 {
-    char text[TEXT_MAX] = "";
-    text_add(text, "topic %s: %s %s", t->name, what, why);
+    char *text = TEXT_FORMAT("topic %s: %s %s", t->name, what, why);
     json_array_append_new(gaps, json_text_encode(text));
 }
 
@@ -88,8 +87,7 @@ static json_t *encode_entries(struct security_list entries, const char *prefix)
 {
     json_t *list = json_array();
     json_t *previous = NULL;
-    for (int i = 0; i < entries.count; i++) {
-        const struct security_entry *e = &entries.items[i];
+    FOR_EACH_ITEM(e, entries) {
         if (!manifest_prefix_covers_entry(prefix, e)) {
             continue;
         }
@@ -167,8 +165,7 @@ static int add_node(yaml_document_t *document, const char *key, json_t *value)
         return add_string(document, json_string_value(value), json_string_length(value));
     }
     if (json_is_integer(value)) {
-        char digits[TEXT_MAX] = "";
-        text_add(digits, "%lld", json_integer_value(value));
+        char *digits = TEXT_FORMAT("%lld", json_integer_value(value));
         return yaml_document_add_scalar(document, NULL, (yaml_char_t *)digits, -1,
                                         YAML_PLAIN_SCALAR_STYLE);
     }

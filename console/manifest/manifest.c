@@ -158,7 +158,7 @@ static void read_quotas(struct yaml_reader *r, const yaml_node_t *node, struct b
         yaml_reader_fail(r, m.line, "expected a user, a client, both, or an ip");
     }
     yaml_reader_mapping(r, yaml_reader_require(r, &m, "limits").value, NULL, &limits);
-    for (const struct yaml_member *l = limits.members; l < limits.members + limits.count; l++) {
+    FOR_EACH(l, limits.members, limits.count) {
         const char *limit = arena_printf(r->arena, "%s=%s", l->key, yaml_reader_text(r, *l, ""));
         const char *words[] = {"quota", "set", per_ip ? "ip=*" : "user=*", limit};
         struct security_list parsed = parse_words(r, l->line, words, 4);
