@@ -17,33 +17,26 @@ static int compare_partitions(const struct partition_offset *x, const struct par
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
-/* Compares pointers into one array, whose order breaks ties. */
 static int compare_entries(const void *a, const void *b)
 {
-    const struct partition_offset *x = *(const struct partition_offset *const *)a;
-    const struct partition_offset *y = *(const struct partition_offset *const *)b;
+    const struct partition_offset *x = a;
+    const struct partition_offset *y = b;
     int order = compare_partitions(x, y);
-    return order != 0 ? order : (x > y) - (x < y);
+    return order != 0 ? order : x->line - y->line;
 }
 
 void offset_list_sort(struct offset_list *list)
 {
-    struct arena scratch = {0};
-    size_t count = (size_t)list->count;
-    struct partition_offset *copy = arena_array(&scratch, count + 1, sizeof *copy);
-    const struct partition_offset **order = arena_array(&scratch, count + 1, sizeof(void *));
-    for (size_t i = 0; i < count; i++) {
-        copy[i] = list->items[i];
-        order[i] = &copy[i];
+    int count = list->count;
+    if (count > 1) {
+        qsort(list->items, (size_t)count, sizeof *list->items, compare_entries);
     }
-    qsort(order, count, sizeof(void *), compare_entries);
     list->count = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (i + 1 == count || compare_partitions(order[i], order[i + 1]) != 0) {
-            list->items[list->count++] = *order[i];
+    for (int i = 0; i < count; i++) {
+        if (i + 1 == count || compare_partitions(&list->items[i], &list->items[i + 1]) != 0) {
+            list->items[list->count++] = list->items[i];
         }
     }
-    arena_free(&scratch);
 }
 
 struct offset_list offset_list_of_group(struct offset_list list, const char *group)

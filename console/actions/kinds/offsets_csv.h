@@ -20,7 +20,8 @@ struct offset_list {
     int count;
 };
 
-/* Sorts by group, topic and partition. Of several entries for one partition, the last one stays. */
+/* Sorts by group, topic and partition. Of several entries for one partition, the last line stays.
+ */
 void offset_list_sort(struct offset_list *list);
 /* Returns the part of a sorted list that applies to the group. */
 struct offset_list offset_list_of_group(struct offset_list list, const char *group);
