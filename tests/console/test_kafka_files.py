@@ -150,7 +150,7 @@ class Files(Fixture):
 
     def test_cancellation_removes_throttles(self):
         """As in ReassignPartitionsCommand.cancelAssignment, but not while another move needs them."""
-        self.create('slow', [1], [1], records=(b'x' * 999 + b'\n') * 4000)
+        self.create('slow', [1], [1], records=(b'x' * 999 + b'\n') * 30000)
         moves = [entry('slow', i, replicas=[2]) for i in (0, 1)]
 
         def throttled():
