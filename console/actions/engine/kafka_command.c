@@ -116,6 +116,9 @@ static void add_reassignments(const struct action *a, enum action_phase phase, s
         }
         kafka_command_begin(out, a, "kafka-reassign-partitions.sh");
         bytes_printf(out, cancels ? " --cancel" : " --execute");
+        if (cancels && a->spec.copy.keeps_throttles) {
+            bytes_printf(out, " --preserve-throttles");
+        }
         if (!cancels && a->spec.copy.rate > 0) {
             bytes_printf(out, " --throttle %lld", (long long)a->spec.copy.rate);
         }

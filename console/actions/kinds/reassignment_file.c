@@ -301,6 +301,7 @@ static enum batch_step advance_cancellation(struct action *a, const struct model
     if (!batch_is_last_request(a)) {
         return batch_advance(a, m, why);
     }
+    batch_mark_rows(a, ACTION_ROW_DONE);
     if (removal->possible) { /* It has been sent. */
         text_add(why, "%s The moves are cancelled", a->throttle.error);
         return a->throttle.error[0] == '\0' ? BATCH_STEP_END : BATCH_STEP_STOP;
