@@ -274,7 +274,12 @@ static bool is_barnabasd_config(const char *key)
                                  "log.scrubber.backoff.ms log.scrubber.io.max.bytes.per.second "
                                  "network.threads.min.load.percent remote.log.reader.cache.bytes "
                                  "remote.log.scrubber.interval.ms "
-                                 "remote.log.scrubber.read.max.bytes.per.day",
+                                 "remote.log.scrubber.read.max.bytes.per.day "
+                                 "self.healing.disk.mode self.healing.disk.threshold.percent "
+                                 "self.healing.fill.mode self.healing.max.bytes.per.second "
+                                 "self.healing.max.failed.brokers self.healing.rack.mode "
+                                 "self.healing.max.moves.per.broker self.healing.rebuild.mode "
+                                 "self.healing.rebuild.delay.ms",
                                  key);
 }
 
