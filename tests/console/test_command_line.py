@@ -103,7 +103,7 @@ class CommandLine(unittest.TestCase):
         listed = self.barnabas('broker describe-config 1 --format csv')
         unlisted = ['%s=%s' % setting for setting in dynamic if setting[0] + ',' not in listed]
         self.assertIn('network.threads.min.load.percent=80', unlisted)
-        self.assertIn('Only barnabasd has', self.barnabas('broker alter-config 1 %s --dry-run' % ' '.join(unlisted)))
+        self.assertIn('Only barnabasd has', self.barnabas('cluster alter-config %s --dry-run' % ' '.join(unlisted)))
 
     def test_csv_has_the_json_names(self):
         self.assertIn(',progress,', self.barnabas('group describe billing --format csv'))
