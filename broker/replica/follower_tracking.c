@@ -327,8 +327,7 @@ static bool serve_recovering_leader(const struct replica *replica, struct replic
 /* A follower that has caught up is not delayed, because the high watermark waits for it. */
 static int32_t throttle_move(const struct replica *replica, struct follower *follower)
 {
-    int64_t rate =
-        isr_maximal_has(replica, follower->id) ? 0 : move_throttle_rate(replica, follower->id);
+    int64_t rate = move_throttle_rate(replica, follower->id);
     if (rate == 0 || follower_caught_up(replica, follower)) {
         return 0;
     }
