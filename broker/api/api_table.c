@@ -194,6 +194,10 @@ static const struct api_row rows[] = {
      {WHOLE(DELETE, TOPIC, "topic", .audit = true)}},
     {WIRE_DESCRIBE_STATISTICS, API_BROKER, API_SERIAL, api_describe_statistics, {IN_HANDLER}},
     {WIRE_PING, API_CONTROLLER, API_INDEPENDENT, api_ping, {CLUSTER(CLUSTER_ACTION)}},
+    {WIRE_DESCRIBE_SELF_HEALING, API_FORWARDED, API_SERIAL, api_controller_call,
+     {CLUSTER(DESCRIBE)}},
+    {WIRE_ALTER_SELF_HEALING, API_FORWARDED, API_SERIAL, api_controller_call,
+     {CLUSTER(ALTER, .audit = true)}},
 };
 /* clang-format on */
 

@@ -1,1 +1,1 @@
-module(config USES env providers regex sasl base)
+module(config USES env providers regex sasl wire base)

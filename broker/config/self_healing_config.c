@@ -41,11 +41,11 @@ const struct setting_def table_self_healing[] = {
     END_OF_TABLE,
 };
 
-static enum self_healing_mode parse_mode(const char *text)
+static enum healing_mode parse_mode(const char *text)
 {
-    return strcmp(text, "auto") == 0      ? SELF_HEALING_AUTO
-           : strcmp(text, "propose") == 0 ? SELF_HEALING_PROPOSE
-                                          : SELF_HEALING_OFF;
+    return strcmp(text, "auto") == 0      ? HEALING_MODE_AUTO
+           : strcmp(text, "propose") == 0 ? HEALING_MODE_PROPOSE
+                                          : HEALING_MODE_OFF;
 }
 
 struct self_healing_config self_healing_config_resolve(const struct broker_settings *bs,

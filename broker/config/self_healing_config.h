@@ -3,15 +3,14 @@
 #define BROKER_CONFIG_SELF_HEALING_CONFIG_H
 
 #include "broker/config/broker_config.h"
-
-enum self_healing_mode { SELF_HEALING_OFF, SELF_HEALING_PROPOSE, SELF_HEALING_AUTO };
+#include "common/wire/self_healing.h"
 
 /* Fields are named after the settings. */
 struct self_healing_config {
-    enum self_healing_mode rebuild_mode;
-    enum self_healing_mode rack_mode;
-    enum self_healing_mode disk_mode;
-    enum self_healing_mode fill_mode;
+    enum healing_mode rebuild_mode;
+    enum healing_mode rack_mode;
+    enum healing_mode disk_mode;
+    enum healing_mode fill_mode;
     int64_t rebuild_delay_ms;
     int64_t max_bytes_per_second;
     int32_t disk_threshold_percent;

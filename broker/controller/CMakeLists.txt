@@ -1,1 +1,1 @@
-module(controller USES metrics metadata env acl sasl wire base)
+module(controller FOLDERS . healing USES metrics metadata config env placement acl sasl wire base)

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/controller/healing/healing.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
  * eligible leader replicas (KIP-966) and cordoned directories. */
@@ -100,6 +101,7 @@ static void drop_active_state(struct controller *controller)
     placement_reset(controller);
     leader_rebalance_stop(controller);
     delegation_tokens_stop(controller);
+    healing_stop(controller);
     drop_uncommitted(controller);
     image_free(controller->image);
     controller->image = NULL;
@@ -149,6 +151,7 @@ void controller_committed(struct controller *controller, const struct image *ima
         controller_discard_image(controller, own);
     }
     calls_committed(controller, last_offset);
+    healing_on_commit(controller);
 }
 
 void controller_restored(struct controller *controller, const struct image *image)
@@ -183,6 +186,7 @@ void controller_activate(struct controller *controller, int32_t epoch)
         sessions_begin(controller);
         leader_rebalance_start(controller);
         delegation_tokens_start(controller);
+        healing_start(controller);
     }
 }
 

@@ -133,6 +133,9 @@ struct controller_config {
     const struct image *bootstrap;
     struct controller_config_hooks config_hooks;
     struct controller_token_config tokens;
+    /* The source of the self.healing.* settings, or NULL to run without self-healing. It must
+     * outlive the controller. */
+    const struct broker_settings *settings;
 };
 
 struct controller_config controller_config_default(void); /* Returns Kafka 4.3.1's defaults. */

@@ -133,6 +133,7 @@ struct controller {
     int32_t brokers_min_isr; /* the highest min_isr in the session of a registered broker */
     struct disk_usage disk_usage;
     struct broker_load *loads;
+    struct healing *healing; /* NULL unless self-healing runs */
     struct env_timer session_timer;
     struct env_timer balance_timer;
     struct env_timer election_timer; /* armed while an election waits for a broker */
@@ -477,7 +478,7 @@ void failover_on_election_timer(struct env_timer *timer);
 void failover_clear_unsafe_elrs(struct controller *controller, const struct image *next_image,
                                 struct record_list *records);
 
-struct placement {
+struct new_replicas {
     int32_t *replicas; /* replication_factor broker ids per partition, allocated in the arena */
     int32_t partition_count;
     int32_t replication_factor;
@@ -486,7 +487,7 @@ struct placement {
  * a message in `text` if too few brokers are available. */
 bool placement_assign(struct controller *controller, const struct image_topic *topic,
                       int32_t partition_count, int32_t replication_factor, struct arena *arena,
-                      struct placement *out, struct err_text *text);
+                      struct new_replicas *out, struct err_text *text);
 void placement_reset(struct controller *controller);
 
 /* Checks that the replicas are distinct, registered brokers and that there are `replication_factor`
@@ -502,7 +503,7 @@ bool add_manual_partition(struct controller *controller, const struct uuid *topi
                           struct arena *arena, struct record_list *records, struct err_text *text);
 /* Adds a PartitionRecord for each partition in `placement`, numbered from `first`. */
 void add_placed_partitions(struct controller *controller, const struct uuid *topic_id,
-                           int32_t first, const struct placement *placement, struct arena *arena,
+                           int32_t first, const struct new_replicas *placement, struct arena *arena,
                            struct record_list *records);
 
 /* Returns the named topic, or NULL if it does not exist or `name` is null. */

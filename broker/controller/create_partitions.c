@@ -112,7 +112,7 @@ bool add_manual_partition(struct controller *controller, const struct uuid *topi
 }
 
 void add_placed_partitions(struct controller *controller, const struct uuid *topic_id,
-                           int32_t first, const struct placement *placement, struct arena *arena,
+                           int32_t first, const struct new_replicas *placement, struct arena *arena,
                            struct record_list *records)
 {
     int32_t factor = placement->replication_factor;
@@ -229,7 +229,7 @@ static int16_t add_partitions(struct growth *growth,
     if (requested->assignments.count >= 0) {
         return add_assigned_partitions(growth, topic, requested);
     }
-    struct placement placement;
+    struct new_replicas placement;
     int32_t factor = reassign_target_count(topic->partitions[0]);
     if (!placement_assign(controller, topic, requested->count - first, factor, growth->call->arena,
                           &placement, &growth->text)) {

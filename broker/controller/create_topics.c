@@ -112,7 +112,7 @@ static int16_t assign_by_placement(struct creation *creation)
     }
     count = count == -1 ? controller->config.num_partitions : count;
     factor = factor == -1 ? controller->config.default_replication_factor : factor;
-    struct placement placement;
+    struct new_replicas placement;
     if (!placement_assign(controller, NULL, count, factor, creation->call->arena, &placement,
                           &creation->text)) {
         return KAFKA_INVALID_REPLICATION_FACTOR;

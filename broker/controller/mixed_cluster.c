@@ -17,6 +17,12 @@ static bool supports(const struct image_feature_range *features, int32_t count, 
     return false;
 }
 
+bool mixed_cluster_is_older_controller(const struct image *image, int32_t id, int16_t level)
+{
+    const struct image_controller *controller = image_controller(image, id);
+    return controller != NULL && !supports(controller->features, controller->feature_count, level);
+}
+
 static bool check_broker(void *ctx, const struct image_broker *broker)
 {
     struct search *search = ctx;

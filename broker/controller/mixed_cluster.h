@@ -15,5 +15,7 @@ enum { BARNABAS_LEVEL_SELF_HEALING = 1, BARNABAS_LEVEL_LATEST = BARNABAS_LEVEL_S
  * that has never registered counts as one, unless it is this node, `own_id`. */
 int32_t mixed_cluster_find_node(const struct image *image, const struct controller_writer *quorum,
                                 int32_t own_id, int16_t level);
+/* Returns true if that controller has registered without support for `level`. */
+bool mixed_cluster_is_older_controller(const struct image *image, int32_t id, int16_t level);
 
 #endif

@@ -300,7 +300,7 @@ static void even_out(struct placer *placer, int32_t *replicas, int32_t count, in
 
 bool placement_assign(struct controller *controller, const struct image_topic *topic,
                       int32_t partition_count, int32_t replication_factor, struct arena *arena,
-                      struct placement *out, struct err_text *text)
+                      struct new_replicas *out, struct err_text *text)
 {
     ASSERT(partition_count > 0 && replication_factor > 0);
     struct placer counted = {.controller = controller};

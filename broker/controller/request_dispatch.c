@@ -1,5 +1,6 @@
 /* The table of the controller's APIs. task.c runs their handlers. */
 #include "broker/controller/controller_internal.h"
+#include "broker/controller/healing/healing.h"
 #include "common/wire/messages.h"
 
 /* A config change may have enabled unclean leader election. */
@@ -37,6 +38,8 @@ static const struct controller_api apis[] = {
     {API(WIRE_CONTROLLER_REGISTRATION, controller_registration), .may_span_batches = true},
     {API(WIRE_ASSIGN_REPLICAS_TO_DIRS, assign_replicas_to_dirs), .may_span_batches = true},
     {API(WIRE_UNREGISTER_CONTROLLER, unregister_controller)},
+    {API(WIRE_DESCRIBE_SELF_HEALING, describe_self_healing)},
+    {API(WIRE_ALTER_SELF_HEALING, alter_self_healing)},
 };
 
 static const struct controller_api *api_of(int16_t api_key)

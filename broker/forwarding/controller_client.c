@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/controller/mixed_cluster.h"
 #include "broker/forwarding/envelope.h"
 #include "broker/rpc/node_client.h"
 #include "broker/forwarding/tls_config_check.h"
@@ -356,6 +357,12 @@ static void reject_too_large(struct env_timer *timer)
          "the forwarded request would exceed socket.request.max.bytes; send smaller requests");
 }
 
+static void reject_unsupported(struct env_timer *timer)
+{
+    fail(CONTAINER_OF(timer, struct pending_call, retry), KAFKA_UNSUPPORTED_VERSION,
+         "the active controller runs Apache Kafka or an older release");
+}
+
 static void dispatch_call(struct pending_call *pending)
 {
     struct controller_client *client = pending->client;
@@ -367,9 +374,14 @@ static void dispatch_call(struct pending_call *pending)
     }
     if (pending->outer->client != NULL) {
         request_reset_authorization(pending->outer->client);
-        if (is_too_large_to_forward(client, pending->outer->client)) {
+        bool is_unsupported =
+            pending->outer->api_key >= WIRE_FIRST_PRIVATE_KEY &&
+            mixed_cluster_is_older_controller(controller_image(client->controller), leader,
+                                              BARNABAS_LEVEL_SELF_HEALING);
+        if (is_unsupported || is_too_large_to_forward(client, pending->outer->client)) {
             pending->remote = NULL;
-            pending->retry.fire = reject_too_large; /* A call never completes during submission. */
+            /* A call never completes during submission. */
+            pending->retry.fire = is_unsupported ? reject_unsupported : reject_too_large;
             env_timer_after(client->env, &pending->retry, 0);
             return;
         }

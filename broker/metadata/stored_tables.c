@@ -12,13 +12,9 @@ static const struct {
     const char *broker_id;
     size_t rows_max;
 } tables[STORED_TABLE_COUNT] = {
-    [STORED_CLUSTER] = {"-1000", 64},
-    [STORED_MOVES] = {"-1001", 4096},
-    [STORED_DRAINS] = {"-1002", 4096},
-    [STORED_INTENTS] = {"-1003", 4096},
-    [STORED_MAINTENANCE] = {"-1004", 4096},
-    [STORED_ABSENCES] = {"-1005", 16384},
-    [STORED_CANCELLED_MOVES] = {"-1006", 16384},
+    [STORED_CLUSTER] = {"-1000", 64},       [STORED_MOVES] = {"-1001", 4096},
+    [STORED_DRAINS] = {"-1002", 4096},      [STORED_INTENTS] = {"-1003", 4096},
+    [STORED_MAINTENANCE] = {"-1004", 4096}, [STORED_CANCELLED_MOVES] = {"-1006", 16384},
 };
 
 struct row_node {

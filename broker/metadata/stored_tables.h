@@ -19,7 +19,6 @@ enum stored_table {
     STORED_DRAINS,  /* the draining and drained brokers, by decimal id */
     STORED_INTENTS,
     STORED_MAINTENANCE,
-    STORED_ABSENCES,
     STORED_CANCELLED_MOVES,
     STORED_TABLE_COUNT
 };

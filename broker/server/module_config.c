@@ -444,6 +444,7 @@ struct controller_config module_config_controller(struct broker *broker)
         .expiry_check_interval_ms =
             settings_long(values, "delegation.token.expiry.check.interval.ms"),
         .max_per_principal = settings_int(values, "delegation.token.max.per.principal")};
+    config.settings = broker->settings;
     config.config_hooks = (struct controller_config_hooks){.check = check_config,
                                                            .check_combination = check_combination,
                                                            .is_list = is_list,

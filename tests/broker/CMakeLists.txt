@@ -22,6 +22,7 @@ unit_test(test_rpc SOURCES test_rpc.c node_fixture.c single_broker_fixture.c USE
 unit_test(test_remote_metadata SOURCES test_remote_metadata.c three_broker_fixture.c single_broker_fixture.c ../unit/wire/hex.c USES server simenv)
 unit_test(test_replication SOURCES test_replication.c node_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_self_healing_state SOURCES test_self_healing_state.c node_fixture.c single_broker_fixture.c ../unit/metadata/record_builders.c USES server simenv)
+unit_test(test_self_healing SOURCES test_self_healing.c node_fixture.c single_broker_fixture.c USES server simenv)
 set(quorum_fixture quorum_fixture.c node_fixture.c single_broker_fixture.c)
 unit_test(test_quorum_damage SOURCES test_quorum_damage.c ${quorum_fixture} USES server simenv)
 unit_test(test_quorum_handlers SOURCES test_quorum_handlers.c ${quorum_fixture} USES server simenv)

@@ -299,19 +299,19 @@ static void test_settings(void **state)
     (void)state;
     const struct broker_settings *settings = node(CONTROLLER)->settings;
     struct self_healing_config config = self_healing_config_resolve(settings, true);
-    assert_int_equal(config.rebuild_mode, SELF_HEALING_AUTO);
-    assert_true(config.rack_mode == SELF_HEALING_PROPOSE &&
-                config.disk_mode == SELF_HEALING_PROPOSE &&
-                config.fill_mode == SELF_HEALING_PROPOSE);
+    assert_int_equal(config.rebuild_mode, HEALING_MODE_AUTO);
+    assert_true(config.rack_mode == HEALING_MODE_PROPOSE &&
+                config.disk_mode == HEALING_MODE_PROPOSE &&
+                config.fill_mode == HEALING_MODE_PROPOSE);
     assert_int_equal(self_healing_config_resolve(settings, false).rebuild_mode,
-                     SELF_HEALING_PROPOSE);
+                     HEALING_MODE_PROPOSE);
     assert_int_equal(set_config("", "self.healing.rebuild.mode", "on"), KAFKA_INVALID_REQUEST);
     assert_int_equal(set_config("", "self.healing.rebuild.mode", ""), KAFKA_INVALID_REQUEST);
     assert_int_equal(set_config("1", "self.healing.rebuild.mode", "off"), KAFKA_INVALID_REQUEST);
     assert_int_equal(set_config("", "self.healing.max.bytes.per.second", "0"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(set_config("", "self.healing.rebuild.mode", "off"), KAFKA_NONE);
-    assert_int_equal(self_healing_config_resolve(settings, true).rebuild_mode, SELF_HEALING_OFF);
+    assert_int_equal(self_healing_config_resolve(settings, true).rebuild_mode, HEALING_MODE_OFF);
 }
 
 static void test_sizes_are_collected_in_slices(void **state)

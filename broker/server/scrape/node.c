@@ -258,6 +258,9 @@ static void add_controller(const struct broker *broker, bool is_open, struct sam
     samples_add_quantiles(out, METRIC_CONTROLLER_QUEUE_TIME, NULL, &recent);
     recent = recent_times(broker, TIMED_CONTROLLER_PROCESSING);
     samples_add_quantiles(out, METRIC_CONTROLLER_PROCESSING_TIME, NULL, &recent);
+    if (is_open) {
+        scrape_add_self_healing(out, broker->controller);
+    }
 }
 
 bool scrape_node(struct scrape *scrape)

@@ -101,6 +101,8 @@ void scrape_add_damage_totals(struct scrape *scrape);
 /* Adds the damage counters and the scrubber's progress. */
 void scrape_add_dir_integrity(struct samples *out, const struct log_dir *dir);
 
+void scrape_add_self_healing(struct samples *out, const struct controller *controller);
+
 /* Returns the entry that scrape_watermarks() will fill in, or NULL if the partition was created
  * during the scrape. */
 const struct watermark *watermarks_request(struct scrape *scrape, const struct image_topic *topic,

@@ -1,0 +1,276 @@
+/* AlterSelfHealing, a private API (common/wire/schema/alter_self_healing.msg, which lists the
+ * errors). It only writes rows. The loop acts on them in its next step. */
+#include "broker/controller/healing/healing_internal.h"
+#include "common/wire/messages.h"
+
+enum { REQUEST_BROKERS_MAX = 256 };
+
+struct alteration {
+    struct healing *healing;
+    const struct image *image;
+    struct api_call *call;
+    const struct alter_self_healing_request *request;
+    struct image_ids brokers;
+    struct record_list *records;
+    int32_t remaining_count; /* the brokers that could receive replicas after a drain */
+};
+
+void alter_self_healing_reject(struct api_call *call, int16_t error, const char *message)
+{
+    struct alter_self_healing_response *response = call->response;
+    response->error_code = error;
+    response->error_message = wire_str(message);
+}
+
+/* Rejects the request with a formatted message. */
+#define REFUSE(self, error, ...)                                                                   \
+    alter_self_healing_reject((self)->call, KAFKA_##error,                                         \
+                              arena_printf((self)->call->arena, __VA_ARGS__))
+
+static bool is_refused(const struct alteration *self)
+{
+    return ((const struct alter_self_healing_response *)self->call->response)->error_code != 0;
+}
+
+/* A broker in maintenance counts, because it is expected back. */
+static bool can_receive(const struct alteration *self, int32_t id)
+{
+    const struct image_broker *broker = image_broker(self->image, id);
+    return broker != NULL && (!broker->fenced || row_has_maintenance(self->image, id)) &&
+           !cordons_exclude_broker(self->image, broker) && !ids_contain(self->brokers, id);
+}
+
+static bool check_replication_factor(void *ctx, const struct image_topic *topic)
+{
+    struct alteration *self = ctx;
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct image_partition *partition = topic->partitions[i];
+        if (partition == NULL || partition->replicas.count <= self->remaining_count) {
+            continue;
+        }
+        int32_t factor = reassign_target_count(partition);
+        int32_t available = self->remaining_count;
+        bool is_affected = false;
+        for (int32_t k = 0; k < factor; k++) {
+            int32_t id = partition->replicas.ids[k];
+            bool leaves = ids_contain(self->brokers, id) || stored_table_has_drain(self->image, id);
+            is_affected |= leaves;
+            available += !leaves && !can_receive(self, id);
+        }
+        if (is_affected && available < factor) {
+            REFUSE(self, INVALID_REPLICATION_FACTOR,
+                   "topic %s has a replication factor of %" PRId32 ", but only %" PRId32
+                   " broker(s) would remain for it; add a broker, or lower the replication factor",
+                   topic->name, factor, available);
+            return false;
+        }
+    }
+    return true;
+}
+
+static void check_drain(struct alteration *self)
+{
+    bool is_new = false;
+    for (const struct healing_broker *broker = self->healing->brokers; broker != NULL;
+         broker = broker->hh.next) {
+        self->remaining_count += can_receive(self, broker->id);
+        is_new |= ids_contain(self->brokers, broker->id) &&
+                  !stored_table_has_drain(self->image, broker->id);
+    }
+    if (is_new && self->remaining_count == 0) {
+        REFUSE(self, INVALID_REPLICATION_FACTOR,
+               "no broker would remain for new replicas; add a broker first");
+    } else if (is_new) {
+        image_each_topic(self->image, check_replication_factor, self);
+    }
+}
+
+static bool forget_cancelled_move(void *ctx, const struct stored_row *row)
+{
+    struct alteration *self = ctx;
+    struct goal_id id;
+    if (row_parse_goal_key(row->value, &id) && (int)id.trigger == self->request->trigger &&
+        (id.broker_id == NO_BROKER || ids_contain(self->brokers, id.broker_id))) {
+        stored_table_put(self->records, STORED_CANCELLED_MOVES, row->key, NULL);
+    }
+    return true;
+}
+
+static void start_goal(struct alteration *self, int32_t broker_id)
+{
+    struct controller *controller = self->healing->controller;
+    struct goal_id id = {(enum healing_trigger)self->request->trigger, broker_id};
+    const struct goal *goal = goal_find(self->healing, id);
+    const struct healing_broker *broker = healing_broker_of(self->healing, broker_id);
+    if (id.trigger != HEALING_DRAIN && row_has_maintenance(self->image, broker_id)) {
+        REFUSE(self, INVALID_REQUEST,
+               "broker %" PRId32 " is marked as in maintenance; end its maintenance first",
+               broker_id);
+    } else if (id.trigger == HEALING_REBUILD && broker->absence == CAUSE_NONE && goal == NULL) {
+        REFUSE(self, INVALID_REQUEST,
+               "broker %" PRId32 " is running and has lost no replica; to empty it, drain it",
+               broker_id);
+    } else if (id.trigger == HEALING_FILL && stored_table_has_drain(self->image, broker_id)) {
+        REFUSE(self, INVALID_REQUEST,
+               "broker %" PRId32 " is drained or being drained; cancel the drain first", broker_id);
+    } else if (id.trigger == HEALING_FILL && !broker->is_usable) {
+        REFUSE(self, INVALID_REQUEST,
+               "broker %" PRId32 " is down or cordoned, so it cannot receive replicas", broker_id);
+    } else if (goal == NULL && HASH_COUNT(self->healing->goals) >= GOALS_MAX) {
+        REFUSE(self, INVALID_REQUEST,
+               "the cluster already has %d self-healing goals; cancel some first", GOALS_MAX);
+    }
+    struct goal_row previous = goal != NULL ? goal->row : (struct goal_row){.status = GOAL_DONE};
+    struct goal_row row = previous;
+    if (previous.status == GOAL_DONE) {
+        row = (struct goal_row){.cause = previous.cause, .since_ms = env_wall_ms(controller->env)};
+    }
+    row.status = GOAL_REQUESTED;
+    row.cause = id.trigger == HEALING_REBUILD ? broker->absence : row.cause;
+    row.updated_ms = MAX(env_wall_ms(controller->env), previous.updated_ms + 1);
+    row.bytes_per_second = self->request->max_bytes_per_second;
+    row_write_goal(self->image, id, &row, self->records);
+    if (id.trigger == HEALING_DRAIN) {
+        row_write_goal(self->image, (struct goal_id){HEALING_FILL, broker_id}, NULL, self->records);
+    }
+    controller_audit(controller, self->call, "requested %s at %" PRId64 " bytes/s per broker",
+                     explain_goal(id).text,
+                     row.bytes_per_second > 0 ? row.bytes_per_second
+                                              : self->healing->config.max_bytes_per_second);
+}
+
+static void cancel_goal(struct alteration *self, int32_t broker_id)
+{
+    struct controller *controller = self->healing->controller;
+    struct goal_id id = {(enum healing_trigger)self->request->trigger, broker_id};
+    const struct goal *goal = goal_find(self->healing, id);
+    if (goal == NULL) {
+        return;
+    }
+    struct goal_row row = goal->row;
+    bool may_recur = trigger_of(id.trigger)->find_cause != NULL && row.status != GOAL_DONE;
+    row.status = GOAL_DECLINED;
+    row_write_goal(self->image, id, may_recur ? &row : NULL, self->records);
+    if (id.trigger == HEALING_DRAIN) {
+        cordons_lift_drain(self->image, &controller->disk_usage, broker_id, self->records);
+    }
+    controller_audit(controller, self->call, "cancelled %s", explain_goal(id).text);
+}
+
+/* Adds or deletes a row that holds the current time. Returns false if nothing changes. */
+static bool set_mark(struct alteration *self, enum stored_table table, const char *key, bool is_set)
+{
+    if (is_set == (stored_table_get(self->image, table, key) != NULL)) {
+        return false;
+    }
+    if (is_set && stored_table_room(self->image, table) <= self->records->count) {
+        REFUSE(self, INVALID_REQUEST, "the cluster cannot store more marks; remove some first");
+    }
+    int64_t wall_ms = env_wall_ms(self->healing->controller->env);
+    stored_table_put(self->records, table, key,
+                     is_set ? arena_printf(self->call->arena, "%" PRId64, wall_ms) : NULL);
+    return true;
+}
+
+static void set_pause(struct alteration *self, int32_t broker_id)
+{
+    ASSERT(broker_id == NO_BROKER);
+    bool pauses = self->request->operation == HEALING_PAUSE;
+    if (set_mark(self, STORED_CLUSTER, PAUSED_KEY, pauses)) {
+        controller_audit(self->healing->controller, self->call, "%s self-healing",
+                         pauses ? "paused" : "resumed");
+    }
+}
+
+static void set_maintenance(struct alteration *self, int32_t broker_id)
+{
+    bool begins = self->request->operation == HEALING_BEGIN_MAINTENANCE;
+    if (set_mark(self, STORED_MAINTENANCE, row_key_of_broker(broker_id).text, begins)) {
+        controller_audit(self->healing->controller, self->call,
+                         "%s the maintenance of broker %" PRId32, begins ? "began" : "ended",
+                         broker_id);
+    }
+}
+
+static const struct operation {
+    void (*apply)(struct alteration *self, int32_t broker_id);
+    bool has_trigger; /* The trigger then decides whether the request names brokers. */
+    bool has_brokers;
+} operations[HEALING_OPERATION_COUNT] = {
+    [HEALING_START] = {start_goal, true, false},
+    [HEALING_CANCEL] = {cancel_goal, true, false},
+    [HEALING_PAUSE] = {set_pause, false, false},
+    [HEALING_RESUME] = {set_pause, false, false},
+    [HEALING_BEGIN_MAINTENANCE] = {set_maintenance, false, true},
+    [HEALING_END_MAINTENANCE] = {set_maintenance, false, true},
+};
+
+static void check_request(struct alteration *self)
+{
+    const struct alter_self_healing_request *request = self->request;
+    if (request->operation < 0 || request->operation >= HEALING_OPERATION_COUNT) {
+        REFUSE(self, INVALID_REQUEST, "operation %d is unknown", request->operation);
+        return;
+    }
+    const struct operation *operation = &operations[request->operation];
+    bool has_brokers = operation->has_trigger ? healing_trigger_has_broker(request->trigger)
+                                              : operation->has_brokers;
+    if (operation->has_trigger &&
+        (request->trigger < 0 || request->trigger >= HEALING_TRIGGER_COUNT)) {
+        REFUSE(self, INVALID_REQUEST, "trigger %d is unknown", request->trigger);
+    } else if (has_brokers &&
+               (self->brokers.count <= 0 || self->brokers.count > REQUEST_BROKERS_MAX)) {
+        REFUSE(self, INVALID_REQUEST, "the request must name 1 to %d brokers", REQUEST_BROKERS_MAX);
+    } else if (!has_brokers && self->brokers.count > 0) {
+        REFUSE(self, INVALID_REQUEST,
+               "the request applies to the whole cluster, and must name no broker");
+    } else if (request->max_bytes_per_second < 0) {
+        REFUSE(self, INVALID_REQUEST, "the rate limit must not be negative");
+    } else if (request->operation == HEALING_START && self->healing->state == HEALING_UNSUPPORTED) {
+        REFUSE(self, UNSUPPORTED_VERSION, "self-healing is off, because %s",
+               self->healing->state_reason.text);
+    }
+    for (int32_t i = 0; i < self->brokers.count && !is_refused(self); i++) {
+        int32_t id = self->brokers.ids[i];
+        /* An unregistered broker may still have replicas to rebuild or drain. */
+        if (id < 0 || (image_broker(self->image, id) == NULL &&
+                       (!operation->has_trigger ||
+                        healing_broker_of(self->healing, id)->replica_count == 0))) {
+            REFUSE(self, BROKER_ID_NOT_REGISTERED, "broker %" PRId32 " is not registered", id);
+        } else if (ids_index_of(self->brokers, id) < i) {
+            REFUSE(self, INVALID_REQUEST, "the request names broker %" PRId32 " twice", id);
+        }
+    }
+}
+
+void alter_self_healing_handle(struct controller *controller, struct api_call *call,
+                               struct record_list *records)
+{
+    const struct alter_self_healing_request *request = call->request;
+    if (controller->healing == NULL) {
+        alter_self_healing_reject(call, KAFKA_UNSUPPORTED_VERSION, "self-healing is not running");
+        return;
+    }
+    struct alteration self = {.healing = controller->healing,
+                              .image = controller->image,
+                              .call = call,
+                              .request = request,
+                              .brokers = {request->broker_ids.items, request->broker_ids.count},
+                              .records = records};
+    healing_observe(self.healing);
+    check_request(&self);
+    for (int32_t i = 0; i < MAX(self.brokers.count, 1) && !is_refused(&self); i++) {
+        operations[request->operation].apply(&self, self.brokers.count > 0 ? self.brokers.ids[i]
+                                                                           : NO_BROKER);
+    }
+    if (request->operation == HEALING_START && !is_refused(&self)) {
+        stored_table_each(self.image, STORED_CANCELLED_MOVES, "", forget_cancelled_move, &self);
+        if (request->trigger == HEALING_DRAIN) {
+            check_drain(&self);
+        }
+    }
+    if (is_refused(&self) || request->validate_only || records->count == 0) {
+        record_list_truncate(records, 0);
+        audit_discard(&controller->audit);
+    }
+}

@@ -1,0 +1,182 @@
+/* DescribeSelfHealing, a private API (common/wire/schema/describe_self_healing.msg). The response
+ * waits for a commit, so it holds copies of everything. */
+#include "broker/controller/healing/healing_internal.h"
+#include "common/wire/messages.h"
+
+enum { LISTED_MOVES_MAX = 4096 };
+
+void describe_self_healing_reject(struct api_call *call, int16_t error, const char *message)
+{
+    struct describe_self_healing_response *response = call->response;
+    response->error_code = error;
+    response->error_message = wire_str(message);
+}
+
+#define ALLOCATE(array, capacity)                                                                  \
+    ((array).items = arena_array(call->arena, (capacity), sizeof *(array).items))
+
+static struct wire_str copy_text(struct api_call *call, const char *text)
+{
+    return wire_str(arena_strdup(call->arena, text));
+}
+
+static struct wire_str topic_name(const struct healing *healing, struct api_call *call,
+                                  struct partition_id partition)
+{
+    const struct image_topic *topic =
+        image_topic_by_id(healing->controller->image, &partition.topic_id);
+    return copy_text(call, topic != NULL ? topic->name : "");
+}
+
+static void add_goal(const struct healing *healing, struct api_call *call, const struct goal *goal)
+{
+    struct describe_self_healing_response *response = call->response;
+    struct describe_self_healing_response_goal *out =
+        &response->goals.items[response->goals.count++];
+    *out = (struct describe_self_healing_response_goal){
+        .trigger = (int8_t)goal->id.trigger,
+        .broker_id = goal->id.broker_id,
+        /* Until the first plan, a row that says "drained" has not been checked. */
+        .state = (int8_t)(healing->plan.exists ? goal->state : HEALING_GOAL_PLANNING),
+        .requested = goal->row.status == GOAL_REQUESTED || goal->row.status == GOAL_DONE,
+        .reason = copy_text(call, explain_reason(goal).text),
+        .since_ms = goal->row.since_ms,
+        .starts_in_ms = goal->state == HEALING_GOAL_WAITING ? goal->wait_ms : -1,
+        .moves_done = (int32_t)goal->row.moves_done,
+        .moves_running = goal->progress.running_count,
+        .bytes_done = goal->row.bytes_done + goal->progress.copied_bytes,
+        .bytes_left = goal->state == HEALING_GOAL_DONE ? 0 : -1,
+        .bytes_per_second = goal->bytes_per_second,
+        .max_bytes_per_second = goal_rate_limit(healing, goal),
+        .time_left_ms = -1};
+    if (goal->plan != NULL) {
+        out->moves_waiting = goal->plan->waiting_count;
+        out->bytes_left = goal->plan->waiting_bytes + goal->progress.left_bytes;
+        if (goal->bytes_per_second > 0) {
+            out->time_left_ms =
+                MIN(out->bytes_left, INT64_MAX / 1000) * 1000 / goal->bytes_per_second;
+        }
+    }
+    ALLOCATE(out->blocked, OBSTACLE_COUNT);
+    for (enum obstacle i = 0; i < OBSTACLE_COUNT; i++) {
+        const struct blocked_partitions *blocked = &goal->progress.blocked[i];
+        if (blocked->is_present) {
+            out->blocked.items[out->blocked.count++] =
+                (struct describe_self_healing_response_blocked){
+                    .cause = copy_text(call, explain_obstacle(healing, i)),
+                    .remedy = wire_str(explain_remedy(healing, i)),
+                    .partition_count = blocked->count,
+                    .topic = topic_name(healing, call, blocked->example),
+                    .partition = blocked->example.index};
+        }
+    }
+}
+
+/* `copied_bytes` is -1 for a move that has not started. */
+static void add_move(const struct healing *healing, struct api_call *call, struct goal_id goal,
+                     const struct planned_move *move, int64_t copied_bytes)
+{
+    struct describe_self_healing_response *response = call->response;
+    ASSERT(move->original.count == move->target.count);
+    size_t bytes = (size_t)move->target.count * sizeof *move->target.ids;
+    response->moves.items[response->moves.count++] = (struct describe_self_healing_response_move){
+        .topic = topic_name(healing, call, move->partition),
+        .partition = move->partition.index,
+        .trigger = (int8_t)goal.trigger,
+        .broker_id = goal.broker_id,
+        .running = copied_bytes >= 0,
+        .original_replicas = {.items = arena_dup(call->arena, move->original.ids, bytes),
+                              .count = move->original.count},
+        .target_replicas = {.items = arena_dup(call->arena, move->target.ids, bytes),
+                            .count = move->target.count},
+        .size_bytes = move->size_bytes,
+        .copied_bytes = copied_bytes};
+}
+
+static void add_moves(struct healing *healing, struct api_call *call)
+{
+    const struct describe_self_healing_request *request = call->request;
+    struct describe_self_healing_response *response = call->response;
+    int32_t limit = healing->goals != NULL ? MIN(MAX(request->max_moves, 0), LISTED_MOVES_MAX) : 0;
+    ALLOCATE(response->moves, (size_t)limit);
+    LIST_FOREACH(node, &healing->moves) {
+        const struct move *move = CONTAINER_OF(node, struct move, node);
+        const struct image_partition *partition =
+            move_running_partition(healing->controller->image, move);
+        if (partition != NULL && response->moves.count < limit) {
+            struct planned_move running = {
+                .partition = move->partition,
+                .original = ids_without(call->arena, partition->replicas, partition->adding),
+                .target = {move->row.target, move->row.target_count},
+                .size_bytes = move->size_bytes};
+            add_move(healing, call, move->goal, &running, move->copied_bytes);
+        }
+    }
+    for (const struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
+        if (goal->plan == NULL) {
+            continue;
+        }
+        int32_t end = MIN(limit, response->moves.count + HEALING_MAX_LISTED_MOVES);
+        LIST_FOREACH(node, &goal->plan->moves) {
+            if (response->moves.count == end) {
+                break;
+            }
+            add_move(healing, call, goal->id, CONTAINER_OF(node, struct planned_move, node), -1);
+        }
+    }
+}
+
+static bool add_maintenance(void *ctx, const struct stored_row *row)
+{
+    struct describe_self_healing_response *response = ctx;
+    response->maintenance.items[response->maintenance.count++] =
+        (struct describe_self_healing_response_maintenance){
+            .broker_id = row_parse_broker_key(row->key), .since_ms = strtoll(row->value, NULL, 10)};
+    return true;
+}
+
+void describe_self_healing_handle(struct controller *controller, struct api_call *call,
+                                  struct record_list *records)
+{
+    struct describe_self_healing_response *response = call->response;
+    struct healing *healing = controller->healing;
+    ASSERT(records->count == 0);
+    if (healing == NULL) {
+        describe_self_healing_reject(call, KAFKA_UNSUPPORTED_VERSION,
+                                     "self-healing is not running");
+        return;
+    }
+    healing_observe(healing);
+    response->now_ms = env_wall_ms(controller->env);
+    response->state = (int8_t)healing->state;
+    if (healing->state != HEALING_ACTIVE) {
+        response->state_reason =
+            wire_str(arena_printf(call->arena, "%s; %s", healing->state_reason.text,
+                                  explain_remedy(healing, OBSTACLE_STATE)));
+    }
+    ALLOCATE(response->modes, HEALING_TRIGGER_COUNT);
+    for (enum healing_trigger trigger = 0; trigger < HEALING_TRIGGER_COUNT; trigger++) {
+        response->modes.items[response->modes.count++] = (int8_t)trigger_mode(healing, trigger);
+    }
+    response->rebuild_delay_ms = healing->config.rebuild_delay_ms;
+    response->disk_threshold_percent = healing->config.disk_threshold_percent;
+    response->max_bytes_per_second = healing->config.max_bytes_per_second;
+    response->max_moves_per_broker = healing->config.max_moves_per_broker;
+    ALLOCATE(response->goals, HASH_COUNT(healing->goals));
+    for (const struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
+        if (goal->is_listed) {
+            add_goal(healing, call, goal);
+        }
+    }
+    add_moves(healing, call);
+    ALLOCATE(response->maintenance, stored_table_count(controller->image, STORED_MAINTENANCE));
+    stored_table_each(controller->image, STORED_MAINTENANCE, "", add_maintenance, response);
+    size_t count = MIN(healing->decision_count, HEALING_MAX_DECISIONS);
+    ALLOCATE(response->decisions, count);
+    for (size_t i = healing->decision_count - count; i < healing->decision_count; i++) {
+        const struct decision *decision = &healing->decisions[i % HEALING_MAX_DECISIONS];
+        response->decisions.items[response->decisions.count++] =
+            (struct describe_self_healing_response_decision){
+                .time_ms = decision->time_ms, .text = copy_text(call, decision->text.text)};
+    }
+}

@@ -1,0 +1,453 @@
+/* Plans on a worker, from a clone of the image. Each plan also counts the replicas of every broker
+ * and looks for rack violations, so the loop never visits all partitions.
+ *
+ * A plan is due when the observations change or a goal has used up its moves, and otherwise at
+ * growing intervals. Brokers are asked for the sizes of their replicas only if a goal needs a plan,
+ * and a cluster without goals or metadata changes is not planned at all. */
+#include "broker/controller/healing/healing_internal.h"
+
+enum {
+    INTERVAL_MIN_MS = 2000,
+    INTERVAL_MAX_MS = 60000,
+    SPACING_MS = 200,              /* The least time between two plans, */
+    PARTITIONS_PER_SPACING_MS = 50 /* which grows with their cost. */
+};
+
+struct counted_broker {
+    struct placement_broker input;
+    const struct image_broker *registration; /* NULL if it is unregistered */
+    const struct dir_usage *dirs;
+    int32_t replica_count;
+    int32_t lost_count;
+    struct goal_plan *goal; /* its goal among those that are being planned together, or NULL */
+    UT_hash_handle hh;
+};
+
+struct plan_job {
+    struct client_job base;
+    struct healing *healing; /* not for the worker */
+    struct image *image;
+    struct replica_sizes sizes;
+    struct arena arena; /* the brokers and the goals, with their moves */
+    struct counted_broker *brokers;
+    struct goal_plan *goals; /* ordered by trigger */
+    int goal_count;
+    bool checks_racks;
+    bool has_rack_violation;
+    bool has_moves; /* A move is running, or has been planned to run. */
+    /* The rest exists only while the worker runs. */
+    struct arena scratch;
+    struct placement_cluster cluster;
+    struct placement_partition *partitions;
+    struct partition_origin {
+        struct partition_id id;
+        const struct image_partition *partition;
+        struct placement_replica *replicas;
+    } * origins;
+    struct placement earlier[HEALING_TRIGGER_COUNT];
+    int earlier_count;
+};
+
+static struct counted_broker *broker_of(struct plan_job *job, int32_t id)
+{
+    struct counted_broker *broker = NULL;
+    HASH_FIND(hh, job->brokers, &id, sizeof id, broker);
+    if (broker == NULL) {
+        broker = arena_alloc(&job->arena, sizeof *broker);
+        broker->input.id = id;
+        HASH_ADD(hh, job->brokers, input.id, sizeof id, broker);
+    }
+    return broker;
+}
+
+static bool is_lost(const struct counted_broker *broker, const struct uuid *directory)
+{
+    return broker->registration != NULL && !image_has_directory(broker->registration, directory);
+}
+
+static struct placement_replica load_replica(struct plan_job *job,
+                                             const struct image_partition *partition, int32_t index)
+{
+    int32_t id = partition->replicas.ids[index];
+    struct counted_broker *broker = broker_of(job, id);
+    broker->replica_count++;
+    broker->lost_count += is_lost(broker, &partition->directories[index]);
+    int dir = broker->input.dir_count - 1;
+    while (dir >= 0 && !uuid_equal(&broker->dirs[dir].id, &partition->directories[index])) {
+        dir--;
+    }
+    return (struct placement_replica){.broker = id,
+                                      .dir = (int16_t)dir,
+                                      .in_sync = ids_contain(partition->isr, id),
+                                      .adding = ids_contain(partition->adding, id),
+                                      .removing = ids_contain(partition->removing, id)};
+}
+
+static bool load_topic(void *ctx, const struct image_topic *topic)
+{
+    struct plan_job *job = ctx;
+    int first = job->cluster.partition_count;
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        const struct image_partition *partition = topic->partitions[i];
+        if (partition == NULL) {
+            continue;
+        }
+        int32_t count = partition->replicas.count;
+        struct placement_replica *replicas =
+            arena_array(&job->scratch, (size_t)count, sizeof *replicas);
+        for (int32_t k = 0; k < count; k++) {
+            replicas[k] = load_replica(job, partition, k);
+        }
+        int at = job->cluster.partition_count++;
+        ASSERT((size_t)at < image_partition_count(job->image));
+        job->origins[at] = (struct partition_origin){{topic->id, i}, partition, replicas};
+        job->partitions[at] = (struct placement_partition){
+            .topic = first,
+            .leader = partition->leader,
+            .size_bytes = replica_sizes_find(&job->sizes, &topic->id, i, -1),
+            .replicas = replicas,
+            .replica_count = count};
+    }
+    return true;
+}
+
+static void load_cluster(struct plan_job *job)
+{
+    size_t count = image_partition_count(job->image);
+    job->partitions = arena_array(&job->scratch, count, sizeof *job->partitions);
+    job->origins = arena_array(&job->scratch, count, sizeof *job->origins);
+    replica_sizes_sort(&job->sizes);
+    image_each_topic(job->image, load_topic, job);
+    replica_sizes_free(&job->sizes);
+    struct placement_broker *brokers =
+        arena_array(&job->scratch, HASH_COUNT(job->brokers), sizeof *brokers);
+    for (const struct counted_broker *broker = job->brokers; broker != NULL;
+         broker = broker->hh.next) {
+        brokers[job->cluster.broker_count++] = broker->input;
+    }
+    job->cluster.brokers = brokers;
+    job->cluster.partitions = job->partitions;
+}
+
+/* Sets the planner's inputs that depend on the goals. */
+static void mark_partitions(struct plan_job *job, enum healing_trigger trigger)
+{
+    for (int i = 0; i < job->cluster.partition_count; i++) {
+        const struct partition_origin *origin = &job->origins[i];
+        job->partitions[i].pinned = row_pins_partition(job->image, origin->id, trigger);
+        for (int32_t k = 0; k < origin->partition->replicas.count; k++) {
+            struct placement_replica *replica = &origin->replicas[k];
+            replica->lost = false;
+            if (trigger_vacates(trigger) && !replica->in_sync) {
+                const struct counted_broker *broker = broker_of(job, replica->broker);
+                replica->lost =
+                    broker->goal != NULL && is_lost(broker, &origin->partition->directories[k]);
+            }
+        }
+    }
+}
+
+/* Returns the candidate whose rack has the fewest of the `staying` replicas. */
+static int32_t choose_destination(struct plan_job *job, struct image_ids candidates,
+                                  struct image_ids staying)
+{
+    int32_t best = NO_BROKER;
+    int32_t best_count = INT32_MAX;
+    for (int32_t i = 0; i < candidates.count; i++) {
+        const char *rack = broker_of(job, candidates.ids[i])->input.rack;
+        int32_t count = 0;
+        for (int32_t k = 0; k < staying.count && rack != NULL; k++) {
+            const char *other = broker_of(job, staying.ids[k])->input.rack;
+            count += other != NULL && strcmp(rack, other) == 0;
+        }
+        if (count < best_count) {
+            best = candidates.ids[i];
+            best_count = count;
+        }
+    }
+    ASSERT(best != NO_BROKER);
+    return best;
+}
+
+static struct goal_plan *owner_of(struct plan_job *job, int32_t broker_id, struct goal_plan *first)
+{
+    struct goal_plan *goal = broker_id >= 0 ? broker_of(job, broker_id)->goal : NULL;
+    return goal != NULL ? goal : first;
+}
+
+/* Splits a change into moves of one replica each. */
+static void add_change(struct plan_job *job, const struct placement_change *change,
+                       struct goal_plan *first)
+{
+    const struct partition_origin *origin = &job->origins[change->partition];
+    struct image_ids wanted = {change->replicas, change->replica_count};
+    struct image_ids current =
+        ids_without(&job->arena, origin->partition->replicas, (struct image_ids){0});
+    struct image_ids sources = ids_without(&job->scratch, current, wanted);
+    ASSERT(wanted.count == current.count);
+    if (wanted.count > OWNED_MOVE_REPLICAS_MAX) {
+        blocked_add(&first->blocked[OBSTACLE_TOO_MANY_REPLICAS], origin->id);
+        return;
+    }
+    for (int32_t i = 0; i < sources.count; i++) {
+        struct planned_move *move = arena_alloc(&job->arena, sizeof *move);
+        move->partition = origin->id;
+        move->size_bytes = job->partitions[change->partition].size_bytes;
+        move->source = sources.ids[i];
+        move->destination = choose_destination(
+            job, ids_without(&job->scratch, wanted, current),
+            ids_without(&job->scratch, current, (struct image_ids){&move->source, 1}));
+        /* The last move also applies the planner's choice of the preferred leader. */
+        bool is_last = i == sources.count - 1;
+        int32_t *target = arena_dup(&job->arena, is_last ? wanted.ids : current.ids,
+                                    (size_t)wanted.count * sizeof *target);
+        if (!is_last) {
+            target[ids_index_of(current, move->source)] = move->destination;
+        }
+        move->original = current;
+        move->target = current = (struct image_ids){target, wanted.count};
+        struct goal_plan *goal = owner_of(
+            job, trigger_vacates(first->id.trigger) ? move->source : move->destination, first);
+        goal->waiting_count++;
+        goal->waiting_bytes =
+            MIN(goal->waiting_bytes + countable_bytes(move->size_bytes), INT64_MAX / 4 / GOALS_MAX);
+        goal->is_final = false;
+        if (!change->deferred) {
+            list_push(&goal->moves, &move->node);
+        }
+    }
+}
+
+static void add_blocked(struct plan_job *job, const struct placement_blocked *blocked,
+                        struct goal_plan *first)
+{
+    struct blocked_partitions *entry =
+        &owner_of(job, blocked->broker, first)->blocked[blocked->cause];
+    if (blocked->partition < 0) {
+        entry->is_present = true;
+        return;
+    }
+    /* Self-healing's own moves, running or planned, are no obstacle that an operator must remove.
+     */
+    const struct partition_origin *origin = &job->origins[blocked->partition];
+    struct owned_move move;
+    if (blocked->cause != PLACEMENT_CAUSE_REASSIGNING ||
+        (is_reassigning(origin->partition) &&
+         !owned_move_find(job->image, &origin->id.topic_id, origin->id.index, &move))) {
+        blocked_add(entry, origin->id);
+    }
+}
+
+/* Plans the goals with this trigger and action together, so that two new brokers get equal shares.
+ */
+static void plan_goals(struct plan_job *job, enum healing_trigger trigger, enum goal_action action)
+{
+    int32_t *ids = arena_array(&job->scratch, (size_t)job->goal_count, sizeof *ids);
+    struct placement_goal input = {.kind = trigger_of(trigger)->placement,
+                                   .brokers = ids,
+                                   .earlier = job->earlier,
+                                   .earlier_count = job->earlier_count};
+    struct goal_plan *first = NULL;
+    for (struct counted_broker *broker = job->brokers; broker != NULL; broker = broker->hh.next) {
+        broker->goal = NULL;
+    }
+    for (struct goal_plan *goal = job->goals; goal < job->goals + job->goal_count; goal++) {
+        if (goal->id.trigger != trigger || goal->action != action) {
+            continue;
+        }
+        first = first != NULL ? first : goal;
+        goal->is_final = !job->has_moves;
+        if (goal->id.broker_id != NO_BROKER) {
+            broker_of(job, goal->id.broker_id)->goal = goal;
+            if (trigger != HEALING_REBUILD || goal->row.cause == CAUSE_BROKER_DOWN) {
+                ids[input.broker_count++] = goal->id.broker_id;
+            }
+        }
+    }
+    if (first == NULL) {
+        return;
+    }
+    mark_partitions(job, trigger);
+    struct placement plan = placement_plan(&job->cluster, input, &job->scratch);
+    for (int i = 0; i < plan.count; i++) {
+        add_change(job, &plan.changes[i], first);
+    }
+    for (int i = 0; i < plan.blocked_count; i++) {
+        add_blocked(job, &plan.blocked[i], first);
+    }
+    if (action == ACTION_MOVE) {
+        job->earlier[job->earlier_count++] = plan;
+        job->has_moves |= plan.count > 0;
+    }
+}
+
+static void run_job(void *ctx)
+{
+    struct plan_job *job = ctx;
+    load_cluster(job);
+    if (job->checks_racks) {
+        struct placement plan = placement_plan(
+            &job->cluster, (struct placement_goal){.kind = PLACEMENT_RACKS}, &job->scratch);
+        job->has_rack_violation = plan.count + plan.blocked_count > 0;
+    }
+    for (enum healing_trigger trigger = 0; trigger < HEALING_TRIGGER_COUNT; trigger++) {
+        plan_goals(job, trigger, ACTION_MOVE);
+        plan_goals(job, trigger, ACTION_PREVIEW);
+    }
+    arena_free(&job->scratch);
+}
+
+static void adopt_plan(void *ctx)
+{
+    struct plan_job *job = ctx;
+    struct healing *healing = job->healing;
+    ASSERT(healing->plan.job == job);
+    for (struct healing_broker *broker = healing->brokers; broker != NULL;
+         broker = broker->hh.next) {
+        broker->replica_count = broker->lost_count = 0;
+    }
+    for (const struct counted_broker *from = job->brokers; from != NULL; from = from->hh.next) {
+        struct healing_broker *broker = healing_broker_of(healing, from->input.id);
+        broker->replica_count = from->replica_count;
+        broker->lost_count = from->lost_count;
+    }
+    for (struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
+        goal->plan = NULL;
+    }
+    for (int i = 0; i < job->goal_count; i++) {
+        struct goal *goal = goal_find(healing, job->goals[i].id);
+        if (goal != NULL) {
+            goal->plan = &job->goals[i];
+        }
+    }
+    struct arena previous = healing->plan.arena;
+    healing->plan.arena = job->arena;
+    job->arena = previous;
+    controller_discard_image(healing->controller, job->image);
+    job->image = NULL;
+    healing->has_rack_violation = job->has_rack_violation;
+    healing->plan.job = NULL;
+    healing->plan.exists = true;
+    healing->plan.finished_ms = env_now_ms(healing->controller->env);
+    step_schedule(healing, 0);
+}
+
+static void release_job(void *ctx)
+{
+    struct plan_job *job = ctx;
+    HASH_CLEAR(hh, job->brokers);
+    image_free(job->image);
+    replica_sizes_free(&job->sizes);
+    arena_free(&job->arena);
+}
+
+static bool add_broker(void *ctx, const struct image_broker *registration)
+{
+    struct plan_job *job = ctx;
+    const struct healing_broker *observed = healing_broker_of(job->healing, registration->id);
+    const struct broker_usage *usage =
+        disk_usage_of(&job->healing->controller->disk_usage, registration);
+    struct counted_broker *broker = broker_of(job, registration->id);
+    broker->registration = registration;
+    broker->input.rack = registration->rack;
+    broker->input.alive = !registration->fenced;
+    broker->input.cordoned = !registration->fenced && !observed->is_usable;
+    broker->input.evacuated = row_has_maintenance(job->image, registration->id);
+    job->checks_racks |= registration->rack != NULL;
+    if (usage != NULL && usage->dir_count > 0) {
+        size_t count = (size_t)usage->dir_count;
+        struct placement_dir *dirs = arena_array(&job->arena, count, sizeof *dirs);
+        for (size_t i = 0; i < count; i++) {
+            const struct dir_usage *dir = &usage->dirs[i];
+            dirs[i] = (struct placement_dir){.total_bytes = dir->total_bytes,
+                                             .usable_bytes = dir->free_bytes,
+                                             .cordoned = dir->is_cordoned,
+                                             .relieving = observed->is_relieving};
+        }
+        broker->dirs = arena_dup(&job->arena, usage->dirs, count * sizeof *usage->dirs);
+        broker->input.dirs = dirs;
+        broker->input.dir_count = usage->dir_count;
+    }
+    return true;
+}
+
+static bool needs_plan(const struct healing *healing, const struct goal *goal)
+{
+    return healing->plan.exists && goal->action != ACTION_NONE &&
+           (goal->row.moves_done == 0 ||
+            healing->observed_ms - goal->last_move_ms >= trigger_of(goal->id.trigger)->settle_ms);
+}
+
+static void submit_job(struct healing *healing, struct replica_sizes sizes)
+{
+    static const struct client_job_ops ops = {"planning", run_job, adopt_plan, release_job};
+    struct plan_job *job = client_job_new(sizeof *job, &ops);
+    job->healing = healing;
+    job->image = image_clone(healing->controller->image);
+    job->sizes = sizes;
+    job->has_moves = !list_empty(&healing->moves);
+    job->cluster.threshold_percent = healing->config.disk_threshold_percent;
+    job->cluster.reserve_percent = RESERVE_PERCENT;
+    image_each_broker(job->image, add_broker, job);
+    job->goals = arena_array(&job->arena, HASH_COUNT(healing->goals) + 1, sizeof *job->goals);
+    for (const struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
+        if (needs_plan(healing, goal)) {
+            struct goal_plan *plan = &job->goals[job->goal_count++];
+            *plan = (struct goal_plan){.id = goal->id, .row = goal->row, .action = goal->action};
+            list_init(&plan->moves);
+        }
+    }
+    healing->plan.job = job;
+    /* As a tenant of its own, a long plan delays no other background job. */
+    struct scheduler_client *client =
+        scheduler_client_new(healing->controller->env, "self-healing");
+    client_job_submit(healing->controller->env, client, &job->base, NULL);
+    scheduler_client_unref(client);
+}
+
+void plan_advance(struct healing *healing)
+{
+    const struct image *image = healing->controller->image;
+    struct disk_usage *usage = &healing->controller->disk_usage;
+    ASSERT(healing->records.count == 0);
+    bool has_goals = false;
+    for (const struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
+        has_goals |= needs_plan(healing, goal);
+    }
+    healing->plan.is_outdated |= healing->plan.fingerprint != healing->fingerprint;
+    int64_t age_ms = healing->observed_ms - healing->plan.finished_ms;
+    int64_t spacing_ms =
+        SPACING_MS + (int64_t)image_partition_count(image) / PARTITIONS_PER_SPACING_MS;
+    bool is_due = healing->plan.is_outdated
+                      ? age_ms >= spacing_ms
+                      : age_ms >= healing->plan.interval_ms + 10 * spacing_ms &&
+                            (has_goals || healing->plan.offset != image_offset(image));
+    if (healing->plan.job != NULL ||
+        (healing->plan.exists && !is_due && !healing->plan.awaits_sizes)) {
+        return;
+    }
+    if (has_goals && !healing->plan.awaits_sizes) {
+        disk_usage_collect_sizes(usage);
+    }
+    struct replica_sizes sizes = {0};
+    healing->plan.awaits_sizes = !disk_usage_take_sizes(usage, image, &sizes) && has_goals;
+    if (healing->plan.awaits_sizes) {
+        step_schedule(healing, SPACING_MS);
+        return;
+    }
+    healing->plan.interval_ms = healing->plan.is_outdated
+                                    ? INTERVAL_MIN_MS
+                                    : MIN(2 * healing->plan.interval_ms, INTERVAL_MAX_MS);
+    healing->plan.is_outdated = false;
+    healing->plan.fingerprint = healing->fingerprint;
+    healing->plan.offset = image_offset(image);
+    submit_job(healing, sizes);
+}
+
+void plan_free(struct healing *healing)
+{
+    if (healing->plan.job != NULL) {
+        client_job_cancel(&healing->plan.job->base);
+    }
+    arena_free(&healing->plan.arena);
+}

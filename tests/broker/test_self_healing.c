@@ -1,0 +1,750 @@
+/* Self-healing on simulated nodes: a dedicated controller, and brokers with ids from 1. Every
+ * partition has 50 kB, which take five seconds to move. */
+#include "broker/controller/healing/healing.h"
+#include "broker/log/repair/damage.h"
+#include "broker/metadata/stored_tables.h"
+#include "broker/server/server_internal.h"
+#include "tests/broker/node_fixture.h"
+
+enum { DELAY_MS = 20000, CLUSTER = -1, NOT_LISTED = -1, PARTITIONS_MAX = 12, MOVES_PER_BROKER = 2 };
+
+#define SETTINGS                                                                                   \
+    "self.healing.rebuild.delay.ms=20000\nself.healing.max.bytes.per.second=10000\n"               \
+    "self.healing.max.moves.per.broker=2\nreplica.fetch.max.bytes=5000\nlog.retention.ms=-1\n"
+
+typedef const struct describe_self_healing_response_goal described_goal;
+
+static struct nodes *nodes;
+static struct arena arena;
+static int started_count; /* the reassignments that have been seen */
+static int32_t last_destinations[PARTITIONS_MAX];
+
+static struct one_broker *node(int32_t id) /* 0 is the controller. */
+{
+    return &nodes->items[id];
+}
+
+static const struct image *image(void)
+{
+    return node(0)->broker->image;
+}
+
+static int32_t partition_count(void)
+{
+    return (int32_t)image_partition_count(image());
+}
+
+static const struct image_partition *partition(int32_t index)
+{
+    return image_topic_by_name(image(), "t")->partitions[index];
+}
+
+static int32_t destination(int32_t index)
+{
+    return partition(index)->adding.count > 0 ? partition(index)->adding.ids[0] : 0;
+}
+
+static int replicas_on(int32_t id)
+{
+    int count = 0;
+    for (int32_t i = 0; i < partition_count(); i++) {
+        count += ids_contain(partition(i)->replicas, id);
+    }
+    return count;
+}
+
+/* Runs the cluster, counts the moves, and checks their limit. */
+static void run(int64_t for_ms)
+{
+    for (; for_ms > 0; for_ms -= 10) {
+        sim_run_for(nodes->sim, 10);
+        int incoming[TEST_NODES_MAX] = {0};
+        for (int32_t i = 0; i < partition_count(); i++) {
+            int32_t id = destination(i);
+            started_count += id != 0 && id != last_destinations[i];
+            last_destinations[i] = id;
+            assert_true(id == 0 || node(id)->broker == NULL || ++incoming[id] <= MOVES_PER_BROKER);
+            assert_int_equal(partition(i)->adding.count, id != 0);
+            assert_int_equal(partition(i)->removing.count, id != 0);
+        }
+    }
+}
+
+#define AWAIT(condition)                                                                           \
+    for (int waited_ms = 0; !(condition); waited_ms += 200) {                                      \
+        assert_true(waited_ms < 300000);                                                           \
+        run(200);                                                                                  \
+    }
+
+static void *call_at(int32_t id, int16_t key, int16_t version, const void *request)
+{
+    struct raw_conn *conn = raw_conn_new(node(id));
+    void *response = raw_conn_call(conn, key, version, request, &arena);
+    /* The response's strings point into the connection's frame. */
+    struct wire_out out = {0};
+    assert_int_equal(wire_encode(wire_api_of(key)->response, version, response, &out), ERR_NONE);
+    struct wire_in in =
+        wire_in_of(arena_dup(&arena, out.bytes.data, out.bytes.size), out.bytes.size);
+    assert_int_equal(wire_decode(wire_api_of(key)->response, version, &in, response, &arena),
+                     ERR_NONE);
+    wire_out_free(&out);
+    raw_conn_free(conn);
+    return response;
+}
+
+static void *call(int16_t key, int16_t version, const void *request)
+{
+    int32_t id = 1;
+    while (node(id)->broker == NULL || !node(id)->ready) {
+        id++;
+    }
+    return call_at(id, key, version, request);
+}
+
+static int16_t send_alter(struct alter_self_healing_request request, int32_t id)
+{
+    request.broker_ids.items = &id;
+    request.broker_ids.count = id != CLUSTER;
+    const struct alter_self_healing_response *response = call(WIRE_ALTER_SELF_HEALING, 0, &request);
+    assert_int_equal(response->error_code != 0, response->error_message.size > 0);
+    return response->error_code;
+}
+
+static int16_t try_alter(int8_t operation, int8_t trigger, int32_t id)
+{
+    return send_alter(
+        (struct alter_self_healing_request){.operation = operation, .trigger = trigger}, id);
+}
+
+static void alter(int8_t operation, int8_t trigger, int32_t id)
+{
+    assert_int_equal(try_alter(operation, trigger, id), KAFKA_NONE);
+}
+
+static void drain_at(int32_t id, int64_t rate)
+{
+    struct alter_self_healing_request request = {.trigger = HEALING_DRAIN,
+                                                 .max_bytes_per_second = rate};
+    assert_int_equal(send_alter(request, id), KAFKA_NONE);
+}
+
+static const struct describe_self_healing_response *describe(void)
+{
+    const struct describe_self_healing_response *response = call(
+        WIRE_DESCRIBE_SELF_HEALING, 0, &(struct describe_self_healing_request){.max_moves = 20});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    return response;
+}
+
+static described_goal *goal(int8_t trigger, int32_t id)
+{
+    static described_goal absent = {.state = NOT_LISTED};
+    const struct describe_self_healing_response *response = describe();
+    for (int32_t i = 0; i < response->goals.count; i++) {
+        if (response->goals.items[i].trigger == trigger &&
+            response->goals.items[i].broker_id == id) {
+            return &response->goals.items[i];
+        }
+    }
+    return &absent;
+}
+
+static bool mentions(struct wire_str text, const char *part)
+{
+    return memmem(text.data, (size_t)text.size, part, strlen(part)) != NULL;
+}
+
+static bool is_blocked(int8_t trigger, int32_t id, const char *cause)
+{
+    described_goal *found = goal(trigger, id);
+    return found->state == HEALING_GOAL_BLOCKED && found->blocked.count > 0 &&
+           mentions(found->blocked.items[0].cause, cause) &&
+           found->blocked.items[0].remedy.size > 0;
+}
+
+static int decisions(const char *part)
+{
+    const struct describe_self_healing_response *response = describe();
+    int count = 0;
+    for (int32_t i = 0; i < response->decisions.count; i++) {
+        count += mentions(response->decisions.items[i].text, part);
+    }
+    return count;
+}
+
+static int16_t produce(int32_t index)
+{
+    struct produce_request *request = new_produce_request(&arena, 1, 5000);
+    request->topic_data.items[0].partition_data.items[0].index = index;
+    const struct produce_response *response =
+        call_at(partition(index)->leader, WIRE_PRODUCE, 9, request);
+    return response->responses.items[0].partition_responses.items[0].error_code;
+}
+
+static int32_t *parse_ids(const char *digits, int32_t *count)
+{
+    *count = (int32_t)strcspn(digits, " ");
+    int32_t *ids = arena_array(&arena, (size_t)*count, sizeof *ids);
+    for (int32_t i = 0; i < *count; i++) {
+        ids[i] = digits[i] - '0';
+    }
+    return ids;
+}
+
+/* Acts as an operator. A NULL `target` cancels the reassignment. */
+static void reassign(int32_t index, const char *target)
+{
+    struct alter_partition_reassignments_request_partition entry = {.partition_index = index,
+                                                                    .replicas = {NULL, -1}};
+    if (target != NULL) {
+        entry.replicas.items = parse_ids(target, &entry.replicas.count);
+    }
+    struct alter_partition_reassignments_request_topic topic = {.name = wire_str("t"),
+                                                                .partitions = {&entry, 1}};
+    struct alter_partition_reassignments_request request = {
+        .timeout_ms = 5000, .allow_replication_factor_change = true, .topics = {&topic, 1}};
+    const struct alter_partition_reassignments_response *response =
+        call(WIRE_ALTER_PARTITION_REASSIGNMENTS, 0, &request);
+    assert_int_equal(response->responses.items[0].partitions.items[0].error_code, KAFKA_NONE);
+}
+
+static void add_broker(char rack, const char *settings)
+{
+    const char *all = arena_printf(&arena, SETTINGS "broker.rack=%c\n%s", rack, settings);
+    assert_true(nodes_await(nodes_add(nodes, nodes->count, "broker", all)));
+}
+
+static void restart(int32_t id)
+{
+    if (node(id)->broker != NULL) {
+        nodes_kill(node(id));
+    }
+    nodes_start(node(id));
+    assert_true(nodes_await(node(id)));
+    sim_run_for(nodes->sim, id == 0 ? 1000 : 0);
+}
+
+/* `racks` has a letter for each broker. `layout` lists the replicas of topic "t", as in "12 23". */
+static void start(const char *racks, const char *layout, const char *settings)
+{
+    nodes = nodes_new(1, "0@10.0.0.1:9093");
+    nodes_add(nodes, 0, "controller", arena_printf(&arena, SETTINGS "%s", settings));
+    for (; *racks != '\0'; racks++) {
+        add_broker(*racks, settings);
+    }
+    struct create_topics_request_assignment assignments[PARTITIONS_MAX] = {0};
+    struct create_topics_request_topic topic = {.name = wire_str("t"),
+                                                .num_partitions = -1,
+                                                .replication_factor = -1,
+                                                .assignments = {assignments, 0}};
+    for (; *layout != '\0'; layout += *layout == ' ') {
+        struct create_topics_request_assignment *next = &assignments[topic.assignments.count];
+        next->partition_index = topic.assignments.count++;
+        next->broker_ids.items = parse_ids(layout, &next->broker_ids.count);
+        layout += next->broker_ids.count;
+    }
+    call(WIRE_CREATE_TOPICS, 7,
+         &(struct create_topics_request){.topics = {&topic, 1}, .timeout_ms = 5000});
+    run(1000);
+    for (int32_t i = 0; i < 10 * topic.assignments.count; i++) {
+        AWAIT(produce(i / 10) == KAFKA_NONE);
+    }
+    run(1000);
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    nodes_free(nodes);
+    arena_free(&arena);
+    started_count = 0;
+    return 0;
+}
+
+static void kill_broker(int32_t id)
+{
+    nodes_kill(node(id));
+    AWAIT(image_broker(image(), id)->fenced);
+}
+
+/* Fills a disk of 4 MB until `percent` are in use. */
+static void fill_disk(int32_t id, int percent)
+{
+    enum { DISK_BYTES = 4000000 };
+    sim_disk_put(node(id)->node, "/filler", "", 0);
+    size_t size = (size_t)((int64_t)DISK_BYTES / 100 * percent - sim_disk_used(node(id)->node));
+    sim_disk_put(node(id)->node, "/filler", arena_alloc(&arena, size), size);
+    sim_disk_limit(node(id)->node, DISK_BYTES);
+}
+
+static struct replica *replica_on(int32_t id, int32_t index)
+{
+    return replicas_find(node(id)->broker->replicas, &image_topic_by_name(image(), "t")->id, index);
+}
+
+static void expect_no_move_for(int64_t for_ms)
+{
+    int before = started_count;
+    run(for_ms);
+    assert_int_equal(started_count, before);
+}
+
+static void await_empty(int32_t id)
+{
+    AWAIT(replicas_on(id) == 0 && stored_table_count(image(), STORED_MOVES) == 0);
+}
+
+static void test_rebuilds_in_the_same_rack_after_the_delay(void **state)
+{
+    (void)state;
+    start("abcabc", "123 231 312 453 534 345 126", "");
+    kill_broker(3);
+    expect_no_move_for(DELAY_MS - 2000);
+    assert_in_range(goal(HEALING_REBUILD, 3)->starts_in_ms, 1, 2000);
+    AWAIT(goal(HEALING_REBUILD, 3)->moves_done >= 2);
+    described_goal *running = goal(HEALING_REBUILD, 3);
+    assert_int_equal(running->moves_done + running->moves_running + running->moves_waiting, 6);
+    assert_in_range(running->bytes_per_second, 4000, 16000);
+    assert_in_range(running->time_left_ms, 10000, 60000);
+    assert_true(describe()->moves.items[0].running);
+    await_empty(3);
+    AWAIT(describe()->goals.count == 0 && stored_table_count(image(), STORED_INTENTS) == 0);
+    assert_int_equal(replicas_on(6), 7);
+    assert_int_equal(started_count, 6);
+    assert_int_equal(decisions("finished the rebuild of broker 3 after 6 move(s)"), 1);
+    struct healing_metrics metrics;
+    assert_true(healing_read_metrics(node(0)->broker->controller, &metrics));
+    assert_in_range(metrics.triggers[HEALING_REBUILD].bytes_moved_total, 300000, 310000);
+    /* A broker without replicas does not count as a second failure. */
+    kill_broker(2);
+    await_empty(2);
+}
+
+static void test_rebuilds_the_fewest_copies_first(void **state)
+{
+    (void)state;
+    start("aaaaa", "124 124 124 123",
+          "self.healing.max.failed.brokers=2\nself.healing.max.moves.per.broker=1");
+    alter(HEALING_PAUSE, 0, CLUSTER);
+    kill_broker(2);
+    kill_broker(3);
+    expect_no_move_for(DELAY_MS + 6000);
+    assert_true(is_blocked(HEALING_REBUILD, 2, "paused"));
+    alter(HEALING_RESUME, 0, CLUSTER);
+    AWAIT(started_count > 0);
+    assert_int_not_equal(destination(3), 0);
+    await_empty(2);
+    await_empty(3);
+    assert_int_equal(started_count, 5);
+}
+
+static void test_absence_survives_a_failover_but_excludes_an_outage(void **state)
+{
+    (void)state;
+    start("aaa", "12", "");
+    kill_broker(2);
+    run(DELAY_MS / 2);
+    nodes_kill(node(0));
+    sim_run_for(nodes->sim, 30000);
+    sim_node_wall_offset(node(0)->node, 86400000);
+    restart(0);
+    expect_no_move_for(2000);
+    sim_node_stall(node(0)->node, 8000000);
+    expect_no_move_for(8500);
+    assert_in_range(goal(HEALING_REBUILD, 2)->starts_in_ms, 3000, DELAY_MS / 2);
+    await_empty(2);
+}
+
+static void test_cancels_when_the_broker_returns(void **state)
+{
+    (void)state;
+    start("aaa", "12 12 12 12", "self.healing.max.bytes.per.second=1000");
+    kill_broker(2);
+    AWAIT(started_count > 0);
+    restart(2);
+    AWAIT(goal(HEALING_REBUILD, 2)->state == NOT_LISTED);
+    assert_int_equal(replicas_on(2), 4);
+    assert_int_equal(replicas_on(3), 0);
+    kill_broker(2);
+    expect_no_move_for(DELAY_MS - 1000);
+    AWAIT(replicas_on(3) > 0);
+}
+
+static void test_a_replaced_disk_needs_no_move(void **state)
+{
+    (void)state;
+    start("aaa", "12 12", "");
+    kill_broker(2);
+    run(DELAY_MS / 2);
+    sim_disk_remove(node(2)->node, "/data");
+    sim_disk_mkdir(node(2)->node, "/data");
+    restart(2);
+    expect_no_move_for(DELAY_MS + 6000);
+    assert_int_equal(goal(HEALING_REBUILD, 2)->state, NOT_LISTED);
+}
+
+static void test_rebuilds_only_the_failed_directory(void **state)
+{
+    (void)state;
+    start("aaa", "12 12 12 12", "log.dirs=/data/a,/data/b");
+    sim_disk_fail(node(2)->node, SIM_ANY_OP, "/data/b", 1, ERR_IO, true);
+    for (int32_t i = 0; i < 4; i++) {
+        assert_int_equal(produce(i), KAFKA_NONE);
+    }
+    expect_no_move_for(DELAY_MS - 1000);
+    assert_true(mentions(goal(HEALING_REBUILD, 2)->reason, "log directory"));
+    AWAIT(goal(HEALING_REBUILD, 2)->state == NOT_LISTED);
+    assert_int_equal(replicas_on(2), 2);
+    assert_int_equal(replicas_on(3), 2);
+}
+
+static void test_rebuilds_an_unregistered_broker(void **state)
+{
+    (void)state;
+    start("aaa", "12", "");
+    alter(HEALING_BEGIN_MAINTENANCE, 0, 2);
+    kill_broker(2);
+    call(WIRE_UNREGISTER_BROKER, 0, &(struct unregister_broker_request){.broker_id = 2});
+    await_empty(2);
+    assert_int_equal(describe()->maintenance.count, 0);
+}
+
+static void test_says_once_that_no_broker_is_spare(void **state)
+{
+    (void)state;
+    start("aaa", "123 231", "");
+    kill_broker(3);
+    AWAIT(is_blocked(HEALING_REBUILD, 3, "no other broker"));
+    int64_t offset = image_offset(image());
+    run(40000);
+    assert_int_equal(image_offset(image()), offset);
+    assert_int_equal(describe()->decisions.count, 1);
+    add_broker('a', "");
+    await_empty(3);
+}
+
+static void test_halts_when_several_brokers_vanish(void **state)
+{
+    (void)state;
+    start("aaaa", "12 13 23", "");
+    kill_broker(2);
+    kill_broker(3);
+    alter(HEALING_START, HEALING_FILL, 4);
+    expect_no_move_for(DELAY_MS + 6000);
+    assert_true(is_blocked(HEALING_REBUILD, 2, "2 brokers are down"));
+    alter(HEALING_CANCEL, HEALING_FILL, 4);
+    alter(HEALING_START, HEALING_REBUILD, 2);
+    AWAIT(is_blocked(HEALING_REBUILD, 2, "offline"));
+    assert_int_equal(started_count, 1);
+    restart(2);
+    assert_in_range(goal(HEALING_REBUILD, 3)->starts_in_ms, DELAY_MS / 2, DELAY_MS);
+}
+
+static void test_leaves_a_broker_in_maintenance_alone(void **state)
+{
+    (void)state;
+    start("aaa", "12", "");
+    alter(HEALING_BEGIN_MAINTENANCE, 0, 2);
+    kill_broker(2);
+    expect_no_move_for(DELAY_MS + 6000);
+    assert_true(is_blocked(HEALING_REBUILD, 2, "maintenance"));
+    alter(HEALING_BEGIN_MAINTENANCE, 0, 3);
+    alter(HEALING_END_MAINTENANCE, 0, 2);
+    expect_no_move_for(6000);
+    alter(HEALING_END_MAINTENANCE, 0, 3);
+    await_empty(2);
+}
+
+static void test_a_proposal_waits_to_be_accepted(void **state)
+{
+    (void)state;
+    start("aaa", "12 12", "self.healing.rebuild.mode=propose\nself.healing.fill.mode=off");
+    kill_broker(2);
+    expect_no_move_for(DELAY_MS + 6000);
+    assert_int_equal(describe()->goals.count, 1);
+    assert_int_equal(goal(HEALING_REBUILD, 2)->state, HEALING_GOAL_PROPOSED);
+    assert_int_equal(describe()->moves.count, 2);
+    alter(HEALING_START, HEALING_REBUILD, 2);
+    AWAIT(started_count > 0);
+    restart(2);
+    AWAIT(goal(HEALING_REBUILD, 2)->state == HEALING_GOAL_DONE);
+    kill_broker(2);
+    AWAIT(goal(HEALING_REBUILD, 2)->state == HEALING_GOAL_PROPOSED);
+}
+
+static void test_a_drain_survives_failovers_and_a_full_restart(void **state)
+{
+    (void)state;
+    start("aaaa", "12 21 23 32 24 42 21 21", "");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    assert_true(goal(HEALING_DRAIN, 2)->requested);
+    for (int moves = 0; moves < 6; moves += 2) {
+        AWAIT(started_count >= moves);
+        restart(0);
+    }
+    for (int32_t id = 0; id <= 4; id++) {
+        nodes_kill(node(id));
+        nodes_start(node(id));
+    }
+    assert_true(nodes_await(node(1)));
+    AWAIT(goal(HEALING_DRAIN, 2)->state == HEALING_GOAL_DONE);
+    assert_int_equal(replicas_on(2), 0);
+    assert_int_equal(goal(HEALING_DRAIN, 2)->moves_done, 8);
+    assert_int_equal(goal(HEALING_FILL, 2)->state, NOT_LISTED);
+    kill_broker(2);
+    call(WIRE_UNREGISTER_BROKER, 0, &(struct unregister_broker_request){.broker_id = 2});
+    AWAIT(!stored_table_has_drain(image(), 2));
+}
+
+static void test_refuses_impossible_requests(void **state)
+{
+    (void)state;
+    start("aaaa", "123", "");
+    int64_t offset = image_offset(image());
+    assert_int_equal(try_alter(HEALING_START, HEALING_DRAIN, 7), KAFKA_BROKER_ID_NOT_REGISTERED);
+    assert_int_equal(try_alter(HEALING_START, HEALING_DRAIN, CLUSTER), KAFKA_INVALID_REQUEST);
+    assert_int_equal(try_alter(HEALING_START, HEALING_REBUILD, 1), KAFKA_INVALID_REQUEST);
+    assert_int_equal(try_alter(HEALING_START, HEALING_RACK, 1), KAFKA_INVALID_REQUEST);
+    assert_int_equal(try_alter(HEALING_START, HEALING_TRIGGER_COUNT, CLUSTER),
+                     KAFKA_INVALID_REQUEST);
+    assert_int_equal(try_alter(-1, 0, CLUSTER), KAFKA_INVALID_REQUEST);
+    struct alter_self_healing_request request = {.trigger = HEALING_DRAIN, .validate_only = true};
+    assert_int_equal(send_alter(request, 1), KAFKA_NONE);
+    request.max_bytes_per_second = -1;
+    assert_int_equal(send_alter(request, 1), KAFKA_INVALID_REQUEST);
+    assert_int_equal(image_offset(image()), offset);
+    alter(HEALING_START, HEALING_DRAIN, 3);
+    assert_int_equal(try_alter(HEALING_START, HEALING_DRAIN, 4), KAFKA_INVALID_REPLICATION_FACTOR);
+    assert_int_equal(try_alter(HEALING_START, HEALING_FILL, 3), KAFKA_INVALID_REQUEST);
+    assert_false(stored_table_has_drain(image(), 4));
+}
+
+static void test_cancelling_a_goal_cancels_its_moves(void **state)
+{
+    (void)state;
+    start("aaa", "12 12 12", "");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(started_count > 0);
+    alter(HEALING_CANCEL, HEALING_DRAIN, 2);
+    await_empty(3);
+    assert_int_equal(image_broker(image(), 2)->cordoned_log_dir_count, 0);
+    kill_broker(2);
+    AWAIT(replicas_on(3) > 0);
+    alter(HEALING_CANCEL, HEALING_REBUILD, 2);
+    await_empty(3);
+    expect_no_move_for(10000);
+    assert_int_equal(goal(HEALING_REBUILD, 2)->state, HEALING_GOAL_PROPOSED);
+}
+
+static void test_does_not_repeat_a_cancelled_move(void **state)
+{
+    (void)state;
+    start("aaaa", "12", "");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(started_count > 0);
+    reassign(0, NULL);
+    restart(0);
+    expect_no_move_for(15000);
+    assert_true(is_blocked(HEALING_DRAIN, 2, "cancelled"));
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    await_empty(2);
+}
+
+static void test_leaves_an_operators_reassignments_alone(void **state)
+{
+    (void)state;
+    start("aaaa", "12 12 12", "");
+    kill_broker(4);
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(started_count == 2);
+    /* Two moves are redirected, and the third is still in the plan. */
+    for (int32_t i = 2; i >= 0; i--) {
+        reassign(i, "14");
+    }
+    run(DELAY_MS + 6000);
+    assert_int_equal(replicas_on(4), 3);
+    assert_int_equal(stored_table_count(image(), STORED_MOVES), 0);
+    assert_true(is_blocked(HEALING_DRAIN, 2, "reassignment"));
+}
+
+static void test_replaces_a_destination_that_dies_or_is_drained(void **state)
+{
+    (void)state;
+    start("aaaaa", "12", "");
+    kill_broker(2);
+    AWAIT(started_count == 1);
+    kill_broker(destination(0));
+    AWAIT(started_count == 2);
+    alter(HEALING_START, HEALING_DRAIN, destination(0));
+    await_empty(2);
+    assert_int_equal(decisions("the destination is down"), 1);
+    assert_int_equal(decisions("the destination is being drained"), 1);
+}
+
+static void test_never_fills_a_disk(void **state)
+{
+    (void)state;
+    start("aaa", "12", "self.healing.max.bytes.per.second=2000");
+    kill_broker(2);
+    AWAIT(started_count == 1);
+    fill_disk(3, 97);
+    await_empty(3);
+    expect_no_move_for(20000);
+    assert_true(is_blocked(HEALING_REBUILD, 2, "space"));
+    fill_disk(3, 50);
+    await_empty(2);
+}
+
+static void test_forgets_the_moves_of_a_deleted_topic(void **state)
+{
+    (void)state;
+    start("aaa", "12 12 12 12", "");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(destination(0) != 0);
+    reassign(0, NULL);
+    AWAIT(stored_table_count(image(), STORED_CANCELLED_MOVES) == 1);
+    struct wire_str name = wire_str("t");
+    call(WIRE_DELETE_TOPICS, 5,
+         &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 5000});
+    AWAIT(goal(HEALING_DRAIN, 2)->state == HEALING_GOAL_DONE);
+    assert_int_equal(stored_table_count(image(), STORED_MOVES), 0);
+    assert_int_equal(stored_table_count(image(), STORED_CANCELLED_MOVES), 0);
+}
+
+static void test_does_not_cancel_while_the_partition_is_offline(void **state)
+{
+    (void)state;
+    start("aa", "2", "");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(started_count > 0);
+    kill_broker(2);
+    alter(HEALING_CANCEL, HEALING_DRAIN, 2);
+    run(5000);
+    assert_int_equal(destination(0), 1); /* It may have the only records that are left. */
+    restart(2);
+    await_empty(1);
+}
+
+static void test_keeps_the_replica_with_the_only_intact_copy(void **state)
+{
+    (void)state;
+    start("aaa", "12", "self.healing.max.bytes.per.second=1000000");
+    kill_broker(2);
+    assert_true(sim_disk_flip(node(1)->node, "/data/t-0/00000000000000000000.log", 22000, 0x40));
+    AWAIT(is_blocked(HEALING_REBUILD, 2, "receives no data"));
+    assert_int_equal(replicas_on(2), 1);
+    restart(2);
+    AWAIT(log_damage_count(replica_log(replica_on(1, 0))) == 0 && destination(0) == 0);
+}
+
+static void test_reports_a_rate_below_the_write_rate(void **state)
+{
+    (void)state;
+    start("aaa", "12", "");
+    drain_at(2, 1000);
+    AWAIT(produce(0) == KAFKA_NONE && is_blocked(HEALING_DRAIN, 2, "written faster"));
+    drain_at(2, 1000000);
+    await_empty(2);
+    assert_int_equal(started_count, 1);
+}
+
+static void test_repairs_racks_when_a_rack_returns(void **state)
+{
+    (void)state;
+    start("aab", "13 23", "self.healing.rack.mode=auto");
+    kill_broker(3);
+    await_empty(3);
+    restart(3);
+    expect_no_move_for(DELAY_MS - 2000);
+    AWAIT(replicas_on(3) == 2 && describe()->goals.count == 0);
+    assert_int_equal(started_count, 4);
+}
+
+static void test_fills_new_brokers(void **state)
+{
+    (void)state;
+    start("aa", "12 21 12 21 12 21 12 21", "self.healing.fill.mode=auto");
+    add_broker('a', "");
+    add_broker('a', "");
+    AWAIT(started_count > 0);
+    AWAIT(describe()->goals.count == 0);
+    assert_int_equal(replicas_on(3), 4);
+    assert_int_equal(replicas_on(4), 4);
+    assert_int_equal(started_count, 8);
+}
+
+static void test_rebalances_on_request(void **state)
+{
+    (void)state;
+    start("aaa", "1 1 1 1 2 3", "");
+    expect_no_move_for(5000);
+    alter(HEALING_START, HEALING_REBALANCE, CLUSTER);
+    AWAIT(goal(HEALING_REBALANCE, CLUSTER)->state == HEALING_GOAL_DONE);
+    assert_int_equal(replicas_on(1), 2);
+    sim_node_wall_offset(node(0)->node, 3600000);
+    AWAIT(describe()->goals.count == 0);
+}
+
+/* Fuzzes the handlers and the loop together, with requests that are mostly well-formed. */
+static void test_random_requests_and_failures(void **state)
+{
+    (void)state;
+    start("aabbc", "13 24 35 41 52 12", "self.healing.rack.mode=auto\nself.healing.fill.mode=auto");
+    struct rng *rng = sim_rng(nodes->sim);
+    for (int i = 0; i < 600; i++) {
+        int8_t operation = (int8_t)rng_below(rng, i % 2 == 0 ? 2 : HEALING_OPERATION_COUNT + 1);
+        int8_t trigger = (int8_t)rng_below(rng, HEALING_TRIGGER_COUNT + 1);
+        int32_t id = (int32_t)rng_below(rng, 6);
+        assert_int_not_equal(try_alter(operation, trigger, i % 3 == 0 ? CLUSTER : id),
+                             KAFKA_UNKNOWN_SERVER_ERROR);
+        if (i % 40 == 0 && id > 1 && node(id)->broker != NULL) {
+            nodes_kill(node(id));
+        } else if (i % 10 == 0 && (id == 0 || node(id)->broker == NULL)) {
+            restart(id);
+        }
+        describe();
+        run(300);
+    }
+    assert_true(started_count > 0);
+    for (int32_t id = 1; id <= 5; id++) {
+        restart(id);
+        alter(HEALING_END_MAINTENANCE, 0, id);
+        alter(HEALING_CANCEL, HEALING_DRAIN, id);
+    }
+    alter(HEALING_RESUME, 0, CLUSTER);
+    alter(HEALING_START, HEALING_REBALANCE, CLUSTER);
+    AWAIT(goal(HEALING_REBALANCE, CLUSTER)->state == HEALING_GOAL_DONE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_rebuilds_in_the_same_rack_after_the_delay, stop),
+        cmocka_unit_test_teardown(test_rebuilds_the_fewest_copies_first, stop),
+        cmocka_unit_test_teardown(test_absence_survives_a_failover_but_excludes_an_outage, stop),
+        cmocka_unit_test_teardown(test_cancels_when_the_broker_returns, stop),
+        cmocka_unit_test_teardown(test_a_replaced_disk_needs_no_move, stop),
+        cmocka_unit_test_teardown(test_rebuilds_only_the_failed_directory, stop),
+        cmocka_unit_test_teardown(test_rebuilds_an_unregistered_broker, stop),
+        cmocka_unit_test_teardown(test_says_once_that_no_broker_is_spare, stop),
+        cmocka_unit_test_teardown(test_halts_when_several_brokers_vanish, stop),
+        cmocka_unit_test_teardown(test_leaves_a_broker_in_maintenance_alone, stop),
+        cmocka_unit_test_teardown(test_a_proposal_waits_to_be_accepted, stop),
+        cmocka_unit_test_teardown(test_a_drain_survives_failovers_and_a_full_restart, stop),
+        cmocka_unit_test_teardown(test_refuses_impossible_requests, stop),
+        cmocka_unit_test_teardown(test_cancelling_a_goal_cancels_its_moves, stop),
+        cmocka_unit_test_teardown(test_does_not_repeat_a_cancelled_move, stop),
+        cmocka_unit_test_teardown(test_leaves_an_operators_reassignments_alone, stop),
+        cmocka_unit_test_teardown(test_replaces_a_destination_that_dies_or_is_drained, stop),
+        cmocka_unit_test_teardown(test_never_fills_a_disk, stop),
+        cmocka_unit_test_teardown(test_forgets_the_moves_of_a_deleted_topic, stop),
+        cmocka_unit_test_teardown(test_does_not_cancel_while_the_partition_is_offline, stop),
+        cmocka_unit_test_teardown(test_keeps_the_replica_with_the_only_intact_copy, stop),
+        cmocka_unit_test_teardown(test_reports_a_rate_below_the_write_rate, stop),
+        cmocka_unit_test_teardown(test_repairs_racks_when_a_rack_returns, stop),
+        cmocka_unit_test_teardown(test_fills_new_brokers, stop),
+        cmocka_unit_test_teardown(test_rebalances_on_request, stop),
+        cmocka_unit_test_teardown(test_random_requests_and_failures, stop),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
