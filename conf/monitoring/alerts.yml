@@ -118,6 +118,22 @@ groups:
           summary: "{{ $labels.instance }} has an offline log directory or replica."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasstorageoffline
 
+      - alert: BarnabasSelfHealingBlocked
+        expr: barnabas_self_healing_goals{state="blocked"} > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Self-healing cannot continue ({{ $labels.trigger }})."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasselfhealingblocked
+
+      - alert: BarnabasRebuildProposed
+        expr: barnabas_self_healing_goals{trigger="rebuild", state="proposed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The rebuild of lost replicas waits for an operator."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasrebuildproposed
+
       - alert: BarnabasUnrepairableDamage
         expr: barnabas_damaged_range_bytes{state!="repairing"}
         for: 1m

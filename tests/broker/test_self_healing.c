@@ -1,5 +1,6 @@
 /* Self-healing on simulated nodes: a dedicated controller, and brokers with ids from 1. Every
  * partition has 50 kB, which take five seconds to move. */
+#include "broker/controller/controller_internal.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/stored_tables.h"
@@ -660,6 +661,21 @@ static void test_repairs_racks_when_a_rack_returns(void **state)
     assert_int_equal(started_count, 4);
 }
 
+static void test_relieves_a_full_disk_only_as_far_as_needed(void **state)
+{
+    (void)state;
+    start("aa", "1 1 1 1 1 1 1 1 1 1 1 1",
+          "self.healing.disk.mode=auto\nself.healing.fill.mode=off");
+    fill_disk(1, 81);
+    AWAIT(started_count > 0);
+    AWAIT(stored_table_count(image(), STORED_MOVES) == 0);
+    run(65000); /* file.delete.delay.ms */
+    /* The simulated disk does not free a removed directory by itself. */
+    fill_disk(1, 81 - replicas_on(2) * 5 / 4);
+    AWAIT(describe()->goals.count == 0);
+    assert_in_range(replicas_on(2), 4, 6); /* A replica is 1.25 % of the disk. */
+}
+
 static void test_fills_new_brokers(void **state)
 {
     (void)state;
@@ -716,6 +732,112 @@ static void test_random_requests_and_failures(void **state)
     AWAIT(goal(HEALING_REBALANCE, CLUSTER)->state == HEALING_GOAL_DONE);
 }
 
+static void test_a_rebuild_overtakes_a_slow_drain(void **state)
+{
+    (void)state;
+    start("aaaa", "123", "");
+    drain_at(2, 10);
+    AWAIT(started_count > 0);
+    kill_broker(3);
+    await_empty(3);
+    assert_int_equal(partition(0)->isr.count, 3);
+    assert_int_equal(started_count, 2);
+}
+
+static void test_a_drain_waits_for_a_restarting_broker_in_its_rack(void **state)
+{
+    (void)state;
+    start("abab", "12", "");
+    kill_broker(4);
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    expect_no_move_for(DELAY_MS / 2);
+    assert_true(is_blocked(HEALING_DRAIN, 2, "racks"));
+    await_empty(2); /* It does not wait for a broker that is gone. */
+}
+
+static void test_a_fill_without_space_is_not_done(void **state)
+{
+    (void)state;
+    start("aa", "1 1 1 1", "");
+    fill_disk(2, 78);
+    run(8000);
+    alter(HEALING_START, HEALING_FILL, 2);
+    AWAIT(is_blocked(HEALING_FILL, 2, "space"));
+    expect_no_move_for(5000);
+    assert_true(is_blocked(HEALING_FILL, 2, "space"));
+}
+
+static void test_is_off_beside_an_older_node(void **state)
+{
+    (void)state;
+    start("aaa", "12", "");
+    alter(HEALING_PAUSE, 0, CLUSTER);
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    struct record_list records = {0};
+    record_list_add(&records, RECORD_REGISTER_BROKER, 0,
+                    &(struct register_broker_record){
+                        .broker_id = 9, .fenced = true, .cordoned_log_dirs = {NULL, -1}});
+    /* The rows that other software has left behind may hold anything. */
+    stored_table_put(&records, STORED_MOVES, "x", "y");
+    stored_table_put(&records, STORED_CANCELLED_MOVES, "x", "y");
+    stored_table_put(&records, STORED_INTENTS, "fill:3", "status=99 rate=-1");
+    stored_table_put(&records, STORED_INTENTS, "rack:3", "");
+    stored_table_put(&records, STORED_DRAINS, "2", "status=3");
+    assert_int_equal(controller_append(node(0)->broker->controller, &records, true), ERR_NONE);
+    record_list_free(&records);
+    alter(HEALING_RESUME, 0, CLUSTER);
+    restart(0);
+    expect_no_move_for(10000);
+    assert_true(is_blocked(HEALING_DRAIN, 2, "node 9"));
+    assert_int_equal(try_alter(HEALING_START, HEALING_FILL, 3), KAFKA_UNSUPPORTED_VERSION);
+    call(WIRE_UNREGISTER_BROKER, 0, &(struct unregister_broker_request){.broker_id = 9});
+    await_empty(2);
+}
+
+static void keep_line(void *lines, const struct logger_record *record)
+{
+    bytes_printf(lines, "%s\n", record->message);
+}
+
+static void test_authorization_and_audit(void **state)
+{
+    (void)state;
+    start("aaa", "12",
+          "super.users=User:ANONYMOUS\nauthorizer.class.name=org.apache.kafka.metadata.authorizer."
+          "StandardAuthorizer");
+    static struct bytes lines;
+    struct logger *logger = node(0)->broker->env->logger;
+    struct logger original = *logger;
+    *logger = (struct logger){.level = LOGGER_ERROR, .sink = keep_line, .ctx = &lines};
+    struct raw_conn *alice = raw_conn_new_as(node(1), 9092, "alice");
+    struct alter_self_healing_request drain = {.trigger = HEALING_DRAIN,
+                                               .broker_ids = {&(int32_t){2}, 1}};
+    static const int8_t rights[] = {ACL_CREATE, ACL_DESCRIBE, ACL_ALTER};
+    for (int i = 0; i < 3; i++) {
+        struct create_acls_request_creation acl = {ACL_CLUSTER,   wire_str("kafka-cluster"),
+                                                   ACL_LITERAL,   wire_str("User:alice"),
+                                                   wire_str("*"), rights[i],
+                                                   ACL_ALLOW};
+        call(WIRE_CREATE_ACLS, 3, &(struct create_acls_request){.creations = {&acl, 1}});
+        run(1000);
+        const struct describe_self_healing_response *described =
+            raw_conn_call(alice, WIRE_DESCRIBE_SELF_HEALING, 0,
+                          &(struct describe_self_healing_request){0}, &arena);
+        assert_int_equal(described->error_code, i < 1 ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : 0);
+        const struct alter_self_healing_response *altered =
+            raw_conn_call(alice, WIRE_ALTER_SELF_HEALING, 0, &drain, &arena);
+        assert_int_equal(altered->error_code, i < 2 ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : 0);
+    }
+    raw_conn_free(alice);
+    await_empty(2);
+    *logger = original;
+    struct wire_str text = wire_str((const char *)lines.data);
+    assert_true(mentions(text, "requested the drain of broker 2 at 10000 bytes/s"));
+    assert_true(mentions(text, "audit: self-healing reassigned t-0 from brokers 1,2 to 1,3 for the "
+                               "drain of broker 2, to empty the broker"));
+    bytes_free(&lines);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -742,9 +864,15 @@ int main(void)
         cmocka_unit_test_teardown(test_keeps_the_replica_with_the_only_intact_copy, stop),
         cmocka_unit_test_teardown(test_reports_a_rate_below_the_write_rate, stop),
         cmocka_unit_test_teardown(test_repairs_racks_when_a_rack_returns, stop),
+        cmocka_unit_test_teardown(test_relieves_a_full_disk_only_as_far_as_needed, stop),
         cmocka_unit_test_teardown(test_fills_new_brokers, stop),
         cmocka_unit_test_teardown(test_rebalances_on_request, stop),
         cmocka_unit_test_teardown(test_random_requests_and_failures, stop),
+        cmocka_unit_test_teardown(test_a_rebuild_overtakes_a_slow_drain, stop),
+        cmocka_unit_test_teardown(test_a_drain_waits_for_a_restarting_broker_in_its_rack, stop),
+        cmocka_unit_test_teardown(test_a_fill_without_space_is_not_done, stop),
+        cmocka_unit_test_teardown(test_is_off_beside_an_older_node, stop),
+        cmocka_unit_test_teardown(test_authorization_and_audit, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,6 +48,8 @@ FAULTS = {
     'RemoteReadsFailing': {'kafka_server_brokertopicmetrics_remotefetcherrors_total': ('5+0', '5+1')},
     'DiskHung': {'barnabas_log_dir_hung': ('0+0', '1+0')},
     'DiskSpaceLow': {'barnabas_log_dir_free_bytes': ('20+0', '5+0'), 'barnabas_log_dir_size_bytes': ('100+0', '100+0')},
+    'SelfHealingBlocked': {'barnabas_self_healing_goals{trigger="drain",state="blocked"}': ('0+0', '1+0')},
+    'RebuildProposed': {'barnabas_self_healing_goals{trigger="rebuild",state="proposed"}': ('0+0', '1+0')},
     **{alert: {'barnabas_%s_seconds_bucket{le="%s"}' % (metric, le): ('0+100', '0+90' if le == '0.1' else '0+100')
                for le in ('0.1', '1', '+Inf')} for alert, metric in (('SlowFsync', 'fsync_duration'), ('EventLoopDelayed', 'event_loop_delay'))},
     'FileDescriptorsLow': {'process_open_fds': ('30+0', '70+0'), 'process_max_fds': ('100+0', '100+0'), 'barnabas_ready': ('1+0', '1+0')},

@@ -48,12 +48,7 @@ static bool observe_disks(void *ctx, const struct image_broker *registration)
             is_full |= 100 - free_percent > healing->config.disk_threshold_percent;
         }
     }
-    struct goal_row relief;
-    broker->is_relieving =
-        is_full || (broker->is_relieving &&
-                    row_read_goal(healing->controller->image,
-                                  (struct goal_id){HEALING_DISK, NO_BROKER}, &relief) &&
-                    relief.status != GOAL_DONE);
+    broker->is_relieving = is_full || (broker->is_relieving && healing->is_relief_unfinished);
     healing->has_full_disk |= is_full;
     fingerprint_add(healing, registration->epoch);
     fingerprint_add(healing, registration->log_dir_count);

@@ -15,12 +15,16 @@ static const struct {
         {"no other broker can take the replica",
          "add a broker, or bring back a broker or disk that is out of service"},
     [PLACEMENT_CAUSE_RACK] = {NULL, "add a broker to the same rack"},
-    [PLACEMENT_CAUSE_NO_SPACE] = {NULL, "add disks or brokers, or shorten the retention"},
+    [PLACEMENT_CAUSE_NO_SPACE] = {NULL, "add disks or brokers, shorten the retention, or raise "
+                                        "self.healing.disk.threshold.percent"},
     [PLACEMENT_CAUSE_NO_DATA] = {NULL, "remove the other files, or enlarge the disk"},
     [OBSTACLE_MAINTENANCE] = {"the broker is marked as in maintenance",
                               "start the broker, or end its maintenance"},
     [OBSTACLE_UNUSABLE_BROKER] = {"the broker is down or cordoned",
                                   "start the broker, or check its cordoned.log.dirs"},
+    [OBSTACLE_RACK_DOWN] =
+        {"the broker that would keep the spread over racks is out of service",
+         "start that broker and end its maintenance, or wait for self.healing.rebuild.delay.ms"},
     [OBSTACLE_TOO_MANY_REPLICAS] = {"the partition has over 32 replicas", "reassign the partition"},
     [OBSTACLE_RATE_TOO_LOW] = {"the partition is written faster than it is copied",
                                "raise the throttle or self.healing.max.bytes.per.second"},

@@ -237,6 +237,9 @@ static void decide_goal(struct healing *healing, struct goal *goal)
         goal->action = ACTION_NONE;
         goal->plan = NULL;
     }
+    if (goal->id.trigger == HEALING_DISK && goal->plan != NULL) {
+        healing->is_relief_unfinished = goal->plan->waiting_count > 0;
+    }
     bool has_blocked = false;
     for (int i = 0; i < OBSTACLE_COUNT && goal->plan != NULL; i++) {
         if (goal->plan->blocked[i].is_present) {
@@ -246,7 +249,8 @@ static void decide_goal(struct healing *healing, struct goal *goal)
     }
     goal->state = state_of(goal, obstacle != OBSTACLE_NONE, has_blocked);
     /* Only a plan shows whether the placement can be improved at all. */
-    bool has_work = goal->is_stored || trigger_vacates(goal->id.trigger) || has_blocked ||
+    bool has_work = goal->is_stored || trigger_vacates(goal->id.trigger) ||
+                    (has_blocked && is_approved(healing, goal)) ||
                     (goal->plan != NULL && goal->plan->waiting_count > 0);
     goal->is_listed = (goal->is_wanted && has_work) || goal->row.status == GOAL_DONE ||
                       goal->progress.running_count > 0;

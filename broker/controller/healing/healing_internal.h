@@ -35,6 +35,7 @@ enum obstacle {
     OBSTACLE_STATE = PLACEMENT_CAUSE_NO_DATA + 1, /* The state is not HEALING_ACTIVE. */
     OBSTACLE_MAINTENANCE,
     OBSTACLE_UNUSABLE_BROKER,
+    OBSTACLE_RACK_DOWN,
     OBSTACLE_TOO_MANY_REPLICAS,
     OBSTACLE_RATE_TOO_LOW,
     OBSTACLE_NO_PROGRESS,
@@ -179,6 +180,9 @@ struct healing {
     int64_t brokers_changed_ms; /* when a broker last became usable or unusable */
     int64_t mean_replica_count;
     bool has_full_disk;
+    /* The last plan of the disk relief has moves left, so the next continues below the threshold.
+     */
+    bool is_relief_unfinished;
     bool has_rack_violation;
     uint64_t fingerprint; /* of the observations whose change calls for a new plan */
     struct {

@@ -171,6 +171,26 @@ static bool lacks_space(const struct broker_usage *usage, const struct uuid *dir
     return false;
 }
 
+/* Returns true if a move that restores no copy keeps a rebuild from restoring one. The rebuild is
+ * planned first and may use the same destination, so the cancelled move does not simply start
+ * again. */
+static bool delays_rebuild(const struct healing *healing, const struct move *move,
+                           const struct image_partition *partition)
+{
+    const struct image *image = healing->controller->image;
+    bool is_awaited = false;
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        int32_t id = partition->replicas.ids[i];
+        const struct goal *goal = goal_find(healing, (struct goal_id){HEALING_REBUILD, id});
+        const struct image_broker *broker = image_broker(image, id);
+        is_awaited |= goal != NULL && goal->action == ACTION_MOVE &&
+                      (broker == NULL || broker->fenced ||
+                       !image_has_directory(broker, &partition->directories[i]));
+    }
+    return is_awaited && ids_contain(partition->isr, partition->removing.ids[0]) &&
+           !row_pins_partition(image, move->partition, HEALING_REBUILD);
+}
+
 /* Returns why a running move no longer helps, or NULL. */
 static const char *cancel_reason(struct healing *healing, const struct move *move,
                                  const struct image_partition *partition, bool is_rebuild_waiting)
@@ -201,6 +221,9 @@ static const char *cancel_reason(struct healing *healing, const struct move *mov
     }
     if (lacks_space(usage_of(healing, id), dir_id, (double)left_bytes(move), CANCEL_FREE_PERCENT)) {
         return "the destination's disk is almost full";
+    }
+    if (delays_rebuild(healing, move, partition)) {
+        return "a lost replica of the partition must be rebuilt first";
     }
     return !is_rebuild && is_rebuild_waiting && move->stall != OBSTACLE_NONE
                ? "it makes no progress, and a rebuild is waiting"

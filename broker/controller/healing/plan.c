@@ -19,6 +19,8 @@ struct counted_broker {
     const struct dir_usage *dirs;
     int32_t replica_count;
     int32_t lost_count;
+    bool is_expected_back;  /* It is in maintenance, or has been down for less than the delay. */
+    bool is_too_full;       /* A fill may not add to one of its disks. */
     struct goal_plan *goal; /* its goal among those that are being planned together, or NULL */
     UT_hash_handle hh;
 };
@@ -147,6 +149,36 @@ static void mark_partitions(struct plan_job *job, enum healing_trigger trigger)
     }
 }
 
+static int32_t count_in_rack(struct plan_job *job, int32_t broker_id, struct image_ids replicas)
+{
+    const char *rack = broker_of(job, broker_id)->input.rack;
+    int32_t count = 0;
+    for (int32_t i = 0; i < replicas.count && rack != NULL; i++) {
+        const char *other = broker_of(job, replicas.ids[i])->input.rack;
+        count += other != NULL && strcmp(rack, other) == 0;
+    }
+    return count;
+}
+
+/* Returns true if the move would worsen the spread over racks only because a broker is restarting.
+ */
+static bool awaits_better_rack(struct plan_job *job, const struct planned_move *move,
+                               struct image_ids staying)
+{
+    int32_t count = count_in_rack(job, move->destination, staying);
+    if (count <= count_in_rack(job, move->source, staying)) {
+        return false;
+    }
+    for (const struct counted_broker *broker = job->brokers; broker != NULL;
+         broker = broker->hh.next) {
+        if (broker->is_expected_back && !ids_contain(staying, broker->input.id) &&
+            count_in_rack(job, broker->input.id, staying) < count) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns the candidate whose rack has the fewest of the `staying` replicas. */
 static int32_t choose_destination(struct plan_job *job, struct image_ids candidates,
                                   struct image_ids staying)
@@ -154,12 +186,7 @@ static int32_t choose_destination(struct plan_job *job, struct image_ids candida
     int32_t best = NO_BROKER;
     int32_t best_count = INT32_MAX;
     for (int32_t i = 0; i < candidates.count; i++) {
-        const char *rack = broker_of(job, candidates.ids[i])->input.rack;
-        int32_t count = 0;
-        for (int32_t k = 0; k < staying.count && rack != NULL; k++) {
-            const char *other = broker_of(job, staying.ids[k])->input.rack;
-            count += other != NULL && strcmp(rack, other) == 0;
-        }
+        int32_t count = count_in_rack(job, candidates.ids[i], staying);
         if (count < best_count) {
             best = candidates.ids[i];
             best_count = count;
@@ -194,9 +221,15 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
         move->partition = origin->id;
         move->size_bytes = job->partitions[change->partition].size_bytes;
         move->source = sources.ids[i];
-        move->destination = choose_destination(
-            job, ids_without(&job->scratch, wanted, current),
-            ids_without(&job->scratch, current, (struct image_ids){&move->source, 1}));
+        struct image_ids staying =
+            ids_without(&job->scratch, current, (struct image_ids){&move->source, 1});
+        move->destination =
+            choose_destination(job, ids_without(&job->scratch, wanted, current), staying);
+        if (change->rule == PLACEMENT_RULE_DRAIN && awaits_better_rack(job, move, staying)) {
+            blocked_add(&owner_of(job, move->source, first)->blocked[OBSTACLE_RACK_DOWN],
+                        origin->id);
+            return;
+        }
         /* The last move also applies the planner's choice of the preferred leader. */
         bool is_last = i == sources.count - 1;
         int32_t *target = arena_dup(&job->arena, is_last ? wanted.ids : current.ids,
@@ -224,7 +257,7 @@ static void add_blocked(struct plan_job *job, const struct placement_blocked *bl
     struct blocked_partitions *entry =
         &owner_of(job, blocked->broker, first)->blocked[blocked->cause];
     if (blocked->partition < 0) {
-        entry->is_present = true;
+        entry->is_present |= blocked->cause != PLACEMENT_CAUSE_REASSIGNING || !job->has_moves;
         return;
     }
     /* Self-healing's own moves, running or planned, are no obstacle that an operator must remove.
@@ -258,7 +291,11 @@ static void plan_goals(struct plan_job *job, enum healing_trigger trigger, enum 
         first = first != NULL ? first : goal;
         goal->is_final = !job->has_moves;
         if (goal->id.broker_id != NO_BROKER) {
-            broker_of(job, goal->id.broker_id)->goal = goal;
+            struct counted_broker *broker = broker_of(job, goal->id.broker_id);
+            broker->goal = goal;
+            /* Otherwise the fill would count as complete, with the broker still empty. */
+            goal->blocked[PLACEMENT_CAUSE_NO_SPACE].is_present =
+                trigger == HEALING_FILL && goal->row.cause != CAUSE_NONE && broker->is_too_full;
             if (trigger != HEALING_REBUILD || goal->row.cause == CAUSE_BROKER_DOWN) {
                 ids[input.broker_count++] = goal->id.broker_id;
             }
@@ -353,6 +390,9 @@ static bool add_broker(void *ctx, const struct image_broker *registration)
     broker->input.alive = !registration->fenced;
     broker->input.cordoned = !registration->fenced && !observed->is_usable;
     broker->input.evacuated = row_has_maintenance(job->image, registration->id);
+    broker->is_expected_back =
+        !observed->is_usable && !cordons_exclude_broker(job->image, registration) &&
+        (broker->input.evacuated || observed->absent_ms < job->healing->config.rebuild_delay_ms);
     job->checks_racks |= registration->rack != NULL;
     if (usage != NULL && usage->dir_count > 0) {
         size_t count = (size_t)usage->dir_count;
@@ -363,6 +403,10 @@ static bool add_broker(void *ctx, const struct image_broker *registration)
                                              .usable_bytes = dir->free_bytes,
                                              .cordoned = dir->is_cordoned,
                                              .relieving = observed->is_relieving};
+            int free_percent = 100 - job->cluster.threshold_percent + PLACEMENT_HYSTERESIS_PERCENT;
+            broker->is_too_full |=
+                !dir->is_cordoned && dir->total_bytes > 0 &&
+                (double)dir->free_bytes * 100 < (double)dir->total_bytes * free_percent;
         }
         broker->dirs = arena_dup(&job->arena, usage->dirs, count * sizeof *usage->dirs);
         broker->input.dirs = dirs;
