@@ -10,6 +10,7 @@
 #   conf/demo.sh kill N    crash broker N (SIGKILL)
 #   conf/demo.sh stop N    shut broker N down cleanly (SIGTERM)
 #   conf/demo.sh start N   restart broker N with its existing data
+#   conf/demo.sh start 4   add a spare broker, on which the cluster rebuilds a lost one
 #
 # Without a terminal, the demo prints the overview, partitions and groups views
 # and exits.
@@ -20,6 +21,7 @@ cd "$(dirname "$0")/.." || exit 1
 . conf/demo/secure.sh
 
 BROKERS='1 2 3'
+SPARE=4 # A broker that is no voter, and starts only on request.
 PROGRAM=build/release/broker/barnabasd
 WORK=
 PROTOCOL=PLAINTEXT
@@ -35,7 +37,7 @@ die() {
 quietly() { "$@" >"$WORK/setup.log" 2>&1 || die "Cannot set up the demo: $(cat "$WORK/setup.log")"; }
 
 is_secure() { [ "$PROTOCOL" = SASL_SSL ]; }
-client_port() { printf '%s' $((PORT + $1 - 1)); }
+client_port() { printf '%s' $(($1 == SPARE ? PORT + 6 : PORT + $1 - 1)); }
 controller_port() { printf '%s' $((PORT + $1 + 2)); }
 metrics_port() { printf '%s' $((PORT - 9092 + 9403 + $1)); }
 
@@ -64,10 +66,11 @@ broker_pid() {
 
 # Sets BROKER_OPTIONS to the command-line options of broker N.
 set_broker_options() {
-    local n voters=
+    local n voters= roles=broker listeners="$PROTOCOL://127.0.0.1:$(client_port "$1")"
+    [ "$1" = "$SPARE" ] || roles+=,controller listeners+=",CONTROLLER://127.0.0.1:$(controller_port "$1")"
     for n in $BROKERS; do voters="$voters,$n@127.0.0.1:$(controller_port "$n")"; done
     BROKER_OPTIONS=(--config "$WORK/broker.ini" --data-dir "$WORK/data-$1" --set "node.id=$1"
-        --set "listeners=$PROTOCOL://127.0.0.1:$(client_port "$1"),CONTROLLER://127.0.0.1:$(controller_port "$1")"
+        --set "process.roles=$roles" --set "listeners=$listeners"
         --set "metrics.listener=127.0.0.1:$(metrics_port "$1")"
         --set "controller.quorum.voters=${voters#,}")
 }
@@ -137,9 +140,9 @@ restart_broker() {
 # Usage: control_broker kill|stop|start N
 control_broker() {
     case $#:${2:-} in
-    2:[123]) ;;
+    2:[1234]) ;;
     *)
-        print_line "Usage: conf/demo.sh $1 N, where N is the broker id (1, 2 or 3)" >&2
+        print_line "Usage: conf/demo.sh $1 N, where N is the broker id (1 to 4)" >&2
         exit 2
         ;;
     esac
@@ -167,7 +170,7 @@ cleanup() {
     for pid in $(jobs -p); do { kill -KILL "$pid"; wait "$pid"; } 2>/dev/null; done
     tries=0
     while :; do
-        pid=$(for n in $BROKERS; do printf '%s ' "$(broker_pid "$n")"; done)
+        pid=$(for n in $BROKERS $SPARE; do printf '%s ' "$(broker_pid "$n")"; done)
         [ -n "${pid// /}" ] || break
         [ $((tries % 100)) -ne 0 ] || kill "-$signal" $pid 2>/dev/null
         tries=$((tries + 1))
@@ -193,13 +196,13 @@ port_owner() {
     esac
 }
 
-# Sets PORT so that the client, controller and metrics ports of all three brokers are free.
+# Sets PORT so that the client, controller and metrics ports of all brokers are free.
 choose_ports() {
     local holder port
     PORT=9092
     while [ "$PORT" -lt 10092 ]; do
         holder=
-        for port in $(seq "$PORT" $((PORT + 5))) $(seq "$(metrics_port 1)" "$(metrics_port 3)"); do
+        for port in $(seq "$PORT" $((PORT + 6))) $(seq "$(metrics_port 1)" "$(metrics_port "$SPARE")"); do
             holder=$(port_owner "$port")
             [ -z "$holder" ] || break
         done
@@ -207,7 +210,7 @@ choose_ports() {
         print_line "Port $port is in use by $holder; trying the next port range"
         PORT=$((PORT + 10))
     done
-    die "Cannot find six consecutive free ports between 9092 and 10092"
+    die "Cannot find seven consecutive free ports between 9092 and 10092"
 }
 
 start_brokers() {

@@ -18,7 +18,7 @@ add_custom_command(
 file(GLOB protobuf_sources CONFIGURE_DEPENDS ${protobuf}/*.c)
 
 # Each module depends only on those listed before it.
-module(console_model FOLDERS model model/fields USES acl placement sasl base)
+module(console_model FOLDERS model model/fields USES acl placement sasl wire base)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
 module(console_config FOLDERS cluster/config USES oauth_client sasl_client client net_layers net providers secrets

@@ -137,6 +137,7 @@ run_maintenance() {
     echo "Restarting five brokers from the console, and killing the nodes of a what-if"
     integration ../console/test_cluster_restart ALL_VARIANTS=1
     integration ../console/test_advice ALL_VARIANTS=1
+    integration ../console/test_healing ALL_VARIANTS=1
     integration ../console/test_what_if ALL_VARIANTS=1
     integration ../console/test_resource_use CHECK_TIMES=1 MOCK_CLUSTER=build/release/tests/support/mock_cluster \
         CONSOLE_DRIVER=build/release/tests/console/console_driver

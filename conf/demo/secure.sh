@@ -27,7 +27,7 @@ secure_brokers() {
     settings=${settings//@WORK@/"$WORK"}
     print_line "${settings//@PASSWORD@/$node_password}" >>"$WORK/broker.ini"
     chmod 600 "$WORK/broker.ini"
-    for n in $BROKERS; do
+    for n in $BROKERS $SPARE; do
         set_broker_options "$n"
         quietly "$PROGRAM" format "${BROKER_OPTIONS[@]}" --cluster-id barnabas-secure-demo-A \
             --add-scram @<(echo "SCRAM-SHA-512=[name=node,password=$node_password]") \

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "console/actions/engine/intent.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/actions/action_executor.h"
 #include "console/actions/engine/action_ops.h"
@@ -42,6 +43,7 @@ static void set_poll_scope(struct runner *p)
     /* A change needs few objects, and the first pass of DescribeStatistics lists all. */
     struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS,
                                .standard_apis = true};
+    scope.parts |= p->options->target.standard_apis ? 0 : 1u << MODEL_HEALING;
     if (p->spec != NULL) {
         action_spec_poll_scope(p->spec, &scope);
     } else {
@@ -71,6 +73,11 @@ static void on_interrupt(void *ctx, int number)
     finish(p);
 }
 
+static int64_t poll_timeout_ms(const struct runner *p)
+{
+    return MAX(p->timeout_ms, p->action->intent.is_stored ? INTENT_SILENCE_MS : 0);
+}
+
 static void on_response(void *ctx, const struct action_response *response)
 {
     struct runner *p = ctx;
@@ -79,7 +86,7 @@ static void on_response(void *ctx, const struct action_response *response)
     if (action_wants_snapshot(p->action, clock_ms())) {
         bool ended = p->action->state == ACTION_OUTCOME;
         session_set_deadline(&p->session, ended ? ACTION_WATCH_MS + p->action->spec.extra_timeout_ms
-                                                : p->timeout_ms);
+                                                : poll_timeout_ms(p));
         poll_now(p->session.poll);
     } else if (p->action->state != ACTION_IN_FLIGHT) {
         finish(p);
@@ -239,7 +246,7 @@ static void on_snapshot(void *ctx, const struct model *m)
         /* Restart the timeout after each successful poll, so that a long reassignment can
          * finish. */
         if (p->action->state == ACTION_VERIFYING) {
-            session_set_deadline(&p->session, p->timeout_ms);
+            session_set_deadline(&p->session, poll_timeout_ms(p));
         }
         action_on_snapshot(p->action, m);
         advance(p);

@@ -39,6 +39,10 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
 extern const struct action_ops action_apply, action_elect_file, action_reassign_file,
     action_reset_file, action_unclean_file;
 
+extern const struct action_ops action_begin_maintenance, action_end_maintenance,
+    action_healing_accept, action_healing_cancel, action_healing_pause, action_healing_resume;
+
+#define GOAL_SYNOPSIS   "rebuild|drain|fill|rack|disk|rebalance [BROKER]"
 #define SAVE_OPTIONS    "save-plan save-rollback"
 #define MOVE_OPTIONS    SAVE_OPTIONS " throttle"
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
@@ -52,6 +56,7 @@ const struct command command_table_default = {"", "", "open the interactive cons
 static const struct command_noun nouns[] = {
     {"cluster", "health, default settings, features, balancing and restarts"},
     {"broker", "settings, log directories, and moving leaders or replicas away"},
+    {"healing", "the replicas that the cluster moves by itself, and its proposals"},
     {"topic", "create, change and delete topics; read and write records"},
     {"partition", "leaders, replicas and damaged data"},
     {"group", "consumer, share and streams groups, their lag and offsets"},
@@ -116,7 +121,7 @@ static const struct command commands[] = {
     {"cluster balance-leaders", "", "even out partition leaders across brokers",
      .action = &action_balance_leaders, .options = SAVE_OPTIONS, .example = "--dry-run"},
     {"cluster balance-bytes", "", "move replicas to even out disk usage across brokers",
-     .action = &action_balance_bytes, .options = MOVE_OPTIONS, .example = "--dry-run"},
+     .action = &action_balance_bytes, .options = MOVE_OPTIONS " no-wait", .example = "--dry-run"},
     {"cluster throttle", "RATE|off",
      "limit replication to RATE per second, such as 20MB; off removes all throttles",
      .action = &action_throttle, .example = "20MB"},
@@ -150,10 +155,16 @@ static const struct command commands[] = {
      .action = &action_evacuate, .options = SAVE_OPTIONS, .example = "2"},
     {"broker restore", "BROKER", "move leadership back to an evacuated broker",
      .action = &action_restore, .options = SAVE_OPTIONS, .example = "2"},
+    {"broker begin-maintenance", "BROKER",
+     "keep the cluster from rebuilding a broker that is down; broker evacuate also does this",
+     .action = &action_begin_maintenance, .example = "2"},
+    {"broker end-maintenance", "BROKER",
+     "let the cluster rebuild a broker again; broker restore also does this",
+     .action = &action_end_maintenance, .example = "2"},
     {"broker drain", "BROKER", "move all replicas off a broker", .action = &action_drain,
-     .options = MOVE_OPTIONS, .example = "4 --dry-run"},
+     .options = MOVE_OPTIONS " no-wait", .example = "4 --dry-run"},
     {"broker fill", "BROKER", "move replicas to a new broker until it has an even share",
-     .action = &action_spread, .options = MOVE_OPTIONS, .example = "4 --dry-run"},
+     .action = &action_spread, .options = MOVE_OPTIONS " no-wait", .example = "4 --dry-run"},
     {"broker unregister", "BROKER", "remove the registration of a stopped broker",
      .action = &action_unregister, .confirm = "BROKER", .example = "4 --confirm 4"},
     {"broker list-dirs", "", "list the log directories of all brokers", .view = &view_log_dirs},
@@ -165,6 +176,18 @@ static const struct command commands[] = {
      .example = "2 /disk1/kafka"},
     {"broker uncordon", "BROKER DIR", "let a log directory receive new replicas again",
      .action = &action_uncordon, .example = "2 /disk1/kafka"},
+
+    {"healing describe", "",
+     "show what the cluster is moving and why, what is blocked, and its recent decisions",
+     .view = &view_healing},
+    {"healing accept", GOAL_SYNOPSIS, "start a proposal, or a rebuild before its delay has passed",
+     .action = &action_healing_accept, .options = "throttle", .example = "rebuild 4"},
+    {"healing cancel", GOAL_SYNOPSIS,
+     "cancel the remaining moves; a drained broker may then receive replicas again",
+     .action = &action_healing_cancel, .example = "drain 4"},
+    {"healing pause", "", "let the running moves finish, and start no others",
+     .action = &action_healing_pause},
+    {"healing resume", "", "end a pause", .action = &action_healing_resume},
 
     {"topic list", "", "list the topics", .view = &view_topics},
     {"topic describe", "TOPIC", "show a topic's partitions and replicas", .view = &view_partitions,

@@ -15,6 +15,7 @@ static const struct source {
 } sources[VIEW_COUNT] = {
     [VIEW_OVERVIEW] = {.fields = &model_fields},
     [VIEW_QUORUM] = {&voter_fields, {"voters", "observers"}},
+    [VIEW_HEALING] = {&goal_fields, {"goals"}},
     [VIEW_CONFIGS] = {.fields = &setting_fields},
     [VIEW_LOGGERS] = {.fields = &setting_fields},
     [VIEW_CLIENTS] = {&client_fields, {"clients"}},

@@ -207,6 +207,10 @@ json_t *json_document(const struct model *m, const struct view_target *target)
         return json_of_struct(&model_fields, m, NULL, m);
     case VIEW_QUORUM:
         return json_of_struct(&quorum_fields, m, m, &m->quorum);
+    case VIEW_HEALING:
+        return json_of_struct(&healing_fields, m, m,
+                              m->parts[MODEL_HEALING].is_unsupported ? model_healing_of(m)
+                                                                     : m->healing);
     case VIEW_CONFIGS:
     case VIEW_LOGGERS:
         return configs_of(m, target);

@@ -184,7 +184,7 @@ static const struct option_row rows[] = {
     {"value-message", 0, "NAME|TOPIC=NAME[,...]", .setting = "protobuf.value.message"},
     {"read-only", 0, NULL, "reject all changes to the cluster", OFFSET(target.read_only),
      .is_general = true},
-    {"standard-apis", 0, NULL, "poll only with Kafka's APIs, as on Apache Kafka",
+    {"standard-apis", 0, NULL, "use only Kafka's APIs, as on Apache Kafka",
      OFFSET(target.standard_apis), .is_general = true},
     {"replay", 0, "FILE|last", "print the last recorded state instead of connecting to a cluster",
      OFFSET(replay)},
@@ -241,7 +241,7 @@ static const struct option_row rows[] = {
     {"preserve-throttles", 0, NULL, "keep the throttles after verify or cancel",
      OFFSET(copy.keeps_throttles)},
     {"no-wait", 0, NULL,
-     "start all reassignments at once and exit, instead of running them in batches",
+     "hand all the work to the cluster and exit, instead of following it to its end",
      OFFSET(copy.no_wait)},
     {"confirm", 0, "NAME",
      "confirm a destructive command by repeating the name of its topic, group or broker. If "

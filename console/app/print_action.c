@@ -7,6 +7,7 @@
 
 #include "common/base/mem.h"
 #include "console/actions/engine/broker_load.h"
+#include "console/actions/engine/intent.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/undo.h"
@@ -161,6 +162,10 @@ void print_change_command(const char *verb, const char *id, const struct target 
 
 void print_next_commands(const struct action *a, const struct options *o, FILE *to)
 {
+    if (a->intent.is_stored && action_is_running(a)) {
+        print_advice(intent_advice(a, TEXT_BUFFER), &o->target, to);
+        return;
+    }
     if (action_is_running(a) && a->throttle.listed) {
         fprintf(to, "The moving replicas stay throttled until you resume or run `barnabas cluster "
                     "throttle off`.\n");

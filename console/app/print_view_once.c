@@ -51,6 +51,13 @@ void print_view_table(struct view *v, FILE *out)
         fprintf(out, "%s\n", TEXT_SAFE(head.lines[i].text));
     }
     table_print(&v->table, out);
+    for (size_t i = 0; v->ops->details != NULL && i <= v->table.shown_count; i++) {
+        head =
+            view_details_of(v, i < v->table.shown_count ? &v->table.rows[v->table.shown[i]] : NULL);
+        for (int k = 0; k < head.count; k++) {
+            fprintf(out, "%s%s\n", k == 0 ? "\n" : "  ", TEXT_SAFE(head.lines[k].text));
+        }
+    }
 }
 
 static void print_view(const struct model *m, const struct view_target *target, FILE *out)
@@ -398,6 +405,9 @@ static int print_snapshot(const struct options *o, const struct model *m,
     /* The commands below have nothing to show if their one request is refused. */
     if ((target->id == VIEW_CONFIGS || target->id == VIEW_LOGGERS || target->id == VIEW_FEATURES) &&
         m->parts[MODEL_SETTINGS].state != MODEL_READ) {
+        return 3;
+    }
+    if (target->id == VIEW_HEALING && m->parts[MODEL_HEALING].state == MODEL_UNAUTHORIZED) {
         return 3;
     }
     /* An empty table must not pass for "the group has none". */

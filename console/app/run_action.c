@@ -64,7 +64,7 @@ static int report(const struct action_run *run, int status)
         print_csv(a);
     } else if (o->format == FORMAT_JSON) {
         json_print_action(a, status, run->message, stdout);
-        if (action_resumable(a)) {
+        if (action_resumable(a) || action_is_running(a)) {
             print_next_commands(a, o, stderr);
         }
     } else if (run->refused) {
@@ -134,6 +134,7 @@ static int run_command(const struct options *o, struct journal *journal)
                                text.text);
     }
     spec.copy = o->copy;
+    spec.copy.is_exact = o->plan_path != NULL || o->rollback_path != NULL;
     return run_spec(o, journal, &spec);
 }
 

@@ -287,6 +287,8 @@ static bool only_validates(const struct client_request *request)
         return ((const struct create_topics_request *)body)->validate_only;
     case WIRE_CREATE_PARTITIONS:
         return ((const struct create_partitions_request *)body)->validate_only;
+    case WIRE_ALTER_SELF_HEALING:
+        return ((const struct alter_self_healing_request *)body)->validate_only;
     case WIRE_UPDATE_FEATURES:
         return ((const struct update_features_request *)body)->validate_only;
     case WIRE_ALTER_CLIENT_QUOTAS:
@@ -325,6 +327,7 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_LOG_DIRS,
         WIRE_DESCRIBE_CLUSTER,
         WIRE_DESCRIBE_QUORUM,
+        WIRE_DESCRIBE_SELF_HEALING,
         WIRE_DESCRIBE_STATISTICS,
         WIRE_DESCRIBE_TOPIC_PARTITIONS,
         WIRE_LIST_PARTITION_REASSIGNMENTS,
@@ -369,7 +372,8 @@ static struct cluster **forwarding_slot(struct admin_client *a, int16_t api_key)
     if (cluster_uses_controller_endpoints(a->cluster)) {
         return NULL;
     }
-    if (api_key == WIRE_LIST_PARTITION_REASSIGNMENTS || api_key == WIRE_DESCRIBE_QUORUM) {
+    if (api_key == WIRE_LIST_PARTITION_REASSIGNMENTS || api_key == WIRE_DESCRIBE_QUORUM ||
+        api_key == WIRE_DESCRIBE_SELF_HEALING) {
         return &a->forwarded[TO_CONTROLLER];
     }
     return api_key == WIRE_DESCRIBE_SHARE_GROUP_OFFSETS ? &a->forwarded[TO_SHARE_COORDINATOR]

@@ -1,13 +1,15 @@
-/* Polls what only the active controller knows, the quorum and the reassignments, and detects that
- * there is no active controller.
+/* Polls what only the active controller knows (the quorum, the reassignments and self-healing), and
+ * detects that there is no active controller.
  *
  * Happy path: one broker forwards these requests to the controller.
  * Failure modes: without a controller, a broker holds the requests until they time out, and keeps
  * serving its old metadata. Each further poll tries another broker, in case only one is isolated.
  * The quorum counts as lost after POLL_QUORUM_LOST_MS without a response from a leader. */
+#include "common/wire/kafka_error.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"
 #include "console/model/freshness.h"
+#include "console/model/healing.h"
 
 static void choose_forwarder(struct poll *p)
 {
@@ -58,6 +60,58 @@ static void request_reassignments(struct poll *p)
     poll_call_send(c, 0);
 }
 
+static bool wants_healing(const struct poll *p)
+{
+    return poll_part_in_scope(p, MODEL_HEALING) ||
+           (poll_part_in_scope(p, MODEL_QUORUM) && !p->scope.standard_apis);
+}
+
+void poll_review_healing(struct poll *p)
+{
+    struct model *m = p->draft;
+    bool is_expected = wants_healing(p) && !model_part_is_refused(&m->parts[MODEL_HEALING]);
+    m->healing = is_expected ? m->healing : NULL;
+    m->awaits_healing = is_expected && m->healing == NULL;
+}
+
+static void on_healing_failed(struct call *c, enum err error)
+{
+    struct model_part *part = &c->poll->draft->parts[MODEL_HEALING];
+    if (error == ERR_UNSUPPORTED) {
+        *part = (struct model_part){.error = "the cluster does not support DescribeSelfHealing",
+                                    .is_unsupported = true};
+    } else if (part->read_ms < c->sent_ms && !model_part_is_refused(part)) {
+        part->state = MODEL_FAILED;
+        part->error = "DescribeSelfHealing: no response from the active controller";
+    }
+}
+
+static void on_healing(struct call *c, const void *response)
+{
+    const struct describe_self_healing_response *r = response;
+    apply_part_status(c->poll->draft, MODEL_HEALING, c->api->name, r->error_code, clock_ms());
+    if (r->error_code == KAFKA_NONE) {
+        apply_healing(c->poll->draft, r, c->sent_ms);
+    } else if (r->error_code == KAFKA_UNSUPPORTED_VERSION) {
+        on_healing_failed(c, ERR_UNSUPPORTED);
+    }
+}
+
+static void request_healing(struct poll *p)
+{
+    enum { RETRY_POLLS = 30 }; /* An upgrade or a new ACL can end a refusal. */
+    if (model_part_is_refused(&p->draft->parts[MODEL_HEALING]) && p->round % RETRY_POLLS != 0) {
+        return;
+    }
+    struct call *c =
+        poll_call_new(p, ANY_BROKER, WIRE_DESCRIBE_SELF_HEALING, MODEL_HEALING, on_healing);
+    ((struct describe_self_healing_request *)c->request)->max_moves = MODEL_MAX_HEALING_ITEMS;
+    c->optional = true;
+    c->failed = on_healing_failed;
+    c->destination = p->forwarder;
+    poll_call_send(c, 0);
+}
+
 /* Reads controller.quorum.voters, for a console that starts when the quorum is already lost. */
 static void on_static_voters(struct call *c, const void *response)
 {
@@ -83,6 +137,9 @@ void poll_request_from_controller(struct poll *p)
     if (!direct && poll_part_in_scope(p, MODEL_CLUSTER) &&
         p->metadata_sent_ms == p->round_began_ms) {
         request_reassignments(p);
+    }
+    if (wants_healing(p)) {
+        request_healing(p);
     }
 }
 

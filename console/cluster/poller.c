@@ -271,6 +271,7 @@ static void publish(struct poll *p)
         client_tracker_publish(&p->statistics.clients, done);
     }
     poll_read_identities(p);
+    poll_review_healing(p);
     muted_groups_apply(p->muted, done);
     if (p->annotate != NULL) {
         p->annotate(p->annotate_ctx, done);

@@ -128,7 +128,7 @@ def capture(tour):
     time.sleep(3)
     tour.press('End', 'y', terminals=tour.terminals[:1])
     time.sleep(5)
-    tour.show([('drain-progress',), ('reassignments', 'Escape', '8'), ('changes', 'H'), ('change', 'Enter')])
+    tour.show([('drain-progress',), ('reassignments', 'Escape', '8'), ('healing', 'h'), ('changes', 'H'), ('change', 'Enter')])
     cluster.broker(3).kill9()
     cluster.broker(4).kill9()
     tour.press('1')

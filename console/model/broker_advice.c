@@ -1,6 +1,7 @@
 #include "console/model/broker_advice.h"
 
 #include "console/model/advice.h"
+#include "console/model/healing.h"
 
 /* What can be done about the replicas of a broker that is down. */
 struct prospects {
@@ -45,6 +46,27 @@ static void add_replacement(const struct model *m, const struct model_partition 
                ADVICE_NAME(p->topic->name), (int)p->partition, ids);
 }
 
+/* Says what the cluster does about the broker. Returns true if no drain needs to be requested. */
+static bool add_healing(const struct model *m, int32_t broker, char out[TEXT_MAX])
+{
+    const struct model_goal *drain = model_find_goal(m, HEALING_DRAIN, broker);
+    const struct model_goal *g =
+        drain != NULL ? drain : model_find_goal(m, HEALING_REBUILD, broker);
+    if (g != NULL && g->state == HEALING_GOAL_RUNNING) {
+        text_add(out, "; the cluster is recreating its replicas on other brokers");
+        return true;
+    }
+    if (drain == NULL && model_is_in_maintenance(m, broker)) {
+        text_add(out, "; it is in maintenance, so it is not rebuilt");
+    } else if (g != NULL && g->starts_in_ms > 0) {
+        text_add(out, "; a rebuild %s in %s",
+                 m->healing->modes[HEALING_REBUILD] == HEALING_MODE_AUTO ? "is due"
+                                                                         : "will be proposed",
+                 TEXT_AGE(g->starts_in_ms));
+    }
+    return false;
+}
+
 void broker_advice_add_for_down(const struct model *m, const struct model_broker *b,
                                 char out[TEXT_MAX])
 {
@@ -70,7 +92,7 @@ void broker_advice_add_for_down(const struct model *m, const struct model_broker
                    id);
     } else if (!prospects.can_move && prospects.lost != NULL) {
         add_replacement(m, prospects.lost, out);
-    } else {
+    } else if (!prospects.can_move || !add_healing(m, b->id, out)) {
         advice_add(out, "; if it is gone for good%s: barnabas broker drain %d",
                    prospects.can_move ? "" : ", add a broker, then run", id);
     }

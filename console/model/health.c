@@ -238,7 +238,7 @@ static int add_unread(const struct model *m, struct model_reason *out)
         bool skip = (i == MODEL_CONFIGS && p->state == MODEL_UNREAD && m->topic_count == 0) ||
                     (i == MODEL_CLUSTER && m->unreachable_ms != 0);
         const char *what = p->error != NULL ? p->error : unread_messages[i];
-        if (p->state != MODEL_READ && !skip && what != NULL &&
+        if (p->state != MODEL_READ && !skip && what != NULL && i != MODEL_HEALING &&
             (MODEL_SECURITY_PARTS >> i & 1) == 0) {
             bool denied = p->state == MODEL_UNAUTHORIZED;
             out[count++] = (struct model_reason){

@@ -4,6 +4,7 @@
 #include "console/model/broker_status.h"
 #include "console/model/clients.h"
 #include "console/model/damage.h"
+#include "console/model/healing.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
 
@@ -416,6 +417,15 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .view = "groups",
                                    .of_group = is_in_outage,
                                    .describe = describe_blocked_groups},
+    [MODEL_REASON_HEALING] = {.name = "",
+                              .severity = MODEL_HEALTH_OK,
+                              .what = "self-healing notices",
+                              .cause = "the controller has replicas to move, or is paused",
+                              .advice = "see: barnabas healing describe",
+                              .view = "self-healing",
+                              .unfiltered = true,
+                              .count = model_count_healing,
+                              .describe_each = model_healing_causes},
     [MODEL_REASON_INTERRUPTED] = {.name = "",
                                   .severity = MODEL_HEALTH_OK,
                                   .what = "changes interrupted",

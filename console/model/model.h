@@ -94,6 +94,7 @@ enum model_part_id {
     MODEL_QUOTAS,
     MODEL_TRANSACTIONS, /* The list of all transactional ids. */
     MODEL_TOKENS,       /* Delegation tokens. */
+    MODEL_HEALING,
     MODEL_PART_COUNT
 };
 /* These categories are polled only on demand, and are neither recorded nor part of the health. */
@@ -132,6 +133,7 @@ enum model_reason_id {
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
     /* This condition and those below are informational and do not degrade the cluster's health. */
     MODEL_REASON_GROUP_OUTAGE, /* Groups are blocked by one of the conditions above. */
+    MODEL_REASON_HEALING,      /* The controller moves replicas, proposes to, or cannot. */
     MODEL_REASON_INTERRUPTED,  /* A change in this user's journal is unfinished. */
     MODEL_REASON_GROUP_BEHIND,
     MODEL_REASON_FLOODING, /* A client dominates a busy broker (clients.h). */
@@ -205,7 +207,7 @@ struct model_broker {
     /* True if the broker is up but evacuated (it only follows) or empty (it has no replicas),
      * although the cluster has enough partitions for every broker. */
     bool idle;
-    bool is_drained;          /* Its latest change in this user's journal is a drain. */
+    bool is_drained;          /* The cluster, or else this user's journal, has a drain of it. */
     struct model_impact stop; /* The impact of losing this broker now. */
     int64_t size_bytes;       /* Total size of the broker's logs. */
     int64_t total_bytes;      /* Disk capacity (DescribeLogDirs v4). */
@@ -581,6 +583,8 @@ struct model {
     struct model_quorum quorum;
     struct model_transactions transactions;
     struct model_security security;
+    struct model_healing *healing; /* May be NULL; see healing.h. */
+    bool awaits_healing; /* The poller has yet to learn whether the cluster reports that. */
     struct model_clients *clients;   /* May be NULL. Read it with clients_of() (clients.h). */
     struct model_settings *settings; /* Configs of the topics and brokers polled so far. */
     int settings_count;

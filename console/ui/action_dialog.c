@@ -51,6 +51,12 @@ static void open_action(struct ui *ui, struct action_spec *spec)
         action_spec_free(spec);
         return;
     }
+    /* The controller needs no console, so following its work must not hold up another change. */
+    if (ui->action.intent.is_stored && ui->action.state == ACTION_VERIFYING && !ui->action.stop) {
+        ui->action.result = ACTION_UNKNOWN;
+        action_close(&ui->action);
+        journal_write_outcome(ui->journal, &ui->action);
+    }
     if (action_open(&ui->action, ui->model, ui->bootstrap, spec, &why) != ERR_NONE) {
         ui_set_message(ui, STYLE_WARNING, "%s", why.text);
         return;
@@ -678,8 +684,38 @@ static void undo_or_resume(struct ui *ui, enum input input)
     }
 }
 
+static void start_healing_action(struct ui *ui, enum input input)
+{
+    const struct view *v = ui_view(ui);
+    const struct row *row = selected_row(ui);
+    if (v->id != VIEW_HEALING || v->model == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "open the self-healing view first (press h)");
+    } else if (input == INPUT_PAUSE_HEALING) {
+        bool is_paused = model_healing_of(v->model)->state == HEALING_PAUSED;
+        start_named(ui, is_paused ? "healing resume" : "healing pause", NULL, 0);
+    } else if (row == NULL) {
+        ui_set_message(ui, STYLE_NORMAL, "select one goal");
+    } else {
+        const struct model_goal *g = row->item;
+        const char *words[] = {row->id.name, TEXT_NUMBER(g->broker)};
+        start_named(ui, input == INPUT_ACCEPT ? "healing accept" : "healing cancel", words,
+                    g->broker == MODEL_NO_BROKER ? 1 : 2);
+        /* The view has already shown the proposal's moves, so it needs no other preview. */
+        if (input == INPUT_ACCEPT && g->state == HEALING_GOAL_PROPOSED &&
+            ui->action.state == ACTION_PREVIEW && ui->action.plan.possible) {
+            action_confirm(&ui->action, ui->now_ms);
+            ui->refresh = true;
+        }
+    }
+}
+
 void action_dialog_start(struct ui *ui, enum input input)
 {
+    if (input == INPUT_ACCEPT || input == INPUT_PAUSE_HEALING ||
+        (input == INPUT_CANCEL && ui_view(ui)->id == VIEW_HEALING)) {
+        start_healing_action(ui, input);
+        return;
+    }
     if (input == INPUT_MOVE_DIR || input == INPUT_CORDON ||
         (input == INPUT_CANCEL && ui_view(ui)->id == VIEW_DIR_REPLICAS)) {
         start_dir_action(ui, input);
@@ -721,7 +757,8 @@ void action_dialog_start(struct ui *ui, enum input input)
         prompt_delete(ui);
         break;
     case INPUT_CHANGES:
-        view_stack_open(ui, VIEW_CHANGES);
+    case INPUT_HEALING:
+        view_stack_open(ui, input == INPUT_CHANGES ? VIEW_CHANGES : VIEW_HEALING);
         break;
     case INPUT_UNDO:
     case INPUT_RESUME:

@@ -122,7 +122,8 @@ static void add_copy_progress(struct lines *l, const struct action *a)
     }
     text_add(add_line(l, "", STYLE_KEY), "%s%sEsc: continue in background",
              a->plan.copies_data ? "t: throttle   " : "",
-             a->stop                           ? "Stopping after this batch.   "
+             a->plan.is_intent ? (a->stop ? "Cancelling.   " : "s: cancel the remaining moves   ")
+             : a->stop         ? "Stopping after this batch.   "
              : a->copy.wait_reason[0] != '\0'  ? "s: cancel its moves and stop   "
              : a->batch.to < a->plan.row_count ? "s: stop after this batch   "
                                                : "");
@@ -437,8 +438,8 @@ bool action_panel_key(struct action_panel *p, struct action *a, int key, int64_t
     case ACTION_READY:
     case ACTION_IN_FLIGHT:
     case ACTION_VERIFYING:
-        a->stop = a->stop ||
-                  (key == 's' && (!batch_is_last_request(a) || a->copy.wait_reason[0] != '\0'));
+        a->stop = a->stop || (key == 's' && (a->plan.is_intent || !batch_is_last_request(a) ||
+                                             a->copy.wait_reason[0] != '\0'));
         p->hidden = key == KEY_CODE_ESCAPE || key == ':' || key == 'q' || key == KEY_CTRL('c');
         return !p->hidden;
     case ACTION_RESUME_PROMPT:

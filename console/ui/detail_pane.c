@@ -167,6 +167,31 @@ static int draw_full_value(const struct table *t, struct screen *s, struct area 
     return ROWS;
 }
 
+/* Draws view_ops.details at the top of `area`, and returns the number of rows used. */
+static int draw_lines(const struct view *v, const struct row *row, struct screen *s,
+                      struct area area)
+{
+    struct view_head h = view_details_of(v, row);
+    if (h.count == 0 || area.rows < 2) {
+        return 0;
+    }
+    struct area rest = panel_draw(s, area, (struct panel_frame){.title = h.lines[0].text});
+    for (int i = 1; i < h.count && rest.rows > 0; i++) {
+        rest = bottom_rows(rest,
+                           rest.rows - panel_draw_text(s, rest, h.lines[i].style, h.lines[i].text));
+    }
+    return area.rows - rest.rows;
+}
+
+static int draw_details(const struct view *v, const struct row *row, struct screen *s,
+                        struct area body)
+{
+    int rows = MAX(body.rows - MAX((int)v->table.row_count, 1) - 2, body.rows / 2);
+    int used = row == NULL ? 0 : draw_lines(v, row, s, fitted_rows(body, rows, rows - rows / 3));
+    draw_lines(v, NULL, s, bottom_rows(body, rows - used));
+    return rows;
+}
+
 int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
 {
     const struct view *v = ui_view(ui);
@@ -174,9 +199,10 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
     const struct model_partition *p = leader_picker_partition(ui);
     bool picking = p != NULL;
     struct view_target to;
-    if (!picking && v->id == VIEW_PARTITION && !ui->hide_details &&
+    if (!picking && (v->id == VIEW_PARTITION || v->ops->details != NULL) && !ui->hide_details &&
         !action_panel_is_open(&ui->panel, &ui->action)) {
-        return partition_draw_details(v, s, body);
+        return v->ops->details != NULL ? draw_details(v, row, s, body)
+                                       : partition_draw_details(v, s, body);
     }
     if (!picking &&
         (row == NULL || ui->hide_details || action_panel_is_open(&ui->panel, &ui->action))) {

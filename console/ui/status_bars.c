@@ -241,6 +241,7 @@ static const char *empty_table_text(const struct view *v)
         return "(hidden by ACLs)";
     }
     if (v->model != NULL && v->table.row_count == 0 && v->ops->parts != 0 &&
+        !(v->id == VIEW_HEALING && v->model->parts[MODEL_HEALING].is_unsupported) &&
         v->model->parts[v->ops->rows_from].read_ms == 0) {
         return v->model->parts[v->ops->rows_from].error == NULL ? "(not loaded yet)"
                                                                 : "(failed to load)";

@@ -38,6 +38,7 @@ static int active_tab(const struct ui *ui)
             if (tabs[i].view == (view_is_of_group(id)     ? VIEW_GROUPS
                                  : id == VIEW_TRANSACTION ? VIEW_TRANSACTIONS
                                  : id == VIEW_WHAT_IF     ? VIEW_BROKERS
+                                 : id == VIEW_HEALING     ? VIEW_REASSIGNMENTS
                                  : id == VIEW_DAMAGE      ? VIEW_LOG_DIRS
                                                           : id)) {
                 return i;

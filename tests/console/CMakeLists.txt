@@ -100,7 +100,7 @@ add_test(NAME console_clients COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_S
 set_tests_properties(console_clients PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>")
 
-foreach(name what_if cluster_restart unclean_election advice)
+foreach(name what_if cluster_restart unclean_election advice healing)
   add_test(NAME console_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py -v)
   set_tests_properties(console_${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 LABELS slow ENVIRONMENT
     "BARNABASD=$<TARGET_FILE:barnabasd>;BARNABAS=$<TARGET_FILE:barnabas>;SEQUENCE_PRODUCER=$<TARGET_FILE:sequence_producer>")

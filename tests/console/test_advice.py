@@ -23,8 +23,8 @@ class Advice(IncidentTest):
         self.cluster.start()
         self.cluster.until('three voters', lambda: len((self.cluster.console('quorum') or {}).get('voters', [])) == 3)
 
-    def open_terminal(self):
-        self.terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.cluster.bootstrap), 80, 24)
+    def open_terminal(self, options=''):
+        self.terminal = Terminal('%s -b %s --interval 0.5 %s' % (BARNABAS, self.cluster.bootstrap, options), 80, 24)
         self.addCleanup(self.terminal.close)
 
     def advised(self, name):
@@ -74,11 +74,11 @@ class Advice(IncidentTest):
         self.start_dynamic_quorum()
         self.change('topic', 'create', TOPIC, '36', '2')
         self.cluster.wait_in_sync(TOPIC, 36, 2)
-        self.change('broker', 'drain', '3')
+        self.change('broker', 'drain', '3', '--standard-apis')  # The console runs the plans of this test itself.
         self.expect_causes_in_check('it is drained; stop it')
         self.cluster.kcat('-P', '-t', TOPIC, '-K:', data=b''.join(b'%d:%s\n' % (i, os.urandom(50000).hex().encode()) for i in range(1500)))
         self.change('cluster', 'throttle', '10KB')
-        self.open_terminal()
+        self.open_terminal('--standard-apis')
         self.terminal.expect('it is drained')
         self.terminal.keys('2', 'G', 'O')
         self.terminal.expect('current throttle')
@@ -100,7 +100,7 @@ class Advice(IncidentTest):
         resume.wait()
         self.cluster.broker(3).kill9()
         self.change('cluster', 'throttle', 'off')
-        self.assertIn('cancels its reassignment', run_in_shell(self.advised('broker drain 3')).stdout)
+        self.assertIn('cancels its reassignment', run_in_shell(self.advised('broker drain 3') + ' --standard-apis').stdout)
         self.follow('broker unregister 3')
         self.follow('change forget')
 

@@ -90,6 +90,7 @@ class Reassignment(unittest.TestCase):
             r'follower\S*=0:\d,4:1\s+leader\S*=\*', subprocess.check_output(describe, text=True)))
 
     def test_throttled_drain_is_interrupted_resumed_and_undone(self):
+        self.command = self.command + ['--standard-apis']  # The console runs the plan itself, as on Apache Kafka.
         self.run_json('cluster', 'throttle', '20KiB')
         self.assertEqual(self.throttled_topics(), [])
         drain = subprocess.Popen(self.command + ['broker', 'drain', '4'], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)

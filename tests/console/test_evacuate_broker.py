@@ -274,7 +274,8 @@ class Maintenance(unittest.TestCase):
         terminal.expect('barnabas overview')
         terminal.keys('8')
         terminal.expect('^barnabas reassignments')
-        drain = subprocess.Popen([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'broker', 'drain', '1', '--format', 'json'],
+        # The controller would refuse to drain only some partitions, so the console runs the plan.
+        drain = subprocess.Popen([cluster_fixture.BARNABAS, '-b', self.servers.bootstrap, 'broker', 'drain', '1', '--standard-apis', '--format', 'json'],
                                  stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
         try:
             terminal.expect('^copying; throttled to 100.0 KiB/s')

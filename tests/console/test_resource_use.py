@@ -208,7 +208,7 @@ class ResourceUse(unittest.TestCase):
         """Tries every action key and command, and counts the mutating requests at the brokers."""
         commands = ['partition elect', 'partition reassign 2,1,3', 'partition lead 2', 'partition elect-unclean', 'broker evacuate 1', 'broker restore 1', 'broker drain 1',
                     'cluster balance-leaders', 'cluster throttle 1MB', 'cluster throttle off', 'topic create new 3', 'topic add-partitions orders 9',
-                    'topic set-replicas orders 2', 'topic delete orders',
+                    'topic set-replicas orders 2', 'topic delete orders', 'healing pause',
                     'topic alter-config orders retention.ms=1', 'group delete readers', 'broker unregister 3', 'change undo last', 'group reset earliest']
         with Mock() as mock, tempfile.TemporaryDirectory(prefix='barnabas-keys.') as folder:
             lines = []

@@ -79,6 +79,8 @@ def reassign(name, replicas):
 
 
 def apply_layout():
+    for mark in run('healing describe')['maintenance']:
+        run('broker end-maintenance %d' % mark['broker'])
     for name, (replicas, leader) in partitions().items():
         if name in LAYOUT and (replicas, leader) != LAYOUT[name]:
             reassign(name, LAYOUT[name][0])
@@ -311,6 +313,8 @@ ACTIONS = {
     'transaction abort': Irreversible('payments --confirm payments', 'cannot be committed', open_transaction),
     'cluster apply': Elsewhere('tests/console/test_apply.py'),
     'partition skip-damage': Elsewhere('tests/integration/test_damage.py'),
+    **dict.fromkeys(['healing accept', 'healing cancel', 'healing pause', 'healing resume', 'broker begin-maintenance',
+                     'broker end-maintenance'], Elsewhere('tests/console/test_healing.py')),
     'token create': Elsewhere('tests/console/test_tokens.py'),
     'token renew': Elsewhere('tests/console/test_tokens.py'),
     'token expire': Elsewhere('tests/console/test_tokens.py'),

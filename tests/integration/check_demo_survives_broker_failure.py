@@ -96,6 +96,10 @@ def main():
             assert 'is ready at' in second_terminal('start', '2')
             assert 'already running' in second_terminal('start', '2', code=1)
             until('the ISR has three replicas again', all_in_sync)
+        second_terminal('start', '4')
+        subprocess.run(console + ['--timeout', '60', 'cluster', 'alter-config', 'self.healing.rebuild.delay.ms=1000'], check=True, stdout=subprocess.DEVNULL)
+        second_terminal('kill', '2')
+        until('the rebuild reaches broker 4', lambda: any(isr == {1, 3, 4} for _, isr in orders(console)))
         demo.type(b'q')
         until('the end of the demo', lambda: demo.process.poll() is not None, 30)
         assert demo.process.returncode == 0, demo.process.returncode
@@ -105,7 +109,7 @@ def main():
             demo.process.terminate()
             demo.process.wait(60)
     assert 'No demo is running' in second_terminal('kill', '2', code=1)
-    second_terminal('kill', '4', code=2)
+    second_terminal('kill', '5', code=2)
 
 
 main()

@@ -13,10 +13,12 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/intent.h"
 #include "console/actions/engine/journal_entry.h"
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/replication_throttle.h"
@@ -150,6 +152,9 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
 
 static void update_estimate(struct action *a, const struct model *m)
 {
+    if (a->plan.is_intent && a->sent_count > 0) {
+        return; /* The controller reports the progress. */
+    }
     if (a->plan.copies_data && a->state != ACTION_CLOSED) {
         throttle_observe(a, m);
         copy_progress_update(a, m);
@@ -235,6 +240,7 @@ void action_free(struct action *a)
     arena_free(&a->plan.arena);
     arena_free(&a->throttle.update.arena);
     model_unref(a->throttle.snapshot);
+    model_unref(a->intent.before);
     explicit_bzero(a, sizeof *a);
 }
 
@@ -280,6 +286,10 @@ static void finish_done(struct action *a)
     set_outcome(a, ACTION_DONE);
     (ops->done != NULL ? ops->done : action_resource_done)(a, a->headline);
     undo_review_outcome(a);
+    if (a->plan.is_intent && !a->plan.needs_verification) {
+        intent_advice(a, a->advice);
+        a->verified = true;
+    }
 }
 
 static void finish_not_sent(struct action *a, const char *why, const char *advice)
@@ -294,6 +304,12 @@ static void finish_stopped(struct action *a, const char *why)
 {
     struct action_progress t = action_progress(a);
     set_outcome(a, a->touched ? ACTION_PARTIAL : ACTION_REJECTED);
+    if (a->intent.is_stored) {
+        text_add(a->headline, "Partly done, after %d move%s: %s.", t.done, action_plural(t.done),
+                 TEXT_SAFE(why));
+        text_add(a->advice, "%s", a->intent.is_cancelled ? "" : intent_advice(a, TEXT_BUFFER));
+        return;
+    }
     text_add(a->headline, "Stopped: %s. %d done, ", TEXT_SAFE(why), t.done);
     if (a->copy.moving > 0) {
         text_add(a->headline, "%d still copying, ", a->copy.moving);
@@ -314,7 +330,8 @@ static void finish_unknown(struct action *a, const char *why, int done)
     if (t.done > 0) {
         text_add(a->headline, "; %d earlier change%s succeeded", t.done, action_plural(t.done));
     }
-    const char *advice = action_ops_of(a)->unknown;
+    const char *advice =
+        a->intent.is_stored ? intent_advice(a, TEXT_BUFFER) : action_ops_of(a)->unknown;
     text_add(a->advice, "%s", advice != NULL ? advice : action_resource_unknown);
 }
 
@@ -325,6 +342,8 @@ static void handle_error_code(struct action *a, const struct action_response *re
         text_add(why, ": %s", TEXT_SAFE(response->message));
     }
     a->touched = a->touched || response->code == KAFKA_NONE || response->done > 0;
+    a->intent.is_stored |=
+        a->plan.is_intent && response->code == KAFKA_NONE && batch_is_last_request(a);
     /* An accepted reassignment is not done until its replicas have been copied. */
     bool copying = response->code == KAFKA_NONE && copy_progress_applies(a);
     if (response->failed != NULL && !copying && !action_error_is_ambiguous(response->code)) {
@@ -461,10 +480,10 @@ static void check_progress_timeout(struct action *a, const char *why, int64_t no
 {
     char message[TEXT_MAX] = "";
     a->unreadable_since_ms = a->unreadable_since_ms == 0 ? now_ms : a->unreadable_since_ms;
-    if (now_ms - a->unreadable_since_ms > ACTION_VERIFY_TIMEOUT_MS) {
+    int timeout_ms = a->intent.is_stored ? INTENT_SILENCE_MS : ACTION_VERIFY_TIMEOUT_MS;
+    if (now_ms - a->unreadable_since_ms > timeout_ms) {
         text_add(message, "timed out after %d s waiting for %s to report progress%s%s",
-                 ACTION_VERIFY_TIMEOUT_MS / 1000, action_awaited_node(a),
-                 why[0] == '\0' ? "" : ": ", why);
+                 timeout_ms / 1000, action_awaited_node(a), why[0] == '\0' ? "" : ": ", why);
         finish_unknown(a, message, 0);
     }
 }
@@ -475,6 +494,10 @@ static bool is_fresh(const struct action *a, const struct model *m, int64_t sinc
 {
     const struct action_ops *ops = action_ops_of(a);
     if (ops->query != NULL && (a->query == NULL || a->query->started_ms < since_ms)) {
+        return false;
+    }
+    if (a->batch.phase == ACTION_PHASE_HEALING &&
+        model_healing_of(m)->requested_ms < MAX(since_ms, m->taken_ms - ACTION_VERIFY_TIMEOUT_MS)) {
         return false;
     }
     if (a->query != NULL && a->query->error.text[0] != '\0') {
@@ -495,7 +518,9 @@ static void verify_batch(struct action *a, const struct model *m)
     a->unreadable_since_ms = 0;
     why[0] = '\0';
     const struct action_ops *ops = action_ops_of(a);
-    switch (ops->advance != NULL ? ops->advance(a, m, why) : batch_advance(a, m, why)) {
+    switch (a->batch.phase == ACTION_PHASE_HEALING ? intent_advance(a, m, why)
+            : ops->advance != NULL                 ? ops->advance(a, m, why)
+                                                   : batch_advance(a, m, why)) {
     case BATCH_STEP_WAIT:
         break;
     case BATCH_STEP_SEND:

@@ -22,6 +22,7 @@
 #include "common/base/err.h"
 #include "console/model/model.h"
 #include "console/model/command.h"
+#include "console/model/healing.h"
 #include "console/model/text_format.h"
 
 enum {
@@ -70,8 +71,9 @@ struct action_mark {
 /* The options of a command that moves replicas. Rates are in bytes per second; 0 changes none. */
 struct action_copy_options {
     int64_t rate;
-    int64_t dir_rate;     /* For moves between the log directories of a broker. */
-    bool no_wait;         /* Submit all reassignments at once, and leave them to the cluster. */
+    int64_t dir_rate; /* For moves between the log directories of a broker. */
+    bool no_wait;     /* Submit all the work at once, and leave it to the cluster. */
+    bool is_exact; /* The plan is saved to a file, so the controller must not choose other moves. */
     bool keeps_factor;    /* Refuse to change a replication factor. */
     bool keeps_throttles; /* Do not remove the throttles after a verification or cancellation. */
 };
@@ -94,6 +96,7 @@ struct action_spec {
     struct action_copy_options copy;
     struct journal_entry *entry; /* The earlier action to resume or undo, or NULL; owned. */
     bool undo;                   /* True to undo `entry`, false to resume it. */
+    bool ends_maintenance;       /* The undo also clears a mark that `entry` has not set. */
     bool needs_password;         /* The operator must supply action.password. */
     int64_t now_ms;              /* When the command was given; the base of relative times. */
     int64_t extra_timeout_ms;    /* Added to each wait for the cluster, for a large input. */
@@ -151,6 +154,7 @@ enum action_phase {
     ACTION_PHASE_OFFSETS,  /* Sends a request such as OffsetCommit or OffsetDelete. */
     /* Sends a request such as CreateTopics, DeleteGroups or IncrementalAlterConfigs. */
     ACTION_PHASE_RESOURCE,
+    ACTION_PHASE_HEALING, /* Has no rows, and precedes the first batch; see intent.h. */
     ACTION_PHASE_COUNT
 };
 
@@ -211,6 +215,15 @@ struct action_omission {
     const char *reason;
 };
 
+/* One AlterSelfHealing request. */
+struct action_healing {
+    enum healing_operation operation;
+    enum healing_trigger trigger;
+    int32_t broker; /* May be MODEL_NO_BROKER. */
+    int64_t rate;   /* In bytes per second and broker; 0 selects the cluster's default. */
+    struct action_healing *next;
+};
+
 /* The list of changes that an action will make, which the operator previews and confirms. Before
  * anything is sent, the plan is rebuilt from fresh metadata to check that it has not changed. */
 struct action_plan {
@@ -223,6 +236,9 @@ struct action_plan {
     /* The operator confirms a rule instead of a list of rows, because the rows change from one poll
      * to the next. The latest plan runs without another preview. */
     bool volatile_rows;
+    struct action_healing *healing; /* The current request and those after it, or NULL. */
+    /* The last of them hands the work to the controller, so the rows are only a forecast. */
+    bool is_intent;
     const void *data; /* The kind's own values, in `arena`; neither journaled nor compared. */
     char title[TEXT_MAX];
     struct action_detail details[ACTION_MAX_DETAILS];
@@ -361,6 +377,17 @@ struct action_throttle {
     char error[TEXT_MAX];         /* Why the last update failed, or empty. */
 };
 
+/* The progress of a plan that the controller runs. */
+struct action_intent {
+    const struct model *before; /* A reference to the snapshot from which the action started. */
+    bool is_stored;
+    bool is_cancelled;
+    int done; /* In moves. */
+    int left;
+    enum healing_goal_state state;
+    int64_t state_ms; /* When a poll first showed that state. */
+};
+
 struct action {
     enum action_state state;
     const char *bootstrap; /* The bootstrap servers; borrowed. */
@@ -376,6 +403,7 @@ struct action {
     const struct model *snapshot;       /* For a kind with a query: the latest snapshot. */
     struct action_copy copy;
     struct action_throttle throttle;
+    struct action_intent intent;
     /* The counts of offline and under-min-ISR partitions when the action started. */
     struct model_counts health;
     /* Cluster health when the action started. The action stops if health gets worse. */

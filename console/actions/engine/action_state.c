@@ -31,7 +31,7 @@ bool action_is_running(const struct action *a)
 bool action_resumable(const struct action *a)
 {
     return a->entry_id[0] != '\0' && a->plan.needs_verification && a->plan.irreversible == NULL &&
-           !a->plan_completed &&
+           !a->plan_completed && !a->intent.is_stored &&
            (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
 }
 
@@ -130,6 +130,9 @@ int16_t action_map_coordinator_error(int16_t code)
 struct action_progress action_progress(const struct action *a)
 {
     struct action_progress t = {0};
+    if (a->intent.is_stored) {
+        return (struct action_progress){.done = a->intent.done, .left = a->intent.left};
+    }
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (action_row_changes(&a->plan, row)) {
             t.done += row->state == ACTION_ROW_DONE && !row->is_reverted;

@@ -100,6 +100,7 @@ static double predict_seconds(const struct action *a, const struct model *m)
     for (int i = 0; i < count; i++) {
         int64_t rate = throttle_rate_of(m, m->brokers[i / THROTTLE_SIDES].id,
                                         (enum throttle_side)(i % THROTTLE_SIDES));
+        rate = a->plan.is_intent ? a->throttle.rate : rate;
         channels[i].bytes_per_s = (double)(rate > 0 ? rate : assumed);
     }
     for (int i = a->batch.from; i < a->plan.row_count; i++) {
@@ -178,6 +179,9 @@ static void add_duration(char out[TEXT_MAX], int64_t ms)
 
 char *copy_progress_estimate(const struct action *a, char out[TEXT_MAX])
 {
+    if (a->plan.is_intent && a->plan.row_count == 0) {
+        return text_format(out, "The cluster continues if the console exits.");
+    }
     text_format(out, "About ");
     add_duration(out, a->copy.eta_ms);
     if (a->throttle.rate > 0) {
@@ -188,6 +192,7 @@ char *copy_progress_estimate(const struct action *a, char out[TEXT_MAX])
     }
     text_add(out, " %s",
              action_copies_locally(a) ? "The broker continues if the console exits."
+             : a->plan.is_intent      ? "The cluster continues if the console exits."
                                       : "Keep the console open until it finishes.");
     return out;
 }

@@ -27,6 +27,10 @@ struct journal_entry {
     bool reversible;
     const char *irreversible; /* Why it is not; empty if the entry does not say. */
     unsigned phases;
+    /* Its last AlterSelfHealing request, if `has_healing`; only the operation and the trigger. */
+    bool has_healing;
+    struct action_healing healing;
+    bool is_forecast; /* The controller may have made other moves than those in `rows`. */
     struct action_row *rows;
     int row_count;
     struct action_omission *omissions; /* What its first run left out. */

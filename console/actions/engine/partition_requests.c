@@ -1,6 +1,7 @@
 /* Sends the requests of the partition phases, or calls the kind's own send(). */
 #include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/intent.h"
 #include "console/actions/engine/replica_dirs.h"
 
 enum { CANCEL = -1 }; /* A null replica list cancels the reassignment. */
@@ -105,6 +106,12 @@ void admin_request_start(struct admin_request *r, struct admin_client *client,
 {
     const struct action_ops *ops = action_ops_of(a);
     struct action_batch whole = {ACTION_PHASE_RESOURCE, 0, a->plan.row_count};
+    if (a->batch.phase == ACTION_PHASE_HEALING || (validate_only && a->plan.healing != NULL)) {
+        admin_request_init(r, client, &a->plan, a->batch, done, ctx);
+        r->validate_only = validate_only;
+        intent_send(r, a);
+        return;
+    }
     if (ops->send == NULL && a->batch.phase == ACTION_PHASE_DIRS) {
         admin_request_init(r, client, &a->plan, a->batch, done, ctx);
         replica_dirs_send(r);

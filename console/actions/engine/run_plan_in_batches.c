@@ -75,9 +75,17 @@ void batch_begin(struct action *a, const struct model *m)
     a->health = model_count(m);
     a->health_status = known_severity(m);
     a->batch = (struct action_batch){0};
-    a->throttle.change_requested = a->plan.copies_data && a->spec.copy.rate > 0;
+    a->throttle.change_requested =
+        a->plan.copies_data && !a->plan.is_intent && a->spec.copy.rate > 0;
     a->throttle.requested_rate = a->spec.copy.rate;
     a->throttle.requested_dir_rate = a->plan.exact_replicas ? a->spec.copy.dir_rate : 0;
+    if (a->plan.healing != NULL) {
+        a->intent.before = a->plan.is_intent ? model_ref(m) : NULL;
+        a->intent.left = a->plan.change_count;
+        a->batch.phase = ACTION_PHASE_HEALING;
+        a->state = ACTION_READY;
+        return;
+    }
     bool any = batch_select_next(a);
     ASSERT(any);
     a->batch.phase = (enum action_phase)phase_from(a, 0);
@@ -99,6 +107,9 @@ static bool needs_cancellation(const struct action *a)
 
 bool batch_is_last_request(const struct action *a)
 {
+    if (a->plan.healing != NULL && (a->plan.healing->next != NULL || a->plan.is_intent)) {
+        return a->plan.healing->next == NULL;
+    }
     if (needs_cancellation(a) || phase_from(a, (int)a->batch.phase + 1) < ACTION_PHASE_COUNT) {
         return false;
     }
@@ -290,7 +301,7 @@ static bool matches_preview(const struct action_plan *plan, const struct action_
 static int find_changed_row(const struct action *a, const struct model *m)
 {
     for (int i = a->batch.from; i < a->batch.to; i++) {
-        if (action_row_changes(&a->plan, &a->plan.rows[i]) &&
+        if (a->plan.rows[i].partition >= 0 && action_row_changes(&a->plan, &a->plan.rows[i]) &&
             !matches_preview(&a->plan, &a->plan.rows[i], m)) {
             return i;
         }

@@ -36,11 +36,19 @@ void throttle_observe(struct action *a, const struct model *m)
     if (a->spec.copy.rate > 0 && t->changed_ms == 0) {
         t->rate = a->spec.copy.rate; /* The action is about to set this rate. */
     }
+    /* An intent takes that rate, unless it already has one. */
+    for (struct action_healing *r = a->plan.healing; r != NULL && a->plan.is_intent; r = r->next) {
+        r->rate = r->rate > 0 || t->rate <= 0 ? r->rate : t->rate;
+        if (r->next == NULL) {
+            t->rate = r->rate > 0 ? r->rate : model_healing_of(m)->max_bytes_per_s;
+        }
+    }
 }
 
 bool throttle_wants_rates(const struct action *a)
 {
-    return a->plan.copies_data && (a->copy.moving == 0 || a->throttle.rates_due);
+    return a->plan.copies_data && !a->intent.is_stored &&
+           (a->copy.moving == 0 || a->throttle.rates_due);
 }
 
 bool throttle_awaits_rates(const struct action *a, const struct model *m, int64_t since_ms)
@@ -98,6 +106,9 @@ static void report_remaining_lists(struct action *a)
 void throttle_reconcile(struct action *a, const struct model *m)
 {
     struct action_throttle *t = &a->throttle;
+    if (a->batch.phase == ACTION_PHASE_HEALING) {
+        return; /* The brokers throttle the moves of an intent without any config. */
+    }
     bool due = (t->enabled || t->listed) && (a->state == ACTION_OUTCOME || t->to != a->batch.to);
     if (m == NULL || !(due || t->change_requested || t->requested_dir_rate > 0)) {
         report_remaining_lists(a);

@@ -67,7 +67,8 @@ void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
     if (spec->undo) {
         text_format(plan->title, "Undo: %s", TEXT_SAFE(spec->entry->title));
     }
-    if (spec->undo && plan->row_count == 0 && !plan->pending && plan->notice[0] == '\0') {
+    if (spec->undo && plan->row_count == 0 && plan->healing == NULL && !plan->pending &&
+        plan->notice[0] == '\0') {
         plan->already_applied = true;
         text_add(plan->notice, "Nothing to do: everything already has its old value.");
     }
@@ -90,7 +91,7 @@ int action_left_out_count(const struct action *a)
     const struct action_plan *plan = &a->plan;
     int count = plan->omission_count;
     /* Such a plan has a row for each partition that the command should change. */
-    if (a->spec.entry == NULL &&
+    if (a->spec.entry == NULL && !a->intent.is_stored &&
         (plan->phases & (1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS)) != 0) {
         for (int i = 0; i < plan->row_count; i++) {
             count += plan->rows[i].skip_reason != NULL;

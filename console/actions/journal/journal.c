@@ -20,6 +20,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "console/actions/engine/intent.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/model/clock.h"
@@ -136,6 +137,10 @@ static json_t *head_of(const struct journal *l, const struct action *a)
     journal_set(o, "group", json_text_encode(a->spec.group));
     journal_set(o, "topic", json_text_encode(a->spec.topic));
     journal_set(o, "rows", json_integer(a->plan.row_count));
+    for (const struct action_healing *r = a->plan.healing; r != NULL; r = r->next) {
+        journal_set(o, "healing_operation", json_integer(r->operation));
+        journal_set(o, "healing_trigger", json_integer(r->trigger));
+    }
     return o;
 }
 
@@ -268,6 +273,11 @@ static json_t *change_of(const struct action *a, const struct action_row *row)
 static json_t *changes_of(const struct action *a, const bool *failed)
 {
     json_t *list = json_array();
+    if (a->batch.phase == ACTION_PHASE_HEALING) {
+        json_array_append_new(
+            list, json_pack("{ss sI}", "name", intent_request_text(a->plan.healing, TEXT_BUFFER),
+                            "max_bytes_per_second", (json_int_t)a->plan.healing->rate));
+    }
     if (a->throttle.updating) {
         for (int i = 0; i < a->throttle.update.row_count; i++) {
             json_array_append_new(list, change_of(a, &a->throttle.update.rows[i]));
@@ -484,6 +494,10 @@ void journal_write_response(struct journal *l, const struct action *a,
     journal_set(line, "to", json_integer(a->batch.to));
     journal_set(line, "result", json_text_encode(result));
     journal_set(line, "error", json_text_encode(why));
+    /* From now on, the end of this process does not interrupt the change. */
+    if (a->plan.is_intent && why == NULL && batch_is_last_request(a)) {
+        journal_set(line, "end", json_string("submitted"));
+    }
     if (journal_append(l->plan_fd, line, l->id, &text) != ERR_NONE) {
         write_syslog(l, a, LOG_ERR, text.text);
     }
@@ -537,6 +551,19 @@ static void end_earlier(struct journal *l, const struct action *a, const char *i
     }
 }
 
+/* Records the moves that the controller has made. One line replaces all rows, or none. */
+static void write_moves(const struct journal *l, const struct action *a)
+{
+    struct err_text text;
+    json_t *moves = json_array();
+    for (int i = 0; i < a->plan.row_count; i++) {
+        json_array_append_new(moves, row_of(a, i));
+    }
+    if (journal_append(l->plan_fd, json_pack("{so}", "moves", moves), l->id, &text) != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
 void journal_write_outcome(struct journal *l, const struct action *a)
 {
     bool ended = a->state == ACTION_OUTCOME || a->state == ACTION_CLOSED;
@@ -549,6 +576,18 @@ void journal_write_outcome(struct journal *l, const struct action *a)
                     undone_id(a) != NULL ? JOURNAL_UNDONE_EXTERNALLY : NULL);
     }
     if (!ended || !is_written(l, a)) {
+        return;
+    }
+    if (a->intent.is_stored) {
+        if (a->result == ACTION_DONE && a->plan.needs_verification) {
+            if (!is_resume(a)) {
+                write_moves(l, a);
+            }
+            write_end(l, a, "done");
+        } else if (a->intent.is_cancelled) {
+            write_end(l, a, "cancelled");
+        }
+        close_plan_file(l);
         return;
     }
     switch (a->result) {

@@ -73,6 +73,7 @@ const char *journal_phase_name(enum action_phase phase)
         [ACTION_PHASE_REPLICAS] = "replicas",  [ACTION_PHASE_LEADERS] = "leaders",
         [ACTION_PHASE_ORDER] = "order",        [ACTION_PHASE_OFFSETS] = "offsets",
         [ACTION_PHASE_RESOURCE] = "resources", [ACTION_PHASE_DIRS] = "log_dirs",
+        [ACTION_PHASE_HEALING] = "healing",
     };
     ASSERT(phase < ACTION_PHASE_COUNT);
     return names[phase];
@@ -399,6 +400,10 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
                 strcmp(name, journal_phase_name((enum action_phase)phase)) == 0 ? 1u << phase : 0;
         }
     }
+    r->has_healing = json_is_integer(json_object_get(o, "healing_operation"));
+    r->healing.operation = (enum healing_operation)(uint8_t)number_of(o, "healing_operation");
+    r->healing.trigger = (enum healing_trigger)(uint8_t)number_of(o, "healing_trigger");
+    r->is_forecast = r->has_healing && r->healing.operation == HEALING_START;
     int64_t rows = number_of(o, "rows");
     bool valid = rows >= 0 && rows <= MAX_ROWS;
     r->rows = arena_array(&r->arena, valid ? (size_t)rows + 1 : 1, sizeof *r->rows);
@@ -420,10 +425,19 @@ static void read_line(struct journal_entry *r, const json_t *o, int64_t *expecte
 {
     const json_t *end = json_object_get(o, "end");
     const json_t *by = json_object_get(o, "undone_by");
+    const json_t *moves = *planned ? json_object_get(o, "moves") : NULL;
     if (json_object_get(o, "plan") != NULL && r->rows == NULL) {
         *expected_rows = read_head(r, o);
     } else if (json_object_get(o, "row") != NULL && r->row_count < *expected_rows) {
         read_row(r, o);
+    } else if (json_is_array(moves)) {
+        *expected_rows = (int64_t)json_array_size(moves);
+        r->rows = arena_array(&r->arena, json_array_size(moves) + 1, sizeof *r->rows);
+        r->row_count = 0;
+        r->is_forecast = false;
+        for (size_t i = 0; i < json_array_size(moves); i++) {
+            read_row(r, json_array_get(moves, i));
+        }
     } else if (json_object_get(o, "planned") != NULL) {
         *planned = true;
     } else if (json_is_string(end)) {

@@ -23,7 +23,7 @@ static bool is_drained(const struct change_history *list, int32_t broker)
     FOR_EACH(c, list->changes, list->count) {
         if (c->listed && c->entry->broker == broker) {
             const struct action_ops *ops = action_kind_named(c->entry->kind);
-            return ops != NULL && ops->empties_broker;
+            return ops != NULL && ops->empties_broker && !c->entry->has_healing;
         }
     }
     return false;
@@ -50,7 +50,9 @@ void journal_notices_apply(void *ctx, struct model *draft)
         read_journal(n, draft->cluster_id);
     }
     for (int i = 0; i < draft->broker_count; i++) {
-        draft->brokers[i].is_drained = is_drained(&n->list, draft->brokers[i].id);
+        int32_t id = draft->brokers[i].id;
+        draft->brokers[i].is_drained =
+            model_find_goal(draft, HEALING_DRAIN, id) != NULL || is_drained(&n->list, id);
     }
     draft->interrupted = draft->interrupted_advice = NULL;
     if (n->interrupted.count > 0) {

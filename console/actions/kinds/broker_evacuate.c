@@ -149,6 +149,9 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     if (action_find_broker(spec, m, text) == NULL) {
         return false;
     }
+    if (intent_awaits_controller(plan, m)) {
+        return true;
+    }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
     plan->needs_verification = true;
     action_broker_text(m, spec->broker, word);
@@ -169,6 +172,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
                  plan->row_count - plan->change_count,
                  action_plural(plan->row_count - plan->change_count));
     }
+    intent_set_maintenance(plan, m, spec->broker, true);
     action_warn_hidden_topics(plan, m);
     return true;
 }

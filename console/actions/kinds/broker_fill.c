@@ -10,13 +10,19 @@ static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
     if (b == NULL || rebalance_reuse(plan, m, previewed)) {
         return b != NULL;
     }
-    bool cordoned = model_broker_is_cordoned(b);
+    bool cordoned = model_find_goal(m, HEALING_DRAIN, b->id) != NULL
+                        ? !rebalance_is_delegated(spec, m)
+                        : model_broker_is_cordoned(b);
     if (cordoned) {
         text_add(plan->notice, "Cannot reassign: broker %d is cordoned.", (int)b->id);
     }
     text_add(plan->title, "Move an even share of replicas to broker %d", (int)b->id);
-    rebalance_plan(plan, m, (struct rebalance_goal){.kind = PLACEMENT_FILL, .broker = b->id},
+    rebalance_plan(plan, m,
+                   (struct rebalance_goal){.kind = PLACEMENT_FILL,
+                                           .broker = b->id,
+                                           .is_delegated = rebalance_is_delegated(spec, m)},
                    cordoned || rebalance_refuses_broker(plan, b));
+    rebalance_delegate(plan, spec, m, HEALING_FILL);
     return true;
 }
 

@@ -8,7 +8,8 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
     const char *cluster_id = m->cluster_id == NULL ? "" : m->cluster_id;
     struct journal_entry *entry =
         journal_find_in_effect(spec->journal, cluster_id, "evacuate", spec->broker);
-    if (entry == NULL) {
+    if (entry == NULL || entry->row_count == 0) {
+        journal_entry_free(entry);
         return ERR_NONE;
     }
     action_spec_free(spec);
@@ -16,6 +17,7 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
     if (e != ERR_NONE) {
         journal_entry_free(entry);
     }
+    spec->ends_maintenance = true;
     return e;
 }
 
@@ -28,6 +30,9 @@ static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
         return b != NULL;
     }
     text_add(plan->title, "Restore an even share of leaders to broker %d", (int)b->id);
+    if (intent_awaits_controller(plan, m)) {
+        return true;
+    }
     text_add(action_add_detail(plan, "note"),
              "No active evacuation of broker %d is recorded on this machine, so its earlier "
              "leaderships are not known. To even out all brokers, use: cluster balance-leaders",
@@ -39,6 +44,9 @@ static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
     }
     rebalance_plan(plan, m, (struct rebalance_goal){.kind = PLACEMENT_LEADERS, .broker = b->id},
                    unavailable || b->out_of_sync > 0);
+    if (plan->possible || plan->already_applied) {
+        intent_set_maintenance(plan, m, b->id, false);
+    }
     return true;
 }
 

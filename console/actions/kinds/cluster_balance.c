@@ -45,8 +45,11 @@ static bool plan_bytes(struct action_plan *plan, const struct action_spec *spec,
     if (!rebalance_reuse(plan, m, previewed)) {
         text_add(plan->title, "Balance the brokers by bytes");
         rebalance_plan(plan, m,
-                       (struct rebalance_goal){.kind = PLACEMENT_BYTES, .broker = spec->broker},
+                       (struct rebalance_goal){.kind = PLACEMENT_BYTES,
+                                               .broker = spec->broker,
+                                               .is_delegated = rebalance_is_delegated(spec, m)},
                        await_sizes(plan, m));
+        rebalance_delegate(plan, spec, m, HEALING_REBALANCE);
     }
     return true;
 }

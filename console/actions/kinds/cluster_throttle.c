@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "console/actions/engine/action_ops.h"
+#include "console/actions/engine/intent.h"
 #include "console/actions/engine/replication_throttle.h"
 #include "console/model/units.h"
 
@@ -45,6 +46,24 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 static bool amend(struct action *running, const struct action_spec *spec)
 {
     return throttle_request_rate(running, rate_of(spec));
+}
+
+/* The moves that operators have requested of the controller carry their own rate. */
+static void add_intents(struct action_plan *plan, const struct model *m, int64_t rate)
+{
+    const struct model_healing *h = model_healing_of(m);
+    FOR_EACH(g, h->goals, model_stores_intents(m) ? h->goal_count : 0) {
+        if (g->requested && g->moves_running + g->moves_waiting > 0 &&
+            intent_own_rate(m, g) != rate) {
+            intent_add_request(
+                plan, (struct action_healing){HEALING_START, g->trigger, g->broker, .rate = rate});
+        }
+    }
+    if (model_count_healing(m) > 0) {
+        text_add(action_add_detail(plan, "healing"),
+                 "%s moves keep to self.healing.max.bytes.per.second",
+                 rate > 0 ? "requested moves take this rate; automatic" : "its");
+    }
 }
 
 static bool plan_throttle(struct action_plan *plan, const struct action_spec *spec,
@@ -91,6 +110,7 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
              plan->already_applied ? "Nothing to do: the throttles are already set as requested."
                                    : "");
     if (read) {
+        add_intents(plan, m, rate_of(spec));
         throttle_warn_down_brokers(plan, m);
     }
     return true;

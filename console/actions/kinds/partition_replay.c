@@ -173,6 +173,17 @@ static bool is_change(const struct action_row *row)
            !action_brokers_equal(row->replicas, row->to_replicas);
 }
 
+/* Returns true if a drain of `broker` explains how `p` differs from the assignment `before`. */
+static bool has_replaced_only(const struct model_partition *p, struct action_brokers before,
+                              int32_t broker)
+{
+    bool matches = p->replica_count == before.count && action_brokers_contain(before, broker);
+    FOR_EACH(id, before.ids, before.count) {
+        matches = matches && (model_find_replica(p, *id) == NULL) == (*id == broker);
+    }
+    return matches;
+}
+
 static void add_row(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                     const struct action_row *original)
 {
@@ -185,6 +196,12 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
         return;
     }
     struct action_row *row = action_add_partition(plan, p);
+    struct action_row actual = *original;
+    if (spec->entry->is_forecast && has_replaced_only(p, original->replicas, spec->broker)) {
+        actual.to_replicas = action_replicas_of(plan, p);
+        actual.after = row->before;
+        original = &actual;
+    }
     plan_row(plan, spec, original, p, row, why);
     if (why[0] != '\0') {
         plan->row_count--;
@@ -226,6 +243,46 @@ static void validate(struct action_plan *plan, int total)
     }
 }
 
+static void undo_intent(struct action_plan *plan, const struct journal_entry *entry,
+                        const struct model *m)
+{
+    const struct model_goal *g = model_find_goal(m, entry->healing.trigger, entry->broker);
+    if (g != NULL && g->requested && g->state != HEALING_GOAL_DONE) {
+        plan->possible = plan->already_applied = false;
+        text_format(plan->notice,
+                    "Cannot undo a change that the cluster is working on. Cancel it first: %s",
+                    model_goal_command("cancel", g->trigger, g->broker, TEXT_BUFFER));
+    } else if (g != NULL && g->trigger == HEALING_DRAIN) {
+        intent_add_request(
+            plan, (struct action_healing){HEALING_CANCEL, g->trigger, .broker = g->broker});
+        text_add(action_add_detail(plan, "healing"), "the broker may receive replicas again");
+    } else if (entry->is_forecast && entry->healing.trigger != HEALING_DRAIN) {
+        action_leave_out(
+            plan, "other partitions", -1,
+            "the change was not followed to its end, so moves outside its preview are unknown");
+    }
+}
+
+/* Repeats or reverses what the change has stored in the cluster. */
+static void replay_healing(struct action_plan *plan, const struct action_spec *spec,
+                           const struct model *m)
+{
+    const struct journal_entry *entry = spec->entry;
+    const struct model_broker *b = model_find_broker(m, spec->broker);
+    enum healing_operation operation =
+        spec->ends_maintenance ? HEALING_BEGIN_MAINTENANCE : entry->healing.operation;
+    bool marks = (operation == HEALING_BEGIN_MAINTENANCE) != spec->undo;
+    if (operation == HEALING_START) {
+        undo_intent(plan, entry, m);
+    } else if (operation == HEALING_CANCEL || b == NULL) {
+        return;
+    } else if (marks || b->alive) {
+        intent_set_maintenance(plan, m, b->id, marks);
+    } else if (model_is_in_maintenance(m, b->id)) {
+        action_leave_out(plan, "maintenance mark", -1, "broker %d is down", (int)b->id);
+    }
+}
+
 static bool plan_replay(struct action_plan *plan, const struct action_spec *spec,
                         const struct model *m, const struct action_plan *previewed,
                         struct err_text *text)
@@ -240,7 +297,7 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
         text_add(plan->notice, "Waiting for the reassignments in progress.");
         return true;
     }
-    if (has_dirs(entry) && replica_dirs_await(plan, m)) {
+    if (intent_awaits_controller(plan, m) || (has_dirs(entry) && replica_dirs_await(plan, m))) {
         return true;
     }
     /* Only a reassignment file has this phase. */
@@ -254,13 +311,17 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
     plan->listed = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->listed);
     plan->rows = arena_array(&plan->arena, (size_t)entry->row_count + 1, sizeof *plan->rows);
     for (int i = 0; i < entry->row_count; i++) {
-        if (entry->rows[i].skip_reason == NULL && is_change(&entry->rows[i])) {
+        if (entry->is_forecast ||
+            (entry->rows[i].skip_reason == NULL && is_change(&entry->rows[i]))) {
             add_row(plan, spec, m, &entry->rows[i]);
             total++;
         }
     }
     plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
     validate(plan, total);
+    if (entry->has_healing || spec->ends_maintenance) {
+        replay_healing(plan, spec, m);
+    }
     if (plan->copies_data) {
         broker_load_project(plan, m);
     } else if (!plan->possible && m->counted[MODEL_REASON_THROTTLED] > 0) {
@@ -308,6 +369,11 @@ ACTION_REGISTER(replay);
 enum err partition_replay_begin(struct action_spec *spec, struct err_text *text)
 {
     (void)text;
+    if (!spec->undo && spec->entry->has_healing &&
+        spec->entry->healing.operation == HEALING_START) {
+        /* To resume an intent is to repeat its command, which attaches to the controller's work. */
+        return ERR_NONE;
+    }
     action_spec_set_kind(spec, &replay);
     return ERR_NONE;
 }

@@ -62,6 +62,13 @@ static struct placement add_rows(struct action_plan *plan, const struct model *m
         /* A broker that has replicas but leads none may have been evacuated for maintenance. */
         const struct model_broker *b = &m->brokers[i];
         input.brokers[i].evacuated = b->replicas > 0 && b->leaders == 0 && b->id != goal.broker;
+        if (goal.kind == PLACEMENT_FILL && b->id == goal.broker) {
+            input.brokers[i].cordoned =
+                false; /* The fill ends the broker's drain, or is refused. */
+        } else if (goal.topic == NULL && goal.topics == NULL) {
+            input.brokers[i].cordoned |= model_is_in_maintenance(m, b->id) ||
+                                         model_find_goal(m, HEALING_DRAIN, b->id) != NULL;
+        }
     }
     int capacity = 1;
     for (int i = 0; i < input.cluster.partition_count; i++) {
@@ -124,8 +131,11 @@ static void describe_changes(struct action_plan *plan)
         text_add(text, "%s",
                  sets_dirs ? "only between log directories" : "none; no data is copied");
     } else {
-        text_add(text, "%d replica%s, %s%s in total, %d partitions per batch", copies.replicas,
-                 action_plural(copies.replicas), bound, TEXT_SIZE(copies.bytes), plan->batch_rows);
+        text_add(text, "%d replica%s, %s%s in total", copies.replicas,
+                 action_plural(copies.replicas), bound, TEXT_SIZE(copies.bytes));
+        if (plan->batch_rows > 0) {
+            text_add(text, ", %d partitions per batch", plan->batch_rows);
+        }
     }
     if (skipped_bytes > 0) {
         text_add(action_add_detail(plan, "skips"), "%s of local data that is in remote storage",
@@ -281,7 +291,7 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct reba
     plan->phases = 1u << ACTION_PHASE_REPLICAS | (resizes ? 0 : 1u << ACTION_PHASE_LEADERS);
     plan->needs_verification = true;
     plan->copies_data = goal.kind != PLACEMENT_LEADERS;
-    plan->batch_rows = plan->copies_data ? ACTION_BATCH_COPIES : 0;
+    plan->batch_rows = plan->copies_data && !goal.is_delegated ? ACTION_BATCH_COPIES : 0;
     struct placement placement = add_rows(plan, m, goal);
     FOR_EACH(blocked, placement.blocked, placement.blocked_count) {
         /* To run the rest of the plan would fill the disks and still not reach the goal. */
@@ -300,6 +310,67 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct reba
                  "%d partition%s will span fewer racks, because no unused rack has an available "
                  "broker.",
                  placement.fewer_racks, action_plural(placement.fewer_racks));
+    }
+}
+
+bool rebalance_is_delegated(const struct action_spec *spec, const struct model *m)
+{
+    return model_stores_intents(m) && !spec->copy.is_exact;
+}
+
+/* Replaces the forecast with the progress of the work that the controller already has. */
+static void attach(struct action_plan *plan, const struct model_goal *g)
+{
+    plan->row_count = plan->change_count = plan->load_count = 0;
+    plan->detail_count = 1; /* Only the cluster's name remains. */
+    plan->irreversible = "the work began before this command";
+    model_goal_progress(g, action_add_detail(plan, "progress"));
+    text_format(plan->notice, "The cluster is already working on %s.",
+                model_goal_name(g->trigger, g->broker, TEXT_BUFFER));
+}
+
+void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec,
+                        const struct model *m, enum healing_trigger trigger)
+{
+    const struct model_goal *g = model_find_goal(m, trigger, spec->broker);
+    bool is_drained = model_find_goal(m, HEALING_DRAIN, spec->broker) != NULL;
+    struct action_healing start = {HEALING_START, trigger, spec->broker, .rate = spec->copy.rate};
+    if (plan->pending || intent_awaits_controller(plan, m)) {
+        plan->possible = plan->already_applied = false;
+        return;
+    }
+    if (!rebalance_is_delegated(spec, m)) {
+        if (spec->copy.no_wait) {
+            plan->possible = plan->already_applied = false;
+            text_format(plan->notice,
+                        "Cannot use --no-wait: the console must run this plan itself, because %s.",
+                        spec->copy.is_exact  ? "the plan is saved to a file"
+                        : m->healing != NULL ? TEXT_SAFE(m->healing->state_reason)
+                                             : "self-healing is not available");
+        }
+        return;
+    }
+    /* Even without a move, a drain must cordon the broker, and a fill must lift that cordon. */
+    bool changes_cordon = trigger == (is_drained ? HEALING_FILL : HEALING_DRAIN);
+    if (g != NULL && g->state != HEALING_GOAL_DONE && (g->requested || g->moves_running > 0)) {
+        attach(plan, g);
+        start.rate = start.rate > 0 ? start.rate : intent_own_rate(m, g);
+    } else if (plan->possible || (plan->already_applied && changes_cordon)) {
+        text_add(action_add_detail(plan, "run by"), "the controller, which may choose other moves");
+    } else {
+        return;
+    }
+    if (trigger == HEALING_FILL && is_drained) {
+        intent_add_request(
+            plan, (struct action_healing){HEALING_CANCEL, HEALING_DRAIN, .broker = spec->broker});
+        text_add(action_add_notice(plan), "This ends the drain of broker %d.", (int)spec->broker);
+    }
+    intent_add_request(plan, start);
+    plan->is_intent = plan->volatile_rows = true;
+    plan->needs_verification = !spec->copy.no_wait;
+    if (m->healing->state != HEALING_ACTIVE) {
+        text_add(action_add_notice(plan), "Moves may have to wait: %s.",
+                 TEXT_SAFE(m->healing->state_reason));
     }
 }
 
@@ -334,6 +405,10 @@ void rebalance_format_row(const struct action_row *r, char out[TEXT_MAX])
 
 void rebalance_done(const struct action *a, char headline[TEXT_MAX])
 {
+    if (a->plan.is_intent && !a->plan.needs_verification) {
+        text_add(headline, "The cluster has stored the request.");
+        return;
+    }
     text_add(headline,
              a->plan.needs_verification && a->plan.irreversible == NULL
                  ? "Done: %d partition%s reassigned."
@@ -341,7 +416,8 @@ void rebalance_done(const struct action *a, char headline[TEXT_MAX])
              action_progress(a).done, action_plural(action_progress(a).done));
     if (action_ops_of(a)->empties_broker) {
         text_add(headline,
-                 " To remove the broker once it has stopped, run: barnabas broker unregister %d "
+                 " The broker can be switched off. To remove it once it has stopped, run: barnabas "
+                 "broker unregister %d "
                  "--confirm %d",
                  (int)a->spec.broker, (int)a->spec.broker);
     }

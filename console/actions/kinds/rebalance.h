@@ -13,6 +13,7 @@ struct rebalance_goal {
     int replication_factor;
     const bool *topics; /* For PLACEMENT_TOPICS, a flag for each topic of the snapshot. */
     struct action_brokers brokers; /* Their destinations. */
+    bool is_delegated;             /* See rebalance_is_delegated(). */
 };
 
 /* Copies `previewed`, which may be NULL, to `plan` and returns true if all its reassignments are
@@ -22,6 +23,11 @@ bool rebalance_reuse(struct action_plan *plan, const struct model *m,
 /* Plans `goal`. If `refused`, plan->notice already says why the plan cannot run. */
 void rebalance_plan(struct action_plan *plan, const struct model *m, struct rebalance_goal goal,
                     bool refused);
+/* Returns true if the controller is to choose and run the moves of `spec`. */
+bool rebalance_is_delegated(const struct action_spec *spec, const struct model *m);
+/* Follows rebalance_plan(). Turns the plan into an intent if the controller is to run it. */
+void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec,
+                        const struct model *m, enum healing_trigger trigger);
 /* Completes a plan whose rows are set: adds its totals and warnings, and decides if it can run. */
 void rebalance_review(struct action_plan *plan, const struct model *m, bool refused);
 /* Returns true, and sets plan->notice, if the broker cannot take over replicas or leaders. */

@@ -135,4 +135,8 @@ void apply_group_error(struct model *draft, const char *group, const char *why);
                  offsetof(__typeof__(*(array).items), member.count))
 size_t count_nested(const void *items, int32_t count, size_t item_bytes, size_t count_offset);
 
+/* `r` has no error, and answers a request that was sent at `requested_ms`. */
+void apply_healing(struct model *draft, const struct describe_self_healing_response *r,
+                   int64_t requested_ms);
+
 #endif

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "console/ui/views/view.h"
+#include "console/model/healing.h"
 #include "console/model/meter.h"
 #include "console/model/tiering.h"
 
@@ -141,6 +142,9 @@ static void header_line(const struct view *v, struct view_head *h)
              : known                ? "no reassignments in progress"
                                     : "reassignment status is unknown");
     add_throttles(v->model, line);
+    if (model_count_healing(v->model) > 0) {
+        text_add(line, "; see also self-healing (h)");
+    }
     /* Put the warning about throttled topics on its own line, so that it fits a narrow terminal. */
     if (topics > 0) {
         text_add(view_head_line(h, style), "throttled topics: %s%s", TEXT_COUNT(topics),

@@ -1,5 +1,6 @@
 #include "console/ui/views/view.h"
 
+#include <ctype.h>
 #include <string.h>
 
 #include "common/base/assert.h"
@@ -41,7 +42,11 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_MOVE:
         return ops->elects == VIEW_ELECTS_PARTITION || ops->suggest_move != NULL;
     case INPUT_CANCEL:
-        return ops == &view_reassignments || ops == &view_messages || ops == &view_dir_replicas;
+        return ops == &view_reassignments || ops == &view_messages || ops == &view_dir_replicas ||
+               ops == &view_healing;
+    case INPUT_ACCEPT:
+    case INPUT_PAUSE_HEALING:
+        return ops == &view_healing;
     case INPUT_MOVE_DIR:
         return ops == &view_log_dirs || ops == &view_dir_replicas;
     case INPUT_UNDO:
@@ -110,6 +115,7 @@ const char *view_required_acls(enum model_part_id part)
                                 "ids); to find hanging ones, DescribeProducers (READ on topics), "
                                 "DescribeAcls (DESCRIBE on the cluster)"),
         [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
+        [MODEL_HEALING] = "DescribeSelfHealing (DESCRIBE on the cluster)",
         [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
         [MODEL_REASSIGNMENTS] = "ListPartitionReassignments (DESCRIBE on the cluster)",
     };
@@ -296,6 +302,16 @@ struct view_head view_head_of(const struct view *v)
     struct view_head h = {0};
     if (v->ops->head != NULL && (v->model != NULL || v->ops->parts == 0)) {
         v->ops->head(v, &h);
+    }
+    return h;
+}
+
+struct view_head view_details_of(const struct view *v, const struct row *row)
+{
+    struct view_head h = {0};
+    if (v->model != NULL) {
+        v->ops->details(v, row, &h);
+        h.lines[0].text[0] = (char)toupper((unsigned char)h.lines[0].text[0]);
     }
     return h;
 }

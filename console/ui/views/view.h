@@ -58,6 +58,7 @@
     X(VIEW_CHANGE, view_change) /* The objects of one of them. */ \
     X(VIEW_LOGGERS, view_loggers) /* One broker's log levels. */ \
     X(VIEW_FEATURES, view_features) \
+    X(VIEW_HEALING, view_healing) \
     X(VIEW_HELP, view_help)
 
 enum view_id {
@@ -203,6 +204,8 @@ struct view_ops {
     const struct model_offset *(*group_offset)(const struct view *v, const struct row *row);
     /* Adds the lines above the table to `h`. May be NULL. */
     void (*head)(const struct view *v, struct view_head *h);
+    /* Adds a title and lines about a row or, if that is NULL, about the whole view. May be NULL. */
+    void (*details)(const struct view *v, const struct row *row, struct view_head *h);
     /* Returns what the quota key limits. `row` is NULL if none is selected. May be NULL. */
     struct view_quota (*quota)(const struct view *v, const struct row *row);
     /* Appends the command with which the reassign key opens the prompt, or returns false if the row
@@ -260,6 +263,7 @@ const struct key_summary *view_key_summary(const struct view *v);
 char *view_title(const struct view *v, char out[TEXT_MAX]);
 
 struct view_head view_head_of(const struct view *v);
+struct view_head view_details_of(const struct view *v, const struct row *row);
 /* Adds a line and returns its empty text, which has TEXT_MAX bytes. */
 char *view_head_line(struct view_head *h, enum style style);
 /* Adds a line, unless `text` is NULL or empty. */

@@ -152,6 +152,11 @@ unit_test(test_console_tiering
   USES console_app console_kinds console_ui console_views console_responses console_recording console_model wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 
+unit_test(test_console_healing
+  SOURCES test_console_healing.c action_fixture.c bulk_action_fixture.c screen_fixture.c cluster_snapshot_fixture.c
+  USES console_app console_kinds console_ui console_responses console_recording console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
+
 unit_test(test_console_fields
   SOURCES test_console_fields.c
   USES console_app console_views console_term console_model secrets base)

@@ -40,9 +40,8 @@ static const char *const unit_names[UNIT_SECTION + 1] = {
 
 /* The views whose JSON is not an array of their rows. */
 static const struct field_table *const other_tables[VIEW_COUNT] = {
-    [VIEW_OVERVIEW] = &model_fields,
-    [VIEW_QUORUM] = &quorum_fields,
-    [VIEW_CONFIGS] = &setting_fields,
+    [VIEW_OVERVIEW] = &model_fields,  [VIEW_QUORUM] = &quorum_fields,
+    [VIEW_HEALING] = &healing_fields, [VIEW_CONFIGS] = &setting_fields,
     [VIEW_CLIENTS] = &client_fields,
 };
 

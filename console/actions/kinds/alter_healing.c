@@ -1,0 +1,134 @@
+/* The commands that consist of one AlterSelfHealing request. */
+#include <string.h>
+
+#include "console/actions/engine/intent.h"
+
+static const struct action_ops *const kinds[HEALING_OPERATION_COUNT];
+
+static struct action_healing request_of(const struct action_spec *spec)
+{
+    enum healing_operation operation = HEALING_START;
+    while (kinds[operation] != spec->ops) {
+        operation++;
+    }
+    return (struct action_healing){operation, *(const enum healing_trigger *)spec->data,
+                                   spec->broker, .rate = spec->copy.rate};
+}
+
+static enum err parse_goal(struct action_spec *spec, const char *const args[], int count,
+                           struct err_text *text)
+{
+    for (int i = 0; i < HEALING_TRIGGER_COUNT; i++) {
+        if (strcmp(args[0], healing_trigger_name(i)) == 0 &&
+            count == 1 + healing_trigger_has_broker(i)) {
+            *(enum healing_trigger *)spec->data = (enum healing_trigger)i;
+            return count == 1 ? ERR_NONE : action_spec_set_broker(spec, args[1], text);
+        }
+    }
+    err_set(text,
+            "expected rebuild, drain or fill with a broker id, or rack, disk or rebalance alone");
+    return ERR_INVALID;
+}
+
+static bool is_in_effect(struct action_healing request, const struct model *m)
+{
+    const struct model_goal *g = model_find_goal(m, request.trigger, request.broker);
+    switch ((int)request.operation) {
+    case HEALING_START:
+        return g != NULL && g->requested;
+    case HEALING_CANCEL:
+        return g == NULL || (!g->requested && g->moves_running == 0);
+    case HEALING_PAUSE:
+    case HEALING_RESUME:
+        return (model_healing_of(m)->state == HEALING_PAUSED) ==
+               (request.operation == HEALING_PAUSE);
+    default:
+        return model_is_in_maintenance(m, request.broker) ==
+               (request.operation == HEALING_BEGIN_MAINTENANCE);
+    }
+}
+
+static bool plan_request(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m, const struct action_plan *previewed,
+                         struct err_text *text)
+{
+    static const char *const effects[HEALING_OPERATION_COUNT] = {
+        [HEALING_START] = "the cluster moves the replicas by itself",
+        [HEALING_CANCEL] = "running moves are cancelled, and completed moves stay",
+        [HEALING_PAUSE] = "running moves finish, and no move starts, not even for a lost broker",
+        [HEALING_RESUME] = "requested and automatic moves start again",
+        [HEALING_BEGIN_MAINTENANCE] = "the broker is not rebuilt, and no replica is moved to it",
+        [HEALING_END_MAINTENANCE] = "the broker can be rebuilt, and can receive replicas"};
+    struct action_healing request = request_of(spec);
+    const struct model_goal *g = model_find_goal(m, request.trigger, request.broker);
+    (void)previewed;
+    intent_request_text(&request, plan->title);
+    if (intent_awaits_controller(plan, m)) {
+        return true;
+    }
+    if (m->healing == NULL) {
+        const char *why = m->parts[MODEL_HEALING].error;
+        err_set(text, "self-healing is not available: %.300s",
+                why != NULL ? why : "--standard-apis is set");
+        return false;
+    }
+    if (request.operation <= HEALING_CANCEL && g == NULL) {
+        err_set(text, "%.100s is neither proposed nor requested; see `barnabas healing describe`",
+                model_goal_name(request.trigger, request.broker, TEXT_BUFFER));
+        return false;
+    }
+    if (request.operation <= HEALING_CANCEL) {
+        text_sanitize(g->reason, action_add_detail(plan, "reason"));
+        model_goal_progress(g, action_add_detail(plan, "progress"));
+        request.rate = request.rate > 0 ? request.rate : intent_own_rate(m, g);
+    }
+    text_add(action_add_detail(plan, "effect"), "%s", effects[request.operation]);
+    plan->volatile_rows = true;
+    /* Another state can hide a pause. */
+    plan->already_applied = request.operation > HEALING_CANCEL &&
+                            m->healing->state <= HEALING_PAUSED && is_in_effect(request, m);
+    if (plan->already_applied) {
+        text_add(plan->notice, "Nothing to do: this is already in effect.");
+    } else {
+        intent_add_request(plan, request);
+    }
+    return request.operation <= HEALING_RESUME || action_find_broker(spec, m, text) != NULL;
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    text_add(now, "self-healing is %s", healing_state_name((int)model_healing_of(m)->state));
+    return is_in_effect(request_of(&a->spec), m);
+}
+
+/* The operations are numbered in pairs of opposites. */
+static enum err undo(struct action_spec *spec, struct err_text *text)
+{
+    (void)text;
+    action_spec_set_kind(spec, kinds[request_of(spec).operation ^ 1]);
+    return ERR_NONE;
+}
+
+#define KIND(ops, ...)                                                                             \
+    const struct action_ops ops = {__VA_ARGS__,                                                    \
+                                   .data_size = sizeof(enum healing_trigger),                      \
+                                   .plan = plan_request,                                           \
+                                   .verify = verify,                                               \
+                                   .state_label = "state",                                         \
+                                   .failed = "Request failed",                                     \
+                                   .api = "AlterSelfHealing"};                                     \
+    ACTION_REGISTER(ops)
+
+KIND(action_healing_accept, .name = "healing-accept", .parse = parse_goal,
+     .irreversible = "completed moves stay; `healing cancel` stops the others");
+KIND(action_healing_cancel, .name = "healing-cancel", .parse = parse_goal,
+     .irreversible = "request or accept the work again instead");
+KIND(action_healing_pause, .name = "healing-pause", .undo = undo);
+KIND(action_healing_resume, .name = "healing-resume", .undo = undo);
+KIND(action_begin_maintenance, .name = "begin-maintenance", .parse = action_parse_broker,
+     .undo = undo);
+KIND(action_end_maintenance, .name = "end-maintenance", .parse = action_parse_broker, .undo = undo);
+
+static const struct action_ops *const kinds[HEALING_OPERATION_COUNT] = {
+    &action_healing_accept, &action_healing_cancel,    &action_healing_pause,
+    &action_healing_resume, &action_begin_maintenance, &action_end_maintenance};

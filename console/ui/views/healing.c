@@ -1,0 +1,130 @@
+/* The healing view: one row for each goal of the controller, with its moves and obstacles. */
+#include "console/model/healing.h"
+
+#include <sys/param.h>
+
+#include "console/model/freshness.h"
+#include "console/model/meter.h"
+#include "console/ui/views/view.h"
+
+static bool is_blocked(const struct row *row)
+{
+    return ((const struct model_goal *)row->item)->obstacle_count > 0;
+}
+
+static void style_state(const struct row *row, struct cell *c)
+{
+    const struct model_goal *g = row->item;
+    c->style = is_blocked(row)                 ? STYLE_WARNING
+               : g->state == HEALING_GOAL_DONE ? STYLE_GOOD
+                                               : STYLE_NOTICE;
+}
+
+static const struct column columns[] = {
+    {FIELD(goal, "goal"), 9, 9, TEXT_LEFT, 0},
+    {FIELD(goal, "broker"), 6, 0, TEXT_RIGHT, 0},
+    {FIELD(goal, "state"), 8, 8, TEXT_LEFT, 0, style_state},
+    {FIELD(goal, "moves_done"), 4, 0, TEXT_RIGHT, 0},
+    {FIELD(goal, "moves_running"), 6, 0, TEXT_RIGHT, 2},
+    {FIELD(goal, "moves_waiting"), 5, 0, TEXT_RIGHT, 0},
+    {FIELD(goal, "copied_bytes"), 9, 0, TEXT_RIGHT, 5},
+    {FIELD(goal, "left_bytes"), 9, 0, TEXT_RIGHT, 3},
+    {FIELD(goal, "bytes_per_second"), 9, 0, TEXT_RIGHT, 1},
+    {FIELD(goal, "max_bytes_per_second"), 9, 0, TEXT_RIGHT, 4},
+    {FIELD(goal, "eta_ms"), 4, 0, TEXT_RIGHT, 0},
+};
+
+static void load(struct view *v)
+{
+    const struct model_healing *h = model_healing_of(v->model);
+    FOR_EACH(g, h->goals, h->goal_count) {
+        table_add(&v->table,
+                  (struct row){{healing_trigger_name((int)g->trigger), g->broker}, g, h});
+    }
+}
+
+static void head(const struct view *v, struct view_head *out)
+{
+    const struct model_healing *h = v->model->healing;
+    if (h == NULL) {
+        view_head_text(out, STYLE_NORMAL,
+                       v->model->parts[MODEL_HEALING].is_unsupported
+                           ? "Self-healing needs a barnabasd newer than 0.9.0 on every node."
+                           : NULL);
+        return;
+    }
+    bool is_active = h->state == HEALING_ACTIVE;
+    text_add(view_head_line(out, is_active ? STYLE_NORMAL : STYLE_WARNING),
+             "self-healing is %s: %s", healing_state_name((int)h->state),
+             is_active
+                 ? TEXT_FORMAT("up to %s moves and by default %s/s per broker",
+                               TEXT_COUNT(h->max_moves_per_broker), TEXT_SIZE(h->max_bytes_per_s))
+                 : h->state_reason);
+    text_add(view_head_line(out, STYLE_DIM),
+             "rebuild after %s: %s   rack: %s   disk over %s%%: %s   fill: %s",
+             TEXT_AGE(MAX(h->rebuild_delay_ms, 0)),
+             healing_mode_name((int)h->modes[HEALING_REBUILD]),
+             healing_mode_name((int)h->modes[HEALING_RACK]), TEXT_NUMBER(h->disk_threshold_percent),
+             healing_mode_name((int)h->modes[HEALING_DISK]),
+             healing_mode_name((int)h->modes[HEALING_FILL]));
+    char marks[TEXT_MAX] = "";
+    FOR_EACH(mark, h->marks, h->mark_count) {
+        text_add(marks, "%s broker %d for %s", marks[0] == '\0' ? "in maintenance:" : ",",
+                 (int)mark->broker, TEXT_AGE(MAX(model_now_ms(v->model) - mark->since_ms, 0)));
+    }
+    view_head_text(out, STYLE_NOTICE, marks);
+}
+
+static void describe_goal(const struct model_goal *g, struct view_head *out)
+{
+    enum { MAX_OBSTACLES = 8, METER_CELLS = 10 };
+    struct model_cause cause = model_goal_cause(g);
+    text_add(view_head_line(out, STYLE_NORMAL), "%s: %s",
+             model_goal_name(g->trigger, g->broker, TEXT_BUFFER), g->reason);
+    view_head_text(out, STYLE_NORMAL, g->state == HEALING_GOAL_WAITING ? cause.symptoms : NULL);
+    view_head_text(out, STYLE_NOTICE, g->state == HEALING_GOAL_BLOCKED ? NULL : cause.remedy);
+    FOR_EACH(o, g->obstacles, MIN(g->obstacle_count, MAX_OBSTACLES)) {
+        text_add(view_head_line(out, STYLE_WARNING), "blocked: %s; %s",
+                 model_obstacle_text(o, TEXT_BUFFER), o->remedy);
+    }
+    int listed = MIN(g->move_count, VIEW_MAX_HEAD_LINES - 1 - out->count);
+    FOR_EACH(move, g->moves, listed) {
+        text_add(view_head_line(out, move->running ? STYLE_NORMAL : STYLE_DIM),
+                 "%-15s %10s  %s -> %s  %s-%d",
+                 move->running ? meter_with_percent(move->copied_bytes, move->size_bytes,
+                                                    METER_CELLS, TEXT_BUFFER)
+                               : "planned",
+                 TEXT_SIZE(move->size_bytes), move->original, move->target, move->topic,
+                 (int)move->partition);
+    }
+    if (g->moves_running + g->moves_waiting > listed) {
+        text_add(view_head_line(out, STYLE_DIM), "and %s more",
+                 TEXT_COUNT(g->moves_running + g->moves_waiting - listed));
+    }
+}
+
+static void details(const struct view *v, const struct row *row, struct view_head *out)
+{
+    const struct model_healing *h = model_healing_of(v->model);
+    if (row != NULL) {
+        describe_goal(row->item, out);
+        return;
+    }
+    view_head_text(out, STYLE_NORMAL, h->decision_count > 0 ? "recent decisions" : NULL);
+    FOR_EACH(d, h->decisions, MIN(h->decision_count, VIEW_MAX_HEAD_LINES - 1)) {
+        text_add(view_head_line(out, STYLE_NORMAL), "%3s ago  %s",
+                 TEXT_AGE(MAX(model_now_ms(v->model) - d->at_ms, 0)), d->text);
+    }
+}
+
+const struct view_ops view_healing = {
+    .name = "self-healing",
+    VIEW_COLUMNS(columns),
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_HEALING,
+    .rows_from = MODEL_HEALING,
+    .load = load,
+    .head = head,
+    .details = details,
+    .has_problem = is_blocked,
+    .opens = VIEW_REASSIGNMENTS,
+};

@@ -1,0 +1,293 @@
+/* Tests the self-healing view, and the actions that the controller runs, with scripted reports. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+#include <cmocka.h>
+
+#include "console/actions/engine/intent.h"
+#include "console/cluster/responses/responses.h"
+#include "console/model/recording/codec.h"
+#include "console/model/recording/redact.h"
+#include "tests/unit/console/action_fixture.h"
+#include "tests/unit/console/bulk_action_fixture.h"
+#include "tests/unit/console/cluster_snapshot_fixture.h"
+#include "tests/unit/console/screen_fixture.h"
+
+static struct cluster_state cluster;
+static struct action action;
+static struct describe_self_healing_response report;
+static struct describe_self_healing_response_goal goals[2];
+static struct describe_self_healing_response_blocked blocked;
+static int64_t report_age_ms;
+
+static int setup(void **state)
+{
+    bulk_init(&cluster, 3);
+    cluster.read_ms = FIXTURE_NOW_MS;
+    report_age_ms = 0;
+    report = (struct describe_self_healing_response){.rebuild_delay_ms = 900000,
+                                                     .disk_threshold_percent = 80,
+                                                     .max_bytes_per_second = 20 << 20,
+                                                     .max_moves_per_broker = 5,
+                                                     .goals.items = goals};
+    blocked =
+        (struct describe_self_healing_response_blocked){.cause = wire_str("no broker has space"),
+                                                        .remedy = wire_str("add disks"),
+                                                        .partition_count = 2,
+                                                        .topic = wire_str("orders")};
+    goals[0] =
+        (struct describe_self_healing_response_goal){.trigger = HEALING_DRAIN,
+                                                     .broker_id = 1,
+                                                     .state = HEALING_GOAL_RUNNING,
+                                                     .requested = true,
+                                                     .reason = wire_str("an operator requested it"),
+                                                     .moves_done = 1,
+                                                     .moves_running = 1,
+                                                     .moves_waiting = 1,
+                                                     .bytes_done = 1 << 20,
+                                                     .bytes_left = 2 << 20,
+                                                     .bytes_per_second = 4096,
+                                                     .max_bytes_per_second = 8192,
+                                                     .time_left_ms = 512000,
+                                                     .blocked.items = &blocked};
+    return start(state);
+}
+
+static int teardown(void **state)
+{
+    action_free(&action);
+    return stop(state);
+}
+
+static void poll_after(int64_t ms)
+{
+    cluster.read_ms += ms;
+    const struct model *plain = bulk_snapshot(&cluster);
+    struct model *draft = model_copy(plain);
+    model_unref(plain);
+    apply_part_status(draft, MODEL_HEALING, "", KAFKA_NONE, cluster.read_ms);
+    apply_healing(draft, &report, cluster.read_ms - report_age_ms);
+    model_freeze(draft);
+    model_unref(model);
+    model = draft;
+    action_on_snapshot(&action, model);
+}
+
+static void preview(const struct action_ops *ops, int broker, struct action_copy_options options)
+{
+    struct err_text why;
+    struct action_spec spec = spec_of(ops, "%d", broker);
+    spec.copy = options;
+    action_free(&action);
+    poll_after(0);
+    assert_int_equal(action_open(&action, model, "", &spec, &why), ERR_NONE);
+}
+
+static void confirm(void)
+{
+    action_confirm(&action, cluster.read_ms);
+    poll_after(500);
+}
+
+static void accept_request(enum healing_operation operation)
+{
+    assert_int_equal(action.state, ACTION_READY);
+    assert_int_equal(action.batch.phase, ACTION_PHASE_HEALING);
+    assert_false(action.throttle.updating);
+    assert_int_equal(action.plan.healing->operation, operation);
+    action_sent(&action);
+    action_on_response(&action, &(struct action_response){.why = ""}, cluster.read_ms);
+}
+
+static void start_drain(struct action_copy_options options)
+{
+    preview(&action_drain, 1, options);
+    confirm();
+    accept_request(HEALING_START);
+    report.goals.count = 1;
+}
+
+static void test_drain_is_followed_to_its_end(void **state)
+{
+    (void)state;
+    start_drain((struct action_copy_options){0});
+    poll_after(500);
+    assert_true(panel_contains(&action, "1 of 3 done, 1 copying"));
+    assert_false(action_has_more(&action));
+    action_on_poll_error(&action, "refused", cluster.read_ms);
+    action_on_poll_error(&action, "refused", cluster.read_ms + 100000);
+    goals[0].state = HEALING_GOAL_DONE;
+    poll_after(100000);
+    poll_after(500);
+    assert_int_equal(action.state, ACTION_VERIFYING); /* The metadata still shows replicas. */
+    for (int i = 0; i < cluster.count; i++) {
+        cluster.p[i] = (struct bulk_partition){.leader = 2, .replicas = {2, 3, 4}};
+    }
+    poll_after(500);
+    assert_true(
+        panel_contains(&action, "Done: 3 partitions reassigned. The broker can be switched off."));
+    FOR_EACH(row, action.plan.rows, 3) {
+        assert_int_equal(row->to_replicas.ids[2], 4);
+    }
+}
+
+static void test_cancelled_drain_is_no_success(void **state)
+{
+    (void)state;
+    start_drain((struct action_copy_options){0});
+    report.goals.count = 0;
+    report_age_ms = 2000; /* These reports predate the request. */
+    poll_after(500);
+    poll_after(500);
+    assert_int_equal(action.state, ACTION_VERIFYING);
+    poll_after(2000);
+    poll_after(500);
+    assert_int_equal(action.result, ACTION_PARTIAL);
+    assert_true(panel_contains(&action, "the drain of broker 1 was cancelled"));
+}
+
+static void test_blocked_drain_fails_unless_paused(void **state)
+{
+    (void)state;
+    start_drain((struct action_copy_options){0});
+    goals[0].state = HEALING_GOAL_BLOCKED;
+    goals[0].moves_running = 0;
+    goals[0].blocked.count = 1;
+    poll_after(500);
+    report.state = HEALING_PAUSED;
+    poll_after(INTENT_BLOCKED_MS + 1);
+    assert_int_equal(action.state, ACTION_VERIFYING);
+    report.state = HEALING_ACTIVE;
+    poll_after(500);
+    assert_int_equal(action.result, ACTION_PARTIAL);
+    assert_true(panel_contains(&action, "no broker has space (orders-0 and 1 more); add disks"));
+    assert_true(panel_contains(&action, "barnabas healing cancel drain 1"));
+}
+
+static void test_intent_takes_the_throttle(void **state)
+{
+    (void)state;
+    cluster.rate = "5000";
+    start_drain((struct action_copy_options){.no_wait = true});
+    assert_int_equal(action.state, ACTION_OUTCOME);
+    assert_int_equal(action.plan.healing->rate, 5000);
+    start_drain((struct action_copy_options){0});
+    assert_int_equal(action.plan.healing->rate, goals[0].max_bytes_per_second);
+    start_drain((struct action_copy_options){.rate = 7000});
+    assert_int_equal(action.plan.healing->rate, 7000);
+    action_handle_key(&action, 's', cluster.read_ms);
+    poll_after(500);
+    accept_request(HEALING_CANCEL);
+}
+
+static void test_console_runs_saved_plans_and_those_of_mixed_clusters(void **state)
+{
+    (void)state;
+    preview(&action_drain, 1, (struct action_copy_options){.is_exact = true});
+    assert_true(action.plan.possible && action.plan.healing == NULL);
+    report.state = HEALING_UNSUPPORTED;
+    preview(&action_drain, 1, (struct action_copy_options){0});
+    assert_true(action.plan.possible && action.plan.healing == NULL);
+    preview(&action_drain, 1, (struct action_copy_options){.no_wait = true});
+    assert_true(!action.plan.possible && panel_contains(&action, "Cannot use --no-wait"));
+}
+
+static void test_evacuation_marks_the_broker_first(void **state)
+{
+    (void)state;
+    for (int broker = 3; broker <= 4; broker++) { /* Broker 4 leads nothing. */
+        preview(&action_evacuate, broker, (struct action_copy_options){0});
+        confirm();
+        accept_request(HEALING_BEGIN_MAINTENANCE);
+        poll_after(500);
+        assert_int_equal(action.state, broker == 3 ? ACTION_READY : ACTION_OUTCOME);
+    }
+}
+
+static void show_recorded(const struct model *m)
+{
+    struct bytes encoded = {0};
+    const struct model *decoded = NULL;
+    recording_encode(m, &encoded);
+    assert_int_equal(recording_decode(encoded.data, encoded.size, &decoded), ERR_NONE);
+    ui_show(&ui, decoded);
+    model_unref(decoded);
+    bytes_free(&encoded);
+}
+
+static void test_view_shows_a_recorded_report(void **state)
+{
+    int32_t ids[] = {1, 2, 3, 4};
+    struct describe_self_healing_response_move move = {
+        .topic = wire_str("orders"),
+        .partition = 2,
+        .trigger = HEALING_DRAIN,
+        .broker_id = 1,
+        .running = true,
+        .original_replicas = {.items = ids, .count = 3},
+        .target_replicas = {.items = ids + 1, .count = 3},
+        .size_bytes = 1 << 20,
+        .copied_bytes = 1 << 19};
+    struct describe_self_healing_response_decision decision = {.time_ms = FIXTURE_NOW_MS - 5000,
+                                                               .text = wire_str("moves orders-2")};
+    (void)state;
+    goals[0].blocked.count = report.moves.count = report.decisions.count = 1;
+    goals[1] =
+        (struct describe_self_healing_response_goal){.trigger = HEALING_RACK,
+                                                     .broker_id = -1,
+                                                     .state = HEALING_GOAL_PROPOSED,
+                                                     .reason = wire_str("a rack has returned"),
+                                                     .moves_waiting = 7};
+    report.goals.count = 2;
+    report.moves.items = &move;
+    report.decisions.items = &decision;
+    poll_after(0);
+    show_recorded(model);
+    check("healing-overview");
+    keys("h");
+    check("healing");
+    const struct model *redacted = redact(model, (const uint8_t[REDACT_SALT_BYTES]){0});
+    show_recorded(redacted);
+    model_unref(redacted);
+    assert_false(shows("orders"));
+    keys("jY");
+    assert_int_equal(ui.action.state, ACTION_CHECKING);
+    assert_int_equal(ui.action.plan.healing->trigger, HEALING_RACK);
+    assert_int_equal(mismatches, 0);
+}
+
+static void test_values_out_of_range_are_shown_as_unknown(void **state)
+{
+    (void)state;
+    goals[0].trigger = goals[0].state = report.state = -7;
+    goals[0].bytes_left = goals[0].since_ms = report.rebuild_delay_ms = INT64_MAX;
+    goals[0].moves_done = INT32_MIN;
+    report.goals.count = 1;
+    poll_after(0);
+    show_recorded(model);
+    keys("h");
+    assert_true(shows("unknown") || screen_rows(screen) < 15);
+}
+
+static int run(const char *name)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_drain_is_followed_to_its_end, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_cancelled_drain_is_no_success, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_blocked_drain_fails_unless_paused, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_intent_takes_the_throttle, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_console_runs_saved_plans_and_those_of_mixed_clusters,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(test_evacuation_marks_the_broker_first, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_view_shows_a_recorded_report, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_values_out_of_range_are_shown_as_unknown, setup,
+                                        teardown),
+    };
+    return cmocka_run_group_tests_name(name, tests, NULL, NULL);
+}
+
+int main(void)
+{
+    return screen_fixture_run(run);
+}
