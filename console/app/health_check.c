@@ -160,6 +160,12 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
     if (of_cluster && health == MODEL_HEALTH_OK && lacks_pause_history(o, m)) {
         broker_ms = o->sample_ms;
     }
+    /* A pause counts only once it has ended, so the sample must not end during the decisive one. */
+    FOR_EACH(b, m->brokers, m->broker_count) {
+        if (broker_ms > 0 && broker_status_of(b)->waiting_ms > 0 && broker_is_suspect(m, b)) {
+            broker_ms = o->sample_ms + o->sample_ms / 4;
+        }
+    }
     if (o->wait_healthy) {
         bool awaits_voter = of_cluster && find_joining_controller(m) != MODEL_NO_BROKER;
         return health == MODEL_HEALTH_OK && !awaits_voter ? MIN(broker_ms, o->timeout_ms)
