@@ -4,6 +4,7 @@ The console's command asks this process to restart a node. ALL_VARIANTS=1 adds t
 the failure cases.
 """
 import collections
+import json
 import os
 import re
 import shlex
@@ -120,6 +121,12 @@ class Restart(unittest.TestCase):
             self.restart_node(node_id, self.kill_console if len(self.restarted) == number - 1 else lambda: None)
         self.on_command = on_command
 
+    def in_maintenance(self):
+        def report():
+            output = subprocess.run([cluster_fixture.BARNABAS, '-b', self.cluster.bootstrap, 'healing', 'describe', '--format', 'json'], capture_output=True)
+            return output.returncode == 0 and json.loads(output.stdout)
+        return [mark['broker'] for mark in self.cluster.until('an active controller', report, 120)['maintenance']]
+
     def test_killed_and_resumed(self):
         self.start(THREE_NODES)
         traffic = Traffic(self, self.cluster, 6)
@@ -128,6 +135,7 @@ class Restart(unittest.TestCase):
         self.spawn(*self.command, '--broker', str(active))
         self.assertEqual(self.console.wait(300), -signal.SIGKILL)
         self.assertEqual(self.changes(), [('Rolling restart of 1 node', 'interrupted')])
+        self.assertEqual(self.in_maintenance(), [] if IS_KAFKA else [active])
         self.assertIn('is unfinished', run(self.cluster, *self.command, status=1))
         result = run(self.cluster, 'change', 'resume', 'last', '--format', 'json')
         self.assertEqual([(node['node'], node['state'], node['verified']) for node in result['nodes']], [(active, 'done', True)])
@@ -135,6 +143,7 @@ class Restart(unittest.TestCase):
         self.assertEqual((self.restarted, self.leading), ([active], []))
         self.assertEqual(self.assignments(), before)
         self.assertEqual(self.changes(), [('Rolling restart of 1 node', 'done')])
+        self.assertEqual(self.in_maintenance(), [])
         traffic.verify()
 
     def start_five(self):

@@ -373,7 +373,9 @@ static void handle_error_code(struct action *a, const struct action_response *re
         text_add(a->headline, "%s: %s", action_ops_of(a)->failed, why);
         const struct action_ops *ops = action_ops_of(a);
         text_add(a->advice, "%s",
-                 (ops->advice != NULL ? ops->advice : action_resource_advice)(response->code));
+                 (ops->advice != NULL && a->batch.phase != ACTION_PHASE_HEALING
+                      ? ops->advice
+                      : action_resource_advice)(response->code));
     }
 }
 

@@ -127,7 +127,8 @@ static void collect_moves(struct action *a, const struct model *m)
     FOR_EACH(t, before->topics, before->topic_count) {
         FOR_EACH(old, t->partitions, t->partition_count) {
             const struct model_partition *p = model_find_partition(m, t->name, old->partition);
-            if (p == NULL || !uuid_equal(&p->topic->id, &t->id)) {
+            if (p == NULL || !uuid_equal(&p->topic->id, &t->id) ||
+                (a->intent.is_cancelled && model_is_reassigning(p))) {
                 continue;
             }
             struct action_brokers from = action_target_replicas(plan, old);
@@ -144,6 +145,7 @@ static void collect_moves(struct action *a, const struct model *m)
         }
     }
     plan->change_count = plan->row_count;
+    a->intent.done = MAX(a->intent.done, plan->row_count);
 }
 
 /* Returns true if the goal cannot finish without an operator. A pause is deliberate, and a running
@@ -179,14 +181,17 @@ static enum batch_step follow(struct action *a, const struct model *m, char why[
     if (is_removed ||
         (is_visible && state == HEALING_GOAL_DONE && (trigger != HEALING_DRAIN || is_empty))) {
         collect_moves(a, m);
-        a->intent.done = MAX(a->intent.done, a->plan.row_count);
         a->intent.left = 0;
         return BATCH_STEP_END;
     }
     if (g == NULL || !g->requested) {
-        a->intent.is_cancelled = is_visible;
+        if (!is_visible) {
+            return BATCH_STEP_WAIT;
+        }
+        a->intent.is_cancelled = true;
+        collect_moves(a, m);
         text_add(why, "%s was cancelled", name);
-        return is_visible ? BATCH_STEP_STOP : BATCH_STEP_WAIT;
+        return BATCH_STEP_STOP;
     }
     if (is_stuck(a, m, g)) {
         text_add(why, "%s is blocked: %s", name, a->copy.wait_reason);

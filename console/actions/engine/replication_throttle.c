@@ -147,6 +147,7 @@ static const char *take_list(struct arena *arena, struct bytes *list)
 
 struct listed_partition {
     bool replaced; /* The partition's existing entries are dropped. */
+    bool is_healing;
     const struct action_row *starting;
 };
 
@@ -182,6 +183,18 @@ static bool keep_entries(struct bytes *list, const char *existing, const struct 
     return dropped;
 }
 
+static void mark_healing(struct listed_partition *partitions, const struct model_topic *t,
+                         const struct model_goal *g)
+{
+    FOR_EACH(move, g->moves, g->move_count) {
+        int index = index_in_topic(
+            t, &(struct action_row){.topic = move->topic, .partition = move->partition});
+        if (index >= 0 && move->running) {
+            partitions[index].is_healing = true;
+        }
+    }
+}
+
 bool throttle_change_lists(struct action_plan *plan, const struct model_topic *t,
                            const struct throttle_list_change *change)
 {
@@ -200,8 +213,12 @@ bool throttle_change_lists(struct action_plan *plan, const struct model_topic *t
             partitions[index].starting = row;
         }
     }
+    for (int i = 0; change->healing != NULL && i < change->healing->goal_count; i++) {
+        mark_healing(partitions, t, &change->healing->goals[i]);
+    }
     for (int i = 0; i < t->partition_count && change->enabled; i++) {
-        if (partitions[i].starting != NULL || model_is_reassigning(&t->partitions[i])) {
+        if (partitions[i].starting != NULL ||
+            (model_is_reassigning(&t->partitions[i]) && !partitions[i].is_healing)) {
             list_partition(lists, &t->partitions[i], partitions[i].starting);
             partitions[i].replaced = true;
         }

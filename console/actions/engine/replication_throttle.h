@@ -42,6 +42,7 @@ struct throttle_list_change {
     int unlisted_count;
     /* List the reassignments in progress and the pending rows among `starting`. */
     bool enabled;
+    const struct model_healing *healing; /* Its moves have their own limit. May be NULL. */
     const struct action_row *starting;
     int starting_count;
     bool force; /* The topic may have entries to drop that the snapshot does not show yet. */

@@ -84,6 +84,7 @@ static void add_topics(struct action *a, const struct model *m, bool enabled)
         struct throttle_list_change change = {.unlisted = rows,
                                               .unlisted_count = a->plan.row_count,
                                               .enabled = enabled,
+                                              .healing = m->healing,
                                               .starting = rows + a->batch.from,
                                               .starting_count = starting,
                                               .force = t->listed && i < t->to};

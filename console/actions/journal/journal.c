@@ -579,13 +579,11 @@ void journal_write_outcome(struct journal *l, const struct action *a)
         return;
     }
     if (a->intent.is_stored) {
-        if (a->result == ACTION_DONE && a->plan.needs_verification) {
+        if (a->intent.is_cancelled || (a->result == ACTION_DONE && a->plan.needs_verification)) {
             if (!is_resume(a)) {
                 write_moves(l, a);
             }
-            write_end(l, a, "done");
-        } else if (a->intent.is_cancelled) {
-            write_end(l, a, "cancelled");
+            write_end(l, a, a->intent.is_cancelled ? "cancelled" : "done");
         }
         close_plan_file(l);
         return;

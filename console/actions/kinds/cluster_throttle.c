@@ -94,7 +94,8 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
         const struct model_topic *t = &m->topics[i];
         throttled += t->throttled;
         if (!off) {
-            throttle_change_lists(plan, t, &(struct throttle_list_change){.enabled = true});
+            throttle_change_lists(
+                plan, t, &(struct throttle_list_change){.enabled = true, .healing = m->healing});
         } else if (t->throttled) {
             action_resource_row(plan, t->name, "throttled", NULL);
         }

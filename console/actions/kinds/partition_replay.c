@@ -173,13 +173,14 @@ static bool is_change(const struct action_row *row)
            !action_brokers_equal(row->replicas, row->to_replicas);
 }
 
-/* Returns true if a drain of `broker` explains how `p` differs from the assignment `before`. */
+/* Returns true if a drain of `broker`, or the new order after a cancelled move, explains how `p`
+ * differs from the assignment `before`. */
 static bool has_replaced_only(const struct model_partition *p, struct action_brokers before,
                               int32_t broker)
 {
-    bool matches = p->replica_count == before.count && action_brokers_contain(before, broker);
+    bool matches = p->replica_count == before.count;
     FOR_EACH(id, before.ids, before.count) {
-        matches = matches && (model_find_replica(p, *id) == NULL) == (*id == broker);
+        matches = matches && (*id == broker || model_find_replica(p, *id) != NULL);
     }
     return matches;
 }
@@ -199,7 +200,7 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
     struct action_row actual = *original;
     if (spec->entry->is_forecast && has_replaced_only(p, original->replicas, spec->broker)) {
         actual.to_replicas = action_replicas_of(plan, p);
-        actual.after = row->before;
+        actual.after = actual.before;
         original = &actual;
     }
     plan_row(plan, spec, original, p, row, why);

@@ -410,15 +410,14 @@ void rebalance_done(const struct action *a, char headline[TEXT_MAX])
         return;
     }
     text_add(headline,
-             a->plan.needs_verification && a->plan.irreversible == NULL
+             a->plan.is_intent || (a->plan.needs_verification && a->plan.irreversible == NULL)
                  ? "Done: %d partition%s reassigned."
                  : "The cluster accepted the request for %d partition%s.",
              action_progress(a).done, action_plural(action_progress(a).done));
     if (action_ops_of(a)->empties_broker) {
         text_add(headline,
                  " The broker can be switched off. To remove it once it has stopped, run: barnabas "
-                 "broker unregister %d "
-                 "--confirm %d",
+                 "broker unregister %d --confirm %d",
                  (int)a->spec.broker, (int)a->spec.broker);
     }
 }

@@ -181,6 +181,23 @@ static void test_intent_takes_the_throttle(void **state)
     accept_request(HEALING_CANCEL);
 }
 
+static void test_cluster_throttle_changes_an_intent_and_lists_none_of_its_replicas(void **state)
+{
+    struct describe_self_healing_response_move move = {
+        .topic = wire_str("orders"), .trigger = HEALING_DRAIN, .broker_id = 1, .running = true};
+    struct action_spec spec = spec_of(&action_throttle, "5MB");
+    struct err_text why;
+    (void)state;
+    cluster.p[0] = (struct bulk_partition){
+        .leader = 2, .replicas = {2, 1, 4}, .out_of_sync = 4, .moving = true};
+    report.goals.count = report.moves.count = 1;
+    report.moves.items = &move;
+    poll_after(0);
+    assert_int_equal(action_open(&action, model, "", &spec, &why), ERR_NONE);
+    assert_int_equal(action.plan.healing->rate, 5000000);
+    assert_int_equal(action.plan.row_count, BULK_BROKERS);
+}
+
 static void test_console_runs_saved_plans_and_those_of_mixed_clusters(void **state)
 {
     (void)state;
@@ -273,6 +290,9 @@ static void test_values_out_of_range_are_shown_as_unknown(void **state)
 static int run(const char *name)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            test_cluster_throttle_changes_an_intent_and_lists_none_of_its_replicas, setup,
+            teardown),
         cmocka_unit_test_setup_teardown(test_drain_is_followed_to_its_end, setup, teardown),
         cmocka_unit_test_setup_teardown(test_cancelled_drain_is_no_success, setup, teardown),
         cmocka_unit_test_setup_teardown(test_blocked_drain_fails_unless_paused, setup, teardown),
