@@ -213,6 +213,8 @@ run_upgrade() {
     record_result $? "rolling upgrade"
     python3 -B tests/integration/previous_release.py "${UPGRADE_FROM:-62735d98}"
     record_result $? "alternating with the previous release"
+    python3 -B tests/interop/self_healing.py "${UPGRADE_FROM:-62735d98}"
+    record_result $? "going back to the previous release during a drain"
 }
 
 run_interop() {

@@ -209,7 +209,9 @@ find_limitation(struct arena *arena, const char *name,
                     (strcmp(name, "max.connections.per.ip") == 0 && strcmp(value, "0") == 0))) {
         return &static_only;
     }
-    return dynamic && config->config_type == 0 ? &unknown : NULL;
+    /* Kafka keeps these configs from an earlier migration without knowing them. */
+    bool is_ours = fnmatch("self.healing.*", name, 0) == 0;
+    return dynamic && config->config_type == 0 && !is_ours ? &unknown : NULL;
 }
 
 char *migration_config_value(struct migration_report *report,

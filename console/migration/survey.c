@@ -1,5 +1,5 @@
 /* Happy path: features -> each broker's configs and groups -> the other controllers -> topics ->
- * group configs -> quotas -> ACLs.
+ * group configs -> quotas -> ACLs -> self-healing, if the broker is Barnabas.
  *
  * Failure modes: Kafka filters some lists by the user's permissions without reporting an error, so
  * the survey also establishes that each such list is complete. */
@@ -11,6 +11,7 @@
 
 #include "common/acl/acl.h"
 #include "common/base/version.h"
+#include "common/wire/self_healing.h"
 #include "console/migration/survey_internal.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, QUOTA_MATCH_ANY = 2 };
@@ -212,6 +213,43 @@ static void check_acls(const struct survey *s)
     }
 }
 
+static void check_goal(const struct survey *s,
+                       const struct describe_self_healing_response_goal *goal)
+{
+    const char *object = goal->broker_id >= 0 ? survey_node_name(s, goal->broker_id) : "cluster";
+    if (goal->trigger == HEALING_DRAIN) {
+        migration_report_add(
+            s->report, MIGRATION_WARNING, object,
+            "Before going back, let the drain finish and unregister the broker, or set its "
+            "cordoned.log.dirs.",
+            "Under Apache Kafka or Barnabas 0.9.0, a drained broker receives new replicas again.");
+    }
+    if (goal->moves_running > 0 || (goal->requested && goal->state != HEALING_GOAL_DONE)) {
+        migration_report_add(
+            s->report, MIGRATION_WARNING, object,
+            "Before going back, let it finish or stop it with `barnabas healing cancel`.",
+            "Under Apache Kafka or Barnabas 0.9.0, the %s goal starts no further moves, and its "
+            "running moves lose their throttle.",
+            healing_trigger_name(goal->trigger));
+    }
+}
+
+/* Reports the stored work that the way back would lose. */
+static void check_self_healing(const struct survey *s)
+{
+    struct describe_self_healing_request body = {0};
+    struct describe_self_healing_response response;
+    struct survey_request r = {"cluster", "self-healing goals", -1,
+                               API(DESCRIBE_SELF_HEALING, describe_self_healing, &body)};
+    if (!survey_call(s, &r, &response) || response.error_code == KAFKA_UNSUPPORTED_VERSION ||
+        !survey_succeeded(s, &r, response.error_code)) {
+        return;
+    }
+    FOR_EACH_ITEM(goal, response.goals) {
+        check_goal(s, goal);
+    }
+}
+
 static void check_brokers(const struct survey *s, const struct describe_cluster_response *cluster)
 {
     const char *static_voters = "";
@@ -268,6 +306,9 @@ static void check_cluster(const struct survey *s)
     }
     if (of_brokers) {
         check_brokers(s, &cluster);
+        if (offers(&versions, WIRE_DESCRIBE_SELF_HEALING, 0)) {
+            check_self_healing(s);
+        }
     } else {
         FOR_EACH_ITEM(controller, cluster.brokers) {
             check_node(s, controller->broker_id);

@@ -230,6 +230,7 @@ long_tests() {
     try client-telemetry "$CACHE/python/bin/python" -B $HERE/client_telemetry.py
     TIME_LIMIT=1800 try startup python3 -B -m tests.interop.startup
     try migration-check python3 -B $HERE/migration_check.py
+    TIME_LIMIT=900 try self-healing python3 -B $HERE/self_healing.py kafka
     try share-state-files "$CACHE/python/bin/python" -B -m tests.interop.differential.share_state_files
     download_kafka_jars tiered_plugin
     try tiered-swap "$CACHE/python/bin/python" -B $HERE/tiered_migration.py swap
