@@ -5,8 +5,10 @@
  * level of 0 are omitted before version 4, because older clients reject them (KAFKA-17011).
  * Private APIs are listed only for our own client library, so that other tools see Kafka's. */
 #include <ctype.h>
+#include <string.h>
 
 #include "broker/api/handlers.h"
+#include "broker/controller/mixed_cluster.h"
 #include "broker/telemetry/subscription.h"
 #include "common/base/assert.h"
 
@@ -82,7 +84,9 @@ static void fill_features(struct request *request, struct api_versions_response 
     API_ARRAY(request, response->supported_features, known);
     response->supported_features.count = 0;
     for (int32_t i = 0; i < known; i++) {
-        if (own[i].min == 0 && request->header.api_version < 4) {
+        /* Tools would offer to upgrade the private feature, which is never finalized. */
+        if (strcmp(own[i].name, BARNABAS_FEATURE) == 0 ||
+            (own[i].min == 0 && request->header.api_version < 4)) {
             continue;
         }
         int32_t n = response->supported_features.count++;

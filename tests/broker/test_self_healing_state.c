@@ -226,6 +226,19 @@ static void test_mixed_cluster(void **state)
                      CONTROLLER);
 }
 
+static void test_private_feature_is_not_advertised(void **state)
+{
+    (void)state;
+    struct api_versions_request *request = request_new(WIRE_API_VERSIONS, &arena);
+    request->client_software_name = wire_str("barnabas");
+    request->client_software_version = wire_str("1");
+    const struct api_versions_response *response = call(1, WIRE_API_VERSIONS, 4, request);
+    assert_true(response->supported_features.count > 0);
+    for (int32_t i = 0; i < response->supported_features.count; i++) {
+        assert_false(wire_str_is(response->supported_features.items[i].name, BARNABAS_FEATURE));
+    }
+}
+
 static enum err load_record(void *to, const void *record, size_t size_bytes)
 {
     struct err_text text;
@@ -502,6 +515,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(test_mixed_cluster),
+        TEST(test_private_feature_is_not_advertised),
         TEST(test_rows_are_not_configs),
         cmocka_unit_test(test_move_rows),
         TEST(test_settings),
