@@ -43,6 +43,9 @@ class Healing(IncidentTest):
         self.assertEqual(drain.returncode, 3)
         self.assertEqual(self.run_json('change', 'list')[0]['status'], 'submitted')
         self.assertEqual(self.drains()[0]['max_bytes_per_second'], 7 << 20)
+        refused = subprocess.run([BARNABAS, '-b', self.cluster.bootstrap, '--timeout', '60', 'broker', 'uncordon', '4', self.cluster.broker(4).data],
+                                 capture_output=True, text=True)
+        self.assertIn('a drain cordons all directories', refused.stderr)
 
         drain = self.follow_drain()
         if rack_fixture.FULL:

@@ -16,6 +16,7 @@
 #include "console/actions/kinds/resource_requests.h"
 #include "console/model/command.h"
 #include "console/model/config_value.h"
+#include "console/model/healing.h"
 
 #define HIDDEN "(hidden)"
 
@@ -691,6 +692,15 @@ static bool plan_config_or_cordon(struct action_plan *plan, const struct action_
     (void)previewed;
     if (c->directory == NULL || b == NULL) {
         return plan_changes(plan, spec, &c->changes, m, text);
+    }
+    /* The drain's cordons would be copied into the config, and an uncordon would have no effect. */
+    if (model_find_goal(m, HEALING_DRAIN, b->id) != NULL && model_stores_intents(m) &&
+        !(c->cordons && strcmp(c->directory, "*") == 0)) {
+        err_set(text,
+                "a drain cordons all directories of broker %d; end it with `barnabas healing "
+                "cancel drain %d`",
+                (int)b->id, (int)b->id);
+        return false;
     }
     bool valid =
         action_awaits_dirs(plan, m, b) ||
