@@ -53,6 +53,14 @@ static enum model_health check_group(const struct model *m, const char *name,
                  TEXT_COUNT(uncommitted->end_offset - MAX(uncommitted->log_start_offset, 0)));
         return MODEL_HEALTH_UNKNOWN;
     }
+    if (g != NULL && g->unassigned_records > 0 && g->progress == MODEL_PROGRESS_UNKNOWN &&
+        !g->in_outage) {
+        text_add(summary,
+                 "group %s has no commit and no member for partitions of its topics that hold up "
+                 "to %s records; check whether a consumer should read them",
+                 name, TEXT_COUNT(g->unassigned_records));
+        return MODEL_HEALTH_UNKNOWN;
+    }
     if (g == NULL || (model_current_progress(m, g) == MODEL_PROGRESS_UNKNOWN && !g->in_outage)) {
         struct model_freshness f = model_freshness_of(m, 1u << MODEL_GROUPS);
         text_add(summary, "group %s: %s", name,
@@ -151,6 +159,16 @@ static enum model_health check(const struct options *o, const struct model *m,
     return confirm_health(o, m, health, summary);
 }
 
+/* Without the times of earlier commits, only the next one tells a consumer that assigns partitions
+ * itself from one that has stopped. */
+static bool may_have_unseen_consumer(const struct model_group *g)
+{
+    int count;
+    const struct model_offset *worst = model_worst_offset(g, &count);
+    return g->is_simple && g->progress == MODEL_STOPPED && worst != NULL &&
+           !model_known(worst->commit_ms);
+}
+
 static int64_t poll_duration_ms(const struct options *o, const struct model *m)
 {
     char summary[TEXT_MAX];
@@ -173,7 +191,8 @@ static int64_t poll_duration_ms(const struct options *o, const struct model *m)
     }
     const struct model_group *g =
         o->check_group == NULL ? NULL : model_find_group(m, o->check_group);
-    if (health == MODEL_HEALTH_UNKNOWN && g != NULL && group_find_uncommitted(g) != NULL) {
+    if (g != NULL && (may_have_unseen_consumer(g) ||
+                      (health == MODEL_HEALTH_UNKNOWN && group_find_uncommitted(g) != NULL))) {
         return o->sample_ms;
     }
     /* Sampling the groups must not delay the report of an outage. */

@@ -78,12 +78,12 @@ static json_t *encode_field(const struct field *f, const struct field_source *at
 }
 
 /* Adds a number to the map `name` of an object, and creates the map if necessary. */
-static void annotate(json_t *object, const char *name, const char *key, int64_t number)
+static void annotate(json_t *object, const char *name, const char *key, json_t *number)
 {
     if (json_object_get(object, name) == NULL) {
         journal_set(object, name, json_object());
     }
-    journal_set(json_object_get(object, name), key, json_integer(number));
+    journal_set(json_object_get(object, name), key, number);
 }
 
 static json_t *encode_struct(const struct field_table *t, const struct field *outer,
@@ -98,10 +98,10 @@ static json_t *encode_struct(const struct field_table *t, const struct field *ou
         struct field_value value = field_read(f, at);
         journal_set(object, key, encode_value(f, at, value));
         if (model_known(value.number) && value.is_lower_bound) {
-            annotate(object, "lower_bounds", key, value.number);
+            annotate(object, "lower_bounds", key, encode_value(f, at, value_number(value.number)));
         }
         if (value.stale_ms > 0) {
-            annotate(object, "stale_ms", key, value.stale_ms);
+            annotate(object, "stale_ms", key, json_integer(value.stale_ms));
         }
     }
     return object;

@@ -164,11 +164,18 @@ static void select_consumed(struct poll *p, const struct model_group *g)
     const struct model_topic *t = NULL;
     for (int i = 0; needs_lag && i < g->offset_count; i++) {
         const struct model_offset *o = &g->offsets[i];
+        const struct model_topic *previous = t;
         const struct model_partition *part = model_consumed_partition(p->draft, o, &t);
+        /* The topic's partitions without a commit or a member may hold unread records too. */
+        for (int k = 0; t != previous && t != NULL && k < t->partition_count; k++) {
+            if (!model_partition_is_reported(&t->partitions[k])) {
+                *mark_of(p, &t->partitions[k]) |= MARK_WATERMARKS;
+            }
+        }
         if (part == NULL) {
             continue;
         }
-        if (!model_partition_is_reported(part) || o->committed > part->high_watermark) {
+        if (o->committed > part->high_watermark) {
             *mark_of(p, part) |= MARK_WATERMARKS;
         }
         if (has_priority && p->scope.at_ms != 0) {

@@ -151,13 +151,25 @@ const struct client_partition *client_find_partition(const struct model_client *
     return NULL;
 }
 
-bool clients_describe_gap(const struct model *m, char out[TEXT_MAX])
+static int count_live_brokers(const struct model *m)
 {
-    const struct model_clients *all = clients_of(m);
     int alive = 0;
     for (int i = 0; i < m->broker_count; i++) {
         alive += m->brokers[i].alive;
     }
+    return alive;
+}
+
+struct field_value clients_total(const struct model *m, int64_t sum)
+{
+    int reporting = clients_of(m)->brokers;
+    return value_sum(sum, reporting == 0 || reporting >= count_live_brokers(m));
+}
+
+bool clients_describe_gap(const struct model *m, char out[TEXT_MAX])
+{
+    const struct model_clients *all = clients_of(m);
+    int alive = count_live_brokers(m);
     if (all->brokers == 0) {
         text_add(out, "%s; these are the members of consumer groups",
                  all->denied ? "Listing clients needs Describe on the cluster"

@@ -7,6 +7,7 @@
 
 #include "common/wire/statistics.h"
 #include "console/model/causes.h"
+#include "console/model/field_value.h"
 
 enum {
     /* A snapshot and a recording keep the busiest clients and rows of client_partition. */
@@ -113,6 +114,8 @@ void clients_name(struct arena *arena, struct model_client *client);
 const struct model_client *clients_find(const struct model_clients *all, const char *key);
 const struct client_partition *client_find_partition(const struct model_client *client,
                                                      const char *topic, int32_t partition);
+/* Returns a sum over the brokers, which is a lower bound if only some of them report clients. */
+struct field_value clients_total(const struct model *m, int64_t sum);
 /* If some brokers' clients are unknown, appends the reason and returns true. */
 bool clients_describe_gap(const struct model *m, char out[TEXT_MAX]);
 /* Returns the records per second that the client's partitions do not account for, because they are

@@ -54,9 +54,14 @@ static bool high_watermark_is_stale(const struct model_group *g, const struct mo
 static void derive_group(const struct model *m, struct model_group *g)
 {
     const struct model_topic *topic = NULL;
+    struct field_value unassigned = value_number(0);
     for (int i = 0; i < g->offset_count; i++) {
         struct model_offset *o = &g->offsets[i];
+        const struct model_topic *previous_topic = topic;
         const struct model_partition *p = model_consumed_partition(m, o, &topic);
+        if (topic != previous_topic) {
+            value_add(&unassigned, value_number(totals_unassigned_records(g, topic)));
+        }
         /* A poll may refresh high watermarks but not committed offsets. Keep the high watermark
          * that was read together with the committed offset, or newer writes would appear as
          * consumer lag. */
@@ -73,6 +78,7 @@ static void derive_group(const struct model *m, struct model_group *g)
             o->lag = lag_behind(o->end_offset, model_position(o));
         }
     }
+    g->unassigned_records = value_is_complete(unassigned) ? unassigned.number : MODEL_UNKNOWN;
 }
 
 void model_update_lag(const struct model *draft, struct model_group *g)

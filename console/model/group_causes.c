@@ -134,14 +134,18 @@ static void add_commands(const struct model_group *g, const struct model_offset 
                          char out[TEXT_MAX])
 {
     const struct model_backlog *b = model_backlog_of(o);
-    int64_t next = model_known(o->committed) ? model_position(o) : o->log_start_offset;
+    /* Without a commit, the consumer may have started at the end, and a reset would rewind it. */
+    bool has_commit = model_known(o->committed);
+    int64_t next = has_commit ? model_position(o) : o->log_start_offset;
     if (g->progress == MODEL_STALLED && model_known(next)) {
-        advice_add(out, "; see its next record: barnabas topic consume --from %lld --to %lld %s:%d",
-                   (long long)next, (long long)next, ADVICE_NAME(o->topic), (int)o->partition);
+        advice_add(out, "; see %s record: barnabas topic consume --from %lld --to %lld %s:%d",
+                   has_commit ? "its next" : "the first", (long long)next, (long long)next,
+                   ADVICE_NAME(o->topic), (int)o->partition);
         /* The offset is absolute, so that repeating the command skips no more. A reset of a share
          * group would discard its acknowledgements. */
         if (!group_type_of(g)->has_share_state) {
-            add_reset(g, o, "skip it", TEXT_NUMBER(model_sum(next, 1)), out);
+            add_reset(g, o, has_commit ? "skip it" : "read all records after it",
+                      TEXT_NUMBER(model_sum(next, 1)), out);
         }
     } else if (g->progress == MODEL_BELOW_START) {
         add_reset(g, o, "read all that remains", "earliest", out);

@@ -274,6 +274,18 @@ static bool is_overdue(const struct model_offset *o, int64_t now_ms, int64_t lim
     return waited_ms >= (o->lag_ms >= limit_ms ? limit_ms / 2 : limit_ms);
 }
 
+/* A consumer that assigns partitions itself is not a member, so only its commits reveal it. Returns
+ * true if its next commit is not overdue. The gap before a single commit may be that of a reset. */
+static bool expects_commit(const struct model_group *g, const struct model_offset *o)
+{
+    const struct commit_history *h = o->history;
+    int64_t since_ms = h->unseen_commit_ms != 0 ? h->unseen_commit_ms : h->waiting_since_ms;
+    /* The history lacks the reported interval if its first sample came from Kafka's APIs. */
+    int64_t interval_ms = MAX(h->interval_ms, o->commit_interval_ms);
+    int64_t limit_ms = MIN(MAX(interval_ms * 5 / 2, GROUP_MIN_OBSERVED_MS), GROUP_DEFAULT_STALL_MS);
+    return g->is_simple && interval_ms > 0 && g->offsets_read_ms - since_ms < limit_ms;
+}
+
 /* Evaluates a partition that has lag and a history. */
 static enum model_progress evaluate_lag(const struct model_group *g, const struct model_offset *o)
 {
@@ -286,8 +298,8 @@ static enum model_progress evaluate_lag(const struct model_group *g, const struc
     if (h->rewound_ms != 0 && now_ms - h->rewound_ms <= REWOUND_MS) {
         return MODEL_REWOUND;
     }
-    if (o->member < 0 && !is_committing && g->members_state == MODEL_READ &&
-        !model_group_is_rebalancing(g)) {
+    if (o->member < 0 && !is_committing && !expects_commit(g, o) &&
+        g->members_state == MODEL_READ && !model_group_is_rebalancing(g)) {
         return MODEL_STOPPED;
     }
     if (now_ms - h->first_ms < GROUP_MIN_OBSERVED_MS) {
@@ -448,7 +460,7 @@ static void sum_offsets(struct model_group *g)
         }
     }
     g->rate_milli = all_rates ? g->rate_milli : MODEL_UNKNOWN;
-    if (g->progress == MODEL_KEEPS_UP && !all_statuses) {
+    if (g->progress == MODEL_KEEPS_UP && (!all_statuses || g->unassigned_records != 0)) {
         g->progress = MODEL_PROGRESS_UNKNOWN;
     }
 }

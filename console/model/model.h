@@ -400,6 +400,9 @@ struct model_group {
     int member_count;
     struct model_offset *offsets; /* Sorted by topic and partition. */
     int offset_count;
+    int64_t unassigned_records; /* The sum of totals_unassigned_records() over its topics. */
+    /* No member has ever joined: its consumers, if it has any, assign partitions themselves. */
+    bool is_simple;
     struct model_subscription *subscriptions; /* The topics of a share group's members. */
     int subscription_count;
     struct model_topology *topology; /* Of a streams group (topology.h); otherwise NULL. */

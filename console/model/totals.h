@@ -11,6 +11,9 @@
 int64_t totals_unread_records(const struct model_offset *o);
 /* Returns the partition's part of a total lag. Records without a commit make it "at least 0". */
 struct field_value totals_offset_lag(const struct model_offset *o);
+/* Returns the offsets in the partitions of `t` for which the group has neither a commit nor a
+ * member, or MODEL_UNKNOWN if one was not read. `t` may be NULL. */
+int64_t totals_unassigned_records(const struct model_group *g, const struct model_topic *t);
 struct field_value totals_group_lag(const struct model_group *g);
 struct field_value totals_group_unread(const struct model_group *g);
 /* Returns the largest follower lag in `count` partitions, or MODEL_NONE without followers. */

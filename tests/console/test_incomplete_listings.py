@@ -95,6 +95,14 @@ class Listings(unittest.TestCase):
                 with self.subTest(listing=listing, form=form):
                     self.check(done, form, True)
 
+    def test_unread_list_does_not_pass_for_an_empty_one(self):
+        """One broker has the whole of these lists, so they are read completely or not at all."""
+        with Mock(**CLUSTER) as mock, tempfile.TemporaryDirectory() as folder:
+            for noun in 'subscription', 'user', 'acl', 'quota', 'token':
+                with self.subTest(noun=noun):
+                    done = command(mock, folder, noun, 'list', '--format', 'json')
+                    self.assertEqual((done.returncode, bool(done.stderr)), (3, True))
+
     def test_lower_bound_in_every_format(self):
         with Mock(**CLUSTER, brokers=DEAD) as mock:
             table, document, lines = (self.run_listing(mock, 'group list', form, True).stdout for form in FORMATS)

@@ -291,6 +291,7 @@ static void read_members(struct model *draft, struct model_group *g,
     int count = from->members.count > 0 ? from->members.count : 0;
     /* Other protocol types, such as Connect, have different assignment formats. */
     bool consumers = wire_str_is(from->protocol_type, "consumer");
+    g->is_simple = from->protocol_type.size <= 0;
     struct arena scratch = {0};
     struct consumer_protocol_assignment *assignments =
         arena_array(&scratch, (size_t)count + 1, sizeof *assignments);

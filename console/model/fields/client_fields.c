@@ -17,17 +17,25 @@ static struct field_value list_totals(const struct field_source *at)
 
 /* clang-format off */
 #define OWNER struct client_rates
+GETTER(get_requests, clients_total(m, it->milli[CLIENT_REQUESTS]))
+GETTER(get_bytes_in, clients_total(m, it->milli[CLIENT_BYTES_IN]))
+GETTER(get_bytes_out, clients_total(m, it->milli[CLIENT_BYTES_OUT]))
+GETTER(get_records_in, clients_total(m, it->milli[CLIENT_RECORDS_IN]))
+GETTER(get_records_out, clients_total(m, it->milli[CLIENT_RECORDS_OUT]))
+GETTER(get_errors, clients_total(m, it->milli[CLIENT_ERRORS]))
+GETTER(get_throttle_ms, clients_total(m, it->milli[CLIENT_THROTTLE_MS]))
+GETTER(get_connections_opened, clients_total(m, it->milli[CLIENT_CONNECTIONS_OPENED]))
 struct field_table rate_fields = TABLE(
-    {MEMBER(milli[CLIENT_REQUESTS]), OUTPUT("requests", MILLI, "req/s", "Requests")},
-    {MEMBER(milli[CLIENT_BYTES_IN]),
+    {DERIVED(get_requests), OUTPUT("requests", MILLI, "req/s", "Requests")},
+    {DERIVED(get_bytes_in),
         OUTPUT("bytes_in", MILLI_BYTE_RATE, "bytes in", "Whole requests")},
-    {MEMBER(milli[CLIENT_BYTES_OUT]),
+    {DERIVED(get_bytes_out),
         OUTPUT("bytes_out", MILLI_BYTE_RATE, "bytes out", "Whole responses")},
-    {MEMBER(milli[CLIENT_RECORDS_IN]), OUTPUT("records_in", MILLI, "rec/s in", "Records written")},
-    {MEMBER(milli[CLIENT_RECORDS_OUT]), OUTPUT("records_out", MILLI, "rec/s out", "Records read")},
-    {MEMBER(milli[CLIENT_ERRORS]), OUTPUT("errors", MILLI, "err/s", "Responses with an error")},
-    {MEMBER(milli[CLIENT_THROTTLE_MS]), JSON("throttle_ms", MILLI, "Throttle time")},
-    {MEMBER(milli[CLIENT_CONNECTIONS_OPENED]),
+    {DERIVED(get_records_in), OUTPUT("records_in", MILLI, "rec/s in", "Records written")},
+    {DERIVED(get_records_out), OUTPUT("records_out", MILLI, "rec/s out", "Records read")},
+    {DERIVED(get_errors), OUTPUT("errors", MILLI, "err/s", "Responses with an error")},
+    {DERIVED(get_throttle_ms), JSON("throttle_ms", MILLI, "Throttle time")},
+    {DERIVED(get_connections_opened),
         JSON("connections_opened", MILLI, "New connections")},
     {1, ARRAY(milli), FIELD_NUMBER},
 );
@@ -56,6 +64,7 @@ struct field_table client_partition_fields = TABLE(
 
 #define OWNER struct model_client
 GETTER(get_kind, client_kind_name(it->kind))
+GETTER(get_connections, clients_total(m, it->connections))
 GETTER(get_flooding, client_is_flooding(m, it))
 GETTER(get_last_error, value_object(it->error != NULL ? it : NULL))
 GETTER(get_reported, it->reported_ms != 0 ? value_object(it) : value_number(MODEL_UNKNOWN))
@@ -74,7 +83,7 @@ struct field_table client_fields = TABLE(
         JSON("truncated", FLAG, "The user or the client id was cut to 255 bytes")},
     {DERIVED(get_flooding),
         JSON("flooding", FLAG, "The client [floods](guide.md#clients) a broker")},
-    {7, AT(connections), FIELD_NUMBER,
+    {7, AT(connections), FIELD_NUMBER, .get = get_connections,
         OUTPUT("connections", COUNT, "conns", "Open connections to all brokers")},
     {8, AT(active_ms), FIELD_TIME, JSON("active_ms", TIME_OR_0, "The last activity")},
     {12, AT(rates), FIELD_STRUCT, .of = &rate_fields, JSON("per_second", OBJECT, "Its rates")},

@@ -275,7 +275,8 @@ struct field_table group_fields = TABLE(
         JSON("progress", TEXT, "The worst `progress` of any partition, or `not ready`")},
     {DERIVED(get_lag), OUTPUT("lag", COUNT, "lag",
         "The sum of `consumable_lag`; a lower bound if a partition has records but no commit")},
-    {DERIVED(get_unread), OUTPUT("unread_records", COUNT, "unread", "The sum over its partitions")},
+    {DERIVED(get_unread), OUTPUT("unread_records", COUNT, "unread",
+        "The sum over all partitions of its topics, including those that `offsets` lacks")},
     {21, AT(commit_interval_ms), FIELD_QUANTITY, .get = get_commit_interval,
         JSON("commit_interval_ms", DURATION,
         "The longest recent time between two commits, or `null` if it is not known yet")},
@@ -317,6 +318,8 @@ struct field_table group_fields = TABLE(
     {0, AT(reporter), FIELD_NUMBER, MODEL_NO_BROKER},
     {0, AT(membership_version), FIELD_NUMBER},
     {0, AT(members_changed), FIELD_FLAG},
+    {0, AT(unassigned_records), FIELD_NUMBER},
+    {0, AT(is_simple), FIELD_FLAG},
     {0, AT(outage_ms), FIELD_TIME},
 );
 #undef OWNER

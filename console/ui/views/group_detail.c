@@ -229,7 +229,7 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
 static const char *describe_problem(const struct model_group *g, char out[TEXT_MAX])
 {
     struct model_cause cause;
-    bool uncommitted = false;
+    bool uncommitted = g->unassigned_records > 0;
     for (int i = 0; i < g->offset_count; i++) {
         uncommitted = uncommitted || g->offsets[i].committed == MODEL_NONE;
     }

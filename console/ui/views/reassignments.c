@@ -4,6 +4,7 @@
 
 #include "console/ui/views/view.h"
 #include "console/model/healing.h"
+#include "console/model/freshness.h"
 #include "console/model/meter.h"
 #include "console/model/tiering.h"
 
@@ -16,6 +17,7 @@ struct progress {
     int64_t rate;           /* The combined copy rate of the new replicas, in bytes per second. */
     struct field_value lag; /* Total lag in records. */
     struct field_value lag_ms; /* Largest time lag of any new replica. */
+    bool lacks_size; /* A new replica was not read, so copied_bytes and rate are lower bounds. */
 };
 
 /* Returns the bytes that a new replica copies in all. The leader of a tiered partition keeps
@@ -32,8 +34,12 @@ static int64_t total_bytes_of(const struct model *m, const struct model_partitio
 
 static struct progress progress_of(const struct model *m, const struct model_partition *p)
 {
-    struct progress sum = {MODEL_UNKNOWN, MODEL_UNKNOWN, MODEL_UNKNOWN, value_number(MODEL_NONE),
-                           value_number(MODEL_NONE)};
+    struct progress sum = {MODEL_UNKNOWN,
+                           MODEL_UNKNOWN,
+                           MODEL_UNKNOWN,
+                           value_number(MODEL_NONE),
+                           value_number(MODEL_NONE),
+                           false};
     FOR_EACH(r, p->replicas, p->replica_count) {
         if (!r->adding) {
             continue;
@@ -42,6 +48,8 @@ static struct progress progress_of(const struct model *m, const struct model_par
         const struct model_replica_progress *pace = model_replica_progress_of(r);
         sum.rate = model_sum(sum.rate, pace->size_rate);
         value_raise(&sum.lag_ms, value_number(pace->lag_ms));
+        sum.lacks_size = sum.lacks_size || r->size_bytes == MODEL_UNKNOWN ||
+                         !model_broker_responds(m, r->broker);
         int64_t total_bytes = total_bytes_of(m, p, r);
         if (model_known(total_bytes)) {
             sum.total_bytes = model_sum(sum.total_bytes, total_bytes);
@@ -57,6 +65,18 @@ static void meter_value(const struct row *row, struct cell *c)
     meter_with_percent(p->copied_bytes, p->total_bytes, METER_CELLS, c->text);
 }
 
+static void copied_value(const struct row *row, struct cell *c)
+{
+    const struct progress *p = row->owner;
+    cell_value(c, UNIT_BYTES, value_sum(p->copied_bytes, !p->lacks_size));
+}
+
+static void rate_value(const struct row *row, struct cell *c)
+{
+    const struct progress *p = row->owner;
+    cell_value(c, UNIT_BYTE_RATE, value_sum(p->rate, !p->lacks_size));
+}
+
 static void lag_value(const struct row *row, struct cell *c)
 {
     cell_value(c, UNIT_COUNT, ((const struct progress *)row->owner)->lag);
@@ -70,8 +90,8 @@ static void time_lag_value(const struct row *row, struct cell *c)
 static void eta_value(const struct row *row, struct cell *c)
 {
     const struct progress *p = row->owner;
-    bool known =
-        model_known(p->total_bytes) && model_known(p->copied_bytes) && model_known(p->rate);
+    bool known = !p->lacks_size && model_known(p->total_bytes) && model_known(p->copied_bytes) &&
+                 model_known(p->rate);
     int64_t left = known ? p->total_bytes - p->copied_bytes : 0;
     if (known && left > 0 && p->rate > 0) {
         cell_estimate(c, model_from_double((double)left / (double)p->rate * 1000));
@@ -86,9 +106,9 @@ static const struct column columns[] = {
     {FIELD(reassignment, "adding"), 6, 16, TEXT_LEFT, 0},
     {FIELD(reassignment, "removing"), 8, 16, TEXT_LEFT, 0},
     {"progress", METER_CELLS + 5, 0, TEXT_LEFT, 1, .value = meter_value},
-    {"copied", 9, 0, TEXT_RIGHT, 4, .item = view_row_owner, SHOW(progress, copied_bytes, BYTES)},
+    {"copied", 9, 0, TEXT_RIGHT, 4, .value = copied_value},
     {"size", 9, 0, TEXT_RIGHT, 2, .item = view_row_owner, SHOW(progress, total_bytes, BYTES)},
-    {"rate", 9, 0, TEXT_RIGHT, 3, .item = view_row_owner, SHOW(progress, rate, BYTE_RATE)},
+    {"rate", 9, 0, TEXT_RIGHT, 3, .value = rate_value},
     {"ETA", 5, 0, TEXT_RIGHT, 0, .value = eta_value},
     {"records left", 12, 0, TEXT_RIGHT, 5, .value = lag_value},
     {"behind", 6, 0, TEXT_RIGHT, 6, .value = time_lag_value},

@@ -113,6 +113,7 @@ static void add_group(const struct model *m, const struct model_group *g,
         const struct model_topic *t = model_find_topic(m, topic);
         if (t != NULL) {
             struct consumers *of = &by_topic[t - m->topics];
+            lag.is_lower_bound = lag.is_lower_bound || totals_unassigned_records(g, t) != 0;
             of->count++;
             of->slowest = of->slowest == NULL || lag.number > of->lag.number ? g : of->slowest;
             value_raise(&of->lag, value_read_at(lag, m, g->offsets_read_ms));

@@ -52,6 +52,7 @@ struct mock_group {
     int64_t lag;
     int64_t *committed; /* Offsets by partition (-1 if unset, or MOCK_NO_COMMIT). May be NULL. */
     int16_t error;
+    bool is_simple; /* Its consumers assign partitions themselves. */
 };
 
 struct mock_fault {

@@ -85,7 +85,7 @@ const void *mock_describe_groups(struct mock_call *call)
             continue;
         }
         to->group_state = wire_str(g->state);
-        to->protocol_type = wire_str("consumer");
+        to->protocol_type = wire_str(g->is_simple ? "" : "consumer");
         to->protocol_data = wire_str(g->members > 0 ? "range" : "");
         ITEMS(call, to->members, g->members);
         for (int k = 0; k < g->members; k++) {

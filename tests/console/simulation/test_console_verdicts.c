@@ -317,6 +317,7 @@ static void test_group_faults_get_their_own_status(void **state)
         assert_int_equal(totals.stalled_steps > 0, shown_progress == MODEL_STALLED);
         assert_int_equal(run_command("group check billing"), CHECK_WARNING);
         assert_non_null(strstr(output, cases[i / 2].message));
+        assert_int_equal(strstr(output, "to skip it") != NULL, world.group_fault == GROUP_STUCK);
         close_console();
     }
 }
@@ -339,6 +340,49 @@ static void test_old_records_without_a_commit_make_the_status_unknown(void **sta
     mock_cluster_free(&world.cluster);
 }
 
+/* The consumer may have exited because of the partition's first record. */
+static void test_records_without_a_commit_or_a_member_are_not_ok(void **state)
+{
+    (void)state;
+    for (enum world_apis apis = APIS_KAFKA; apis <= APIS_CURRENT; apis++) {
+        prepare(apis, GROUP_STOPPED);
+        memset(world.partitions, 0, sizeof world.partitions);
+        world.fault_ms = 0;
+        world.cluster.groups->committed[0] = world.cluster.groups->committed[2] = 0;
+        environment_start(&world, judge_screen);
+        environment_run(MINUTE_MS);
+        assert_int_equal(run_command("group check billing"), CHECK_OK);
+        world.cluster.topics->partitions[1].appended = 50000;
+        assert_int_equal(run_command("group check billing"), CHECK_UNKNOWN);
+        assert_non_null(strstr(output, "up to 50,000 records"));
+        run_command("group list");
+        assert_true(strstr(output, " >=0 ") != NULL && strstr(output, " 50000") != NULL);
+        mock_cluster_free(&world.cluster);
+    }
+}
+
+static void test_consumers_that_assign_partitions_themselves(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 8; i++) {
+        prepare(i % 2 == 0 ? APIS_KAFKA : APIS_CURRENT, i < 4 ? GROUP_STOPPED : GROUP_RESET);
+        world.commit_interval_ms = i % 4 < 2 ? 5000 : 30000;
+        world.relapse_ms += i < 4 ? 0 : 2 * MINUTE_MS;
+        world.cluster.groups->type = "classic";
+        world.cluster.groups->is_simple = true;
+        open_console();
+        for (int k = 0; k < 3; k++) {
+            assert_int_equal(run_command("group check billing"), CHECK_OK);
+        }
+        assert_true(world.apis == APIS_KAFKA || totals.alarm_minutes == 0);
+        environment_run(world.relapse_ms + 2 * MINUTE_MS);
+        assert_int_equal(totals.false_oks, 0);
+        assert_int_equal(shown_progress, MODEL_STOPPED);
+        assert_int_equal(run_command("group check billing"), CHECK_WARNING);
+        close_console();
+    }
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -346,6 +390,8 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_every_check_finds_a_frozen_broker_of_an_idle_cluster),
         cmocka_unit_test(test_old_records_without_a_commit_make_the_status_unknown),
         cmocka_unit_test(test_group_faults_get_their_own_status),
+        cmocka_unit_test(test_records_without_a_commit_or_a_member_are_not_ok),
+        cmocka_unit_test(test_consumers_that_assign_partitions_themselves),
     };
     if (argc == 3) {
         first_seed = strtoull(argv[1], NULL, 10);

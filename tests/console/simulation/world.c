@@ -257,8 +257,8 @@ void world_step(struct world *w)
     bool is_in_trouble = false;
     ASSERT(w->steps < WORLD_MAX_STEPS);
     step_brokers(w);
-    g->members = is_empty ? 0 : w->members;
-    g->state = is_empty ? "Empty" : "Stable";
+    g->members = is_empty || g->is_simple ? 0 : w->members;
+    g->state = g->members == 0 ? "Empty" : "Stable";
     if (error != g->error) {
         g->error = error;
         w->metadata_version++;

@@ -189,7 +189,14 @@ static void test_topics_show_consumer_lag(void **state)
     assert_line("^orders .* >=40 ");
     model_find_group(m, "audit")->offsets_state = MODEL_READ;
     model_find_group(m, "workers")->offset_count = 1;
+    struct model *emptied = model_copy(m);
     show(m);
+    assert_line("^orders .* >=40 "); /* The other partitions have no commit. */
+    const struct model_topic *orders = model_find_topic(emptied, "orders");
+    for (int i = 1; i < orders->partition_count; i++) {
+        orders->partitions[i].high_watermark = 0;
+    }
+    show(emptied);
     assert_line("^orders .* 40 ");
     assert_line("^__consu.* none ");
 }

@@ -9,6 +9,7 @@
 #include "console/app/csv_output.h"
 #include "console/app/json_output.h"
 #include "console/app/listing_gaps.h"
+#include "console/model/clients.h"
 #include "console/model/recording/codec.h"
 #include "console/model/totals.h"
 #include "tests/unit/console/cluster_snapshot_fixture.h"
@@ -91,6 +92,7 @@ static void test_partition_without_a_commit(void **state)
     struct model_group *g = model_find_group(m, "workers");
     struct model_partition *uncommitted = model_find_partition(m, "orders", 1);
     g->offset_count = 2;
+    model_find_partition(m, "orders", 2)->high_watermark = 0;
     g->offsets[0].committed = g->offsets[0].end_offset;
     uncommitted->log_start_offset = uncommitted->high_watermark = 70;
     model_update_lag(m, g);
@@ -131,6 +133,25 @@ static void test_limits_of_the_snapshot_are_gaps(void **state)
     model_unref(m);
 }
 
+static void test_sums_that_lack_a_broker(void **state)
+{
+    (void)state;
+    struct model *m = fixture_draft();
+    struct model_client client = {
+        .user = "alice", .host = "host", .connections = 7, .rates.milli[CLIENT_BYTES_IN] = 300000};
+    struct model_clients clients = {.items = &client, .count = 1, .brokers = 1};
+    m->clients = &clients;
+    struct model_replica *replicas = model_find_partition(m, "orders", 0)->replicas;
+    replicas[1].adding = replicas[2].adding = true;
+    replicas[1].size_bytes = 100;
+    replicas[2].size_bytes = MODEL_UNKNOWN;
+    model_freeze(m);
+    assert_replay_has(m, VIEW_CLIENTS,
+                      (const char *[]){">=300 B/s", " >=7 ", "\"lower_bounds\"", NULL});
+    assert_replay_has(m, VIEW_REASSIGNMENTS, (const char *[]){">=100 B", NULL});
+    model_unref(m);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -138,6 +159,7 @@ int main(void)
         cmocka_unit_test(test_partition_without_a_commit),
         cmocka_unit_test(test_stale_lower_bound),
         cmocka_unit_test(test_limits_of_the_snapshot_are_gaps),
+        cmocka_unit_test(test_sums_that_lack_a_broker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
