@@ -141,6 +141,11 @@ static void update_trend(struct commit_history *h, const struct step *s, int64_t
     h->has_trend = h->has_trend || is_current ||
                    (has_position && s->now_ms - h->oldest.at_ms >= TREND_MS &&
                     (!h->has_bursts || s->now_ms - h->first_ms >= BURST_TREND_MS));
+    /* Between distant samples, as from a coordinator that keeps failing, `least` hides growth. */
+    if (s->now_ms - s->previous_ms >= TREND_MS && !is_current && is_late &&
+        o->lag > MAX(h->oldest.lag, h->latest.lag)) {
+        h->has_trend = false;
+    }
     h->tolerated_ms =
         is_late ? 0 : MIN(MAX(s->previous->lag_ms, 0), MAX_REPORTED_INTERVAL_MS) * 5 / 4;
     if (!is_current && (h->has_stalled || o->committed - h->latest.offset < h->latest.lag)) {

@@ -383,6 +383,16 @@ static void test_consumers_that_assign_partitions_themselves(void **state)
     }
 }
 
+static void test_slow_group_of_a_restarting_coordinator_is_not_ok(void **state)
+{
+    (void)state;
+    totals = (struct totals){0};
+    seed = 7021;
+    run_incident();
+    assert_true(world.group_fault == GROUP_SLOW && world.brokers[0].fault == BROKER_FLAPPING);
+    assert_int_equal(totals.false_oks, 0);
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -392,6 +402,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(test_group_faults_get_their_own_status),
         cmocka_unit_test(test_records_without_a_commit_or_a_member_are_not_ok),
         cmocka_unit_test(test_consumers_that_assign_partitions_themselves),
+        cmocka_unit_test(test_slow_group_of_a_restarting_coordinator_is_not_ok),
     };
     if (argc == 3) {
         first_seed = strtoull(argv[1], NULL, 10);
