@@ -689,6 +689,86 @@ static void test_fills_new_brokers(void **state)
     assert_int_equal(started_count, 8);
 }
 
+static void test_rebuilds_after_an_unclean_election(void **state)
+{
+    (void)state;
+    start("aaa", "12", "unclean.leader.election.enable=true");
+    kill_broker(1);
+    kill_broker(2);
+    restart(1);
+    AWAIT(partition(0)->leader == 1);
+    /* The state lasts until the ISR next changes, which only the rebuild can bring about. */
+    assert_int_equal(partition(0)->recovery, IMAGE_RECOVERING);
+    await_empty(2);
+}
+
+static void test_an_offline_move_does_not_block_others(void **state)
+{
+    (void)state;
+    start("aaa", "2 1", "self.healing.max.moves.per.broker=1");
+    alter(HEALING_BEGIN_MAINTENANCE, 0, 1);
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(destination(0) == 3);
+    kill_broker(2);
+    alter(HEALING_START, HEALING_DRAIN, 1);
+    AWAIT(replicas_on(1) == 0);
+    assert_int_equal(destination(0), 3);
+}
+
+static void test_reports_a_blocked_partition_for_each_broker(void **state)
+{
+    (void)state;
+    start("aaa", "123", "self.healing.max.failed.brokers=2");
+    kill_broker(2);
+    kill_broker(3);
+    AWAIT(is_blocked(HEALING_REBUILD, 2, "no other broker") &&
+          is_blocked(HEALING_REBUILD, 3, "no other broker"));
+}
+
+static void test_a_request_overrides_another_goals_cancellation(void **state)
+{
+    (void)state;
+    start("aaaa", "12", "");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(started_count > 0);
+    reassign(0, NULL);
+    AWAIT(is_blocked(HEALING_DRAIN, 2, "cancelled"));
+    alter(HEALING_START, HEALING_DRAIN, 1);
+    await_empty(1);
+}
+
+/* Makes room for the next move of the current plan. */
+static void cancel_first_move(void)
+{
+    reassign(describe()->moves.items[0].partition, NULL);
+}
+
+static void test_counts_the_failure_of_a_broker_that_was_empty(void **state)
+{
+    (void)state;
+    start("abcba", "12 12 12 12 13 14", "");
+    kill_broker(3);
+    drain_at(2, 1000);
+    AWAIT(started_count == 2);
+    reassign(5, "15");
+    kill_broker(5);
+    cancel_first_move();
+    expect_no_move_for(5000);
+    assert_int_equal(describe()->state, HEALING_HALTED);
+}
+
+static void test_checks_the_threshold_again_before_a_move(void **state)
+{
+    (void)state;
+    start("aaa", "12 12 12 12", "self.healing.disk.mode=off");
+    drain_at(2, 1000);
+    run(32000); /* The plans are now far apart. */
+    fill_disk(3, 85);
+    run(10000);
+    cancel_first_move();
+    expect_no_move_for(5000);
+}
+
 static void test_rebalances_on_request(void **state)
 {
     (void)state;
@@ -866,6 +946,12 @@ int main(void)
         cmocka_unit_test_teardown(test_repairs_racks_when_a_rack_returns, stop),
         cmocka_unit_test_teardown(test_relieves_a_full_disk_only_as_far_as_needed, stop),
         cmocka_unit_test_teardown(test_fills_new_brokers, stop),
+        cmocka_unit_test_teardown(test_rebuilds_after_an_unclean_election, stop),
+        cmocka_unit_test_teardown(test_an_offline_move_does_not_block_others, stop),
+        cmocka_unit_test_teardown(test_reports_a_blocked_partition_for_each_broker, stop),
+        cmocka_unit_test_teardown(test_a_request_overrides_another_goals_cancellation, stop),
+        cmocka_unit_test_teardown(test_counts_the_failure_of_a_broker_that_was_empty, stop),
+        cmocka_unit_test_teardown(test_checks_the_threshold_again_before_a_move, stop),
         cmocka_unit_test_teardown(test_rebalances_on_request, stop),
         cmocka_unit_test_teardown(test_random_requests_and_failures, stop),
         cmocka_unit_test_teardown(test_a_rebuild_overtakes_a_slow_drain, stop),

@@ -85,12 +85,23 @@ static void check_drain(struct alteration *self)
     }
 }
 
+/* Deletes a row that could block the requested goal, even if the move was that of a similar one. */
 static bool forget_cancelled_move(void *ctx, const struct stored_row *row)
 {
     struct alteration *self = ctx;
+    enum healing_trigger trigger = (enum healing_trigger)self->request->trigger;
+    const struct image_partition *partition = row_find_partition(self->image, row->key);
     struct goal_id id;
-    if (row_parse_goal_key(row->value, &id) && (int)id.trigger == self->request->trigger &&
-        (id.broker_id == NO_BROKER || ids_contain(self->brokers, id.broker_id))) {
+    if (partition == NULL || !row_parse_goal_key(row->value, &id)) {
+        return true;
+    }
+    bool is_obstacle =
+        !trigger_vacates(trigger) &&
+        (!trigger_vacates(id.trigger) || !ids_contain(partition->replicas, id.broker_id));
+    for (int32_t i = 0; id.trigger == trigger && i < partition->replicas.count; i++) {
+        is_obstacle |= ids_contain(self->brokers, partition->replicas.ids[i]);
+    }
+    if (is_obstacle) {
         stored_table_put(self->records, STORED_CANCELLED_MOVES, row->key, NULL);
     }
     return true;

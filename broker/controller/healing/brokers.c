@@ -112,7 +112,7 @@ void healing_brokers_observe(struct healing *healing)
     int64_t now_ms = env_now_ms(healing->controller->env);
     int64_t elapsed_ms = MIN(now_ms - healing->observed_ms, (int64_t)2 * STEP_INTERVAL_MS);
     healing->observed_ms = now_ms;
-    healing->has_full_disk = false;
+    healing->has_full_disk = healing->awaits_count = false;
     image_each_broker(image, observe_disks, healing);
     int32_t failed_count = 0;
     int64_t usable_count = 0;
@@ -126,6 +126,11 @@ void healing_brokers_observe(struct healing *healing)
         observe_broker(healing, broker, elapsed_ms);
         failed_count += broker->absence == CAUSE_BROKER_DOWN && broker->replica_count > 0 &&
                         !row_has_maintenance(image, broker->id);
+        broker->was_down_when_counted &= broker->absence == CAUSE_BROKER_DOWN;
+        if (broker->absence == CAUSE_BROKER_DOWN && broker->replica_count == 0 &&
+            !broker->was_down_when_counted) {
+            healing->awaits_count = healing->plan.is_outdated = true;
+        }
         usable_count += broker->is_usable;
         replica_count += broker->is_usable ? broker->replica_count : 0;
     }

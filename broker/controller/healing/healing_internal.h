@@ -63,6 +63,7 @@ struct healing_broker {
     int32_t id;
     int32_t replica_count; /* as of the last plan, like lost_count */
     int32_t lost_count;    /* replicas in failed log directories */
+    bool was_down_when_counted;
     enum cause absence;
     int64_t absent_ms;  /* for how long controllers have observed `absence` */
     int64_t down_ms;    /* for how long this controller has seen it down, even while halted */
@@ -179,6 +180,8 @@ struct healing {
     int64_t observed_ms;
     int64_t brokers_changed_ms; /* when a broker last became usable or unusable */
     int64_t mean_replica_count;
+    /* A broker is down that may have got its first replicas since they were counted. */
+    bool awaits_count;
     bool has_full_disk;
     /* The last plan of the disk relief has moves left, so the next continues below the threshold.
      */
@@ -267,6 +270,8 @@ bool row_has_maintenance(const struct image *image, int32_t broker_id);
 /* Returns true if a cancelled move keeps `trigger` from moving the partition. Any thread. */
 bool row_pins_partition(const struct image *image, struct partition_id partition,
                         enum healing_trigger trigger);
+/* Returns the partition that a key of STORED_CANCELLED_MOVES names, or NULL. */
+const struct image_partition *row_find_partition(const struct image *image, const char *key);
 /* Deletes a bounded number of rows that are malformed or describe something that is gone. */
 void rows_sweep(struct healing *healing);
 

@@ -121,10 +121,11 @@ static enum obstacle detect_stall(const struct healing *healing, struct move *mo
 static void occupy_brokers(struct healing *healing, const struct move *move, int32_t leader,
                            int32_t destination)
 {
-    if (leader != NO_BROKER) {
+    /* A move that copies nothing may never end, and must not keep the others from starting. */
+    if (leader != NO_BROKER && move->stall != OBSTACLE_NO_PROGRESS) {
         healing_broker_of(healing, leader)->move_count++;
+        healing_broker_of(healing, destination)->move_count++;
     }
-    healing_broker_of(healing, destination)->move_count++;
     healing_broker_of(healing, destination)->incoming_bytes += (double)left_bytes(move);
 }
 
@@ -139,10 +140,10 @@ void moves_observe(struct healing *healing)
         if (partition != NULL) {
             update_size(healing, move, partition->leader, &move->size_bytes);
             update_size(healing, move, partition->adding.ids[0], &move->copied_bytes);
-            occupy_brokers(healing, move, partition->leader, partition->adding.ids[0]);
             move->stall = partition->leader == NO_BROKER
                               ? (enum obstacle)PLACEMENT_CAUSE_OFFLINE
                               : detect_stall(healing, move, goal_rate_limit(healing, goal));
+            occupy_brokers(healing, move, partition->leader, partition->adding.ids[0]);
         }
         /* A move that has ended counts until moves_review() has added it to the goal's row. */
         goal->progress.running_count++;
@@ -383,7 +384,6 @@ static enum verdict check_planned(struct healing *healing, const struct goal *go
     const struct broker_usage *usage = usage_of(healing, move->destination);
     if (!can_take_part(healing, goal, move->destination) ||
         !can_take_part(healing, goal, partition->leader) || usage == NULL ||
-        partition->recovery != IMAGE_RECOVERED ||
         stored_table_get(image, STORED_MOVES,
                          owned_move_key(&move->partition.topic_id, move->partition.index).text) !=
             NULL) {
@@ -396,8 +396,14 @@ static enum verdict check_planned(struct healing *healing, const struct goal *go
     bool is_source_back =
         goal->id.trigger == HEALING_REBUILD && ids_contain(partition->isr, move->source);
     double bytes = destination->incoming_bytes + (double)countable_bytes(move->size_bytes);
+    /* Only the replacement of a lost copy is worth taking a disk above the threshold. */
+    int free_percent =
+        trigger_vacates(goal->id.trigger) && !ids_contain(partition->isr, move->source)
+            ? 0
+            : 100 - healing->config.disk_threshold_percent;
     if (is_source_back || row_pins_partition(image, move->partition, goal->id.trigger) ||
-        lacks_space(usage, NULL, bytes, RESERVE_PERCENT)) {
+        lacks_space(usage, NULL, bytes, RESERVE_PERCENT) ||
+        lacks_space(usage, NULL, 0, free_percent)) {
         return VERDICT_DISCARD;
     }
     return VERDICT_START;
@@ -463,6 +469,9 @@ void moves_start(struct healing *healing)
     if (healing->plan.job != NULL || audit_is_backlogged(true) ||
         stored_table_count(healing->controller->image, STORED_MOVES) >= RUNNING_MAX) {
         return;
+    }
+    if (healing->awaits_count) {
+        return; /* The next plan may show that too many brokers have failed. */
     }
     for (struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
         if (goal->action == ACTION_MOVE && goal->row.status != GOAL_DONE && goal->plan != NULL &&

@@ -264,10 +264,21 @@ static void add_blocked(struct plan_job *job, const struct placement_blocked *bl
      */
     const struct partition_origin *origin = &job->origins[blocked->partition];
     struct owned_move move;
-    if (blocked->cause != PLACEMENT_CAUSE_REASSIGNING ||
-        (is_reassigning(origin->partition) &&
-         !owned_move_find(job->image, &origin->id.topic_id, origin->id.index, &move))) {
-        blocked_add(entry, origin->id);
+    if (blocked->cause == PLACEMENT_CAUSE_REASSIGNING &&
+        (!is_reassigning(origin->partition) ||
+         owned_move_find(job->image, &origin->id.topic_id, origin->id.index, &move))) {
+        return;
+    }
+    blocked_add(entry, origin->id);
+    /* The planner names one broker, but the partition may have to leave several. */
+    for (int32_t i = 0; trigger_vacates(first->id.trigger) && i < origin->partition->replicas.count;
+         i++) {
+        const struct placement_replica *replica = &origin->replicas[i];
+        struct goal_plan *goal = broker_of(job, replica->broker)->goal;
+        if (goal != NULL && replica->broker != blocked->broker &&
+            (replica->lost || goal->row.cause != CAUSE_DIRECTORY_FAILED)) {
+            blocked_add(&goal->blocked[blocked->cause], origin->id);
+        }
     }
 }
 
@@ -347,6 +358,7 @@ static void adopt_plan(void *ctx)
         struct healing_broker *broker = healing_broker_of(healing, from->input.id);
         broker->replica_count = from->replica_count;
         broker->lost_count = from->lost_count;
+        broker->was_down_when_counted = !from->input.alive;
     }
     for (struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {
         goal->plan = NULL;

@@ -117,6 +117,17 @@ bool row_pins_partition(const struct image *image, struct partition_id partition
            (cancelled.trigger == trigger || !trigger_vacates(trigger));
 }
 
+const struct image_partition *row_find_partition(const struct image *image, const char *key)
+{
+    size_t id_size = strcspn(key, ":");
+    char id_text[UUID_TEXT_BYTES];
+    snprintf(id_text, sizeof id_text, "%.*s", (int)id_size, key);
+    struct uuid topic_id;
+    return key[id_size] == ':' && uuid_parse(id_text, &topic_id)
+               ? image_partition_of(image, &topic_id, (int32_t)strtol(key + id_size + 1, NULL, 10))
+               : NULL;
+}
+
 struct sweep {
     struct healing *healing;
     int rows_left;
@@ -131,13 +142,9 @@ static bool sweep_cancelled_move(void *ctx, const struct stored_row *row)
         snprintf(healing->sweep_from.text, sizeof healing->sweep_from.text, "%s", row->key);
         return false;
     }
-    char id_text[UUID_TEXT_BYTES];
-    snprintf(id_text, sizeof id_text, "%.*s", (int)strcspn(row->key, ":"), row->key);
-    struct uuid topic_id;
     struct goal_id goal;
     struct goal_row goal_row;
-    if (!uuid_parse(id_text, &topic_id) || image_topic_by_id(image, &topic_id) == NULL ||
-        !row_parse_goal_key(row->value, &goal) ||
+    if (row_find_partition(image, row->key) == NULL || !row_parse_goal_key(row->value, &goal) ||
         (trigger_vacates(goal.trigger) &&
          (!row_read_goal(image, goal, &goal_row) || goal_row.status == GOAL_DONE))) {
         stored_table_put(&healing->records, STORED_CANCELLED_MOVES, row->key, NULL);
