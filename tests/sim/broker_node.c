@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "tests/sim/checkers/elections.h"
 #include "tests/sim/checkers/link_faults.h"
+#include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/tiering.h"
 
@@ -239,6 +240,29 @@ static void set_tiering(struct server *server)
     set_number(server, "log.segment.delete.delay.ms", random_below(run, 2000));
 }
 
+static void set_self_healing(struct server *server)
+{
+    const struct healing_scenario *healing = server->simulation->healing;
+    if (healing == NULL) {
+        return;
+    }
+    for (int trigger = 0; trigger < HEALING_TRIGGER_COUNT; trigger++) {
+        char key[48];
+        snprintf(key, sizeof key, "self.healing.%s.mode", healing_trigger_name(trigger));
+        /* The default modes of a new cluster are tested by leaving them unset. */
+        enum healing_mode preset =
+            trigger == HEALING_REBUILD ? HEALING_MODE_AUTO : HEALING_MODE_PROPOSE;
+        if (trigger != HEALING_DRAIN && trigger != HEALING_REBALANCE &&
+            healing->modes[trigger] != preset) {
+            set(server, key, healing_mode_name((int)healing->modes[trigger]));
+        }
+    }
+    set_number(server, "self.healing.rebuild.delay.ms", healing->delay_ms);
+    set_number(server, "self.healing.max.bytes.per.second", healing->bytes_per_second);
+    set_number(server, "self.healing.max.moves.per.broker", healing->max_moves);
+    set_number(server, "self.healing.max.failed.brokers", healing->max_failed);
+}
+
 static void set_leader_rebalance(struct server *server)
 {
     struct simulation *run = server->simulation;
@@ -293,8 +317,9 @@ void server_configure(struct server *server, const char *voters)
     server->settings = broker_settings_new();
     set_number(server, "node.id", server->id);
     set(server, "log.dirs",
-        run->dir_moves || run->hung_disk || random_chance(run, 25) ? SERVER_METADATA_DIR ",/data/b"
-                                                                   : SERVER_METADATA_DIR);
+        run->dir_moves || run->hung_disk || random_chance(run, run->healing != NULL ? 50 : 25)
+            ? SERVER_METADATA_DIR ",/data/b"
+            : SERVER_METADATA_DIR);
     if (!run->hung_disk && run->seed % 4 != 0) {
         /* Ordinary disk stalls then count as hangs, and overlap with other faults. */
         set_number(server, "log.dir.hang.timeout.ms", 400 * (int64_t)(run->seed % 4));
@@ -329,6 +354,7 @@ void server_configure(struct server *server, const char *voters)
     if (run->tiering != NULL) {
         set_tiering(server);
     }
+    set_self_healing(server);
     set_leader_rebalance(server);
     set_number(server, "offsets.topic.num.partitions", OFFSETS_PARTITIONS);
     set_number(server, "group.initial.rebalance.delay.ms", random_below(run, 500));
@@ -365,7 +391,7 @@ static void restart(void *ctx)
 {
     struct server *server = ctx;
     struct simulation *run = server->simulation;
-    if (server->broker != NULL) {
+    if (server->broker != NULL || sim_now_us(run->sim) < server->down_until_us) {
         return;
     }
     faults_disk_on_start(server);
@@ -376,6 +402,19 @@ static void restart(void *ctx)
         server_crash_at_op(server, (uint64_t)random_below(run, START_OPS) + 1,
                            (enum sim_crash)random_below(run, 3), FAULT_AT_START);
     }
+}
+
+void server_keep_down(struct server *server, int64_t until_us)
+{
+    server->down_until_us = until_us;
+    if (!server_is_absent(server)) {
+        sim_at(server->simulation->sim, until_us, restart, server);
+    }
+}
+
+bool server_is_absent(const struct server *server)
+{
+    return server->down_until_us == INT64_MAX;
 }
 
 static void schedule_restart(struct server *server)
@@ -490,6 +529,7 @@ struct replica *server_find_replica(const struct server *server, const char *top
 void server_wipe(struct server *server)
 {
     server_crash(server, SIM_POWER);
+    faults_disk_set_dir_lost(server, false); /* The disks are new. */
     sim_disk_remove(server->node, SERVER_METADATA_DIR);
     sim_disk_remove(server->node, "/data/b");
 }

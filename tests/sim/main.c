@@ -25,6 +25,7 @@ struct arguments {
     bool transactions;
     bool share_groups;
     bool tiering;
+    bool healing;
     bool dir_moves;
     bool full_follower;
     bool link_faults;
@@ -86,6 +87,8 @@ static int usage(void)
           "  --transactions run transactions with every seed (default: every third)\n"
           "  --share-groups run a share group with every seed (default: 3 of every 13)\n"
           "  --tiering      use tiered storage with every seed (default: 4 of every 17)\n"
+          "  --healing      provoke self-healing in 4 to 6 brokers; excludes --servers\n"
+          "                 (default: 4 of every 23 seeds)\n"
           "  --disk-loss    wipe disks often (default: rarely, with about half of the seeds)\n"
           "  --unsynced     do not sync every write (default: every 19th seed)\n"
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
@@ -128,6 +131,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--epoch-jumps", &a->epoch_jumps},
         {"--share-groups", &a->share_groups},
         {"--tiering", &a->tiering},
+        {"--healing", &a->healing},
         {"--restores", &a->restores},
         {"--stop", &a->stop},
         {"--phases", &a->phases},
@@ -163,6 +167,10 @@ static bool parse(int argc, char **argv, struct arguments *a)
         }
         i++;
     }
+    if (a->healing && (a->servers > 0 || a->quorum || a->blackouts > 0 || a->full_follower ||
+                       a->link_faults || a->hung_disk)) {
+        return false;
+    }
     bool valid_quorum_size = a->servers == 0 || a->servers == 3 || a->servers == 5;
     return a->servers <= 8 && a->servers != 7 && (!a->quorum || valid_quorum_size);
 }
@@ -177,6 +185,25 @@ static void print_tiering(const struct tiering_stats *t)
            t->runs, t->copied, t->deleted, t->diverged, t->abandoned, t->aborted_uploads,
            t->downloads, t->rebuilt_followers, t->store_faults, t->store_errors, t->late_requests,
            t->damaged_objects, t->restored_objects);
+}
+
+static const char *const healing_stat_names[] = {
+#define X(name, text) text,
+    HEALING_STAT_TABLE(X)
+#undef X
+};
+
+/* Returns false if a situation of the self-healing scenario never occurred. */
+static bool report_healing_coverage(const struct run_stats *t)
+{
+    bool is_covered = true;
+    for (int i = 0; t->healing[HEALING_STAT_RUNS] > 0 && i < HEALING_STATS; i++) {
+        if (t->healing[i] == 0) {
+            printf("self-healing situation not covered: %s\n", healing_stat_names[i]);
+            is_covered = false;
+        }
+    }
+    return is_covered;
 }
 
 static void print_summary(const struct run_stats *t, uint64_t failures)
@@ -210,6 +237,10 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     printf("; %llu deliveries to share groups, %llu acknowledged",
            (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
     print_tiering(&t->tiering);
+    printf("; self-healing:");
+    for (int i = 0; i < HEALING_STATS; i++) {
+        printf(" %s %" PRIu64, healing_stat_names[i], t->healing[i]);
+    }
     printf("; %llu transactions, %llu acknowledged as committed, %llu fenced producers\n",
            (unsigned long long)t->txns, (unsigned long long)t->txn_commits,
            (unsigned long long)t->txn_fenced);
@@ -226,6 +257,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.transactions = a->transactions;
     options.share_groups = a->share_groups;
     options.tiering = a->tiering;
+    options.healing = a->healing;
     options.damage = a->damage;
     options.epoch_jumps = a->epoch_jumps;
     options.restores = a->restores;
@@ -286,6 +318,6 @@ int main(int argc, char **argv)
     }
     abort_message[0] = '\0';
     print_summary(&stats, failures);
-    bool met = !a.phases || phase_report(&stats);
+    bool met = !a.phases || (phase_report(&stats) && report_healing_coverage(&stats));
     return failures > 0 || !met || (a.blackouts > 0 && !enough) ? 1 : 0;
 }

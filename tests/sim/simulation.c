@@ -10,6 +10,7 @@
 #include "tests/sim/faults/restore.h"
 #include "tests/sim/faults/epoch_jumps.h"
 #include "tests/sim/faults/metadata_damage.h"
+#include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
 #include "tests/sim/workloads/tiering.h"
 #include "tests/sim/workloads/transactions.h"
@@ -25,6 +26,8 @@ enum {
     SHARE_GROUP_SEEDS = 3,
     TIERING_PERIOD_SEEDS = 17,
     TIERING_SEEDS = 4,
+    HEALING_PERIOD_SEEDS = 23,
+    HEALING_SEEDS = 4,
     DIR_MOVES_EVERY_SEEDS = 5,
     UNSYNCED_EVERY_SEEDS = 19,
     EPOCH_JUMPS_EVERY_SEEDS = 11,
@@ -165,6 +168,32 @@ static void choose_config(struct simulation *run)
     config->compaction_timeout_ms = times_out ? random_below(run, random_below(run, 2000)) : -1;
     choose_snapshots(run);
     run->racks = random_chance(run, 50) ? 0 : 1 + (int)random_below(run, 3);
+    if (run->healing != NULL && run->racks < 2 && random_chance(run, 60)) {
+        run->racks = 3;
+    }
+}
+
+/* Sets the numbers of servers and brokers. Returns how many brokers are voters if the cluster has
+ * no dedicated controllers. */
+static int choose_shape(struct simulation *run, const struct simulation_options *options)
+{
+    if (run->healing != NULL) {
+        /* Self-healing needs more brokers than replicas. */
+        static const struct {
+            int servers;
+            int brokers;
+            int voters;
+        } shapes[] = {{4, 4, 3}, {5, 5, 3}, {5, 5, 3}, {6, 6, 3},
+                      {6, 6, 5}, {5, 4, 0}, {6, 5, 0}, {8, 5, 0}};
+        int64_t drawn = random_below(run, sizeof shapes / sizeof shapes[0]);
+        run->server_count = shapes[drawn].servers;
+        run->broker_count = shapes[drawn].brokers;
+        return shapes[drawn].voters;
+    }
+    static const int brokers[SERVERS_MAX + 1] = {0, 1, 1, 3, 3, 5, 3, 0, 5};
+    run->server_count = choose_server_count(run, options);
+    run->broker_count = options->quorum ? 0 : brokers[run->server_count];
+    return run->server_count == 5 && random_chance(run, 50) ? 3 : run->server_count;
 }
 
 static void make_servers(struct simulation *run, const struct simulation_options *options)
@@ -174,13 +203,10 @@ static void make_servers(struct simulation *run, const struct simulation_options
     size_t used_voters = 0;
     char addresses[SERVERS_MAX * 32];
     size_t used_addresses = 0;
-    run->server_count = choose_server_count(run, options);
+    int voters_count = choose_shape(run, options);
     run->quorum_only = options->quorum;
-    static const int brokers[SERVERS_MAX + 1] = {0, 1, 1, 3, 3, 5, 3, 0, 5};
-    run->broker_count = run->quorum_only ? 0 : brokers[run->server_count];
     run->replicas = run->broker_count < REPLICAS ? run->broker_count : REPLICAS;
     bool dedicated = run->broker_count < run->server_count;
-    int voters_count = run->server_count == 5 && random_chance(run, 50) ? 3 : run->server_count;
     run->restoring = run->broker_count > 1 && !options->blackouts && !options->full_follower &&
                      !options->link_faults && !options->hung_disk &&
                      (options->restores || options->seed % RESTORES_EVERY_SEEDS == 0);
@@ -287,6 +313,10 @@ static void make_actors(struct simulation *run)
         add(run, tiering_producer_new(run));
         add(run, tiering_consumer_new(run));
     }
+    if (run->healing != NULL) {
+        run->reassigns = true;
+        add(run, healing_operator_new(run));
+    }
 }
 
 static void simulation_init(struct simulation *run, const struct simulation_options *options,
@@ -326,6 +356,12 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
         (options->tiering || options->seed % TIERING_PERIOD_SEEDS < TIERING_SEEDS)) {
         run->tiering = tiering_new(run);
     }
+    /* No other run draws a random number for this scenario. */
+    if (has_ordinary_faults && options->servers == 0 &&
+        (options->healing ||
+         (options->seed + HEALING_SEEDS) % HEALING_PERIOD_SEEDS < HEALING_SEEDS)) {
+        run->healing = healing_scenario_new(run);
+    }
     run->wipes_often = options->disk_loss;
     run->is_unsynced =
         options->unsynced || (has_ordinary_faults && options->seed % UNSYNCED_EVERY_SEEDS == 0);
@@ -334,7 +370,9 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->checker = checker_new(run);
     make_actors(run);
     for (int i = 0; i < run->server_count; i++) {
-        server_start(&run->servers[i]);
+        if (!healing_scenario_withhold(&run->servers[i])) {
+            server_start(&run->servers[i]);
+        }
     }
 }
 
@@ -350,6 +388,7 @@ static void simulation_fini(struct simulation *run)
     sim_free(run->sim);
     checker_free(run->checker);
     lost_records_free(run);
+    healing_scenario_free(run->healing);
     voters_end(run);
     faults_restores_free(run);
     metadata_damage_free(run);
@@ -379,6 +418,7 @@ static bool check_invariants(void *ctx)
         return true;
     }
     tiering_step(run);
+    healing_moves_step(run);
     checker_step(run->checker);
     voters_step(run);
     metadata_damage_step(run);
@@ -430,7 +470,7 @@ static void wait_for_all(struct simulation *run)
     struct actor *actor = unfinished(run);
     char what[256] = "";
     for (int i = 0; i < run->server_count; i++) {
-        if (!run->servers[i].ready) {
+        if (!run->servers[i].ready && !server_is_absent(&run->servers[i])) {
             report_violation(&run->status,
                              "liveness violation: server %d is not ready %d s after the last fault",
                              run->servers[i].id, RECOVERY_TIMEOUT_MS / 1000);
@@ -467,6 +507,25 @@ static bool is_share_group_working(void *ctx)
     return check_invariants(run) || run->shares->has_delivered;
 }
 
+static bool is_healing_complete(void *ctx)
+{
+    struct simulation *run = ctx;
+    return check_invariants(run) || run->healing->has_converged;
+}
+
+/* Runs until self-healing has done all that is possible without the lost brokers and disks. */
+static void wait_for_healing(struct simulation *run)
+{
+    int timeout_ms = (run->healing->awaits_disk_relief ? 3 : 1) * RECOVERY_TIMEOUT_MS;
+    if (!sim_run_until(run->sim, is_healing_complete, run, timeout_ms, 0)) {
+        report_violation(&run->status,
+                         "self-healing has not converged %d s after the last fault: %s",
+                         timeout_ms / 1000, run->healing->pending.text);
+    } else if (!has_ended(run)) {
+        healing_scenario_return_needed(run);
+    }
+}
+
 static void run_phases(struct simulation *run)
 {
     if (run->full_follower) {
@@ -491,6 +550,7 @@ static void run_phases(struct simulation *run)
         }
         int64_t max_ms = run->server_count > 1 ? 20000 : 12000;
         int64_t for_ms = 2000 + random_below(run, max_ms);
+        for_ms += healing_scenario_begin(run);
         sim_run_until(run->sim, check_invariants, run, for_ms > min_ms ? for_ms : min_ms, 0);
     }
     if (has_ended(run)) {
@@ -498,6 +558,9 @@ static void run_phases(struct simulation *run)
     }
     run->recovering = true;
     faults_end(run);
+    if (run->healing != NULL) {
+        wait_for_healing(run);
+    }
     wait_for_all(run);
     if (!has_ended(run) && random_chance(run, LAST_CRASH_PERCENT)) {
         crash_all(run);
@@ -516,6 +579,7 @@ void simulation_run(const struct simulation_options *options, struct run_stats *
     simulation_init(run, options, stats);
     lost_records_begin(run);
     run_phases(run);
+    healing_scenario_end(run);
     lost_records_finish(run);
     election_checker_finish(run);
     *result = (struct simulation_result){

@@ -19,6 +19,7 @@
 enum { SERVERS_MAX = 8, ACTORS_MAX = 32, TOPICS_MAX = 3, PARTS_MAX = HISTORY_PARTS_MAX };
 enum { GROUP_MEMBERS = 2, OFFSETS_PARTITIONS = 2, REPLICAS = 3 };
 #define SERVER_METADATA_DIR "/data/a"
+#define SERVER_SECOND_DIR   "/data/b"
 #define QUORUM_STATE_PATH   SERVER_METADATA_DIR "/" QUORUM_TOPIC "-0/quorum-state"
 
 struct log;
@@ -36,6 +37,8 @@ struct disk_faults {
     uint64_t refused;         /* Number of out-of-space errors at the last check. */
     uint64_t failed_at_start; /* Number of I/O errors when the process started. */
     int64_t repair_us;        /* When the simulated operator repairs the disk, or 0. */
+    bool has_lost_dir;        /* SERVER_SECOND_DIR fails every operation, and is not repaired. */
+    int64_t capacity_bytes;   /* The size of a disk that other data has nearly filled, or 0. */
 };
 
 /* What checkers/fencing.c saw of an active controller after the previous simulator event. */
@@ -64,8 +67,9 @@ struct server {
     bool formatted;     /* Storage needs no formatting before the next start. */
     bool formatting;
     bool ready;
-    bool stopping;   /* A shutdown is in progress. */
-    int64_t stop_us; /* When the shutdown was requested. */
+    bool stopping;         /* A shutdown is in progress. */
+    int64_t stop_us;       /* When the shutdown was requested. */
+    int64_t down_until_us; /* See server_keep_down. */
     /* The fault kind under which a scheduled crash is counted in the statistics. */
     enum fault at_op;
     struct disk_faults disk;
@@ -87,6 +91,10 @@ void server_crash(struct server *server, enum sim_crash how);
 /* Schedules a crash at the k-th file operation from now; k = 0 cancels it. */
 void server_crash_at_op(struct server *server, uint64_t k, enum sim_crash how, enum fault why);
 void server_stop(struct server *server);
+/* Lets the server restart no earlier than `until_us`, and replaces any previous such time. */
+void server_keep_down(struct server *server, int64_t until_us);
+/* Returns true if the server is kept down until INT64_MAX: it is dead, or not yet installed. */
+bool server_is_absent(const struct server *server);
 /* Crashes the machine, which restarts with empty disks. */
 void server_wipe(struct server *server);
 void server_free(struct server *server);
@@ -214,6 +222,7 @@ struct simulation {
     struct txn_history *transactions; /* NULL if the run has no transaction workloads. */
     struct share_workload *shares;    /* NULL if the run has no share group. */
     struct tiering *tiering;          /* NULL if the run has no tiered storage. */
+    struct healing_scenario *healing; /* NULL if the run does not provoke self-healing. */
     struct run_stats *stats;
     struct server servers[SERVERS_MAX];
     int server_count;
@@ -229,7 +238,7 @@ struct simulation {
     bool restoring;     /* Brokers are restored from old copies of their disks. */
     bool epoch_jumps;   /* Controllers receive requests with a higher quorum epoch. */
     struct restores *restores;
-    bool reassigns;        /* The run has the reassignment workload. */
+    bool reassigns;        /* A workload or self-healing reassigns partitions. */
     bool elects_uncleanly; /* The run has the unclean election workload. */
     struct cluster_config config;
     struct snapshot_config snapshots;
@@ -286,15 +295,16 @@ struct simulation_result {
 };
 struct simulation_options {
     uint64_t seed;
-    uint64_t max_events; /* Stop after this many events; 0 for never. */
-    uint64_t servers;    /* Cluster size; 0 picks one at random. */
-    bool transactions;   /* Run transactions with every seed. */
-    bool share_groups;   /* Run a share group with every seed. */
-    bool tiering;        /* Use tiered storage with every seed. */
-    bool dir_moves;      /* Move replicas with every seed. */
-    bool full_follower;  /* The only fault is one full disk. */
-    bool hung_disk;      /* The only fault is a hung or slow disk. */
-    bool damage;         /* Damage batches with every seed. */
+    uint64_t max_events;                       /* Stop after this many events; 0 for never. */
+    uint64_t servers;                          /* Cluster size; 0 picks one at random. */
+    bool transactions;                         /* Run transactions with every seed. */
+    bool share_groups;                         /* Run a share group with every seed. */
+    bool tiering;                              /* Use tiered storage with every seed. */
+    bool healing;                              /* Provoke self-healing with every seed. */
+    bool dir_moves;                            /* Move replicas with every seed. */
+    bool full_follower;                        /* The only fault is one full disk. */
+    bool hung_disk;                            /* The only fault is a hung or slow disk. */
+    bool damage;                               /* Damage batches with every seed. */
     bool epoch_jumps;                          /* Raise the quorum's epoch with every seed. */
     bool link_faults;                          /* The only fault is in the links between brokers. */
     bool restores;                             /* Restore old copies of disks with every seed. */
@@ -345,6 +355,10 @@ void faults_end(struct simulation *run);
 /* Fills the server's disk for a while or schedules an I/O error. An offline log directory stays
  * offline until the simulated operator restarts the server. */
 void faults_disk(struct simulation *run, struct server *server, enum fault fault);
+/* Fails SERVER_SECOND_DIR until further notice, or lets the operator repair it with its data. */
+void faults_disk_set_dir_lost(struct server *server, bool is_lost);
+/* Shrinks the disk and adds other data, so that `percent` of it is used. 0 undoes that. */
+void faults_disk_set_usage(struct server *server, int percent);
 /* Returns an operation mask for sim_disk_hang: a frozen file system, or a device that hangs. */
 unsigned faults_choose_hung_operations(struct simulation *run);
 /* Call before restarting a server. Stops injecting I/O errors into its disk, except in a random
@@ -368,7 +382,9 @@ void faults_rolling_restart(struct simulation *run); /* Restarts the servers one
 /* Notes that a temporary fault lasts until this time. No disk is wiped before then. */
 void faults_extend_until(struct simulation *run, int64_t until_us);
 void faults_partition_network(struct simulation *run); /* Blocks some network paths for a while. */
-void faults_slow(struct simulation *run);              /* Slows one network path for a while. */
+/* Separates the servers whose bits are set in `side` from the others. */
+void faults_split_network(struct simulation *run, unsigned side, int64_t until_us);
+void faults_slow(struct simulation *run); /* Slows one network path for a while. */
 void faults_reset_connections(
     struct simulation *run); /* Resets random connections between servers. */
 /* For a while, crashes or isolates new leaders of the metadata log or of one partition. */

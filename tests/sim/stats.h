@@ -77,6 +77,45 @@ struct tiering_stats {
     uint64_t restored_objects; /* Those of them whose records had no other copy. */
 };
 
+/* The situations that the self-healing scenario has reached. */
+#define HEALING_STAT_TABLE(X)                                                                      \
+    X(RUNS, "runs")                                                                                \
+    X(KILLED, "brokers-killed")                                                                    \
+    X(LOST_DIRS, "directories-lost")                                                               \
+    X(ADDED, "brokers-added")                                                                      \
+    X(OUTAGES, "broker-outages")                                                                   \
+    X(RACK_FLAPS, "rack-flaps")                                                                    \
+    X(FILLED_DISKS, "disks-filled")                                                                \
+    X(INTENTS, "intents")                                                                          \
+    X(ACCEPTED, "proposals-accepted")                                                              \
+    X(PAUSES, "pauses")                                                                            \
+    X(MAINTENANCE, "maintenance-marks")                                                            \
+    X(HALTED, "seen-halted")                                                                       \
+    X(BLOCKED, "seen-blocked")                                                                     \
+    /* The next six are in the order of enum healing_trigger. */                                   \
+    X(REBUILD_MOVES, "rebuild-moves")                                                              \
+    X(DRAIN_MOVES, "drain-moves")                                                                  \
+    X(RACK_MOVES, "rack-moves")                                                                    \
+    X(DISK_MOVES, "disk-moves")                                                                    \
+    X(FILL_MOVES, "fill-moves")                                                                    \
+    X(REBALANCE_MOVES, "rebalance-moves")                                                          \
+    X(COMPLETED, "moves-completed")                                                                \
+    X(WITHDRAWN, "moves-withdrawn")                                                                \
+    X(CANCELLED, "moves-cancelled")                                                                \
+    X(REDIRECTED, "moves-redirected")                                                              \
+    X(FAILOVERS, "failovers-during-moves")                                                         \
+    X(CONVERGED, "runs-converged")                                                                 \
+    X(DRAINED, "seen-drained")                                                                     \
+    X(NEVER_RETURNED, "brokers-never-returned")                                                    \
+    X(NEVER_REPAIRED, "directories-never-repaired")
+
+enum healing_stat {
+#define X(name, text) HEALING_STAT_##name,
+    HEALING_STAT_TABLE(X)
+#undef X
+        HEALING_STATS
+};
+
 struct run_stats {
     uint64_t seeds;
     uint64_t clusters; /* Runs with more than one server. */
@@ -98,6 +137,7 @@ struct run_stats {
     uint64_t share_deliveries;
     uint64_t share_acks; /* Confirmed acknowledgements of single records. */
     struct tiering_stats tiering;
+    uint64_t healing[HEALING_STATS];
     uint64_t events;
     uint64_t starts;
     uint64_t acked;

@@ -178,7 +178,7 @@ static void check_damage(struct loss_checker *self)
     for (int i = 0; i < run->broker_count; i++) {
         self->disk_failures[i] =
             sim_disk_failed(run->servers[i].node) + run->servers[i].data_losses;
-        self->has_damage &= run->servers[i].ready;
+        self->has_damage &= run->servers[i].ready || server_is_absent(&run->servers[i]);
     }
     self->has_ended = self->has_damage && self->objection.text[0] == '\0';
     if (self->has_damage && !self->has_ended &&

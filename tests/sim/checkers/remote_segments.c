@@ -531,7 +531,7 @@ void remote_history_check(struct simulation *run)
 {
     struct remote_history *history = run->tiering->remote;
     for (int i = 0; i < run->broker_count; i++) {
-        if (!run->recovering || !run->servers[i].ready) {
+        if (!run->recovering || (!run->servers[i].ready && !server_is_absent(&run->servers[i]))) {
             history->disturbed_us = sim_now_us(run->sim);
         }
     }
@@ -577,6 +577,11 @@ static const char *reason_to_delete(const struct simulation *run,
                                     const struct known_segment *segment)
 {
     const struct remote_log_segment_metadata_record *record = &segment->record;
+    /* For ten minutes, a dead broker counts as one that is paused and may continue its upload. */
+    if (segment->state == REMOTE_COPY_STARTED &&
+        server_is_absent(&run->servers[record->broker_id - 1])) {
+        return NULL;
+    }
     const struct image_topic *topic =
         image_topic_by_id(checker_committed_image(run->checker),
                           &record->remote_log_segment_id.topic_id_partition.id);

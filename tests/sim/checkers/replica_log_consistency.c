@@ -7,6 +7,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "tests/sim/checkers/healing.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 
 static bool peek(const struct server *server, const char *dir, const struct tracked_log *tracked,
@@ -169,6 +170,7 @@ void tracked_log_verify(struct tracked_log *tracked, struct cursor *cursor,
                                                   hash, server->id, batch.partition_leader_epoch};
             if (tracked->history != NULL) {
                 image_history_add(tracked->history, status, data, batch.size);
+                healing_moves_on_commit(server->simulation);
             }
             if (tracked->on_commit != NULL) {
                 tracked->on_commit(server->simulation, data, &batch);

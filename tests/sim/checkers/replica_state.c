@@ -432,7 +432,8 @@ bool checker_converged(struct checker *checker, char *why, size_t size)
     char ignored[200];
     bool converged = true;
     for (int i = 0; i < checker->u->server_count && converged; i++) {
-        converged = server_converged(checker, &checker->u->servers[i], why != NULL ? why : ignored,
+        converged = server_is_absent(&checker->u->servers[i]) ||
+                    server_converged(checker, &checker->u->servers[i], why != NULL ? why : ignored,
                                      why != NULL ? size : sizeof ignored);
     }
     return converged;

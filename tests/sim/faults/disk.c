@@ -3,7 +3,10 @@
  * An I/O error may take a log directory offline, or stop the node if the directory holds the
  * metadata log. The operator then restarts the server, or reboots the machine after a failed fsync.
  * A full disk may fail a startup or shutdown, but must not stop a running node. */
+#include <string.h>
+
 #include "broker/server/server_internal.h"
+#include "common/base/mem.h"
 #include "tests/sim/simulation.h"
 
 enum { FULL_MAX_MS = 8000, LEFT_MAX_BYTES = 20000, FULL_EVERYWHERE_PERCENT = 20 };
@@ -11,13 +14,60 @@ enum { FULL_MAX_MS = 8000, LEFT_MAX_BYTES = 20000, FULL_EVERYWHERE_PERCENT = 20 
 enum { FULL_LONG_MS = 40000, FULL_LONG_PERCENT = 25 };
 enum { NEXT_OPS = 20, FOREVER_PERCENT = 30, STILL_BROKEN_PERCENT = 20 };
 enum { REPAIR_CHECK_US = 100000, REPAIR_MAX_MS = 8000 };
+enum { SMALL_DISK_MIN_BYTES = 2 << 20 };
+
+#define OTHER_DATA_PATH "/data/other"
+
+/* Ends all I/O errors, except those of a lost directory. */
+static void end_errors(struct server *server)
+{
+    sim_disk_heal(server->node);
+    if (server->disk.has_lost_dir) {
+        sim_disk_fail(server->node, SIM_ANY_OP, SERVER_SECOND_DIR, 1, ERR_IO, true);
+    }
+}
+
+void faults_disk_set_dir_lost(struct server *server, bool is_lost)
+{
+    if (is_lost != server->disk.has_lost_dir) {
+        server->disk.has_lost_dir = is_lost;
+        server->disk.lost_syncs = true;
+        server_crash_at_op(server, 0, SIM_KILL, FAULT_AT_OP); /* See schedule_error. */
+        end_errors(server);
+    }
+}
+
+static void restore_capacity(struct server *server)
+{
+    int64_t bytes = server->disk.capacity_bytes;
+    sim_disk_limit(server->node, bytes > 0 ? bytes : INT64_MAX / 2);
+}
+
+void faults_disk_set_usage(struct server *server, int percent)
+{
+    struct disk_faults *disk = &server->disk;
+    sim_disk_remove(server->node, OTHER_DATA_PATH);
+    disk->capacity_bytes = 0;
+    if (percent > 0) {
+        int64_t used_bytes = sim_disk_used(server->node);
+        disk->capacity_bytes = SMALL_DISK_MIN_BYTES + used_bytes * 200 / percent;
+        disk->was_full = true; /* The logs may grow into the rest. */
+        size_t size = (size_t)(disk->capacity_bytes * percent / 100 - used_bytes);
+        void *zeros = mem_zalloc(size);
+        sim_disk_put(server->node, OTHER_DATA_PATH, zeros, size);
+        mem_free(zeros);
+    }
+    if (disk->full_us == 0) {
+        restore_capacity(server);
+    }
+}
 
 static void free_due(void *ctx)
 {
     struct server *server = ctx;
     if (server->disk.full_us <= sim_now_us(server->simulation->sim)) {
         server->disk.full_us = 0;
-        sim_disk_limit(server->node, INT64_MAX / 2);
+        restore_capacity(server);
     }
 }
 
@@ -60,7 +110,7 @@ static void schedule_error(struct simulation *run, struct server *server, enum f
 {
     struct disk_faults *disk = &server->disk;
     bool second = sim_disk_exists(server->node, "/data/b") && random_chance(run, 60);
-    sim_disk_heal(server->node);
+    end_errors(server);
     disk->error = fault;
     disk->error_due = true;
     if (fault == FAULT_SYNC_ERROR) {
@@ -97,10 +147,10 @@ void faults_disk_on_start(struct server *server)
     struct simulation *run = server->simulation;
     struct disk_faults *disk = &server->disk;
     if (run->recovering || !random_chance(run, STILL_BROKEN_PERCENT)) {
-        sim_disk_heal(server->node);
-        disk->lost_syncs = false;
+        end_errors(server);
+        disk->lost_syncs = disk->has_lost_dir;
     }
-    disk->was_full = disk->full_us > 0;
+    disk->was_full = disk->full_us > 0 || disk->capacity_bytes > 0;
     disk->failed_at_start = sim_disk_failed(server->node);
     disk->repair_us = 0;
 }
@@ -117,7 +167,9 @@ static bool has_failed_directory(const struct server *server)
 {
     const struct broker *broker = server->broker;
     for (int i = 0; broker != NULL && i < broker->dir_count; i++) {
-        if (broker->dirs[i] != NULL && log_dir_failed(broker->dirs[i])) {
+        if (broker->dirs[i] != NULL && log_dir_failed(broker->dirs[i]) &&
+            !(server->disk.has_lost_dir &&
+              strcmp(log_dir_path(broker->dirs[i]), SERVER_SECOND_DIR) == 0)) {
             return true;
         }
     }
@@ -129,7 +181,7 @@ static void repair(void *ctx)
     struct server *server = ctx;
     struct simulation *run = server->simulation;
     server->disk.repair_us = 0;
-    sim_disk_heal(server->node);
+    end_errors(server);
     if (random_chance(run, 50)) {
         server_stop(server);
     } else {
@@ -183,8 +235,8 @@ void faults_disk_watch(struct simulation *run)
 void faults_disk_end(struct simulation *run)
 {
     for (int i = 0; i < run->server_count; i++) {
-        sim_disk_heal(run->servers[i].node);
-        sim_disk_limit(run->servers[i].node, INT64_MAX / 2);
+        end_errors(&run->servers[i]);
+        restore_capacity(&run->servers[i]);
         run->servers[i].disk.full_us = 0;
     }
 }

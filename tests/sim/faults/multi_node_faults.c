@@ -100,6 +100,19 @@ void faults_partition_network(struct simulation *run)
     sim_at(run->sim, until_us, restore_expired_paths, run);
 }
 
+void faults_split_network(struct simulation *run, unsigned side, int64_t until_us)
+{
+    for (int from = 0; from < run->server_count; from++) {
+        for (int to = 0; to < run->server_count; to++) {
+            if (((side >> from) & 1) != ((side >> to) & 1)) {
+                block(run, from, to, until_us);
+            }
+        }
+    }
+    faults_extend_until(run, until_us);
+    sim_at(run->sim, until_us, restore_expired_paths, run);
+}
+
 void faults_slow(struct simulation *run)
 {
     int from = any_index(run);
@@ -242,7 +255,9 @@ bool faults_is_protected(struct simulation *run, const struct server *server)
 static bool all_ready(const struct simulation *run)
 {
     for (int i = 0; i < run->server_count; i++) {
-        if (!run->servers[i].ready || run->servers[i].stopping) {
+        const struct server *server = &run->servers[i];
+        bool is_needed = server->is_controller || !server_is_absent(server);
+        if (is_needed && (!server->ready || server->stopping)) {
             return false;
         }
     }
@@ -256,7 +271,7 @@ bool faults_may_lose_disk(struct simulation *run, const struct server *server)
     }
     run->leader_faults_until_us = 0;
     run->storm_until_us = 0;
-    return run->wiped_voter == NULL && all_ready(run) &&
+    return run->wiped_voter == NULL && !server_is_absent(server) && all_ready(run) &&
            sim_now_us(run->sim) > run->faults_until_us && faults_flip_resolved(run) &&
            checker_can_wipe(run->checker, server) && checker_voters_have_state(run->checker);
 }

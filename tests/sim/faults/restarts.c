@@ -42,8 +42,10 @@ static void roll(void *ctx)
         return;
     }
     struct server *next = &run->servers[run->rolled];
-    bool back = last == NULL || (last->ready && !last->stopping);
-    if (back && next->broker != NULL && !next->stopping && !faults_is_protected(run, next)) {
+    bool back = last == NULL || server_is_absent(last) || (last->ready && !last->stopping);
+    if (back && server_is_absent(next)) {
+        run->rolled++;
+    } else if (back && next->broker != NULL && !next->stopping && !faults_is_protected(run, next)) {
         count_fault(run, FAULT_ROLLING);
         server_stop(next);
         run->rolled++;

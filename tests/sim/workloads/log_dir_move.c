@@ -99,7 +99,9 @@ static void check_file(void *ctx, const char *path, const uint8_t *data, size_t 
     struct dir_move_workload *w = ctx;
     (void)data;
     (void)size;
-    if (strstr(path, "-future/") != NULL) {
+    bool is_lost = server_is_absent(w->server) ||
+                   (w->server->disk.has_lost_dir && strstr(path, SERVER_SECOND_DIR) == path);
+    if (!is_lost && strstr(path, "-future/") != NULL) {
         snprintf(w->unfinished, sizeof w->unfinished, "server %d still has %s", w->server->id,
                  path);
     }

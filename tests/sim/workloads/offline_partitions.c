@@ -5,6 +5,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
+#include "tests/sim/checkers/healing.h"
 #include "tests/sim/workloads/tiering.h"
 
 enum { TIMEOUT_MS = 3000, THINK_MS = 200, PATIENCE_US = 5000000, UNCLEAN = 1 };
@@ -44,7 +45,8 @@ static bool elect_if_stuck(void *ctx, const struct image_topic *topic,
     /* Without a loss, only a new replica can seem lost; see the README. */
     bool is_explained = run->may_have_lost_records || tracked < 0 ||
                         checker_high_watermark(run->checker, tracked) == 0;
-    if (!is_explained || has_candidate(checker_committed_image(run->checker), partition)) {
+    if (!is_explained || healing_has_lost_replica(run, partition) ||
+        has_candidate(checker_committed_image(run->checker), partition)) {
         return true;
     }
     sim_note(run->sim, "the operator elects a leader of %s-%d", topic->name, partition->partition);
@@ -67,8 +69,11 @@ static bool are_all_brokers_online(const struct simulation *run)
         const struct server *server = &run->servers[i];
         const struct image_broker *broker =
             image_broker(checker_committed_image(run->checker), server->id);
+        if (server_is_absent(server)) {
+            continue;
+        }
         if (!server->ready || server->stopping || broker == NULL || broker->fenced ||
-            broker->log_dir_count < server->broker->dir_count) {
+            broker->log_dir_count + server->disk.has_lost_dir < server->broker->dir_count) {
             return false;
         }
     }

@@ -151,7 +151,8 @@ static void on_described(struct call *call, const struct client_result *result)
 static bool is_metadata_agreed(const struct simulation *run)
 {
     for (int i = 0; i < run->broker_count; i++) {
-        if (checker_delivered(run->checker, &run->servers[i]) != checker_committed(run->checker)) {
+        if (!server_is_absent(&run->servers[i]) &&
+            checker_delivered(run->checker, &run->servers[i]) != checker_committed(run->checker)) {
             return false;
         }
     }

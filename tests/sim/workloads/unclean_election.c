@@ -300,7 +300,8 @@ static bool replicas_match(struct simulation *run, const struct image_topic *top
     for (int i = 0; i < run->broker_count; i++) {
         const uint8_t *data = NULL;
         size_t size = 0;
-        if (!read_replica(&run->servers[i], topic, partition, &data, &size)) {
+        if (server_is_absent(&run->servers[i]) ||
+            !read_replica(&run->servers[i], topic, partition, &data, &size)) {
             continue;
         }
         if (found && (size != first_size || (size > 0 && memcmp(data, first, size) != 0))) {
@@ -346,7 +347,7 @@ static bool finished(struct actor *actor)
         return true; /* Replicas are compared only once all of them have caught up. */
     }
     const struct image_topic *topic =
-        image_topic_by_name(run->servers[0].broker->image, topic_name);
+        image_topic_by_name(checker_committed_image(run->checker), topic_name);
     for (int32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
         if (run->tiering != NULL ? !log_ends_match(run, i) : !replicas_match(run, topic, i)) {
             return false;
