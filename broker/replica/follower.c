@@ -464,7 +464,10 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
         return false;
     }
     int32_t failures_before = following->failures;
-    following->conflict_offset = -1;
+    if (following->conflict_offset >= 0) {
+        following->conflict_offset = -1;
+        replica_mark_changed(replica);
+    }
     following->leader_high_watermark = part->high_watermark;
     following->leader_log_start = part->log_start_offset;
     bool appended = part->records.size > 0 && append_records(replica, part, frame);

@@ -177,6 +177,7 @@ static void check_copy(struct leader_recovery *recovery, int64_t now)
         return;
     }
     follower_stop(replica);
+    replica_mark_changed(replica); /* Any conflict with the source has ended. */
     recovery->source = NULL;
     bool gives_up = !complete && now >= recovery->deadline_ms && is_unfenced(replica, source->id) &&
                     !lacks_committed_records(recovery) && !awaits_repair(recovery);

@@ -307,6 +307,31 @@ static void test_follower_keeps_committed_records(void **state)
     fixture_free(s.f);
 }
 
+static void test_statistics_report_the_end_of_a_conflict_with_the_source(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin_elected(&s, 3, 0);
+    answer(&s, 2, KAFKA_NONE, same);
+    answer(&s, 3, KAFKA_NONE, (struct log_position){0, 9, 9, 0, 9});
+    send_divergence(&s, 3, 1); /* The source has lost its disk since it answered. */
+    assert_int_equal(replica_statistics(s.replica).conflict_offset, 1);
+    struct change_table *changes = replicas_changes(s.f->replicas);
+    struct change_cursor cursor = {0};
+    bool is_reported = false;
+    for (int i = 0; replica_statistics(s.replica).conflict_offset >= 0; i++) {
+        assert_true(i < 1000);
+        fixture_run(s.f, 20);
+        assert_true(change_table_begin(changes, &cursor));
+        is_reported = false;
+        while (change_table_next(changes, &cursor) != NULL) {
+            is_reported = true;
+        }
+    }
+    assert_true(is_reported);
+    fixture_free(s.f);
+}
+
 /* The follower may hear of the election only after the recovery state has been reset. */
 static void test_follower_truncates_after_an_unclean_election(void **state)
 {
@@ -420,6 +445,7 @@ int main(void)
         cmocka_unit_test(test_replaces_its_tail_only_with_evidence),
         cmocka_unit_test(test_only_a_requested_unclean_election_skips_recovery),
         cmocka_unit_test(test_follower_keeps_committed_records),
+        cmocka_unit_test(test_statistics_report_the_end_of_a_conflict_with_the_source),
         cmocka_unit_test(test_follower_truncates_after_an_unclean_election),
         cmocka_unit_test(test_restarted_follower_sets_its_records_aside),
         cmocka_unit_test(test_repair_rejects_diverged_follower),
