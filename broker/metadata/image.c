@@ -255,6 +255,11 @@ size_t image_partition_count(const struct image *image)
     return image->partition_count;
 }
 
+int32_t image_replica_count_bound(const struct image *image)
+{
+    return image->replica_count_bound;
+}
+
 size_t image_topic_count(const struct image *image)
 {
     return image->topics.count;

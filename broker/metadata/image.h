@@ -179,6 +179,8 @@ bool image_in_transaction(const struct image *image);
 
 size_t image_topic_count(const struct image *image);
 size_t image_partition_count(const struct image *image);
+/* No partition has more replicas than this. The bound does not fall when partitions shrink. */
+int32_t image_replica_count_bound(const struct image *image);
 size_t image_configs_count(const struct image *image); /* The resources that have configs. */
 /* Returns an estimate of the memory that the configs of all groups occupy. */
 size_t image_group_config_bytes(const struct image *image);

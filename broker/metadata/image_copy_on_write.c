@@ -207,6 +207,9 @@ void topic_set_partition(struct image *image, struct topic_node *topic,
     if (topic->partitions[at] == NULL) {
         image->partition_count++;
     }
+    if (partition->replicas.count > image->replica_count_bound) {
+        image->replica_count_bound = partition->replicas.count;
+    }
     broker_index_update(image, &topic->pub.id, topic->partitions[at], partition);
     partition_unref(topic->partitions[at]);
     topic->partitions[at] = partition;

@@ -74,6 +74,7 @@ struct image {
     struct pmap broker_index; /* maps brokers to partitions; see partitions_by_broker.c */
     int64_t next_producer_id;
     size_t partition_count;
+    int32_t replica_count_bound;
     size_t group_config_bytes;
     int64_t offset;
     int32_t epoch;

@@ -80,7 +80,8 @@ static void check_drain(struct alteration *self)
     if (is_new && self->remaining_count == 0) {
         REFUSE(self, INVALID_REPLICATION_FACTOR,
                "no broker would remain for new replicas; add a broker first");
-    } else if (is_new) {
+    } else if (is_new && self->remaining_count < image_replica_count_bound(self->image)) {
+        /* A cluster with enough partitions to make this slow has brokers to spare. */
         image_each_topic(self->image, check_replication_factor, self);
     }
 }

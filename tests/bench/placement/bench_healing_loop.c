@@ -13,6 +13,7 @@
 #include "broker/controller/disk_usage.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/metadata/image_slices.h"
 #include "broker/metadata/owned_moves.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -37,6 +38,7 @@ static struct controller *controller;
 static struct image *committed;
 static struct record_list uncommitted;
 static int64_t end_offset;
+static int32_t slice_items;
 static int32_t quorum_epoch = 1;
 static double longest_ms[ACTIVITY_COUNT];
 static double worker_ms; /* The part of the current event that a worker would have run. */
@@ -128,10 +130,17 @@ static void commit(void)
     struct bytes batch = batch_of(&uncommitted, end_offset, quorum_epoch, false);
     end_offset += (int64_t)uncommitted.count;
     record_list_truncate(&uncommitted, 0);
+    /* A node applies one slice per turn. */
+    struct image_batch_reader reader = {.in = wire_in_of(batch.data, batch.size)};
+    while (!image_batch_reader_at_end(&reader)) {
+        double start_ms = cpu_ms();
+        struct err_text text;
+        enum err error =
+            image_apply_slice(committed, NULL, &reader, &(int64_t){slice_items}, &text);
+        ASSERT(error == ERR_NONE);
+        record_time(COMMIT, start_ms);
+    }
     double start_ms = cpu_ms();
-    struct err_text text;
-    enum err error = image_apply_batches(committed, NULL, batch.data, batch.size, &text);
-    ASSERT(error == ERR_NONE);
     controller_committed(controller, committed, end_offset - 1);
     record_time(COMMIT, start_ms);
     bytes_free(&batch);
@@ -352,7 +361,8 @@ static void start_cluster(int topic_size)
     config.node_id = MAX_BROKERS;
     config.feature_count = 3; /* Omit the features that affect only brokers. */
     config.settings = broker_settings_new();
-    config.slice_items = settings_int(config.settings->values, "metadata.slice.max.items");
+    config.slice_items = slice_items =
+        settings_int(config.settings->values, "metadata.slice.max.items");
     snprintf(config.cluster_id, sizeof config.cluster_id, "cluster");
     controller = controller_new(env, &config,
                                 &(struct controller_writer){append, next_offset, .resign = resign});
