@@ -13,7 +13,8 @@
 #   namespaces   network and process faults, with brokers in network namespaces
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
-#   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency
+#   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency;
+#                the rebuild and the drain of a broker in a cluster with 1,000 partitions
 #   upgrade      a rolling upgrade of a secured cluster from an older commit, under transactions and groups
 #   interop      all tests with other clients and Apache Kafka, including migrations
 #   kafka-tests  Apache Kafka's own clients and Streams integration tests
@@ -141,6 +142,8 @@ run_maintenance() {
     integration ../console/test_what_if ALL_VARIANTS=1
     integration ../console/test_resource_use CHECK_TIMES=1 MOCK_CLUSTER=build/release/tests/support/mock_cluster \
         CONSOLE_DRIVER=build/release/tests/console/console_driver
+    echo "Rebuilding and draining one of six brokers, with 1,000 partitions"
+    integration test_self_healing PARTITIONS=1000
 }
 
 run_soak() {

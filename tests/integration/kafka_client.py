@@ -144,6 +144,10 @@ class Conn:
 
     def partitions(self, *topics):
         """Returns {(topic, partition): (leader id, ISR)}."""
+        return {key: (leader, isr) for key, (leader, _, isr) in self.metadata(*topics).items()}
+
+    def metadata(self, *topics):
+        """Returns {(topic, partition): (leader id, replicas, ISR)}."""
         body = struct.pack('>i', len(topics) or -1) + b''.join(text(name) for name in topics) + struct.pack('>?', False)
         response = self.request(3, 4, body)
         response.take('i')
@@ -153,8 +157,8 @@ class Conn:
 
         def partition(topic):
             _, number, leader = response.take('hii')
-            response.array(lambda: response.take('i'))
-            found[topic, number] = leader, response.array(lambda: response.take('i'))
+            replicas = response.array(lambda: response.take('i'))
+            found[topic, number] = leader, replicas, response.array(lambda: response.take('i'))
 
         def one_topic():
             response.take('h')
