@@ -528,7 +528,9 @@ void follower_maybe_pause(struct replica *replica, int64_t now_ms)
     struct following *following = replica->following;
     bool in_sync = following->leader_high_watermark >= 0 &&
                    log_assigned_end(replica->log) >= following->leader_high_watermark;
+    /* Producers wait for an ISR member, which knows no high watermark yet in a new leader epoch. */
     bool throttled = replica->throttled_follower && !in_sync &&
+                     !isr_has(replica, replica->manager->config.broker_id) &&
                      throttle_exceeded(&replica->manager->follower_throttle, now_ms);
     if (following->retry_at_ms <= now_ms && (throttled || is_kept_out_of_isr(replica))) {
         following->retry_at_ms = now_ms + PAUSE_MS;

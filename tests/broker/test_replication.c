@@ -567,6 +567,11 @@ static void test_follower_throttle(void **state)
         assert_int_equal(await_ack(send_record("t", 0, 1000), 200), KAFKA_NONE);
     }
     assert_int_equal(isr_count(0), BROKERS);
+    /* The quota is exceeded, but KIP-73 never delays an ISR member, also under a new leader. */
+    crash(1, SIM_POWER);
+    AWAIT(replica_check(replica_at(2), -1, true) == KAFKA_NONE, 2 * SESSION_MS);
+    assert_int_equal(produce_within(0, 500), KAFKA_NONE);
+    assert_int_equal(isr_count(0), BROKERS - 1);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
