@@ -712,6 +712,8 @@ static void test_an_offline_move_does_not_block_others(void **state)
     kill_broker(2);
     alter(HEALING_START, HEALING_DRAIN, 1);
     AWAIT(replicas_on(1) == 0);
+    alter(HEALING_START, HEALING_REBALANCE, CLUSTER);
+    AWAIT(goal(HEALING_REBALANCE, CLUSTER)->state == HEALING_GOAL_DONE);
     assert_int_equal(destination(0), 3);
 }
 

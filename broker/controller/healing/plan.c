@@ -441,7 +441,10 @@ static void submit_job(struct healing *healing, struct replica_sizes sizes)
     job->healing = healing;
     job->image = image_clone(healing->controller->image);
     job->sizes = sizes;
-    job->has_moves = !list_empty(&healing->moves);
+    LIST_FOREACH(node, &healing->moves) {
+        /* A stalled move may never end, so the other goals do not wait for it. */
+        job->has_moves |= CONTAINER_OF(node, struct move, node)->stall == OBSTACLE_NONE;
+    }
     job->cluster.threshold_percent = healing->config.disk_threshold_percent;
     job->cluster.reserve_percent = RESERVE_PERCENT;
     image_each_broker(job->image, add_broker, job);
