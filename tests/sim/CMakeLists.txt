@@ -29,5 +29,5 @@ add_test(NAME sim_link_faults COMMAND sim --link-faults --servers 3 --seed 0 --c
 add_test(NAME sim_disk_loss COMMAND sim --disk-loss --servers 4 --seed 1 --count 3)
 add_test(NAME sim_hung_disk COMMAND sim --hung-disk --servers 3 --seed 1 --count 2)
 add_test(NAME sim_restores COMMAND sim --restores --servers 4 --seed 7 --count 5)
-add_test(NAME sim_healing COMMAND sim --healing --seed 1 --count 2)
+add_test(NAME sim_healing COMMAND sim --healing --seed 19 --count 2)
 set_tests_properties(sim_short sim_healing sim_disk_loss sim_restores sim_link_faults sim_hung_disk sim_full_follower sim_quorum_short sim_determinism PROPERTIES TIMEOUT 300)

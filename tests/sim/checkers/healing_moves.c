@@ -72,6 +72,8 @@ struct healing_moves {
     size_t partition_capacity;
     int64_t
         failed_us[SERVERS_MAX]; /* Since when a broker or one of its replicas is offline, or 0. */
+    /* Replicas that an empty broker is assigned while it is down do not count. */
+    bool may_hold_data[SERVERS_MAX];
     struct rate_debt debts[SERVERS_MAX];
     int64_t polled_us;
     bool has_idle_controller; /* A controller is active, and all its records are committed. */
@@ -140,13 +142,13 @@ static struct broker_census take_census(const struct image *image)
     return census;
 }
 
-static int count_failed_brokers(const struct image *image)
+static int count_failed_brokers(const struct healing_moves *self)
 {
-    struct broker_census census = take_census(image);
+    const struct image *image = self->before;
     int count = 0;
     for (int32_t id = 1; id <= SERVERS_MAX; id++) {
         count +=
-            census.has_replicas[id - 1] && is_fenced(image, id) && !is_in_maintenance(image, id);
+            self->may_hold_data[id - 1] && is_fenced(image, id) && !is_in_maintenance(image, id);
     }
     return count;
 }
@@ -209,7 +211,7 @@ static void check_permission(const struct healing_moves *self, const struct chan
            "started unasked");
     forbid(self, change,
            (!was_requested || change->trigger > HEALING_DRAIN) &&
-               count_failed_brokers(self->before) > healing->max_failed,
+               count_failed_brokers(self) > healing->max_failed,
            "started while too many brokers were down");
     for (int32_t i = 0; change->trigger == HEALING_REBUILD && i < change->before->replicas.count;
          i++) {
@@ -475,6 +477,8 @@ void healing_moves_on_commit(struct simulation *run)
     image_each_topic(self->after, check_topic, self);
     struct broker_census census = take_census(self->after);
     for (int i = 0; i < run->broker_count; i++) {
+        self->may_hold_data[i] =
+            census.has_replicas[i] && (self->may_hold_data[i] || !is_fenced(self->after, i + 1));
         bool has_failed = is_fenced(self->after, i + 1) || census.has_offline_replica[i];
         if (has_failed != (self->failed_us[i] != 0)) {
             self->failed_us[i] = has_failed ? self->current.time_us : 0;
