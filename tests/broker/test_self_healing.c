@@ -763,12 +763,24 @@ static void test_checks_the_threshold_again_before_a_move(void **state)
 {
     (void)state;
     start("aaa", "12 12 12 12", "self.healing.disk.mode=off");
-    drain_at(2, 1000);
-    run(32000); /* The plans are now far apart. */
+    drain_at(2, 100);
+    run(95700); /* The plans are now far apart. */
     fill_disk(3, 85);
     run(10000);
     cancel_first_move();
     expect_no_move_for(5000);
+}
+
+static void test_a_cancelled_rack_repair_hides_no_new_violation(void **state)
+{
+    (void)state;
+    start("aab", "12 13", "");
+    alter(HEALING_START, HEALING_RACK, CLUSTER);
+    AWAIT(started_count > 0);
+    cancel_first_move();
+    AWAIT(goal(HEALING_RACK, CLUSTER)->state == HEALING_GOAL_DONE);
+    reassign(1, "12");
+    AWAIT(goal(HEALING_RACK, CLUSTER)->state == HEALING_GOAL_PROPOSED);
 }
 
 static void test_rebalances_on_request(void **state)
@@ -954,6 +966,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_request_overrides_another_goals_cancellation, stop),
         cmocka_unit_test_teardown(test_counts_the_failure_of_a_broker_that_was_empty, stop),
         cmocka_unit_test_teardown(test_checks_the_threshold_again_before_a_move, stop),
+        cmocka_unit_test_teardown(test_a_cancelled_rack_repair_hides_no_new_violation, stop),
         cmocka_unit_test_teardown(test_rebalances_on_request, stop),
         cmocka_unit_test_teardown(test_random_requests_and_failures, stop),
         cmocka_unit_test_teardown(test_a_rebuild_overtakes_a_slow_drain, stop),

@@ -334,6 +334,8 @@ static void run_job(void *ctx)
     struct plan_job *job = ctx;
     load_cluster(job);
     if (job->checks_racks) {
+        /* A violation that an operator has chosen to keep would hide the next one. */
+        mark_partitions(job, HEALING_RACK);
         struct placement plan = placement_plan(
             &job->cluster, (struct placement_goal){.kind = PLACEMENT_RACKS}, &job->scratch);
         job->has_rack_violation = plan.count + plan.blocked_count > 0;
