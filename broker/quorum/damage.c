@@ -296,8 +296,13 @@ static void on_damage_found(struct quorum *quorum)
 
 void quorum_on_log_damaged(void *ctx, struct log *log)
 {
-    (void)log;
-    on_damage_found(ctx);
+    struct quorum *quorum = ctx;
+    /* A restart may have come between the snapshot and the deletion of the damaged segment. */
+    if (log_has_deleted_damage(log) && quorum->repair.trim_offset == 0 && !quorum->closing) {
+        log_roll(log);
+        quorum->repair.trim_offset = log_assigned_end(log);
+    }
+    on_damage_found(quorum);
 }
 
 void quorum_on_snapshot_damaged(struct quorum *quorum, uint64_t serial, const char *cause)

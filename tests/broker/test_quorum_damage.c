@@ -466,6 +466,22 @@ static void voter_with_an_unreadable_state_waits_for_all_epochs(void **state)
     }
 }
 
+/* A restart during a repair leaves the same state. */
+static void segment_with_damage_below_the_log_start_is_deleted(void **state)
+{
+    (void)state;
+    start(460, 3, 0, false, true);
+    struct member *member = &cluster.members[0];
+    struct log *log = NULL;
+    do {
+        commit_batches(5);
+        log = quorum_log(member->quorum);
+    } while (log_start(log) == 0);
+    damage_batch(member, log_start(log) - 1, IN_RECORDS);
+    log_check_segment(log, log_start(log));
+    expect_repaired_and_destroy();
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -484,6 +500,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(no_flipped_bit_changes_the_stored_vote),
         cmocka_unit_test(voter_with_an_unreadable_state_learns_epochs_over_slow_links),
         cmocka_unit_test(voter_with_an_unreadable_state_waits_for_all_epochs),
+        cmocka_unit_test(segment_with_damage_below_the_log_start_is_deleted),
     };
     if (argc > 1) {
         cmocka_set_test_filter(argv[1]);

@@ -48,6 +48,9 @@ const struct log_damage *log_damage_from(const struct log *log, int64_t offset);
 bool log_damage_hides_epochs(const struct log *log, int64_t end_offset);
 /* Returns true if the log has confirmed that the damaged `offset` has an epoch below `epoch`. */
 bool log_damage_refutes_epoch(const struct log *log, int64_t offset, int32_t epoch);
+/* Returns true if the first segment of the metadata log is known to be damaged below the log start
+ * offset. log_events.damaged reports such damage, but it is not listed. */
+bool log_has_deleted_damage(const struct log *log);
 /* Sets the state of the range that contains `offset`, if there is one. */
 void log_damage_set_state(struct log *log, int64_t offset, enum log_damage_state state);
 

@@ -302,6 +302,22 @@ static bool is_new(const struct log *log, const struct log_damage *range)
            (listed == NULL || listed->first_offset >= range->next_offset);
 }
 
+/* Deleted records need no repair, but the quorum can delete the rest of their segment. */
+static void note_deleted_damage(struct log *log, const struct log_damage *range)
+{
+    if (log->commit_worker == ENV_WORKER_META && log->owner.events->damaged != NULL &&
+        range->next_offset <= log->local_start) {
+        damage_list_of(log)->deleted_end = range->next_offset;
+        log_notify_owner(log, LOG_EVENT_DAMAGED);
+    }
+}
+
+bool log_has_deleted_damage(const struct log *log)
+{
+    return log->damage != NULL && log->segment_count > 0 &&
+           log->segments[0]->base_offset < log->damage->deleted_end;
+}
+
 static void add_entry(struct log *log, const struct damage_entry *found)
 {
     struct damage_entry entry = *found;
@@ -325,6 +341,7 @@ enum err damage_list_report(struct log *log, const struct damage_findings *findi
     int added = 0;
     for (size_t i = 0; i < findings->count; i++) {
         struct err_text description;
+        note_deleted_damage(log, &findings->entries[i].range);
         if (!is_new(log, &findings->entries[i].range)) {
             continue;
         }

@@ -48,6 +48,7 @@ struct damage_list {
     bool is_restoring_start;  /* log_restore_first_segments() is in progress. */
     struct list delayed_tasks;
     struct env_timer timer; /* armed while any of the above waits */
+    int64_t deleted_end;    /* the end of a damaged range below the log start offset, or 0 */
 };
 
 /* Adds a range to the findings. May be called on a worker thread. */
