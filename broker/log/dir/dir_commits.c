@@ -1,13 +1,10 @@
-/* Assigns the cells of the commit points, and syncs them in the background.
+/* Assigns the cells of the commit points.
  *
- * Happy path: a group commit writes its logs' cells to the page cache, which survives a crash of
- * the process. No commit waits for their sync.
+ * Happy path: a group commit writes and syncs its logs' cells after their segments.
  *
- * Failure modes: a power loss undoes the points of the last SYNC_DELAY_MS. Recovery then takes
- * damage in those commits for a torn write, unless they are in the journal. */
+ * Failure modes: while a full disk prevents the creation of the file, commits have no points.
+ * Recovery then takes damage above the checkpoints for a torn write. */
 #include "broker/log/log_internal.h"
-
-enum { SYNC_DELAY_MS = 100 };
 
 struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t marker,
                                         int64_t end_offset)
@@ -31,60 +28,44 @@ struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, 
     return point;
 }
 
-struct sync_task {
+struct create_task {
     struct task task;
-    struct env_file *created;
+    struct env_file *file;
 };
 
-/* The file is missing if the disk was full when the directory was opened. */
-static void sync_run(struct task *task, struct env_fs *fs)
+static void create_run(struct task *task, struct env_fs *fs)
 {
-    struct sync_task *t = CONTAINER_OF(task, struct sync_task, task);
-    const struct log_dir *dir = task->dir;
-    if (dir->commits.file != NULL) {
-        task->error = env_fs_sync_data(fs, dir->commits.file, &task->text);
-        return;
-    }
-    enum err e = commit_points_open(fs, dir->path, &t->created, &task->text);
-    task->error = t->created != NULL ? env_fs_sync_dir(fs, dir->path, &task->text) : e;
+    struct create_task *t = CONTAINER_OF(task, struct create_task, task);
+    enum err e = commit_points_open(fs, task->dir->path, &t->file, &task->text);
+    task->error = t->file != NULL ? env_fs_sync_dir(fs, task->dir->path, &task->text) : e;
 }
 
-static void sync_release(struct task *task)
+static void create_release(struct task *task)
 {
-    env_file_unref(CONTAINER_OF(task, struct sync_task, task)->created);
+    env_file_unref(CONTAINER_OF(task, struct create_task, task)->file);
 }
 
-static void sync_finished(struct task *task)
+static void create_finished(struct task *task)
 {
-    struct sync_task *t = CONTAINER_OF(task, struct sync_task, task);
-    if (t->created != NULL) {
-        task->dir->commits.file = env_file_ref(t->created);
+    struct create_task *t = CONTAINER_OF(task, struct create_task, task);
+    if (t->file != NULL) {
+        task->dir->commits.file = env_file_ref(t->file);
     }
-    task->dir->commits.sync_running = false;
+    task->dir->commits.is_creating_file = false;
     if (task->error != ERR_NONE && task->error != ERR_NO_SPACE) {
-        err_wrap(&task->text, "cannot sync " COMMIT_POINTS_FILE);
+        err_wrap(&task->text, "cannot create " COMMIT_POINTS_FILE);
         dir_fail(task->dir, task->error, &task->text);
     }
 }
 
-static void on_sync_timer(struct env_timer *timer)
+void dir_commits_ensure_file(struct log_dir *dir)
 {
-    static const struct task_ops task_ops = {sync_run, sync_finished, sync_release};
-    struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, commits.sync_timer);
-    if (dir->commits.sync_running) {
-        dir_commits_schedule_sync(dir);
-    } else if (!dir->failed && dir->close.state == DIR_CLOSE_NONE) {
-        dir->commits.sync_running = true;
-        task_submit(task_new(sizeof(struct sync_task), dir, NULL, &task_ops),
+    static const struct task_ops task_ops = {create_run, create_finished, create_release};
+    if (dir->commits.file == NULL && !dir->commits.is_creating_file && !dir->failed &&
+        dir->close.state == DIR_CLOSE_NONE) {
+        dir->commits.is_creating_file = true;
+        task_submit(task_new(sizeof(struct create_task), dir, NULL, &task_ops),
                     dir->checkpoint_queue);
-    }
-}
-
-void dir_commits_schedule_sync(struct log_dir *dir)
-{
-    if (!env_timer_armed(&dir->commits.sync_timer)) {
-        dir->commits.sync_timer.fire = on_sync_timer;
-        env_timer_after(dir->env, &dir->commits.sync_timer, SYNC_DELAY_MS);
     }
 }
 
@@ -106,7 +87,6 @@ void dir_commits_release_slot(struct log_dir *dir, const struct dir_entry *entry
 
 void dir_commits_fini(struct log_dir *dir)
 {
-    env_timer_cancel(dir->env, &dir->commits.sync_timer);
     env_file_unref(dir->commits.file);
     mem_free(dir->commits.recovered.items);
     mem_free(dir->commits.free_slots);

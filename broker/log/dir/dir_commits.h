@@ -18,16 +18,15 @@ struct dir_commits {
     uint32_t *free_slots;
     size_t free_count;
     size_t free_capacity;
-    struct env_timer sync_timer;
-    bool sync_running;
+    bool is_creating_file;
 };
 
 /* Returns the point that a job writes once the log is durable up to `end_offset`. During a
  * truncation, only a new marker gets a point. */
 struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, uint32_t marker,
                                         int64_t end_offset);
-/* Syncs the file soon, in the background. */
-void dir_commits_schedule_sync(struct log_dir *dir);
+/* Creates the file in the background, if the disk was full when the directory was opened. */
+void dir_commits_ensure_file(struct log_dir *dir);
 /* Returns the point that the entry's slot held at startup. The caller checks its marker. */
 struct commit_point dir_commits_recovered(const struct log_dir *dir, const struct dir_entry *entry);
 void dir_commits_release_slot(struct log_dir *dir, const struct dir_entry *entry);

@@ -48,6 +48,25 @@ static enum err sync_files(struct sync_round *round, struct env_fs *fs, struct e
     return e;
 }
 
+/* The points are synced before the records are acknowledged. Otherwise, after a power loss, damage
+ * in those records would look like a torn write, and their offsets would be used again. */
+static enum err write_commit_points(struct sync_round *round, struct env_fs *fs,
+                                    struct err_text *text)
+{
+    struct env_file *file = round->task.dir->commits.file;
+    enum err e = ERR_NONE;
+    bool needs_sync = false;
+    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
+        const struct sync_item *item = &round->items[i];
+        if (item->point.marker != 0 && (item->write.segment == NULL || item->write.succeeded)) {
+            e = commit_point_write(&item->point, fs, file, text);
+            needs_sync = true;
+        }
+    }
+    e = e == ERR_NONE && needs_sync ? env_fs_sync_data(fs, file, text) : e;
+    return e == ERR_NO_SPACE ? ERR_NONE : e;
+}
+
 static enum err run_round(struct sync_round *round, struct env_fs *fs, struct err_text *text)
 {
     enum err e = segment_writes_run(round, fs, text);
@@ -58,13 +77,7 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
         }
     }
     e = e == ERR_NONE ? sync_files(round, fs, text) : e;
-    for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
-        const struct sync_item *item = &round->items[i];
-        if (item->point.marker != 0 && (item->write.segment == NULL || item->write.succeeded)) {
-            e = commit_point_write(&item->point, fs, round->task.dir->commits.file, text);
-        }
-    }
-    return e;
+    return e == ERR_NONE ? write_commit_points(round, fs, text) : e;
 }
 
 static bool all_writes_succeeded(const struct sync_round *round)
@@ -350,7 +363,7 @@ static void record_duration(struct sync_round *round)
 static void finish_round(struct sync_round *round)
 {
     record_duration(round);
-    dir_commits_schedule_sync(round->group->dir);
+    dir_commits_ensure_file(round->group->dir);
 }
 
 static void finish_journal_round(struct sync_round *round)

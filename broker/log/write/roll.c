@@ -83,8 +83,11 @@ static void roll_finished(struct task *task)
         /* The segment is synced, so the file cache may now close its file. */
         file_cache_put(log, segment, file);
     }
-    if (!log->failed && at < log_first_unflushed(log) && segment->end_offset > log->durable &&
-        segment->end_offset <= log->written) {
+    /* A log that syncs every append acknowledges only what a commit has recorded. */
+    bool awaits_commit =
+        log->config->flush_messages == 1 && log->activity->commit.sync.state != SYNC_IDLE;
+    if (!log->failed && !awaits_commit && at < log_first_unflushed(log) &&
+        segment->end_offset > log->durable && segment->end_offset <= log->written) {
         log->durable = segment->end_offset;
         log_notify_owner(log, LOG_EVENT_DURABLE);
         group_commit_schedule(log);

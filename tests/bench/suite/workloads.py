@@ -65,6 +65,8 @@ WORKLOADS = {
     'one': Workload('One record per request', CPU_PER_REQUEST, 5, 'rounds', 8000, settings=NO_LINGER),
     'one-durable': Workload('One record, both fsync', P50, 2.5, 'rounds', 1500, settings=NO_LINGER, flush=ALWAYS),
     'one-defaults': Workload('One record, only Barnabas fsyncs', P50, None, 'rounds', 1500, settings=NO_LINGER, flush=OWN_DEFAULT),
+    'large-durable': Workload('One record of 200 KB, both fsync', P50, None, 'rounds', 500, settings=NO_LINGER, record_bytes=200_000, flush=ALWAYS),
+    '1kb-durable': Workload('Produce 1 KB records, both fsync', CPU_PER_GB, None, 'produce', 300_000, flush=ALWAYS),
     'wide-durable': Workload('One record to each of 64 partitions, both fsync', P50, 12, 'rounds', 40, settings=NO_LINGER,
                              partitions=64, flush=ALWAYS),
     'commit-one': Workload('One record, bare client, only Barnabas fsyncs', P50, None, 'bare', 500, flush=OWN_DEFAULT, baseline_target=2),

@@ -168,8 +168,10 @@ bool sim_disk_peek(const struct sim_node *node, const char *path, const uint8_t 
                    size_t *size);
 /* Durably creates or replaces a file. Its directory must exist. */
 void sim_disk_put(struct sim_node *node, const char *path, const void *data, size_t size);
-/* Makes a file durable, if it exists, and gives it sectors that a power failure does not tear. */
+/* Makes a file durable, if it exists. */
 void sim_disk_write_back(struct sim_node *node, const char *path);
+/* Gives a file, if it exists, sectors that a power failure does not tear. */
+void sim_disk_make_sectors_atomic(struct sim_node *node, const char *path);
 /* Creates a directory that is immediately durable. Its parent must exist. */
 void sim_disk_mkdir(struct sim_node *node, const char *path);
 bool sim_disk_exists(const struct sim_node *node, const char *path);

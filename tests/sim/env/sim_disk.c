@@ -486,6 +486,13 @@ void sim_disk_write_back(struct sim_node *node, const char *path)
     struct sim_inode *inode = sim_disk_find(&node->disk, path);
     if (inode != NULL) {
         sim_inode_sync(inode, UINT64_MAX);
+    }
+}
+
+void sim_disk_make_sectors_atomic(struct sim_node *node, const char *path)
+{
+    struct sim_inode *inode = sim_disk_find(&node->disk, path);
+    if (inode != NULL) {
         inode->has_atomic_sectors = true;
     }
 }

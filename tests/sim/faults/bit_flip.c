@@ -101,12 +101,11 @@ static bool is_already_damaged(const struct simulation *run, const struct flippe
     return false;
 }
 
-/* A power loss undoes the last 100 ms of commit points, and no broker could then tell damage in
- * those commits from a torn write. The kernel therefore writes them back before the damage. */
-static void write_back_commit_points(struct server *server, const char *log_dir)
+/* Commit points are overwritten in place, which relies on the disk to write a sector atomically. */
+static void protect_commit_points(struct server *server, const char *log_dir)
 {
     char *path = path_join(log_dir, COMMIT_POINTS_FILE);
-    sim_disk_write_back(server->node, path);
+    sim_disk_make_sectors_atomic(server->node, path);
     mem_free(path);
 }
 
@@ -210,7 +209,7 @@ static void damage_replica(struct simulation *run, struct server *server,
              replica_topic(replica), replica_partition(replica));
     sim_disk_walk(server->node, path, consider_file, &batch);
     if (batch.seen > 0 && !is_already_damaged(run, &batch.flip)) {
-        write_back_commit_points(server, server_replica_dir(server, replica));
+        protect_commit_points(server, server_replica_dir(server, replica));
         if (random_chance(run, LOST_SEGMENT_PERCENT)) {
             lose_segment(run, &batch, replica_log(replica));
         } else {

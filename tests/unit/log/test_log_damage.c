@@ -499,7 +499,8 @@ static void test_zeroed_batch_above_checkpoints(void **state)
         if (event == TRUNCATION) {
             fixture_truncate(fx, (BATCHES + 3) * RECORDS);
         }
-        assert_true(event == KILL || fixture_run(fx, 500));
+        assert_true(event <= POWER_LOSS || fixture_run(fx, 500));
+
         assert_true(event != SHUTDOWN || fixture_close_log(fx));
         zero_records(fx, batch);
         for (int crashes = 0; crashes < 2; crashes++) {
@@ -1178,6 +1179,37 @@ static void test_segment_is_removed_with_its_transaction_index(void **state)
     }
 }
 
+/* Acknowledged offsets are never used again, whether the commit or the flush of the rolled segment
+ * finishes first. */
+static void test_cut_during_commit_and_power_loss(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 24; i++) {
+        struct log_fixture *fx = open_filled_log(20);
+        commit_batches(fx, 1 + i % (PER_SEGMENT - 1));
+        int64_t committed = log_durable_end(fx->log);
+        sim_disk_hang(fx->node, 1U << SIM_WRITE, ".barnabas-commits", i / 4 % 2 * 500000);
+
+        while (log_assigned_end(fx->log) <= (BATCHES + PER_SEGMENT + i / 8) * RECORDS) {
+            append(fx, 20, 0);
+        }
+        while (log_end(fx->log) == committed) {
+            assert_true(sim_step(fx->sim));
+        }
+        sim_disk_put(fx->node, segment_of_batch(BATCHES).text, "", 0);
+        while (log_durable_end(fx->log) < (BATCHES + PER_SEGMENT) * RECORDS) {
+            assert_true(sim_step(fx->sim));
+        }
+        int64_t acknowledged = log_durable_end(fx->log);
+        sim_disk_make_sectors_atomic(fx->node, "/data/logs/.barnabas-commits");
+        stop(fx, CRASH);
+        start(fx, CRASH);
+        assert_in_range(log_end(fx->log), acknowledged, INT32_MAX);
+        assert_int_equal(log_damage_at(fx->log, 0)->first_offset, BATCHES * RECORDS);
+        fixture_free(fx);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1222,6 +1254,7 @@ int main(void)
         cmocka_unit_test(test_commit_point_supplies_last_epoch),
         cmocka_unit_test(test_manifest_restores_recovery_points),
         cmocka_unit_test(test_segment_is_removed_with_its_transaction_index),
+        cmocka_unit_test(test_cut_during_commit_and_power_loss),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

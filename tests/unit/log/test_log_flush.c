@@ -89,8 +89,8 @@ static void test_flush_ms(void **state)
     /* The unsynced records are already older than flush.ms=500, so they are synced immediately. */
     configure(fx, INT64_MAX, 500);
     durable_after(fx, 50, 10);
-    /* Records written during an fsync get their own flush.ms deadline. */
-    sim_disk_latency(fx->node, SIM_SYNC, (struct sim_latency){400000, 400000, 0, 0});
+    /* Records written during an fsync get their own flush.ms deadline. A commit makes two. */
+    sim_disk_latency(fx->node, SIM_SYNC, (struct sim_latency){200000, 200000, 0, 0});
     fill(fx, 1);
     durable_after(fx, 700, 10);
     fill(fx, 1);

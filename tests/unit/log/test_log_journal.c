@@ -219,9 +219,9 @@ static void test_replay_survives_power_loss(void **state)
             reopen(fx);
         }
         fixture_crash_at(fx, 0, SIM_POWER);
+        assert_false(sim_disk_exists(fx->node, JOURNAL)); /* The next commit creates a new one. */
         assert_int_equal(log_end(fx->log), 6);
         assert_true(fixture_check_exact(fx));
-        assert_false(sim_disk_exists(fx->node, JOURNAL));
         fixture_free(fx);
     }
 }

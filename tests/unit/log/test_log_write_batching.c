@@ -123,8 +123,8 @@ static void test_few_partitions(void **state)
     for (int logs = 1; logs < SYNCFS_MIN_FILES; logs++) {
         struct op_counts c = measure_appends(logs);
         assert_int_equal(c.of[SIM_WRITE], 2 * logs); /* The batches and the commit point. */
-        assert_int_equal(c.of[SIM_SYNC], logs);
-        assert_int_equal(c.all, 3 * logs);
+        assert_int_equal(c.of[SIM_SYNC], logs + 1);  /* The commit points share one. */
+        assert_int_equal(c.all, 3 * logs + 1);
     }
 }
 
@@ -140,7 +140,7 @@ static void test_many_partitions(void **state)
                       (int)c.of[SIM_WRITE], (int)c.of[SIM_SYNC], (int)c.of[SIM_SYNC_ALL]);
         assert_int_equal(c.of[SIM_WRITE], 2 * counts[i]);
         assert_int_equal(c.of[SIM_SYNC_ALL], 1);
-        assert_int_equal(c.all, 2 * counts[i] + 1);
+        assert_int_equal(c.all, 2 * counts[i] + 2);
     }
 }
 
