@@ -1188,6 +1188,7 @@ static void test_cut_during_commit_and_power_loss(void **state)
         struct log_fixture *fx = open_filled_log(20);
         commit_batches(fx, 1 + i % (PER_SEGMENT - 1));
         int64_t committed = log_durable_end(fx->log);
+        log_set_has_followers(fx->log, true); /* The write and the sync are then separate jobs. */
         sim_disk_hang(fx->node, 1U << SIM_WRITE, ".barnabas-commits", i / 4 % 2 * 500000);
 
         while (log_assigned_end(fx->log) <= (BATCHES + PER_SEGMENT + i / 8) * RECORDS) {
