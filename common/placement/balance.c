@@ -130,9 +130,9 @@ static bool may_leave(const struct planner *p, const struct item *it, int from)
 static bool may_arrive(const struct planner *p, const struct item *it, int from, int to)
 {
     const struct node *n = &p->nodes[to];
-    bool accepts = had_replica(it, to) ? n->usable && may_add_copies(p, it)
-                                       : has_room(n, it->space_bytes, LIMIT_HYSTERESIS) &&
-                                             is_destination(p, n) && !is_barred(it, n);
+    bool accepts = had_replica(it, to)
+                       ? n->usable && may_add_copies(p, it)
+                       : has_room(n, it->space_bytes, LIMIT_HYSTERESIS) && is_destination(p, n);
     return accepts && !has_replica(it, to) &&
            in_rack(p, it, to, from) <= in_rack(p, it, from, from);
 }

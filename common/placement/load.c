@@ -138,8 +138,8 @@ static void load_partition(struct planner *p, struct item *it)
     bool invalid = it->count == 0 || it->count < from->replica_count;
     it->obstacle = reassigning        ? PLACEMENT_CAUSE_REASSIGNING
                    : from->leader < 0 ? PLACEMENT_CAUSE_OFFLINE
-                   : from->pinned     ? PLACEMENT_CAUSE_PINNED
                    : invalid          ? PLACEMENT_CAUSE_INVALID
+                   : from->pinned     ? PLACEMENT_CAUSE_PINNED
                                       : PLACEMENT_CAUSE_NONE;
 }
 

@@ -5,21 +5,19 @@
 
 static const struct {
     void (*make_required_changes)(struct planner *p);
-    enum placement_rule rule;
     enum limit limit; /* The furthest that it fills a disk, except to restore a copy. */
     bool balances_replicas;
     bool balances_leaders;
 } kinds[] = {
-    [PLACEMENT_VACATE] = {planner_vacate, PLACEMENT_RULE_DRAIN, LIMIT_THRESHOLD, true, true},
-    [PLACEMENT_RACKS] = {planner_repair_racks, PLACEMENT_RULE_RACK, LIMIT_THRESHOLD, false, true},
-    [PLACEMENT_DISKS] = {planner_relieve_disks, PLACEMENT_RULE_DISK, LIMIT_HYSTERESIS, false, true},
-    [PLACEMENT_FILL] = {NULL, PLACEMENT_RULE_FILL, LIMIT_HYSTERESIS, true, true},
-    [PLACEMENT_BYTES] = {NULL, PLACEMENT_RULE_BALANCE, LIMIT_HYSTERESIS, true, true},
-    [PLACEMENT_LEADERS] = {NULL, PLACEMENT_RULE_LEADER, LIMIT_HYSTERESIS, false, true},
-    [PLACEMENT_TOPICS] = {planner_vacate, PLACEMENT_RULE_BALANCE, LIMIT_THRESHOLD, true, true},
-    [PLACEMENT_REPLICATION_FACTOR] = {planner_resize, PLACEMENT_RULE_REPLICATION_FACTOR,
-                                      LIMIT_THRESHOLD, true, false},
-    [PLACEMENT_SURVIVE] = {planner_survive, PLACEMENT_RULE_RACK, LIMIT_THRESHOLD, false, false},
+    [PLACEMENT_VACATE] = {planner_vacate, LIMIT_THRESHOLD, true, true},
+    [PLACEMENT_RACKS] = {planner_repair_racks, LIMIT_THRESHOLD, false, true},
+    [PLACEMENT_DISKS] = {planner_relieve_disks, LIMIT_HYSTERESIS, false, true},
+    [PLACEMENT_FILL] = {NULL, LIMIT_HYSTERESIS, true, true},
+    [PLACEMENT_BYTES] = {NULL, LIMIT_HYSTERESIS, true, true},
+    [PLACEMENT_LEADERS] = {NULL, LIMIT_HYSTERESIS, false, true},
+    [PLACEMENT_TOPICS] = {planner_vacate, LIMIT_THRESHOLD, true, true},
+    [PLACEMENT_REPLICATION_FACTOR] = {planner_resize, LIMIT_THRESHOLD, true, false},
+    [PLACEMENT_SURVIVE] = {planner_survive, LIMIT_THRESHOLD, false, false},
 };
 
 const char *placement_cause_text(enum placement_cause cause)
@@ -28,11 +26,10 @@ const char *placement_cause_text(enum placement_cause cause)
         [PLACEMENT_CAUSE_NONE] = "nothing prevents the move",
         [PLACEMENT_CAUSE_REASSIGNING] = "a reassignment is in progress",
         [PLACEMENT_CAUSE_OFFLINE] = "the partition is offline",
-        [PLACEMENT_CAUSE_PINNED] = "the partition is excluded from moves",
+        [PLACEMENT_CAUSE_PINNED] = "an operator cancelled or redirected the move",
         [PLACEMENT_CAUSE_INVALID] = "the replica list is invalid",
         [PLACEMENT_CAUSE_NO_BROKER] = "every live broker already has a replica",
         [PLACEMENT_CAUSE_RACK] = "every move would worsen the spread over racks",
-        [PLACEMENT_CAUSE_BARRED] = "the only possible move was cancelled",
         [PLACEMENT_CAUSE_NO_SPACE] = "not enough free disk space",
         [PLACEMENT_CAUSE_NO_DATA] = "the disk is full of data other than replicas",
     };
@@ -89,8 +86,6 @@ static struct placement_change describe_change(struct planner *p, const struct i
     struct placement_change change = {.partition = (int)(it - p->items),
                                       .replicas = ids,
                                       .leader = it->partition->leader,
-                                      .rule = kinds[p->goal.kind].rule,
-                                      .source = NONE,
                                       .live_copies = it->live_copies,
                                       .deferred = !claim_space(p, it)};
     if (it->elects) {
@@ -101,11 +96,8 @@ static struct placement_change describe_change(struct planner *p, const struct i
             ids[change.replica_count++] = p->nodes[it->brokers[i]].broker->id;
         }
     }
-    for (int i = 0; i < it->original_count && change.rule != PLACEMENT_RULE_RESTORE; i++) {
-        if (!has_replica(it, it->original[i])) {
-            change.source = p->nodes[it->original[i]].broker->id;
-            change.rule = restores_copy(p, it, i) ? PLACEMENT_RULE_RESTORE : change.rule;
-        }
+    for (int i = 0; i < it->original_count; i++) {
+        change.restores_copy |= !has_replica(it, it->original[i]) && restores_copy(p, it, i);
     }
     return change;
 }

@@ -56,9 +56,6 @@ struct placement_partition {
     int64_t bytes_per_second;                 /* The write rate; 0 or less if unknown. */
     const struct placement_replica *replicas; /* In assignment order. */
     int replica_count;
-    /* Brokers that must not receive this partition, because such a move was cancelled. */
-    const int32_t *barred;
-    int barred_count;
     bool pinned;   /* Leave it alone. Offline and reassigning partitions always are. */
     bool selected; /* For the goals that apply to selected partitions. */
     int min_isr;   /* Only for PLACEMENT_SURVIVE. */
@@ -103,28 +100,15 @@ struct placement_goal {
     int earlier_count;
 };
 
-/* Why a partition changes. If several rules apply, the first one is reported. */
-enum placement_rule {
-    PLACEMENT_RULE_RESTORE, /* Replaces a replica on a dead broker or in a failed directory. */
-    PLACEMENT_RULE_DRAIN,   /* Replaces a replica on a live broker. */
-    PLACEMENT_RULE_REPLICATION_FACTOR,
-    PLACEMENT_RULE_RACK,
-    PLACEMENT_RULE_DISK,
-    PLACEMENT_RULE_FILL,
-    PLACEMENT_RULE_BALANCE,
-    PLACEMENT_RULE_LEADER
-};
-
 /* Why a change that the goal requires is impossible. */
 enum placement_cause {
     PLACEMENT_CAUSE_NONE,
     PLACEMENT_CAUSE_REASSIGNING,
     PLACEMENT_CAUSE_OFFLINE,
-    PLACEMENT_CAUSE_PINNED,
     PLACEMENT_CAUSE_INVALID, /* The replica list is empty, or has an unknown or repeated broker. */
     PLACEMENT_CAUSE_NO_BROKER, /* Every broker that may receive replicas already has one. */
     PLACEMENT_CAUSE_RACK,      /* Every destination would worsen the spread over racks. */
-    PLACEMENT_CAUSE_BARRED,
+    PLACEMENT_CAUSE_PINNED,
     PLACEMENT_CAUSE_NO_SPACE,
     PLACEMENT_CAUSE_NO_DATA /* The disk is full of data other than replicas of known size. */
 };
@@ -133,10 +117,9 @@ struct placement_change {
     int partition;           /* An index into the cluster's partitions. */
     const int32_t *replicas; /* The new assignment, preferred leader first. */
     int replica_count;
-    int32_t leader; /* The leader to elect, or the current leader. */
-    enum placement_rule rule;
-    int32_t source;  /* A broker that loses its replica under `rule`, or -1. */
-    int live_copies; /* The in-sync replicas on live brokers before the change. */
+    int32_t leader;     /* The leader to elect, or the current leader. */
+    bool restores_copy; /* It replaces a replica on a dead broker or in a failed directory. */
+    int live_copies;    /* The in-sync replicas on live brokers before the change. */
     /* Do not start this change, but plan again when the others are complete. A broker chooses the
      * directory of a new replica itself, and this one would not fit if all went to the fullest. */
     bool deferred;

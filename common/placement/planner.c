@@ -112,7 +112,7 @@ static enum placement_cause check_destination(const struct planner *p, const str
         (p->goal.kind == PLACEMENT_RACKS && n->broker->rack == NULL)) {
         return PLACEMENT_CAUSE_RACK;
     }
-    return is_barred(it, n)                       ? PLACEMENT_CAUSE_BARRED
+    return it->partition->pinned                  ? PLACEMENT_CAUSE_PINNED
            : !has_room(n, it->space_bytes, limit) ? PLACEMENT_CAUSE_NO_SPACE
                                                   : PLACEMENT_CAUSE_NONE;
 }

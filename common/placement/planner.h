@@ -123,11 +123,6 @@ static inline bool has_room(const struct node *n, double bytes, enum limit limit
            n->incoming_bytes + bytes <= n->room_bytes[limit] * n->open_dirs;
 }
 
-static inline bool is_barred(const struct item *it, const struct node *n)
-{
-    return position(it->partition->barred, it->partition->barred_count, n->broker->id) != NONE;
-}
-
 /* Counts the partition's replicas in the rack of `broker`, except the replica on `ignored`. */
 static inline int in_rack(const struct planner *p, const struct item *it, int broker, int ignored)
 {

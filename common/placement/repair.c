@@ -25,7 +25,9 @@ static int choose_crowded(const struct planner *p, const struct item *it)
 
 static bool shares_rack(const struct planner *p, const struct item *it)
 {
-    return it->obstacle == PLACEMENT_CAUSE_NONE && choose_crowded(p, it) != NONE;
+    /* planner_place() reports a pinned partition as blocked only if it has a better rack. */
+    return (it->obstacle == PLACEMENT_CAUSE_NONE || it->obstacle == PLACEMENT_CAUSE_PINNED) &&
+           choose_crowded(p, it) != NONE;
 }
 
 void planner_repair_racks(struct planner *p)

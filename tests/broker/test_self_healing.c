@@ -778,7 +778,8 @@ static void test_a_cancelled_rack_repair_hides_no_new_violation(void **state)
     alter(HEALING_START, HEALING_RACK, CLUSTER);
     AWAIT(started_count > 0);
     cancel_first_move();
-    AWAIT(goal(HEALING_RACK, CLUSTER)->state == HEALING_GOAL_DONE);
+    AWAIT(is_blocked(HEALING_RACK, CLUSTER, "cancelled"));
+    alter(HEALING_CANCEL, HEALING_RACK, CLUSTER);
     reassign(1, "12");
     AWAIT(goal(HEALING_RACK, CLUSTER)->state == HEALING_GOAL_PROPOSED);
 }

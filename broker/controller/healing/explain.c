@@ -8,7 +8,7 @@ static const struct {
 } obstacles[OBSTACLE_COUNT] = {
     [PLACEMENT_CAUSE_REASSIGNING] = {NULL, "wait for that reassignment, or cancel it"},
     [PLACEMENT_CAUSE_OFFLINE] = {NULL, "start a broker that has the partition's data"},
-    [PLACEMENT_CAUSE_PINNED] = {"an operator cancelled or redirected the move",
+    [PLACEMENT_CAUSE_PINNED] = {NULL,
                                 "request or accept the work again, or reassign the partition"},
     [PLACEMENT_CAUSE_INVALID] = {NULL, "reassign the partition"},
     [PLACEMENT_CAUSE_NO_BROKER] =

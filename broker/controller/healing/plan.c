@@ -225,7 +225,8 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
             ids_without(&job->scratch, current, (struct image_ids){&move->source, 1});
         move->destination =
             choose_destination(job, ids_without(&job->scratch, wanted, current), staying);
-        if (change->rule == PLACEMENT_RULE_DRAIN && awaits_better_rack(job, move, staying)) {
+        if (first->id.trigger == HEALING_DRAIN && !change->restores_copy &&
+            awaits_better_rack(job, move, staying)) {
             blocked_add(&owner_of(job, move->source, first)->blocked[OBSTACLE_RACK_DOWN],
                         origin->id);
             return;
@@ -334,8 +335,6 @@ static void run_job(void *ctx)
     struct plan_job *job = ctx;
     load_cluster(job);
     if (job->checks_racks) {
-        /* A violation that an operator has chosen to keep would hide the next one. */
-        mark_partitions(job, HEALING_RACK);
         struct placement plan = placement_plan(
             &job->cluster, (struct placement_goal){.kind = PLACEMENT_RACKS}, &job->scratch);
         job->has_rack_violation = plan.count + plan.blocked_count > 0;

@@ -69,15 +69,16 @@ static bool contains(const int32_t *ids, int count, int32_t id)
 /* Returns "PARTITION:RULE>SORTED_REPLICAS" for each change, then "PARTITION!CAUSE@BROKER". */
 static const char *describe(struct placement_goal goal)
 {
-    static const char *const rules[] = {"restore", "drain", "factor",  "rack",
-                                        "disk",    "fill",  "balance", "leader"};
-    static const char *const causes[] = {"",       "moving", "offline", "pinned", "invalid",
-                                         "broker", "rack",   "barred",  "space",  "data"};
+    static const char *const kinds[] = {"drain", "rack", "disk", "fill", "balance"};
+    static const char *const causes[] = {"",     "moving", "offline", "invalid", "broker",
+                                         "rack", "pinned", "space",   "data"};
     struct placement plan = placement_plan(&f.cluster, goal, &f.arena);
     const char *text = "";
     for (const struct placement_change *c = plan.changes; c < plan.changes + plan.count; c++) {
         text = arena_printf(&f.arena, "%s %d:%s>", text, c->partition,
-                            c->deferred ? "later" : rules[c->rule]);
+                            c->deferred        ? "later"
+                            : c->restores_copy ? "restore"
+                                               : kinds[goal.kind]);
         for (int b = 0; b < f.cluster.broker_count; b++) {
             if (contains(c->replicas, c->replica_count, b)) {
                 text = arena_printf(&f.arena, "%s%d", text, b);
@@ -178,17 +179,14 @@ static void test_several_directories(void **state)
 static void test_partitions_that_must_stay(void **state)
 {
     (void)state;
-    static const int32_t barred = 2;
     build("---");
     add("01", 1)->leader = -1;
     add("01", 1)->pinned = true;
-    add("01", 1)->barred = &barred;
-    f.partitions[2].barred_count = 1;
     add("019", 1);
     add("010", 1);
     add("01", INT64_MAX)->bytes_per_second = INT64_MAX;
     add("", INT64_MAX);
-    EXPECT(VACATE, "08", "0!offline@0 1!pinned@0 2!barred@0 3!invalid@0 4!invalid@0 5!space@0");
+    EXPECT(VACATE, "08", "0!offline@0 1!pinned@0 2!invalid@0 3!invalid@0 4!space@0");
     EXPECT(BYTES, "", "");
     build("");
     for (enum placement_kind kind = 0; kind <= PLACEMENT_SURVIVE; kind++) {
@@ -260,13 +258,12 @@ static struct placement_replica create_replica(struct placement_goal goal,
 {
     const struct placement_partition *p = &f.partitions[c->partition];
     CHECK(f.brokers[broker].alive && !f.brokers[broker].cordoned);
-    CHECK(!contains(p->barred, p->barred_count, broker));
     CHECK(contains(goal.brokers, goal.broker_count, broker) == (goal.kind == PLACEMENT_FILL));
     int16_t dir = (int16_t)between(0, f.brokers[broker].dir_count - 1);
     struct placement_dir *d = &f.dirs[broker][dir];
-    int limit = c->rule == PLACEMENT_RULE_RESTORE ? 100 - RESERVE
-                : c->rule <= PLACEMENT_RULE_RACK  ? THRESHOLD
-                                                  : THRESHOLD - PLACEMENT_HYSTERESIS_PERCENT;
+    int limit = c->restores_copy               ? 100 - RESERVE
+                : goal.kind <= PLACEMENT_RACKS ? THRESHOLD
+                                               : THRESHOLD - PLACEMENT_HYSTERESIS_PERCENT;
     d->usable_bytes -= p->size_bytes;
     CHECK(d->total_bytes == 0 || d->usable_bytes >= d->total_bytes / 100 * (100 - limit));
     return (struct placement_replica){broker, dir, .in_sync = true};
@@ -346,8 +343,6 @@ static void build_random(void)
     for (int i = 0; i < s.partitions; i++) {
         mean_bytes += f.partitions[i].size_bytes * s.factor / s.brokers / s.dirs;
         f.partitions[i].pinned = between(0, 20) == 0;
-        f.partitions[i].barred = &f.brokers[between(0, s.brokers - 1)].id;
-        f.partitions[i].barred_count = between(0, 5) == 0;
     }
     for (int b = 0; b < s.brokers; b++) {
         f.brokers[b].rack = between(0, 12) == 0 ? NULL : f.brokers[b].rack;
