@@ -440,6 +440,9 @@ void delegation_tokens_stop(struct controller *controller);
 /* These start and stop the periodic preferred leader election. */
 void leader_rebalance_start(struct controller *controller);
 void leader_rebalance_stop(struct controller *controller);
+/* Adds a record that elects the preferred replica. Returns false if it leads already, or cannot. */
+bool leader_rebalance_elect(struct controller *controller, const struct image_topic *topic,
+                            const struct image_partition *partition, struct record_list *records);
 
 struct broker_heartbeat_request;
 /* Returns true if a broker whose metadata log hangs is to become, or remain, fenced. */

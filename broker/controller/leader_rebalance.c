@@ -12,28 +12,32 @@ enum { MOVES_MAX = 1000, NEXT_BATCH_DELAY_MS = 10 };
 
 struct balance {
     struct controller *controller;
-    struct arena *arena;
     struct record_list *records;
     int32_t moved;
     int32_t waiting; /* partitions whose preferred replica cannot lead yet */
 };
 
+bool leader_rebalance_elect(struct controller *controller, const struct image_topic *topic,
+                            const struct image_partition *partition, struct record_list *records)
+{
+    struct arena arena = {0};
+    int32_t preferred = partition->replicas.ids[0];
+    struct partition_change change = partition_change_of(
+        controller, topic, partition, &arena, "automatic election of the preferred leader");
+    change.election = ELECT_PREFERRED;
+    struct image_partition after;
+    bool moved = partition_change_may_elect(&change, preferred) &&
+                 !reachability_is_disputed(controller, partition, preferred) &&
+                 partition_change_add(&change, records, &after);
+    arena_free(&arena);
+    return moved;
+}
+
 static bool elect_preferred(void *ctx, const struct image_topic *topic,
                             const struct image_partition *partition)
 {
     struct balance *balance = ctx;
-    int32_t preferred = partition->replicas.ids[0];
-    struct partition_change change =
-        partition_change_of(balance->controller, topic, partition, balance->arena,
-                            "automatic election of the preferred leader");
-    if (!partition_change_may_elect(&change, preferred) ||
-        reachability_is_disputed(balance->controller, partition, preferred)) {
-        balance->waiting++;
-        return true;
-    }
-    struct image_partition after;
-    change.election = ELECT_PREFERRED;
-    bool moved = partition_change_add(&change, balance->records, &after);
+    bool moved = leader_rebalance_elect(balance->controller, topic, partition, balance->records);
     balance->moved += moved;
     balance->waiting += !moved;
     return balance->moved < MOVES_MAX;
@@ -42,9 +46,8 @@ static bool elect_preferred(void *ctx, const struct image_topic *topic,
 /* Returns the number of leaders moved, or -1 if the append failed. */
 static int32_t rebalance_leaders(struct controller *controller)
 {
-    struct arena arena = {0};
     struct record_list records = {0};
-    struct balance balance = {controller, &arena, &records, 0, 0};
+    struct balance balance = {controller, &records, 0, 0};
     image_each_imbalanced(controller->image, elect_preferred, &balance);
     if (balance.moved > 0) {
         logger_info(controller_logger(controller),
@@ -57,7 +60,6 @@ static int32_t rebalance_leaders(struct controller *controller)
         }
     }
     record_list_free(&records);
-    arena_free(&arena);
     return balance.moved;
 }
 

@@ -889,6 +889,21 @@ static void test_is_off_beside_an_older_node(void **state)
     await_empty(2);
 }
 
+static void test_a_fill_balances_the_leaders(void **state)
+{
+    (void)state;
+    start("aaa", "123 231 312 132 213 321 123 231 312 132 213 321",
+          "auto.leader.rebalance.enable=false");
+    add_broker('a', "");
+    alter(HEALING_START, HEALING_FILL, 4);
+    AWAIT(goal(HEALING_FILL, 4)->state == HEALING_GOAL_DONE);
+    int leader_counts[5] = {0};
+    for (int32_t i = 0; i < partition_count(); i++) {
+        assert_int_equal(partition(i)->leader, partition(i)->replicas.ids[0]);
+        assert_in_range(++leader_counts[partition(i)->leader], 1, 3);
+    }
+}
+
 static void keep_line(void *lines, const struct logger_record *record)
 {
     bytes_printf(lines, "%s\n", record->message);
@@ -974,6 +989,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_drain_waits_for_a_restarting_broker_in_its_rack, stop),
         cmocka_unit_test_teardown(test_a_fill_without_space_is_not_done, stop),
         cmocka_unit_test_teardown(test_is_off_beside_an_older_node, stop),
+        cmocka_unit_test_teardown(test_a_fill_balances_the_leaders, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -283,6 +283,11 @@ static void account_for_end(struct healing *healing, const struct move *move,
         goal->last_move_ms = healing->observed_ms;
         totals->moves_completed_total++;
         totals->bytes_moved_total += countable_bytes(move->size_bytes);
+        /* A rebuild leaves this to the periodic election, so that it interrupts no producer. */
+        if (move->goal.trigger != HEALING_REBUILD &&
+            healing_broker_of(healing, partition->replicas.ids[0])->is_usable) {
+            leader_rebalance_elect(healing->controller, topic, partition, &healing->records);
+        }
         return;
     }
     totals->moves_cancelled_total++;
