@@ -904,6 +904,22 @@ static void test_a_fill_balances_the_leaders(void **state)
     }
 }
 
+static void test_a_failure_lifts_only_an_earlier_throttle_of_a_drain(void **state)
+{
+    (void)state;
+    start("aaa", "12 12 12 12", "");
+    drain_at(2, 10);
+    AWAIT(started_count > 0);
+    kill_broker(2);
+    run(DELAY_MS / 2);
+    assert_int_equal(goal(HEALING_DRAIN, 2)->max_bytes_per_second, 10);
+    AWAIT(replicas_on(2) < 4);
+    drain_at(2, 10);
+    restart(0);
+    run(DELAY_MS + 6000);
+    assert_int_equal(goal(HEALING_DRAIN, 2)->max_bytes_per_second, 10);
+}
+
 static void keep_line(void *lines, const struct logger_record *record)
 {
     bytes_printf(lines, "%s\n", record->message);
@@ -990,6 +1006,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_fill_without_space_is_not_done, stop),
         cmocka_unit_test_teardown(test_is_off_beside_an_older_node, stop),
         cmocka_unit_test_teardown(test_a_fill_balances_the_leaders, stop),
+        cmocka_unit_test_teardown(test_a_failure_lifts_only_an_earlier_throttle_of_a_drain, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -140,6 +140,7 @@ static void start_goal(struct alteration *self, int32_t broker_id)
     row.status = GOAL_REQUESTED;
     row.cause = id.trigger == HEALING_REBUILD ? broker->absence : row.cause;
     row.updated_ms = MAX(env_wall_ms(controller->env), previous.updated_ms + 1);
+    row.absent_ms = broker->absence != CAUSE_NONE ? MAX(broker->absent_ms, 1) : 0;
     row.bytes_per_second = self->request->max_bytes_per_second;
     row_write_goal(self->image, id, &row, self->records);
     if (id.trigger == HEALING_DRAIN) {

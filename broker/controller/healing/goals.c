@@ -368,6 +368,20 @@ static void checkpoint_absence(struct healing *healing, struct goal *goal)
     }
 }
 
+/* A broker that fails during its drain has no rebuild, so the drain must not be slower than one. */
+static void lift_drain_throttle(struct healing *healing, struct goal *goal)
+{
+    const struct healing_broker *broker = healing_broker_of(healing, goal->id.broker_id);
+    if (broker->absent_ms > healing->config.rebuild_delay_ms && goal->row.absent_ms == 0 &&
+        healing->config.rebuild_mode == HEALING_MODE_AUTO &&
+        !row_has_maintenance(healing->controller->image, broker->id) &&
+        goal_rate_limit(healing, goal) < healing->config.max_bytes_per_second) {
+        goal->row.bytes_per_second = 0;
+        explain_decision(healing, "raised the rate of %s, because it now replaces lost replicas",
+                         explain_goal(goal->id).text);
+    }
+}
+
 void goals_conclude(struct healing *healing)
 {
     ASSERT(healing->plan.exists);
@@ -378,6 +392,8 @@ void goals_conclude(struct healing *healing)
         }
         if (goal->id.trigger == HEALING_REBUILD && goal->is_wanted) {
             checkpoint_absence(healing, goal);
+        } else if (goal->id.trigger == HEALING_DRAIN && goal->is_wanted) {
+            lift_drain_throttle(healing, goal);
         }
         if (goal->progress.running_count == 0) {
             conclude_goal(healing, goal);
