@@ -920,6 +920,24 @@ static void test_a_failure_lifts_only_an_earlier_throttle_of_a_drain(void **stat
     assert_int_equal(goal(HEALING_DRAIN, 2)->max_bytes_per_second, 10);
 }
 
+static void test_names_the_remedy_for_an_empty_leader(void **state)
+{
+    (void)state;
+    start("aaa", "12", "");
+    kill_broker(2);
+    kill_broker(1);
+    sim_disk_remove(node(1)->node, "/data/t-0");
+    restart(1);
+    AWAIT(is_blocked(HEALING_REBUILD, 2, "log is empty"));
+    struct alter_configs_request_config config = {
+        .name = wire_str("unclean.leader.election.enable"), .value = wire_str("true")};
+    struct alter_configs_request_resource topic = {.resource_type = IMAGE_RESOURCE_TOPIC,
+                                                   .resource_name = wire_str("t"),
+                                                   .configs = {&config, 1}};
+    call(WIRE_ALTER_CONFIGS, 2, &(struct alter_configs_request){.resources = {&topic, 1}});
+    await_empty(2);
+}
+
 static void keep_line(void *lines, const struct logger_record *record)
 {
     bytes_printf(lines, "%s\n", record->message);
@@ -1007,6 +1025,7 @@ int main(void)
         cmocka_unit_test_teardown(test_is_off_beside_an_older_node, stop),
         cmocka_unit_test_teardown(test_a_fill_balances_the_leaders, stop),
         cmocka_unit_test_teardown(test_a_failure_lifts_only_an_earlier_throttle_of_a_drain, stop),
+        cmocka_unit_test_teardown(test_names_the_remedy_for_an_empty_leader, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

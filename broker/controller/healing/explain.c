@@ -30,6 +30,9 @@ static const struct {
                                "raise the throttle or self.healing.max.bytes.per.second"},
     [OBSTACLE_NO_PROGRESS] = {"the new replica receives no data",
                               "check its broker's log and `barnabas partition list-damage`"},
+    [OBSTACLE_EMPTY_LEADER] = {"the leader's log is empty, and a stopped broker may have records",
+                               "start that broker, or set the topic's "
+                               "unclean.leader.election.enable=true to accept their loss"},
 };
 
 static const char *const state_remedies[] = {

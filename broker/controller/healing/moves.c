@@ -102,7 +102,8 @@ static int64_t left_bytes(const struct move *move)
     return countable_bytes(move->size_bytes - move->copied_bytes);
 }
 
-static enum obstacle detect_stall(const struct healing *healing, struct move *move, int64_t rate)
+static enum obstacle detect_stall(const struct healing *healing, struct move *move,
+                                  const struct image_partition *partition, int64_t rate)
 {
     /* The distance means nothing until both replicas have reported their sizes. */
     int64_t left = move->size_bytes >= 0 && move->copied_bytes > 0 ? left_bytes(move) : INT64_MAX;
@@ -115,6 +116,9 @@ static enum obstacle detect_stall(const struct healing *healing, struct move *mo
         return overdue_ms > 0 ? OBSTACLE_RATE_TOO_LOW : OBSTACLE_NONE;
     }
     int64_t turn_ms = (int64_t)FETCH_BYTES * healing->config.max_moves_per_broker * 1000 / rate;
+    if (overdue_ms > 0 && move->size_bytes == 0 && partition->recovery == IMAGE_RECOVERING) {
+        return OBSTACLE_EMPTY_LEADER;
+    }
     return overdue_ms > turn_ms ? OBSTACLE_NO_PROGRESS : OBSTACLE_NONE;
 }
 
@@ -122,7 +126,7 @@ static void occupy_brokers(struct healing *healing, const struct move *move, int
                            int32_t destination)
 {
     /* A move that copies nothing may never end, and must not keep the others from starting. */
-    if (leader != NO_BROKER && move->stall != OBSTACLE_NO_PROGRESS) {
+    if (move->stall == OBSTACLE_NONE || move->stall == OBSTACLE_RATE_TOO_LOW) {
         healing_broker_of(healing, leader)->move_count++;
         healing_broker_of(healing, destination)->move_count++;
     }
@@ -140,9 +144,10 @@ void moves_observe(struct healing *healing)
         if (partition != NULL) {
             update_size(healing, move, partition->leader, &move->size_bytes);
             update_size(healing, move, partition->adding.ids[0], &move->copied_bytes);
-            move->stall = partition->leader == NO_BROKER
-                              ? (enum obstacle)PLACEMENT_CAUSE_OFFLINE
-                              : detect_stall(healing, move, goal_rate_limit(healing, goal));
+            move->stall =
+                partition->leader == NO_BROKER
+                    ? (enum obstacle)PLACEMENT_CAUSE_OFFLINE
+                    : detect_stall(healing, move, partition, goal_rate_limit(healing, goal));
             occupy_brokers(healing, move, partition->leader, partition->adding.ids[0]);
         }
         /* A move that has ended counts until moves_review() has added it to the goal's row. */
