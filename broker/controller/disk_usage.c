@@ -108,8 +108,8 @@ static void store_dirs(struct broker_usage *to, const struct broker_heartbeat_re
     to->dirs = mem_array((size_t)to->dir_count + 1, sizeof *to->dirs);
     for (int32_t i = 0; i < to->dir_count; i++) {
         const struct broker_heartbeat_request_dir_space *dir = &request->dir_spaces.items[i];
-        to->dirs[i] =
-            (struct dir_usage){dir->id, dir->total_bytes, dir->free_bytes, dir->is_cordoned};
+        to->dirs[i] = (struct dir_usage){dir->id, dir->total_bytes, dir->free_bytes,
+                                         dir->is_cordoned, dir->deleted_bytes};
     }
 }
 
@@ -130,7 +130,7 @@ static size_t store_sizes(struct replica_sizes *to, const struct broker_heartbea
 }
 
 void disk_usage_on_heartbeat(struct disk_usage *usage, const struct image *image,
-                             struct api_call *call, int64_t now_ms)
+                             struct api_call *call)
 {
     const struct broker_heartbeat_request *request = call->request;
     struct broker_heartbeat_response *response = call->response;
@@ -142,7 +142,6 @@ void disk_usage_on_heartbeat(struct disk_usage *usage, const struct image *image
         entry->broker_epoch = request->broker_epoch;
         HASH_ADD(hh, usage->brokers, broker_id, sizeof entry->broker_id, entry);
     }
-    entry->pub.reported_ms = now_ms;
     store_dirs(&entry->pub, request);
     entry->pub.moving.count = 0;
     store_sizes(&entry->pub.moving, request, true);

@@ -18,7 +18,8 @@ struct dir_usage {
     struct uuid id;
     int64_t total_bytes; /* of the volume; -1 until the broker has measured it */
     int64_t free_bytes;
-    bool is_cordoned; /* by cordoned.log.dirs, and not by a drain */
+    bool is_cordoned;      /* by cordoned.log.dirs, and not by a drain */
+    int64_t deleted_bytes; /* They become free after file.delete.delay.ms. */
 };
 
 struct replica_size {
@@ -37,7 +38,6 @@ struct replica_sizes {
 
 /* A broker's latest heartbeat. */
 struct broker_usage {
-    int64_t reported_ms;    /* monotonic time */
     struct dir_usage *dirs; /* the online log directories */
     int32_t dir_count;
     /* Its replicas, old and new, of the partitions in owned_moves.h. Sorted. */
@@ -55,7 +55,7 @@ struct disk_usage {
 void disk_usage_clear(struct disk_usage *usage);
 /* Stores a heartbeat whose broker epoch is current, and asks for sizes in its response. */
 void disk_usage_on_heartbeat(struct disk_usage *usage, const struct image *image,
-                             struct api_call *call, int64_t now_ms);
+                             struct api_call *call);
 /* Returns NULL if the broker has sent this controller no heartbeat in its current epoch. The result
  * is valid until the next heartbeat of any broker. */
 const struct broker_usage *disk_usage_of(const struct disk_usage *usage,

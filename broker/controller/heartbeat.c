@@ -520,8 +520,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     }
     hung_disks_on_heartbeat(controller, session, call, records);
     update_cordoned(controller, broker, request, records);
-    disk_usage_on_heartbeat(&controller->disk_usage, controller->image, call,
-                            env_now_ms(controller->env));
+    disk_usage_on_heartbeat(&controller->disk_usage, controller->image, call);
     response->is_caught_up = request->current_metadata_offset >= broker->epoch;
     response->is_fenced = next == FENCED || next == SHUTDOWN_NOW;
     response->should_shut_down = next == SHUTDOWN_NOW;

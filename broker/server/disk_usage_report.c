@@ -23,6 +23,7 @@ static void fill_dirs(struct broker *broker, struct broker_heartbeat_request *re
                 &request->dir_spaces.items[request->dir_spaces.count++];
             out->id = *log_dir_id(broker->dirs[i]);
             out->is_cordoned = module_config_dir_is_cordoned(broker, broker->dirs[i]);
+            out->deleted_bytes = log_dir_deleted_bytes(broker->dirs[i]);
             log_dir_space(broker->dirs[i], &out->free_bytes, &out->total_bytes);
         }
     }

@@ -53,8 +53,10 @@ static void load_dirs(struct planner *p, struct node *n)
         for (enum limit limit = 0; limit < LIMIT_COUNT && !d->cordoned; limit++) {
             n->room_bytes[limit] = MIN(n->room_bytes[limit], room_in(p->cluster, d, limit));
         }
-        if (b->alive && (d->relieving || room_in(p->cluster, d, LIMIT_THRESHOLD) < 0)) {
-            n->disks[i].excess_bytes = -room_in(p->cluster, d, LIMIT_HYSTERESIS);
+        double deleted_bytes = (double)d->deleted_bytes;
+        if (b->alive &&
+            (d->relieving || room_in(p->cluster, d, LIMIT_THRESHOLD) < -deleted_bytes)) {
+            n->disks[i].excess_bytes = -room_in(p->cluster, d, LIMIT_HYSTERESIS) - deleted_bytes;
         }
     }
 }

@@ -24,8 +24,9 @@ enum {
 struct placement_dir {
     int64_t total_bytes; /* The size of the volume. 0 or less if unknown, which sets no limit. */
     int64_t usable_bytes;
-    bool cordoned;  /* The broker creates no replica here (KIP-1066). */
-    bool relieving; /* An earlier plan began to relieve it; continue below the threshold. */
+    bool cordoned;         /* The broker creates no replica here (KIP-1066). */
+    bool relieving;        /* An earlier plan began to relieve it; continue below the threshold. */
+    int64_t deleted_bytes; /* Soon free: they need no relief, but are no room for a replica yet. */
 };
 
 struct placement_broker {

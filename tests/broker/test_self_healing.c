@@ -938,6 +938,32 @@ static void test_names_the_remedy_for_an_empty_leader(void **state)
     await_empty(2);
 }
 
+static void test_relief_counts_replicas_that_await_deletion(void **state)
+{
+    (void)state;
+    start("aa", "1 1 1 1 1 1 1 1 1 1 1 1",
+          "self.healing.disk.mode=auto\nself.healing.fill.mode=off\n"
+          "log.segment.delete.delay.ms=200000");
+    fill_disk(1, 81);
+    AWAIT(started_count > 0);
+    AWAIT(describe()->goals.count == 0);
+    assert_in_range(replicas_on(2), 4, 6);
+    AWAIT(log_dir_deleted_bytes(node(1)->broker->dirs[0]) == 0);
+}
+
+static void test_reserves_space_for_growth(void **state)
+{
+    (void)state;
+    start("aaa", "12", "");
+    fill_disk(3, 60); /* 800 kB are left below the threshold. */
+    alter(HEALING_PAUSE, 0, CLUSTER);
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(produce(0) == KAFKA_NONE && is_blocked(HEALING_DRAIN, 2, "space"));
+    assert_true(log_bytes(replica_log(replica_on(1, 0))) < 600000);
+    alter(HEALING_RESUME, 0, CLUSTER);
+    await_empty(2);
+}
+
 static void keep_line(void *lines, const struct logger_record *record)
 {
     bytes_printf(lines, "%s\n", record->message);
@@ -1026,6 +1052,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_fill_balances_the_leaders, stop),
         cmocka_unit_test_teardown(test_a_failure_lifts_only_an_earlier_throttle_of_a_drain, stop),
         cmocka_unit_test_teardown(test_names_the_remedy_for_an_empty_leader, stop),
+        cmocka_unit_test_teardown(test_relief_counts_replicas_that_await_deletion, stop),
+        cmocka_unit_test_teardown(test_reserves_space_for_growth, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

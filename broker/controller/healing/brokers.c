@@ -44,7 +44,8 @@ static bool observe_disks(void *ctx, const struct image_broker *registration)
     for (int32_t i = 0; usage != NULL && !registration->fenced && i < usage->dir_count; i++) {
         const struct dir_usage *dir = &usage->dirs[i];
         if (dir->total_bytes > 0) {
-            double free_percent = 100 * (double)dir->free_bytes / (double)dir->total_bytes;
+            double free_percent = 100 * ((double)dir->free_bytes + (double)dir->deleted_bytes) /
+                                  (double)dir->total_bytes;
             is_full |= 100 - free_percent > healing->config.disk_threshold_percent;
         }
     }

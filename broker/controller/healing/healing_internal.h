@@ -190,8 +190,9 @@ struct healing {
     bool has_rack_violation;
     uint64_t fingerprint; /* of the observations whose change calls for a new plan */
     struct {
-        struct plan_job *job; /* NULL unless a worker is planning */
-        struct arena arena;   /* holds every goal_plan */
+        struct plan_job *job;       /* NULL unless a worker is planning */
+        struct arena arena;         /* holds every goal_plan */
+        struct replica_sizes sizes; /* From these, the next plan derives the growth. */
         bool exists;
         bool is_outdated;
         bool awaits_sizes;

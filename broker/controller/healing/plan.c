@@ -9,6 +9,7 @@
 enum {
     INTERVAL_MIN_MS = 2000,
     INTERVAL_MAX_MS = 60000,
+    GROWTH_WINDOW_MIN_S = 10,      /* A shorter window would mistake a burst for the rate. */
     SPACING_MS = 200,              /* The least time between two plans, */
     PARTITIONS_PER_SPACING_MS = 50 /* which grows with their cost. */
 };
@@ -30,6 +31,8 @@ struct plan_job {
     struct healing *healing; /* not for the worker */
     struct image *image;
     struct replica_sizes sizes;
+    struct replica_sizes previous_sizes;
+    int64_t previous_age_s;
     struct arena arena; /* the brokers and the goals, with their moves */
     struct counted_broker *brokers;
     struct goal_plan *goals; /* ordered by trigger */
@@ -103,10 +106,13 @@ static bool load_topic(void *ctx, const struct image_topic *topic)
         int at = job->cluster.partition_count++;
         ASSERT((size_t)at < image_partition_count(job->image));
         job->origins[at] = (struct partition_origin){{topic->id, i}, partition, replicas};
+        int64_t bytes = replica_sizes_find(&job->sizes, &topic->id, i, -1);
+        int64_t before = replica_sizes_find(&job->previous_sizes, &topic->id, i, -1);
         job->partitions[at] = (struct placement_partition){
             .topic = first,
             .leader = partition->leader,
-            .size_bytes = replica_sizes_find(&job->sizes, &topic->id, i, -1),
+            .size_bytes = bytes,
+            .bytes_per_second = before < 0 ? 0 : (bytes - before) / job->previous_age_s,
             .replicas = replicas,
             .replica_count = count};
     }
@@ -120,7 +126,7 @@ static void load_cluster(struct plan_job *job)
     job->origins = arena_array(&job->scratch, count, sizeof *job->origins);
     replica_sizes_sort(&job->sizes);
     image_each_topic(job->image, load_topic, job);
-    replica_sizes_free(&job->sizes);
+    replica_sizes_free(&job->previous_sizes);
     struct placement_broker *brokers =
         arena_array(&job->scratch, HASH_COUNT(job->brokers), sizeof *brokers);
     for (const struct counted_broker *broker = job->brokers; broker != NULL;
@@ -375,6 +381,8 @@ static void adopt_plan(void *ctx)
     job->arena = previous;
     controller_discard_image(healing->controller, job->image);
     job->image = NULL;
+    healing->plan.sizes = job->sizes;
+    job->sizes = (struct replica_sizes){0};
     healing->has_rack_violation = job->has_rack_violation;
     healing->plan.job = NULL;
     healing->plan.exists = true;
@@ -388,6 +396,7 @@ static void release_job(void *ctx)
     HASH_CLEAR(hh, job->brokers);
     image_free(job->image);
     replica_sizes_free(&job->sizes);
+    replica_sizes_free(&job->previous_sizes);
     arena_free(&job->arena);
 }
 
@@ -414,6 +423,7 @@ static bool add_broker(void *ctx, const struct image_broker *registration)
             const struct dir_usage *dir = &usage->dirs[i];
             dirs[i] = (struct placement_dir){.total_bytes = dir->total_bytes,
                                              .usable_bytes = dir->free_bytes,
+                                             .deleted_bytes = dir->deleted_bytes,
                                              .cordoned = dir->is_cordoned,
                                              .relieving = observed->is_relieving};
             int free_percent = 100 - job->cluster.threshold_percent + PLACEMENT_HYSTERESIS_PERCENT;
@@ -442,6 +452,10 @@ static void submit_job(struct healing *healing, struct replica_sizes sizes)
     job->healing = healing;
     job->image = image_clone(healing->controller->image);
     job->sizes = sizes;
+    job->previous_sizes = healing->plan.sizes;
+    healing->plan.sizes = (struct replica_sizes){0};
+    job->previous_age_s =
+        MAX((healing->observed_ms - healing->plan.finished_ms) / 1000, GROWTH_WINDOW_MIN_S);
     LIST_FOREACH(node, &healing->moves) {
         /* A stalled move may never end, so the other goals do not wait for it. */
         job->has_moves |= CONTAINER_OF(node, struct move, node)->stall == OBSTACLE_NONE;
@@ -510,4 +524,5 @@ void plan_free(struct healing *healing)
         client_job_cancel(&healing->plan.job->base);
     }
     arena_free(&healing->plan.arena);
+    replica_sizes_free(&healing->plan.sizes);
 }

@@ -11,12 +11,14 @@ struct removal {
     struct log_dir *dir;
     char *path;
     bool segment;
+    int64_t bytes;
 };
 
 struct remove_task {
     struct task task;
     char *path;
     bool segment;
+    int64_t bytes;
 };
 
 struct names {
@@ -85,6 +87,7 @@ static void remove_run(struct task *task, struct env_fs *fs)
 static void remove_finished(struct task *task)
 {
     struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
+    task->dir->space.removed_bytes += t->bytes;
     if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
         logger_warn(env_logger(task->dir->env),
                     "cannot remove %s; will retry at the next start: %s", t->path, task->text.text);
@@ -112,12 +115,14 @@ static void removal_due(struct env_timer *timer)
     struct remove_task *task = task_new(sizeof *task, removal->dir, NULL, &task_ops);
     task->path = removal->path;
     task->segment = removal->segment;
+    task->bytes = removal->bytes;
     removal->path = NULL;
     task_submit(&task->task, removal->dir->bulk_queue);
     removal_free(removal);
 }
 
-static void schedule_removal(struct log_dir *dir, const char *path, bool segment, int64_t delay_ms)
+static void schedule_removal(struct log_dir *dir, const char *path, bool segment, int64_t bytes,
+                             int64_t delay_ms)
 {
     ASSERT(delay_ms >= 0);
     if (dir->close.state != DIR_CLOSE_NONE) {
@@ -127,19 +132,21 @@ static void schedule_removal(struct log_dir *dir, const char *path, bool segment
     removal->dir = dir;
     removal->path = mem_strdup(path);
     removal->segment = segment;
+    removal->bytes = bytes;
+    dir->space.deleted_bytes += bytes;
     removal->timer.fire = removal_due;
     list_push(&dir->deletions, &removal->node);
     env_timer_after(dir->env, &removal->timer, delay_ms);
 }
 
-void dir_remove_later(struct log_dir *dir, const char *path, int64_t delay_ms)
+void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int64_t delay_ms)
 {
-    schedule_removal(dir, path, false, delay_ms);
+    schedule_removal(dir, path, false, bytes, delay_ms);
 }
 
 void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t delay_ms)
 {
-    schedule_removal(dir, path, true, delay_ms);
+    schedule_removal(dir, path, true, 0, delay_ms);
 }
 
 void dir_run_deletions_now(struct log_dir *dir)

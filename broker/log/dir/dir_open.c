@@ -588,7 +588,7 @@ static void open_finished(struct task *task)
             dir_request_checkpoint(dir, t->lost_checkpoints);
         }
         for (size_t i = 0; i < t->deletion_count; i++) {
-            dir_remove_later(dir, t->deletions[i], 0);
+            dir_remove_later(dir, t->deletions[i], 0, 0);
         }
         file_cache_start(dir);
         dir_start_checkpoints(dir);

@@ -114,6 +114,11 @@ void log_dir_space(const struct log_dir *dir, int64_t *free_bytes, int64_t *tota
     *total_bytes = dir->space.total_bytes;
 }
 
+int64_t log_dir_deleted_bytes(const struct log_dir *dir)
+{
+    return dir->space.deleted_bytes;
+}
+
 bool log_dir_failed(const struct log_dir *dir)
 {
     return dir->failed;
@@ -194,5 +199,7 @@ void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_byt
 {
     dir->space.free_bytes = free_bytes;
     dir->space.total_bytes = total_bytes;
+    dir->space.deleted_bytes -= dir->space.removed_bytes;
+    dir->space.removed_bytes = 0;
     dir->space.sampled_ms = env_now_ms(dir->env);
 }

@@ -108,6 +108,8 @@ struct dir_appends {
 struct disk_space {
     int64_t free_bytes; /* last measured free space, minus the bytes appended since */
     int64_t total_bytes;
+    int64_t deleted_bytes; /* the `bytes` of dir_remove_later() that free_bytes does not show yet */
+    int64_t removed_bytes; /* the part of them that the next measurement will show */
     int64_t sampled_ms;
     bool full;
     /* True from logging "disk full" until logging that space is available again. */
@@ -278,7 +280,7 @@ enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
                               struct err_text *text);
 extern const char *const dir_checkpoint_names[CHECKPOINTS];
 /* Removes a directory and its files after a delay. A failure is only logged. */
-void dir_remove_later(struct log_dir *dir, const char *path, int64_t delay_ms);
+void dir_remove_later(struct log_dir *dir, const char *path, int64_t bytes, int64_t delay_ms);
 /* Removes a partition directory. Segments go first, newest to oldest, and partition.metadata last,
  * so that a crash leaves a valid prefix of the log. Set `in_use` if the directory still has its
  * normal name rather than a -delete name; this adds an fsync before partition.metadata is removed.

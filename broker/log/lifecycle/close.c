@@ -251,7 +251,8 @@ static void delete_finished(struct task *task)
     void *ctx = log->activity->closing.ctx;
     struct dir_entry *entry = log->entry;
     if (t->renamed && !t->gone && (task->error == ERR_NONE || task->error == ERR_NO_SPACE)) {
-        dir_remove_later(dir, t->to, dir->space.full ? 0 : log->config->file_delete_delay_ms);
+        dir_remove_later(dir, t->to, log->bytes,
+                         dir->space.full ? 0 : log->config->file_delete_delay_ms);
     }
     if (task->error == ERR_NO_SPACE && !dir->failed && !dir->shutting_down) {
         log->state = LOG_DELETING;

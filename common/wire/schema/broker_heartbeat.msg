@@ -25,6 +25,7 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
     total_bytes int64 0-
     free_bytes int64 0-
     is_cordoned bool 0-
+    deleted_bytes int64 0-  # of deleted replicas whose space is not free yet
   replica_sizes []replica_size 0- tag 10121 0- ignorable
     topic_id uuid 0-
     partition int32 0-
