@@ -581,7 +581,8 @@ static enum err fs_space(struct env_fs *fs, const char *path, int64_t *free_byte
         return errno_error(text, "get the free space of", path);
     }
     *free_bytes = (int64_t)(v.f_bavail * v.f_frsize);
-    *total_bytes = (int64_t)(v.f_blocks * v.f_frsize);
+    /* As in df's percentage, the blocks that are reserved for root are neither used nor free. */
+    *total_bytes = (int64_t)((v.f_blocks - v.f_bfree + v.f_bavail) * v.f_frsize);
     return ERR_NONE;
 }
 

@@ -20,6 +20,7 @@
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <sys/wait.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "broker/os/os.h"
@@ -308,6 +309,11 @@ static void whole_files_are_replaced(void **state)
     int64_t total_bytes = 0;
     assert_int_equal(env_fs_space(fs, dir, &free_bytes, &total_bytes, NULL), ERR_NONE);
     assert_true(free_bytes > 0 && free_bytes <= total_bytes);
+    /* POSIX df computes its percentage from the used and the available blocks. */
+    struct statvfs v;
+    assert_int_equal(statvfs(dir, &v), 0);
+    uint64_t df_bytes = (v.f_blocks - v.f_bfree + v.f_bavail) * v.f_frsize;
+    assert_in_range(total_bytes, df_bytes - df_bytes / 50, df_bytes + df_bytes / 50);
 }
 
 static int open_descriptors(void)
