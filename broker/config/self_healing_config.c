@@ -57,10 +57,10 @@ struct self_healing_config self_healing_config_resolve(const struct broker_setti
         rebuild = is_new_cluster ? "auto" : "propose"; /* An upgrade must not start moving data. */
     }
     return (struct self_healing_config){
-        .rebuild_mode = parse_mode(rebuild),
-        .rack_mode = parse_mode(settings_string(values, "self.healing.rack.mode")),
-        .disk_mode = parse_mode(settings_string(values, "self.healing.disk.mode")),
-        .fill_mode = parse_mode(settings_string(values, "self.healing.fill.mode")),
+        .modes[HEALING_REBUILD] = parse_mode(rebuild),
+        .modes[HEALING_RACK] = parse_mode(settings_string(values, "self.healing.rack.mode")),
+        .modes[HEALING_DISK] = parse_mode(settings_string(values, "self.healing.disk.mode")),
+        .modes[HEALING_FILL] = parse_mode(settings_string(values, "self.healing.fill.mode")),
         .rebuild_delay_ms = settings_long(values, "self.healing.rebuild.delay.ms"),
         .max_bytes_per_second = settings_long(values, "self.healing.max.bytes.per.second"),
         .disk_threshold_percent = settings_int(values, "self.healing.disk.threshold.percent"),

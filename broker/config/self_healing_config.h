@@ -7,10 +7,7 @@
 
 /* Fields are named after the settings. */
 struct self_healing_config {
-    enum healing_mode rebuild_mode;
-    enum healing_mode rack_mode;
-    enum healing_mode disk_mode;
-    enum healing_mode fill_mode;
+    enum healing_mode modes[HEALING_TRIGGER_COUNT];
     int64_t rebuild_delay_ms;
     int64_t max_bytes_per_second;
     int32_t disk_threshold_percent;

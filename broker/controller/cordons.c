@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "broker/controller/controller_internal.h"
 #include "common/base/mem.h"
 #include "common/wire/messages.h"
 
@@ -10,11 +11,8 @@ static bool all_dirs_cordoned(const struct image_broker *broker)
     /* A cordoned directory that has failed is no longer in log_dirs, so the counts are not enough.
      */
     for (int32_t i = 0; i < broker->log_dir_count; i++) {
-        bool cordoned = false;
-        for (int32_t k = 0; k < broker->cordoned_log_dir_count; k++) {
-            cordoned = cordoned || uuid_equal(&broker->log_dirs[i], &broker->cordoned_log_dirs[k]);
-        }
-        if (!cordoned) {
+        if (!uuids_contain(broker->cordoned_log_dirs, broker->cordoned_log_dir_count,
+                           &broker->log_dirs[i])) {
             return false;
         }
     }

@@ -33,6 +33,20 @@ const char *healing_goal_state_name(int state)
     return name_at(names, sizeof names / sizeof names[0], state);
 }
 
+struct err_text healing_goal_name(int trigger, int broker_id)
+{
+    struct err_text text;
+    if (broker_id >= 0) {
+        err_set(&text, "the %s of broker %d", healing_trigger_name(trigger), broker_id);
+    } else {
+        const char *noun = trigger == HEALING_RACK   ? " repair"
+                           : trigger == HEALING_DISK ? " relief"
+                                                     : "";
+        err_set(&text, "the %s%s", healing_trigger_name(trigger), noun);
+    }
+    return text;
+}
+
 bool healing_trigger_has_broker(int trigger)
 {
     return trigger == HEALING_REBUILD || trigger == HEALING_DRAIN || trigger == HEALING_FILL;

@@ -5,6 +5,8 @@
 
 #include <stdbool.h>
 
+#include "common/base/err.h"
+
 enum { HEALING_MAX_LISTED_MOVES = 100, HEALING_MAX_DECISIONS = 50 };
 
 /* Why replicas move, most urgent first. A goal is a trigger and, for most triggers, a broker. */
@@ -60,6 +62,8 @@ const char *healing_trigger_name(int trigger);
 const char *healing_mode_name(int mode);
 const char *healing_state_name(int state);
 const char *healing_goal_state_name(int state);
+/* Returns a phrase such as "the drain of broker 4" or "the rack repair". */
+struct err_text healing_goal_name(int trigger, int broker_id);
 
 /* Whether a goal of this trigger names a broker. */
 bool healing_trigger_has_broker(int trigger);

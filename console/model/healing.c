@@ -37,14 +37,7 @@ const struct model_goal *model_find_goal(const struct model *m, enum healing_tri
 
 char *model_goal_name(enum healing_trigger trigger, int32_t broker, char out[TEXT_MAX])
 {
-    text_format(out, "the %s%s", healing_trigger_name((int)trigger),
-                trigger == HEALING_RACK   ? " repair"
-                : trigger == HEALING_DISK ? " relief"
-                                          : "");
-    if (broker != MODEL_NO_BROKER) {
-        text_add(out, " of broker %d", (int)broker);
-    }
-    return out;
+    return text_format(out, "%s", healing_goal_name((int)trigger, broker).text);
 }
 
 char *model_goal_command(const char *verb, enum healing_trigger trigger, int32_t broker,

@@ -312,11 +312,11 @@ static void test_settings(void **state)
     (void)state;
     const struct broker_settings *settings = node(CONTROLLER)->settings;
     struct self_healing_config config = self_healing_config_resolve(settings, true);
-    assert_int_equal(config.rebuild_mode, HEALING_MODE_AUTO);
-    assert_true(config.rack_mode == HEALING_MODE_PROPOSE &&
-                config.disk_mode == HEALING_MODE_PROPOSE &&
-                config.fill_mode == HEALING_MODE_PROPOSE);
-    assert_int_equal(self_healing_config_resolve(settings, false).rebuild_mode,
+    assert_int_equal(config.modes[HEALING_REBUILD], HEALING_MODE_AUTO);
+    assert_true(config.modes[HEALING_RACK] == HEALING_MODE_PROPOSE &&
+                config.modes[HEALING_DISK] == HEALING_MODE_PROPOSE &&
+                config.modes[HEALING_FILL] == HEALING_MODE_PROPOSE);
+    assert_int_equal(self_healing_config_resolve(settings, false).modes[HEALING_REBUILD],
                      HEALING_MODE_PROPOSE);
     assert_int_equal(set_config("", "self.healing.rebuild.mode", "on"), KAFKA_INVALID_REQUEST);
     assert_int_equal(set_config("", "self.healing.rebuild.mode", ""), KAFKA_INVALID_REQUEST);
@@ -324,7 +324,8 @@ static void test_settings(void **state)
     assert_int_equal(set_config("", "self.healing.max.bytes.per.second", "0"),
                      KAFKA_INVALID_REQUEST);
     assert_int_equal(set_config("", "self.healing.rebuild.mode", "off"), KAFKA_NONE);
-    assert_int_equal(self_healing_config_resolve(settings, true).rebuild_mode, HEALING_MODE_OFF);
+    assert_int_equal(self_healing_config_resolve(settings, true).modes[HEALING_REBUILD],
+                     HEALING_MODE_OFF);
 }
 
 static void test_sizes_are_collected_in_slices(void **state)

@@ -156,7 +156,7 @@ void describe_self_healing_handle(struct controller *controller, struct api_call
     }
     ALLOCATE(response->modes, HEALING_TRIGGER_COUNT);
     for (enum healing_trigger trigger = 0; trigger < HEALING_TRIGGER_COUNT; trigger++) {
-        response->modes.items[response->modes.count++] = (int8_t)trigger_mode(healing, trigger);
+        response->modes.items[response->modes.count++] = (int8_t)healing->config.modes[trigger];
     }
     response->rebuild_delay_ms = healing->config.rebuild_delay_ms;
     response->disk_threshold_percent = healing->config.disk_threshold_percent;

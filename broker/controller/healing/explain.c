@@ -61,13 +61,7 @@ const char *explain_remedy(const struct healing *healing, enum obstacle obstacle
 
 struct err_text explain_goal(struct goal_id id)
 {
-    struct err_text text;
-    if (id.broker_id == NO_BROKER) {
-        err_set(&text, "the %s", trigger_of(id.trigger)->noun);
-    } else {
-        err_set(&text, "the %s of broker %" PRId32, trigger_of(id.trigger)->noun, id.broker_id);
-    }
-    return text;
+    return healing_goal_name((int)id.trigger, id.broker_id);
 }
 
 struct err_text explain_reason(const struct goal *goal)

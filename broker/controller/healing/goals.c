@@ -143,7 +143,7 @@ void goals_load(struct healing *healing)
 
 static bool is_wanted(const struct healing *healing, const struct goal *goal)
 {
-    enum healing_mode mode = trigger_mode(healing, goal->id.trigger);
+    enum healing_mode mode = healing->config.modes[goal->id.trigger];
     if (goal->row.status == GOAL_REQUESTED || goal->row.status == GOAL_DONE) {
         return goal->row.status == GOAL_REQUESTED;
     }
@@ -160,7 +160,7 @@ static bool is_approved(const struct healing *healing, const struct goal *goal)
 {
     return goal->row.status == GOAL_REQUESTED ||
            (goal->row.status == GOAL_AUTOMATIC &&
-            trigger_mode(healing, goal->id.trigger) == HEALING_MODE_AUTO);
+            healing->config.modes[goal->id.trigger] == HEALING_MODE_AUTO);
 }
 
 static int64_t remaining_wait_ms(const struct healing *healing, const struct goal *goal,
@@ -373,7 +373,7 @@ static void lift_drain_throttle(struct healing *healing, struct goal *goal)
 {
     const struct healing_broker *broker = healing_broker_of(healing, goal->id.broker_id);
     if (broker->absent_ms > healing->config.rebuild_delay_ms && goal->row.absent_ms == 0 &&
-        healing->config.rebuild_mode == HEALING_MODE_AUTO &&
+        healing->config.modes[HEALING_REBUILD] == HEALING_MODE_AUTO &&
         !row_has_maintenance(healing->controller->image, broker->id) &&
         goal_rate_limit(healing, goal) < healing->config.max_bytes_per_second) {
         goal->row.bytes_per_second = 0;

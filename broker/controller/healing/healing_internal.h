@@ -184,8 +184,7 @@ struct healing {
     /* A broker is down that may have got its first replicas since they were counted. */
     bool awaits_count;
     bool has_full_disk;
-    /* The last plan of the disk relief has moves left, so the next continues below the threshold.
-     */
+    /* The last plan of the disk relief has moves left, so the next goes below the threshold. */
     bool is_relief_unfinished;
     bool has_rack_violation;
     uint64_t fingerprint; /* of the observations whose change calls for a new plan */
@@ -237,18 +236,15 @@ static inline void step_schedule(struct healing *healing, int64_t delay_ms)
 
 struct trigger {
     enum placement_kind placement;
-    const char *noun; /* for messages */
     const char *rule; /* why a replica moves */
     /* NULL if only an operator starts the trigger. */
     enum cause (*find_cause)(const struct healing *healing, const struct healing_broker *broker);
-    size_t mode_offset; /* of its setting in struct self_healing_config, if it has find_cause */
-    const char *reason; /* describes CAUSE_PLACEMENT */
+    const char *reason;         /* describes CAUSE_PLACEMENT */
     bool awaits_stable_brokers; /* It starts unasked only if no broker has just come or gone. */
     /* It is not planned for this long after a move, until the old replica's space shows as free. */
     int32_t settle_ms;
 };
 const struct trigger *trigger_of(enum healing_trigger trigger);
-enum healing_mode trigger_mode(const struct healing *healing, enum healing_trigger trigger);
 /* Returns true if the trigger removes replicas from its broker, and not only improves placement. */
 bool trigger_vacates(enum healing_trigger trigger);
 

@@ -31,56 +31,33 @@ static enum cause find_new_broker(const struct healing *healing,
     return is_new && broker->is_usable ? CAUSE_PLACEMENT : CAUSE_NONE;
 }
 
-#define MODE(field) offsetof(struct self_healing_config, field)
-
 static const struct trigger triggers[HEALING_TRIGGER_COUNT] = {
     [HEALING_REBUILD] = {.placement = PLACEMENT_VACATE,
-                         .noun = "rebuild",
                          .rule = "to replace a lost replica",
-                         .find_cause = find_absence,
-                         .mode_offset = MODE(rebuild_mode)},
-    [HEALING_DRAIN] = {.placement = PLACEMENT_VACATE,
-                       .noun = "drain",
-                       .rule = "to empty the broker"},
+                         .find_cause = find_absence},
+    [HEALING_DRAIN] = {.placement = PLACEMENT_VACATE, .rule = "to empty the broker"},
     [HEALING_RACK] = {.placement = PLACEMENT_RACKS,
-                      .noun = "rack repair",
                       .rule = "to spread the partition over the racks",
                       .find_cause = find_rack_violation,
-                      .mode_offset = MODE(rack_mode),
                       .reason = "some partitions are not spread over the racks",
                       .awaits_stable_brokers = true},
     [HEALING_DISK] = {.placement = PLACEMENT_DISKS,
-                      .noun = "disk relief",
                       .rule = "to free disk space",
                       .find_cause = find_full_disk,
-                      .mode_offset = MODE(disk_mode),
                       .reason = "a disk has exceeded self.healing.disk.threshold.percent",
                       .settle_ms = 90000},
     [HEALING_FILL] = {.placement = PLACEMENT_FILL,
-                      .noun = "fill",
                       .rule = "to give the broker its share",
                       .find_cause = find_new_broker,
-                      .mode_offset = MODE(fill_mode),
                       .reason = "the broker has less than its share of the replicas",
                       .awaits_stable_brokers = true},
-    [HEALING_REBALANCE] = {.placement = PLACEMENT_BYTES,
-                           .noun = "rebalance",
-                           .rule = "to even out the brokers' data"},
+    [HEALING_REBALANCE] = {.placement = PLACEMENT_BYTES, .rule = "to even out the brokers' data"},
 };
 
 const struct trigger *trigger_of(enum healing_trigger trigger)
 {
     ASSERT(trigger < HEALING_TRIGGER_COUNT);
     return &triggers[trigger];
-}
-
-enum healing_mode trigger_mode(const struct healing *healing, enum healing_trigger trigger)
-{
-    enum healing_mode mode = HEALING_MODE_OFF;
-    if (trigger_of(trigger)->find_cause != NULL) {
-        memcpy(&mode, (const char *)&healing->config + triggers[trigger].mode_offset, sizeof mode);
-    }
-    return mode;
 }
 
 bool trigger_vacates(enum healing_trigger trigger)
