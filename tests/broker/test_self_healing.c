@@ -964,6 +964,19 @@ static void test_reserves_space_for_growth(void **state)
     await_empty(2);
 }
 
+static void test_a_new_rate_repeats_no_cancelled_move(void **state)
+{
+    (void)state;
+    start("aaa", "12 12", "");
+    drain_at(2, 1000);
+    AWAIT(started_count == 2);
+    cancel_first_move();
+    run(1000);
+    drain_at(2, 100000);
+    AWAIT(is_blocked(HEALING_DRAIN, 2, "cancelled"));
+    assert_int_equal(started_count, 2);
+}
+
 static void keep_line(void *lines, const struct logger_record *record)
 {
     bytes_printf(lines, "%s\n", record->message);
@@ -1054,6 +1067,7 @@ int main(void)
         cmocka_unit_test_teardown(test_names_the_remedy_for_an_empty_leader, stop),
         cmocka_unit_test_teardown(test_relief_counts_replicas_that_await_deletion, stop),
         cmocka_unit_test_teardown(test_reserves_space_for_growth, stop),
+        cmocka_unit_test_teardown(test_a_new_rate_repeats_no_cancelled_move, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

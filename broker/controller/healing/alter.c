@@ -13,6 +13,7 @@ struct alteration {
     struct image_ids brokers;
     struct record_list *records;
     int32_t remaining_count; /* the brokers that could receive replicas after a drain */
+    bool only_changes_rate;  /* of work in progress, so the cancelled moves stay cancelled */
 };
 
 void alter_self_healing_reject(struct api_call *call, int16_t error, const char *message)
@@ -133,6 +134,9 @@ static void start_goal(struct alteration *self, int32_t broker_id)
                "the cluster already has %d self-healing goals; cancel some first", GOALS_MAX);
     }
     struct goal_row previous = goal != NULL ? goal->row : (struct goal_row){.status = GOAL_DONE};
+    self->only_changes_rate = previous.status == GOAL_REQUESTED &&
+                              goal->state == HEALING_GOAL_RUNNING &&
+                              previous.bytes_per_second != self->request->max_bytes_per_second;
     struct goal_row row = previous;
     if (previous.status == GOAL_DONE) {
         row = (struct goal_row){.cause = previous.cause, .since_ms = env_wall_ms(controller->env)};
@@ -277,7 +281,9 @@ void alter_self_healing_handle(struct controller *controller, struct api_call *c
                                                                            : NO_BROKER);
     }
     if (request->operation == HEALING_START && !is_refused(&self)) {
-        stored_table_each(self.image, STORED_CANCELLED_MOVES, "", forget_cancelled_move, &self);
+        if (!self.only_changes_rate) {
+            stored_table_each(self.image, STORED_CANCELLED_MOVES, "", forget_cancelled_move, &self);
+        }
         if (request->trigger == HEALING_DRAIN) {
             check_drain(&self);
         }
