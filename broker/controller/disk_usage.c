@@ -34,7 +34,7 @@ void replica_sizes_sort(struct replica_sizes *sizes)
 }
 
 int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid *topic_id,
-                           int32_t partition, int32_t broker_id)
+                           int32_t partition)
 {
     struct replica_size key = {.topic_id = *topic_id, .partition = partition};
     const struct replica_size *at =
@@ -48,9 +48,7 @@ int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid 
     }
     int64_t bytes = -1;
     for (; at < sizes->items + sizes->count && compare_partitions(at, &key) == 0; at++) {
-        if ((broker_id < 0 || at->broker_id == broker_id) && at->bytes > bytes) {
-            bytes = at->bytes;
-        }
+        bytes = at->bytes > bytes ? at->bytes : bytes;
     }
     return bytes;
 }
@@ -121,8 +119,8 @@ static size_t store_sizes(struct replica_sizes *to, const struct broker_heartbea
     for (int32_t i = 0; i < request->replica_sizes.count && count < DISK_USAGE_LIST_MAX; i++) {
         const struct broker_heartbeat_request_replica_size *size = &request->replica_sizes.items[i];
         if (size->is_moving == is_moving) {
-            *MEM_PUSH(to->items, to->count, to->capacity) = (struct replica_size){
-                size->topic_id, size->partition, request->broker_id, size->size_bytes};
+            *MEM_PUSH(to->items, to->count, to->capacity) =
+                (struct replica_size){size->topic_id, size->partition, size->size_bytes};
             count++;
         }
     }

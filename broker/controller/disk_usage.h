@@ -25,7 +25,6 @@ struct dir_usage {
 struct replica_size {
     struct uuid topic_id;
     int32_t partition;
-    int32_t broker_id;
     int64_t bytes; /* on the local disk */
 };
 
@@ -71,10 +70,9 @@ bool disk_usage_take_sizes(struct disk_usage *usage, const struct image *image,
 
 /* A whole cluster's sizes must be sorted on a worker. */
 void replica_sizes_sort(struct replica_sizes *sizes);
-/* Returns the bytes of a replica, or of the partition's largest one if `broker_id` is -1. Returns
- * -1 if there is none. `sizes` must be sorted. */
+/* Returns the bytes of the partition's largest replica, or -1. `sizes` must be sorted. */
 int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid *topic_id,
-                           int32_t partition, int32_t broker_id);
+                           int32_t partition);
 void replica_sizes_free(struct replica_sizes *sizes);
 
 #endif

@@ -33,17 +33,13 @@ const char *healing_goal_state_name(int state)
     return name_at(names, sizeof names / sizeof names[0], state);
 }
 
-struct err_text healing_goal_name(int trigger, int broker_id)
+struct err_text healing_goal_name(enum healing_trigger trigger, int broker_id)
 {
     struct err_text text;
-    if (broker_id >= 0) {
-        err_set(&text, "the %s of broker %d", healing_trigger_name(trigger), broker_id);
-    } else {
-        const char *noun = trigger == HEALING_RACK   ? " repair"
-                           : trigger == HEALING_DISK ? " relief"
-                                                     : "";
-        err_set(&text, "the %s%s", healing_trigger_name(trigger), noun);
-    }
+    const char *name = trigger == HEALING_RACK   ? "rack repair"
+                       : trigger == HEALING_DISK ? "disk relief"
+                                                 : healing_trigger_name((int)trigger);
+    err_set(&text, broker_id >= 0 ? "the %s of broker %d" : "the %s", name, broker_id);
     return text;
 }
 

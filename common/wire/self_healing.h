@@ -63,7 +63,7 @@ const char *healing_mode_name(int mode);
 const char *healing_state_name(int state);
 const char *healing_goal_state_name(int state);
 /* Returns a phrase such as "the drain of broker 4" or "the rack repair". */
-struct err_text healing_goal_name(int trigger, int broker_id);
+struct err_text healing_goal_name(enum healing_trigger trigger, int broker_id);
 
 /* Whether a goal of this trigger names a broker. */
 bool healing_trigger_has_broker(int trigger);

@@ -35,11 +35,6 @@ const struct model_goal *model_find_goal(const struct model *m, enum healing_tri
     return NULL;
 }
 
-char *model_goal_name(enum healing_trigger trigger, int32_t broker, char out[TEXT_MAX])
-{
-    return text_format(out, "%s", healing_goal_name((int)trigger, broker).text);
-}
-
 char *model_goal_command(const char *verb, enum healing_trigger trigger, int32_t broker,
                          char out[TEXT_MAX])
 {
@@ -77,7 +72,7 @@ struct model_cause model_goal_cause(const struct model_goal *g)
 {
     struct model_cause c = {.reason = MODEL_REASON_HEALING, .severity = MODEL_HEALTH_OK};
     const char *accept = model_goal_command("accept", g->trigger, g->broker, TEXT_BUFFER);
-    text_add(c.what, "%s is %s", model_goal_name(g->trigger, g->broker, TEXT_BUFFER),
+    text_add(c.what, "%s is %s", healing_goal_name(g->trigger, g->broker).text,
              g->state == HEALING_GOAL_PLANNING ? "being planned"
                                                : healing_goal_state_name((int)g->state));
     if (g->state == HEALING_GOAL_WAITING) {

@@ -85,10 +85,8 @@ bool model_is_in_maintenance(const struct model *m, int32_t broker);
 const struct model_goal *model_find_goal(const struct model *m, enum healing_trigger trigger,
                                          int32_t broker);
 
-/* These write to `out` and return it: "the drain of broker 4"; "barnabas healing VERB drain 4";
- * "3 of 40 moves done, 1.2 GiB left"; and an obstacle's cause, with the partitions that it affects.
- */
-char *model_goal_name(enum healing_trigger trigger, int32_t broker, char out[TEXT_MAX]);
+/* These write to `out` and return it: "barnabas healing VERB drain 4"; "3 of 40 moves done, 1.2 GiB
+ * left"; and an obstacle's cause, with the partitions that it affects. */
 char *model_goal_command(const char *verb, enum healing_trigger trigger, int32_t broker,
                          char out[TEXT_MAX]);
 char *model_goal_progress(const struct model_goal *g, char out[TEXT_MAX]);

@@ -342,9 +342,9 @@ static void test_sizes_are_collected_in_slices(void **state)
         AWAIT(disk_usage_take_sizes(usage, image(), &sizes), HEARTBEAT_MS + 100);
         replica_sizes_sort(&sizes);
         assert_int_equal(sizes.count, COUNT);
-        assert_int_equal(replica_sizes_find(&sizes, &topic()->id, COUNT - 1, -1), BATCH_BYTES);
-        assert_int_equal(replica_sizes_find(&sizes, &topic()->id, 0, 1), 0);
-        assert_int_equal(replica_sizes_find(&sizes, &topic()->id, 0, 2), -1);
+        assert_int_equal(replica_sizes_find(&sizes, &topic()->id, COUNT - 1), BATCH_BYTES);
+        assert_int_equal(replica_sizes_find(&sizes, &topic()->id, 0), 0);
+        assert_int_equal(replica_sizes_find(&sizes, &topic()->id, COUNT), -1);
         replica_sizes_free(&sizes);
     }
 }
@@ -357,7 +357,7 @@ static void test_heartbeats_report_space_and_progress(void **state)
     sim_run_for(nodes->sim, 2000);
     struct image_broker broker = *image_broker(image(), 2);
     const struct broker_usage *usage = disk_usage_of(&controller()->disk_usage, &broker);
-    assert_in_range(replica_sizes_find(&usage->moving, &topic()->id, 0, 2), RATE, 3 * RATE);
+    assert_in_range(replica_sizes_find(&usage->moving, &topic()->id, 0), RATE, 3 * RATE);
     assert_int_equal(usage->dir_count, 1);
     assert_in_range(usage->dirs[0].free_bytes, 1, usage->dirs[0].total_bytes - RATE);
     broker.epoch++;

@@ -61,7 +61,7 @@ const char *explain_remedy(const struct healing *healing, enum obstacle obstacle
 
 struct err_text explain_goal(struct goal_id id)
 {
-    return healing_goal_name((int)id.trigger, id.broker_id);
+    return healing_goal_name(id.trigger, id.broker_id);
 }
 
 struct err_text explain_reason(const struct goal *goal)

@@ -93,7 +93,7 @@ static void update_size(const struct healing *healing, const struct move *move, 
     const struct broker_usage *usage = usage_of(healing, broker_id);
     int64_t bytes = usage == NULL ? -1
                                   : replica_sizes_find(&usage->moving, &move->row.topic_id,
-                                                       move->row.partition, broker_id);
+                                                       move->row.partition);
     *size_bytes = bytes >= 0 ? countable_bytes(bytes) : *size_bytes;
 }
 

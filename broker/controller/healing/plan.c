@@ -106,8 +106,8 @@ static bool load_topic(void *ctx, const struct image_topic *topic)
         int at = job->cluster.partition_count++;
         ASSERT((size_t)at < image_partition_count(job->image));
         job->origins[at] = (struct partition_origin){{topic->id, i}, partition, replicas};
-        int64_t bytes = replica_sizes_find(&job->sizes, &topic->id, i, -1);
-        int64_t before = replica_sizes_find(&job->previous_sizes, &topic->id, i, -1);
+        int64_t bytes = replica_sizes_find(&job->sizes, &topic->id, i);
+        int64_t before = replica_sizes_find(&job->previous_sizes, &topic->id, i);
         job->partitions[at] = (struct placement_partition){
             .topic = first,
             .leader = partition->leader,

@@ -50,7 +50,7 @@ char *intent_request_text(const struct action_healing *request, char out[TEXT_MA
                                                                "Resume", "Begin",  "End"};
     return text_format(out, "%s %s", verbs[request->operation],
                        request->operation <= HEALING_CANCEL
-                           ? model_goal_name(request->trigger, request->broker, TEXT_BUFFER)
+                           ? healing_goal_name(request->trigger, request->broker).text
                        : request->operation <= HEALING_RESUME
                            ? "self-healing"
                            : TEXT_FORMAT("the maintenance of broker %d", (int)request->broker));
@@ -164,7 +164,7 @@ static enum batch_step follow(struct action *a, const struct model *m, char why[
     enum healing_trigger trigger = a->plan.healing->trigger;
     const struct model_goal *g = model_find_goal(m, trigger, a->spec.broker);
     const struct model_broker *b = model_find_broker(m, a->spec.broker);
-    const char *name = model_goal_name(trigger, a->spec.broker, TEXT_BUFFER);
+    struct err_text name = healing_goal_name(trigger, a->spec.broker);
     bool is_empty = b == NULL || b->replicas == 0;
     /* The controller forgets the drain of an unregistered broker as soon as it is complete. */
     bool is_removed = g == NULL && trigger == HEALING_DRAIN && b == NULL;
@@ -190,11 +190,11 @@ static enum batch_step follow(struct action *a, const struct model *m, char why[
         }
         a->intent.is_cancelled = true;
         collect_moves(a, m);
-        text_add(why, "%s was cancelled", name);
+        text_add(why, "%s was cancelled", name.text);
         return BATCH_STEP_STOP;
     }
     if (is_stuck(a, m, g)) {
-        text_add(why, "%s is blocked: %s", name, a->copy.wait_reason);
+        text_add(why, "%s is blocked: %s", name.text, a->copy.wait_reason);
         return BATCH_STEP_STOP;
     }
     if (state != HEALING_GOAL_DONE && a->plan.healing->operation == HEALING_START &&

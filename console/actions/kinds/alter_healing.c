@@ -74,7 +74,7 @@ static bool plan_request(struct action_plan *plan, const struct action_spec *spe
     }
     if (request.operation <= HEALING_CANCEL && g == NULL) {
         err_set(text, "%.100s is neither proposed nor requested; see `barnabas healing describe`",
-                model_goal_name(request.trigger, request.broker, TEXT_BUFFER));
+                healing_goal_name(request.trigger, request.broker).text);
         return false;
     }
     if (request.operation <= HEALING_CANCEL) {

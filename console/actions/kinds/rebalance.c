@@ -326,7 +326,7 @@ static void attach(struct action_plan *plan, const struct model_goal *g)
     plan->irreversible = "the work began before this command";
     model_goal_progress(g, action_add_detail(plan, "progress"));
     text_format(plan->notice, "The cluster is already working on %s.",
-                model_goal_name(g->trigger, g->broker, TEXT_BUFFER));
+                healing_goal_name(g->trigger, g->broker).text);
 }
 
 void rebalance_delegate(struct action_plan *plan, const struct action_spec *spec,

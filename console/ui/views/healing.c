@@ -80,7 +80,7 @@ static void describe_goal(const struct model_goal *g, struct view_head *out)
     enum { MAX_OBSTACLES = 8, METER_CELLS = 10 };
     struct model_cause cause = model_goal_cause(g);
     text_add(view_head_line(out, STYLE_NORMAL), "%s: %s",
-             model_goal_name(g->trigger, g->broker, TEXT_BUFFER), g->reason);
+             healing_goal_name(g->trigger, g->broker).text, g->reason);
     view_head_text(out, STYLE_NORMAL, g->state == HEALING_GOAL_WAITING ? cause.symptoms : NULL);
     view_head_text(out, STYLE_NOTICE, g->state == HEALING_GOAL_BLOCKED ? NULL : cause.remedy);
     FOR_EACH(o, g->obstacles, MIN(g->obstacle_count, MAX_OBSTACLES)) {
