@@ -58,6 +58,8 @@ static struct placement add_rows(struct action_plan *plan, const struct model *m
 {
     struct arena scratch = {0};
     struct planning input = planning_of(m, &scratch);
+    input.cluster.threshold_percent =
+        goal.is_delegated ? (int)MIN(m->healing->disk_threshold_percent, 100) : 0;
     for (int i = 0; i < m->broker_count && goal.kind != PLACEMENT_LEADERS; i++) {
         /* A broker that has replicas but leads none may have been evacuated for maintenance. */
         const struct model_broker *b = &m->brokers[i];
@@ -296,8 +298,10 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct reba
     FOR_EACH(blocked, placement.blocked, placement.blocked_count) {
         /* To run the rest of the plan would fill the disks and still not reach the goal. */
         if (blocked->cause == PLACEMENT_CAUSE_NO_SPACE && !refused) {
-            text_add(plan->notice, "Cannot reassign: the destination brokers do not have enough "
-                                   "free disk space. Free some space or add a broker.");
+            text_add(plan->notice,
+                     "Cannot reassign: the destination brokers do not have enough "
+                     "free disk space. Free some space%s or add a broker.",
+                     goal.is_delegated ? ", raise self.healing.disk.threshold.percent" : "");
             refused = true;
         }
     }

@@ -68,6 +68,10 @@ static void poll_after(int64_t ms)
     model_unref(plain);
     apply_part_status(draft, MODEL_HEALING, "", KAFKA_NONE, cluster.read_ms);
     apply_healing(draft, &report, cluster.read_ms - report_age_ms);
+    if (cluster.full != 0) {
+        draft->brokers[cluster.full - 1].total_bytes = 100 << 20;
+        draft->brokers[cluster.full - 1].usable_bytes = 15 << 20;
+    }
     model_freeze(draft);
     model_unref(model);
     model = draft;
@@ -130,6 +134,18 @@ static void test_drain_is_followed_to_its_end(void **state)
     FOR_EACH(row, action.plan.rows, 3) {
         assert_int_equal(row->to_replicas.ids[2], 4);
     }
+}
+
+static void test_preview_keeps_to_the_disk_threshold(void **state)
+{
+    (void)state;
+    cluster.full = 4;
+    preview(&action_drain, 1, (struct action_copy_options){0});
+    assert_false(action.plan.possible);
+    assert_non_null(strstr(action.plan.notice, "raise self.healing.disk.threshold.percent"));
+    report.disk_threshold_percent = 90;
+    preview(&action_drain, 1, (struct action_copy_options){0});
+    assert_true(action.plan.possible);
 }
 
 static void test_cancelled_drain_is_no_success(void **state)
@@ -295,6 +311,7 @@ static int run(const char *name)
             teardown),
         cmocka_unit_test_setup_teardown(test_drain_is_followed_to_its_end, setup, teardown),
         cmocka_unit_test_setup_teardown(test_cancelled_drain_is_no_success, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_preview_keeps_to_the_disk_threshold, setup, teardown),
         cmocka_unit_test_setup_teardown(test_blocked_drain_fails_unless_paused, setup, teardown),
         cmocka_unit_test_setup_teardown(test_intent_takes_the_throttle, setup, teardown),
         cmocka_unit_test_setup_teardown(test_console_runs_saved_plans_and_those_of_mixed_clusters,
