@@ -27,7 +27,8 @@ class Reassignment(unittest.TestCase):
     def setUpClass(cls):
         kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
         # Small fetches let a throttle take hold before the small partitions have been copied.
-        cls.servers = kind(4, 'min.insync.replicas=2', 'replica.fetch.max.bytes=32768', *cluster_fixture.KAFKA_TIMEOUTS).start()
+        cls.servers = kind(4, 'min.insync.replicas=2', 'replica.fetch.max.bytes=32768', cluster_fixture.ANY_DISK_USAGE,
+                           *cluster_fixture.KAFKA_TIMEOUTS).start()
         cls.addClassCleanup(cls.servers.close)
         cls.command = [cluster_fixture.BARNABAS, '-b', cls.servers.bootstrap]
         for topic, count in PARTITIONS.items():

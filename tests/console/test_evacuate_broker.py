@@ -84,7 +84,7 @@ class Maintenance(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         kind = apache_kafka_fixture.ApacheCluster if apache_kafka_fixture.JARS else cluster_fixture.Cluster
-        cls.servers = kind(3, *SETTINGS).start()
+        cls.servers = kind(3, cluster_fixture.ANY_DISK_USAGE, *SETTINGS).start()
         cls.servers.kcat('-P', '-t', TOPIC, data=b'first\n')
         cls.servers.wait_in_sync(TOPIC, PARTITIONS)
 

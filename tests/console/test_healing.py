@@ -5,7 +5,7 @@ import subprocess
 import unittest
 
 import rack_fixture
-from cluster_fixture import BARNABAS, need
+from cluster_fixture import ANY_DISK_USAGE, BARNABAS, need
 from incident_fixture import IncidentTest
 from tmux_driver import Terminal
 
@@ -73,7 +73,7 @@ class Healing(IncidentTest):
 
     def test_drain_and_rebuild(self):
         self.cluster = rack_fixture.start(self, [(rack_fixture.COMBINED, None)] * 3 + [(rack_fixture.BROKER, None)], 'min.insync.replicas=1',
-                                          'self.healing.rebuild.mode=propose', 'self.healing.rebuild.delay.ms=1000')
+                                          'self.healing.rebuild.mode=propose', 'self.healing.rebuild.delay.ms=1000', ANY_DISK_USAGE)
         self.change('topic', 'create', 't', '8', '2')
         self.cluster.wait_in_sync('t', 8, 2)
         self.terminal = Terminal('%s -b %s --interval 0.5' % (BARNABAS, self.cluster.bootstrap), 80, 24)

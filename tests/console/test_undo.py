@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import Callable
 
 from apache_kafka_fixture import JARS, ApacheCluster
-from cluster_fixture import BARNABAS, Cluster, free_ports, need, wait_for
+from cluster_fixture import ANY_DISK_USAGE, BARNABAS, Cluster, free_ports, need, wait_for
 from secure_cluster_fixture import format_node
 from tmux_driver import STATE, Terminal
 
@@ -34,7 +34,7 @@ def start_cluster():
     """Starts three nodes with topic t, unless they are running. Broker 1 has three log directories."""
     global cluster
     if cluster is None:
-        cluster = (ApacheCluster if JARS else Cluster)(3, *SETTINGS)
+        cluster = (ApacheCluster if JARS else Cluster)(3, ANY_DISK_USAGE, *SETTINGS)
         cluster.broker(1).more_dirs = [directory(2), directory(3)]
         cluster.start()
         run('topic create t %d 2' % len(LAYOUT))

@@ -19,6 +19,8 @@ CONSOLE_DRIVER = os.path.abspath(os.path.join(os.path.dirname(BARNABAS), '../tes
 # Forces num.network.threads, whose default depends on the number of cores, and uses the threads whatever the load.
 NETWORK_THREADS = os.environ.get('NETWORK_THREADS')
 ALWAYS_OFFLOAD = 'network.threads.min.load.percent=0'
+# Lets the controller drain and fill brokers until the host's disk is 94 % full.
+ANY_DISK_USAGE = 'self.healing.disk.threshold.percent=99'
 # Setting these defaults explicitly turns off the faster failure detection. A broker that is delayed for a few seconds
 # then keeps its leaderships and stays in its ISRs.
 KAFKA_TIMEOUTS = ('broker.session.timeout.ms=9000', 'replica.lag.time.max.ms=30000')

@@ -4,7 +4,7 @@ import os
 import subprocess
 import threading
 
-from cluster_fixture import KAFKA_TIMEOUTS, Broker, Cluster, LineCounter, read
+from cluster_fixture import ANY_DISK_USAGE, KAFKA_TIMEOUTS, Broker, Cluster, LineCounter, read
 from kafka_client import Conn
 from record_batch_builder import batch_of
 from retrying_client import Client
@@ -20,7 +20,7 @@ class RackCluster(Cluster):
     """Nodes 1 to 3 are also controllers. Broker 4 answers the fixture's requests, so it must keep running."""
 
     def __init__(self, partition_count, *settings):
-        settings = ('min.insync.replicas=2', *KAFKA_TIMEOUTS, *settings)
+        settings = ('min.insync.replicas=2', ANY_DISK_USAGE, *KAFKA_TIMEOUTS, *settings)
         super().__init__(3, *settings)
         quorum = [setting for setting in self.brokers[0].settings if setting.startswith('controller.')]
         self.brokers += [Broker('node.id=%d' % node_id, 'process.roles=broker', *quorum, *settings) for node_id in (4, 5, 6)]
