@@ -1021,6 +1021,17 @@ static void test_authorization_and_audit(void **state)
     bytes_free(&lines);
 }
 
+static void test_reports_a_wait_for_another_goals_stalled_move(void **state)
+{
+    (void)state;
+    start("aaaa", "23", "self.healing.max.failed.brokers=2");
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(started_count > 0);
+    kill_broker(2);
+    kill_broker(3);
+    AWAIT(is_blocked(HEALING_REBUILD, 3, "offline"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1069,6 +1080,7 @@ int main(void)
         cmocka_unit_test_teardown(test_reserves_space_for_growth, stop),
         cmocka_unit_test_teardown(test_a_new_rate_repeats_no_cancelled_move, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
+        cmocka_unit_test_teardown(test_reports_a_wait_for_another_goals_stalled_move, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

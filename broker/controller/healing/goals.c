@@ -244,8 +244,8 @@ static void decide_goal(struct healing *healing, struct goal *goal)
     for (int i = 0; i < OBSTACLE_COUNT && goal->plan != NULL; i++) {
         if (goal->plan->blocked[i].is_present) {
             goal->progress.blocked[i] = goal->plan->blocked[i];
-            has_blocked = true;
         }
+        has_blocked |= goal->progress.blocked[i].is_present && i != (int)obstacle;
     }
     goal->state = state_of(goal, obstacle != OBSTACLE_NONE, has_blocked);
     /* Only a plan shows whether the placement can be improved at all. */

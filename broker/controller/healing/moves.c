@@ -133,6 +133,33 @@ static void occupy_brokers(struct healing *healing, const struct move *move, int
     healing_broker_of(healing, destination)->incoming_bytes += (double)left_bytes(move);
 }
 
+/* Returns the rebuild that has to replace the partition's replica at `index`, or NULL. */
+static struct goal *rebuild_of(const struct healing *healing,
+                               const struct image_partition *partition, int32_t index)
+{
+    int32_t id = partition->replicas.ids[index];
+    const struct image_broker *broker = image_broker(healing->controller->image, id);
+    bool is_lost = broker == NULL || broker->fenced ||
+                   !image_has_directory(broker, &partition->directories[index]);
+    return is_lost ? goal_find(healing, (struct goal_id){HEALING_REBUILD, id}) : NULL;
+}
+
+/* A partition has one move at a time, so a stalled one also blocks the goals that wait for it. */
+static void report_stall(struct healing *healing, struct goal *owner, const struct move *move,
+                         const struct image_partition *partition)
+{
+    owner->progress.stalled_count++;
+    blocked_add(&owner->progress.blocked[move->stall], move->partition);
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        struct goal *goal =
+            goal_find(healing, (struct goal_id){HEALING_DRAIN, partition->replicas.ids[i]});
+        goal = goal != NULL ? goal : rebuild_of(healing, partition, i);
+        if (goal != NULL && goal != owner) {
+            blocked_add(&goal->progress.blocked[move->stall], move->partition);
+        }
+    }
+}
+
 void moves_observe(struct healing *healing)
 {
     LIST_FOREACH(node, &healing->moves) {
@@ -154,9 +181,8 @@ void moves_observe(struct healing *healing)
         goal->progress.running_count++;
         goal->progress.copied_bytes += move->copied_bytes;
         goal->progress.left_bytes += left_bytes(move);
-        if (move->stall != OBSTACLE_NONE) {
-            goal->progress.stalled_count++;
-            blocked_add(&goal->progress.blocked[move->stall], move->partition);
+        if (partition != NULL && move->stall != OBSTACLE_NONE) {
+            report_stall(healing, goal, move, partition);
         }
     }
 }
@@ -186,12 +212,8 @@ static bool delays_rebuild(const struct healing *healing, const struct move *mov
     const struct image *image = healing->controller->image;
     bool is_awaited = false;
     for (int32_t i = 0; i < partition->replicas.count; i++) {
-        int32_t id = partition->replicas.ids[i];
-        const struct goal *goal = goal_find(healing, (struct goal_id){HEALING_REBUILD, id});
-        const struct image_broker *broker = image_broker(image, id);
-        is_awaited |= goal != NULL && goal->action == ACTION_MOVE &&
-                      (broker == NULL || broker->fenced ||
-                       !image_has_directory(broker, &partition->directories[i]));
+        const struct goal *goal = rebuild_of(healing, partition, i);
+        is_awaited |= goal != NULL && goal->action == ACTION_MOVE;
     }
     return is_awaited && ids_contain(partition->isr, partition->removing.ids[0]) &&
            !row_pins_partition(image, move->partition, HEALING_REBUILD);
