@@ -1,6 +1,7 @@
 /* The faults that provoke self-healing: brokers die for good or for about the rebuild delay, log
  * directories are lost, racks flap, disks fill with other data, and a broker is added. They strike
  * whatever the state of the partitions and of the quorum. */
+#include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/workloads/healing.h"
@@ -156,6 +157,21 @@ static void watch_quorum(struct simulation *run)
     }
 }
 
+/* On these small disks, the writes that wait for space can amount to a tenth of the capacity. */
+static bool rejects_writes(const struct server *server)
+{
+    int64_t capacity_bytes = server->disk.capacity_bytes;
+    int64_t room_bytes =
+        capacity_bytes - log_reserved_bytes(capacity_bytes) - sim_disk_used(server->node);
+    bool is_full = healing_disk_percent(server) > NEARLY_FULL_PERCENT;
+    bool is_running = server->ready && !server->stopping;
+    for (int i = 0; capacity_bytes > 0 && is_running && i < server->broker->dir_count; i++) {
+        const struct log_dir *dir = server->broker->dirs[i];
+        is_full |= log_dir_full(dir) && (int64_t)dir->appends.unwritten_bytes > room_bytes;
+    }
+    return is_full;
+}
+
 static void watch_recovery(void *ctx)
 {
     struct simulation *run = ctx;
@@ -163,7 +179,7 @@ static void watch_recovery(void *ctx)
     watch_quorum(run);
     for (int i = 0; i < run->broker_count; i++) {
         /* A disk that rejects writes is a fault, and those have ended. */
-        if (healing_disk_percent(&run->servers[i]) > NEARLY_FULL_PERCENT) {
+        if (rejects_writes(&run->servers[i])) {
             faults_disk_set_usage(&run->servers[i], 0);
             run->healing->disturbed_us = sim_now_us(run->sim);
         }
