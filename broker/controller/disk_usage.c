@@ -48,6 +48,9 @@ int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid 
     }
     int64_t bytes = -1;
     for (; at < sizes->items + sizes->count && compare_partitions(at, &key) == 0; at++) {
+        if (at->bytes == REPLICA_SIZE_EMPTY_LEADER) {
+            return at->bytes;
+        }
         bytes = at->bytes > bytes ? at->bytes : bytes;
     }
     return bytes;

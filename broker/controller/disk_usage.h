@@ -14,6 +14,9 @@
 
 enum { DISK_USAGE_LIST_MAX = 1000 }; /* The entries of each list in one heartbeat. */
 
+/* In place of a size: the leader's log is empty, and it waits for a stopped broker. */
+enum { REPLICA_SIZE_EMPTY_LEADER = -2 };
+
 struct dir_usage {
     struct uuid id;
     int64_t total_bytes; /* of the volume; -1 until the broker has measured it */
@@ -70,7 +73,8 @@ bool disk_usage_take_sizes(struct disk_usage *usage, const struct image *image,
 
 /* A whole cluster's sizes must be sorted on a worker. */
 void replica_sizes_sort(struct replica_sizes *sizes);
-/* Returns the bytes of the partition's largest replica, or -1. `sizes` must be sorted. */
+/* Returns the bytes of the partition's largest replica, REPLICA_SIZE_EMPTY_LEADER, or -1. `sizes`
+ * must be sorted. */
 int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid *topic_id,
                            int32_t partition);
 void replica_sizes_free(struct replica_sizes *sizes);

@@ -23,6 +23,7 @@
  * - An unclean election accepts the loss of records, so its leader does not recover. */
 #include "broker/replica/leader_recovery.h"
 
+#include "broker/replica/statistics.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -243,6 +244,18 @@ static bool is_needed_by_empty_log(const struct replica *replica, int32_t peer_i
            !replica->settings->unclean_election && !is_unfenced(replica, peer_id);
 }
 
+bool replica_awaits_stopped_broker(const struct replica *replica)
+{
+    const struct leader_recovery *recovery = replica->recovery;
+    for (int32_t i = 0; recovery != NULL && i < recovery->peer_count; i++) {
+        const struct recovery_peer *peer = &recovery->peers[i];
+        if (is_unanswered(replica, peer) && is_needed_by_empty_log(replica, peer->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Logs why a partition is still unavailable. The rate is limited for the whole broker. */
 static void report_delay(const struct leader_recovery *recovery, int32_t peer_id, int64_t now)
 {
@@ -313,12 +326,10 @@ static void check_leading(struct leader_recovery *recovery, int64_t now)
 static void check_waiting(struct leader_recovery *recovery, int64_t now)
 {
     struct replica *replica = recovery->replica;
-    for (int32_t i = 0; i < recovery->peer_count; i++) {
-        const struct recovery_peer *peer = &recovery->peers[i];
-        if (is_unanswered(replica, peer) && is_needed_by_empty_log(replica, peer->id)) {
-            recovery->deadline_ms = now + timeout_ms(replica);
-        }
+    if (replica_awaits_stopped_broker(replica)) {
+        recovery->deadline_ms = now + timeout_ms(replica);
     }
+
     const struct recovery_peer *awaited = find_unanswered(recovery, true, now);
     const struct recovery_peer *unanswered = find_unanswered(recovery, false, now);
     struct recovery_peer *source = choose_source(recovery);

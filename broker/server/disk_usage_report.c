@@ -33,11 +33,12 @@ static void add_size(struct broker_heartbeat_request *request, const struct repl
                      bool is_moving)
 {
     if (replica != NULL && !replica_is_deleted(replica) && replica_log(replica) != NULL) {
+        int64_t bytes = replica_awaits_stopped_broker(replica) ? REPLICA_SIZE_EMPTY_LEADER
+                                                               : log_bytes(replica_log(replica));
         request->replica_sizes.items[request->replica_sizes.count++] =
             (struct broker_heartbeat_request_replica_size){.topic_id = *replica_topic_id(replica),
                                                            .partition = replica_partition(replica),
-                                                           .size_bytes =
-                                                               log_bytes(replica_log(replica)),
+                                                           .size_bytes = bytes,
                                                            .is_moving = is_moving};
     }
 }

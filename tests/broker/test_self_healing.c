@@ -929,6 +929,8 @@ static void test_names_the_remedy_for_an_empty_leader(void **state)
     sim_disk_remove(node(1)->node, "/data/t-0");
     restart(1);
     AWAIT(is_blocked(HEALING_REBUILD, 2, "log is empty"));
+    assert_int_equal(started_count, 0);
+
     struct alter_configs_request_config config = {
         .name = wire_str("unclean.leader.election.enable"), .value = wire_str("true")};
     struct alter_configs_request_resource topic = {.resource_type = IMAGE_RESOURCE_TOPIC,

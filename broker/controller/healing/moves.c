@@ -94,7 +94,7 @@ static void update_size(const struct healing *healing, const struct move *move, 
     int64_t bytes = usage == NULL ? -1
                                   : replica_sizes_find(&usage->moving, &move->row.topic_id,
                                                        move->row.partition);
-    *size_bytes = bytes >= 0 ? countable_bytes(bytes) : *size_bytes;
+    *size_bytes = bytes != -1 ? countable_bytes(bytes) : *size_bytes;
 }
 
 static int64_t left_bytes(const struct move *move)
@@ -151,11 +151,14 @@ static void report_stall(struct healing *healing, struct goal *owner, const stru
     owner->progress.stalled_count++;
     blocked_add(&owner->progress.blocked[move->stall], move->partition);
     for (int32_t i = 0; i < partition->replicas.count; i++) {
-        struct goal *goal =
-            goal_find(healing, (struct goal_id){HEALING_DRAIN, partition->replicas.ids[i]});
-        goal = goal != NULL ? goal : rebuild_of(healing, partition, i);
-        if (goal != NULL && goal != owner) {
-            blocked_add(&goal->progress.blocked[move->stall], move->partition);
+        struct goal *waiting[] = {
+            goal_find(healing, (struct goal_id){HEALING_DRAIN, partition->replicas.ids[i]}),
+            rebuild_of(healing, partition, i)};
+        for (size_t k = 0; k < sizeof waiting / sizeof waiting[0]; k++) {
+            struct goal *goal = waiting[k];
+            if (goal != NULL && goal != owner) {
+                blocked_add(&goal->progress.blocked[move->stall], move->partition);
+            }
         }
     }
 }

@@ -108,11 +108,14 @@ static bool load_topic(void *ctx, const struct image_topic *topic)
         job->origins[at] = (struct partition_origin){{topic->id, i}, partition, replicas};
         int64_t bytes = replica_sizes_find(&job->sizes, &topic->id, i);
         int64_t before = replica_sizes_find(&job->previous_sizes, &topic->id, i);
+        /* A move from such a leader would copy nothing, and would keep others from starting. */
+        int32_t leader = bytes == REPLICA_SIZE_EMPTY_LEADER ? NO_BROKER : partition->leader;
         job->partitions[at] = (struct placement_partition){
             .topic = first,
-            .leader = partition->leader,
+            .leader = leader,
             .size_bytes = bytes,
-            .bytes_per_second = before < 0 ? 0 : (bytes - before) / job->previous_age_s,
+            .bytes_per_second =
+                before < 0 || bytes < 0 ? 0 : (bytes - before) / job->previous_age_s,
             .replicas = replicas,
             .replica_count = count};
     }
@@ -261,8 +264,12 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
 static void add_blocked(struct plan_job *job, const struct placement_blocked *blocked,
                         struct goal_plan *first)
 {
-    struct blocked_partitions *entry =
-        &owner_of(job, blocked->broker, first)->blocked[blocked->cause];
+    enum obstacle cause = (enum obstacle)blocked->cause;
+    if (blocked->cause == PLACEMENT_CAUSE_OFFLINE && blocked->partition >= 0 &&
+        job->partitions[blocked->partition].size_bytes == REPLICA_SIZE_EMPTY_LEADER) {
+        cause = OBSTACLE_EMPTY_LEADER;
+    }
+    struct blocked_partitions *entry = &owner_of(job, blocked->broker, first)->blocked[cause];
     if (blocked->partition < 0) {
         entry->is_present |= blocked->cause != PLACEMENT_CAUSE_REASSIGNING || !job->has_moves;
         return;
@@ -284,7 +291,7 @@ static void add_blocked(struct plan_job *job, const struct placement_blocked *bl
         struct goal_plan *goal = broker_of(job, replica->broker)->goal;
         if (goal != NULL && replica->broker != blocked->broker &&
             (replica->lost || goal->row.cause != CAUSE_DIRECTORY_FAILED)) {
-            blocked_add(&goal->blocked[blocked->cause], origin->id);
+            blocked_add(&goal->blocked[cause], origin->id);
         }
     }
 }
