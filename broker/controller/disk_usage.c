@@ -7,7 +7,6 @@
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
-#include "common/wire/messages.h"
 
 struct usage_entry {
     int32_t broker_id;
@@ -108,9 +107,7 @@ static void store_dirs(struct broker_usage *to, const struct broker_heartbeat_re
     mem_free(to->dirs);
     to->dirs = mem_array((size_t)to->dir_count + 1, sizeof *to->dirs);
     for (int32_t i = 0; i < to->dir_count; i++) {
-        const struct broker_heartbeat_request_dir_space *dir = &request->dir_spaces.items[i];
-        to->dirs[i] = (struct dir_usage){dir->id, dir->total_bytes, dir->free_bytes,
-                                         dir->is_cordoned, dir->deleted_bytes};
+        to->dirs[i] = request->dir_spaces.items[i];
     }
 }
 

@@ -10,20 +10,13 @@
 #define BROKER_CONTROLLER_DISK_USAGE_H
 
 #include "broker/metadata/image.h"
+#include "common/wire/messages.h"
 #include "common/wire/request_response.h"
 
 enum { DISK_USAGE_LIST_MAX = 1000 }; /* The entries of each list in one heartbeat. */
 
 /* In place of a size: the leader's log is empty, and it waits for a stopped broker. */
 enum { REPLICA_SIZE_EMPTY_LEADER = -2 };
-
-struct dir_usage {
-    struct uuid id;
-    int64_t total_bytes; /* of the volume; -1 until the broker has measured it */
-    int64_t free_bytes;
-    bool is_cordoned;      /* by cordoned.log.dirs, and not by a drain */
-    int64_t deleted_bytes; /* They become free after file.delete.delay.ms. */
-};
 
 struct replica_size {
     struct uuid topic_id;
@@ -40,7 +33,7 @@ struct replica_sizes {
 
 /* A broker's latest heartbeat. */
 struct broker_usage {
-    struct dir_usage *dirs; /* the online log directories */
+    struct broker_heartbeat_request_dir_space *dirs; /* the online log directories */
     int32_t dir_count;
     /* Its replicas, old and new, of the partitions in owned_moves.h. Sorted. */
     struct replica_sizes moving;

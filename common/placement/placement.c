@@ -86,7 +86,6 @@ static struct placement_change describe_change(struct planner *p, const struct i
     struct placement_change change = {.partition = (int)(it - p->items),
                                       .replicas = ids,
                                       .leader = it->partition->leader,
-                                      .live_copies = it->live_copies,
                                       .deferred = !claim_space(p, it)};
     if (it->elects) {
         ids[change.replica_count++] = change.leader = p->nodes[it->leader].broker->id;
@@ -129,14 +128,14 @@ static void collect_blocked_broker(const struct planner *p, const struct node *n
     if (p->goal.kind == PLACEMENT_FILL && n->named && n->usable && n->load[BYTES] == 0 &&
         !has_room(n, p->mean_size_bytes, LIMIT_HYSTERESIS)) {
         out->blocked[out->blocked_count++] =
-            (struct placement_blocked){NONE, b->id, NONE, PLACEMENT_CAUSE_NO_SPACE};
+            (struct placement_blocked){NONE, b->id, PLACEMENT_CAUSE_NO_SPACE};
     }
     for (int i = 0; i < b->dir_count && p->goal.kind == PLACEMENT_DISKS; i++) {
         const struct disk *disk = &n->disks[i];
         double margin = (double)b->dirs[i].total_bytes * PLACEMENT_HYSTERESIS_PERCENT / 100;
         if (disk->excess_bytes > 0 && disk->excess_bytes > margin) {
             out->blocked[out->blocked_count++] = (struct placement_blocked){
-                NONE, b->id, i,
+                NONE, b->id,
                 disk->cause == PLACEMENT_CAUSE_NONE ? PLACEMENT_CAUSE_NO_DATA : disk->cause};
         }
     }
@@ -154,7 +153,7 @@ static void collect_blocked(struct planner *p, struct placement *out, struct are
         const struct item *it = p->order[i];
         int32_t broker = it->stuck_on == NONE ? NONE : p->nodes[it->stuck_on].broker->id;
         out->blocked[out->blocked_count++] =
-            (struct placement_blocked){(int)(it - p->items), broker, NONE, it->cause};
+            (struct placement_blocked){(int)(it - p->items), broker, it->cause};
     }
     for (int b = 0; b < p->node_count; b++) {
         collect_blocked_broker(p, &p->nodes[b], out);

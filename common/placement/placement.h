@@ -16,6 +16,7 @@
 enum {
     /* A disk is relieved to this far below the threshold, and balancing fills none further. */
     PLACEMENT_HYSTERESIS_PERCENT = 5,
+    PLACEMENT_RESERVE_PERCENT = 5, /* The reserve_percent of the controller and the console. */
     /* A new replica needs space for its size and for this many seconds of writes. */
     PLACEMENT_GROWTH_SECONDS = 60
 };
@@ -120,7 +121,6 @@ struct placement_change {
     int replica_count;
     int32_t leader;     /* The leader to elect, or the current leader. */
     bool restores_copy; /* It replaces a replica on a dead broker or in a failed directory. */
-    int live_copies;    /* The in-sync replicas on live brokers before the change. */
     /* Do not start this change, but plan again when the others are complete. A broker chooses the
      * directory of a new replica itself, and this one would not fit if all went to the fullest. */
     bool deferred;
@@ -129,7 +129,6 @@ struct placement_change {
 struct placement_blocked {
     int partition;  /* An index; -1 for a disk left above the threshold or too full to fill. */
     int32_t broker; /* The broker that the replica or the data should leave, or -1. */
-    int dir;        /* The index of that disk, or -1. */
     enum placement_cause cause;
 };
 

@@ -5,8 +5,6 @@
 #include "console/model/dir_contents.h"
 #include "console/model/tiering.h"
 
-enum { RESERVE_PERCENT = 5 };
-
 int64_t planning_partition_bytes(const struct model_partition *p)
 {
     int64_t largest = MODEL_UNKNOWN;
@@ -75,7 +73,7 @@ struct planning planning_of(const struct model *m, struct arena *arena)
         }
     }
     out.cluster = (struct placement_cluster){out.brokers, m->broker_count, out.partitions, count,
-                                             .reserve_percent = RESERVE_PERCENT};
+                                             .reserve_percent = PLACEMENT_RESERVE_PERCENT};
     return out;
 }
 

@@ -42,7 +42,7 @@ static bool observe_disks(void *ctx, const struct image_broker *registration)
         disk_usage_of(&healing->controller->disk_usage, registration);
     bool is_full = false;
     for (int32_t i = 0; usage != NULL && !registration->fenced && i < usage->dir_count; i++) {
-        const struct dir_usage *dir = &usage->dirs[i];
+        const struct broker_heartbeat_request_dir_space *dir = &usage->dirs[i];
         if (dir->total_bytes > 0) {
             double free_percent = 100 * ((double)dir->free_bytes + (double)dir->deleted_bytes) /
                                   (double)dir->total_bytes;

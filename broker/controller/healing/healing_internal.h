@@ -21,7 +21,6 @@ enum {
     STEP_INTERVAL_MS = 1000,
     GOALS_MAX = 2000,       /* Fewer than a table holds. */
     STEP_RECORDS_MAX = 200, /* A step changes no further move once it has this many records. */
-    RESERVE_PERCENT = 5,    /* No move starts that would leave less of a disk free. */
     /* The time that a broker gets to restart, unless the delay of a rebuild is shorter. */
     RESTART_GRACE_MS = 60000
 };

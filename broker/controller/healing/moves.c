@@ -16,7 +16,7 @@
 enum {
     RUNNING_MAX = 2000,
     CANDIDATES_PER_STEP = 8192,
-    /* Below RESERVE_PERCENT, so that a move that is cancelled for space does not start again. */
+    /* Below the reserve, so that a move that is cancelled for space does not start again. */
     CANCEL_FREE_PERCENT = 3,
     REBUILD_RESERVE_DIVISOR = 5,
     STALL_MS = 60000,
@@ -196,7 +196,7 @@ static bool lacks_space(const struct broker_usage *usage, const struct uuid *dir
                         int percent)
 {
     for (int32_t i = 0; usage != NULL && i < usage->dir_count; i++) {
-        const struct dir_usage *dir = &usage->dirs[i];
+        const struct broker_heartbeat_request_dir_space *dir = &usage->dirs[i];
         if ((dir_id != NULL ? uuid_equal(dir_id, &dir->id) : !dir->is_cordoned) &&
             dir->total_bytes > 0 &&
             (double)dir->free_bytes - bytes < (double)dir->total_bytes * percent / 100) {
@@ -437,7 +437,7 @@ static enum verdict check_planned(struct healing *healing, const struct goal *go
             ? 0
             : 100 - healing->config.disk_threshold_percent;
     if (is_source_back || row_pins_partition(image, move->partition, goal->id.trigger) ||
-        lacks_space(usage, NULL, bytes, RESERVE_PERCENT) ||
+        lacks_space(usage, NULL, bytes, PLACEMENT_RESERVE_PERCENT) ||
         lacks_space(usage, NULL, 0, free_percent)) {
         return VERDICT_DISCARD;
     }

@@ -17,7 +17,7 @@ enum {
 struct counted_broker {
     struct placement_broker input;
     const struct image_broker *registration; /* NULL if it is unregistered */
-    const struct dir_usage *dirs;
+    const struct broker_heartbeat_request_dir_space *dirs;
     int32_t replica_count;
     int32_t lost_count;
     bool is_expected_back;  /* It is in maintenance, or has been down for less than the delay. */
@@ -427,7 +427,7 @@ static bool add_broker(void *ctx, const struct image_broker *registration)
         size_t count = (size_t)usage->dir_count;
         struct placement_dir *dirs = arena_array(&job->arena, count, sizeof *dirs);
         for (size_t i = 0; i < count; i++) {
-            const struct dir_usage *dir = &usage->dirs[i];
+            const struct broker_heartbeat_request_dir_space *dir = &usage->dirs[i];
             dirs[i] = (struct placement_dir){.total_bytes = dir->total_bytes,
                                              .usable_bytes = dir->free_bytes,
                                              .deleted_bytes = dir->deleted_bytes,
@@ -468,7 +468,7 @@ static void submit_job(struct healing *healing, struct replica_sizes sizes)
         job->has_moves |= CONTAINER_OF(node, struct move, node)->stall == OBSTACLE_NONE;
     }
     job->cluster.threshold_percent = healing->config.disk_threshold_percent;
-    job->cluster.reserve_percent = RESERVE_PERCENT;
+    job->cluster.reserve_percent = PLACEMENT_RESERVE_PERCENT;
     image_each_broker(job->image, add_broker, job);
     job->goals = arena_array(&job->arena, HASH_COUNT(healing->goals) + 1, sizeof *job->goals);
     for (const struct goal *goal = healing->goals; goal != NULL; goal = goal->hh.next) {

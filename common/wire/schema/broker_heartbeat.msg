@@ -22,9 +22,9 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
     readable_offsets int64 0-  # the length of the log without its damaged ranges
   dir_spaces []dir_space 0- tag 10120 0- ignorable  # the online log directories
     id uuid 0-
-    total_bytes int64 0-
+    total_bytes int64 0-  # of the volume; -1 until the broker has measured it
     free_bytes int64 0-
-    is_cordoned bool 0-
+    is_cordoned bool 0-  # by cordoned.log.dirs, and not by a drain
     deleted_bytes int64 0-  # of deleted replicas whose space is not free yet
   replica_sizes []replica_size 0- tag 10121 0- ignorable
     topic_id uuid 0-

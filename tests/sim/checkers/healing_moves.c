@@ -497,7 +497,7 @@ static int reported_percent(const struct controller *controller, int32_t id)
         broker != NULL ? disk_usage_of(&controller->disk_usage, broker) : NULL;
     int least = 0;
     for (int32_t i = 0; usage != NULL && i < usage->dir_count; i++) {
-        const struct dir_usage *dir = &usage->dirs[i];
+        const struct broker_heartbeat_request_dir_space *dir = &usage->dirs[i];
         int percent = dir->total_bytes > 0
                           ? (int)(100 - 100 * (double)dir->free_bytes / (double)dir->total_bytes)
                           : 0;

@@ -304,8 +304,16 @@ static int run(struct placement_goal goal)
     int64_t freed[MAX_BROKERS][MAX_DIRS] = {{0}};
     struct placement plan = placement_plan(&f.cluster, goal, &arena);
     int applied = 0;
+    int previous_copies = 0;
     for (int i = 0; i < plan.count; i++) {
-        CHECK(i == 0 || plan.changes[i - 1].live_copies <= plan.changes[i].live_copies);
+        const struct placement_partition *p = &f.partitions[plan.changes[i].partition];
+        int copies = 0;
+        for (const struct placement_replica *r = p->replicas; r < p->replicas + p->replica_count;
+             r++) {
+            copies += r->in_sync && !r->lost && f.brokers[r->broker].alive;
+        }
+        CHECK(previous_copies <= copies);
+        previous_copies = copies;
         if (!plan.changes[i].deferred) {
             apply(goal, &plan.changes[i], freed);
             applied++;
