@@ -53,11 +53,11 @@ static bool add_healing(const struct model *m, int32_t broker, char out[TEXT_MAX
     const struct model_goal *g =
         drain != NULL ? drain : model_find_goal(m, HEALING_REBUILD, broker);
     if (g != NULL && g->state == HEALING_GOAL_RUNNING) {
-        text_add(out, "; the cluster is recreating its replicas on other brokers");
+        text_add(out, "; the cluster is recreating the replicas of broker %d", (int)broker);
         return true;
     }
     if (drain == NULL && model_is_in_maintenance(m, broker)) {
-        text_add(out, "; it is in maintenance, so it is not rebuilt");
+        text_add(out, "; broker %d is in maintenance, so it is not rebuilt", (int)broker);
     } else if (g != NULL && g->starts_in_ms > 0) {
         text_add(out, "; a rebuild %s in %s",
                  m->healing->modes[HEALING_REBUILD] == HEALING_MODE_AUTO ? "is due"

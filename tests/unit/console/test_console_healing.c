@@ -7,6 +7,7 @@
 
 #include "console/actions/engine/intent.h"
 #include "console/cluster/responses/responses.h"
+#include "console/model/broker_advice.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
 #include "tests/unit/console/action_fixture.h"
@@ -146,6 +147,16 @@ static void test_preview_keeps_to_the_disk_threshold(void **state)
     report.disk_threshold_percent = 90;
     preview(&action_drain, 1, (struct action_copy_options){0});
     assert_true(action.plan.possible);
+}
+
+static void test_advice_names_the_rebuilt_broker(void **state)
+{
+    char advice[TEXT_MAX] = "";
+    (void)state;
+    cluster.down = report.goals.count = 1;
+    poll_after(0);
+    broker_advice_add_for_down(model, model_find_broker(model, 1), advice);
+    assert_non_null(strstr(advice, "recreating the replicas of broker 1"));
 }
 
 static void test_cancelled_drain_is_no_success(void **state)
@@ -311,6 +322,7 @@ static int run(const char *name)
             teardown),
         cmocka_unit_test_setup_teardown(test_drain_is_followed_to_its_end, setup, teardown),
         cmocka_unit_test_setup_teardown(test_cancelled_drain_is_no_success, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_advice_names_the_rebuilt_broker, setup, teardown),
         cmocka_unit_test_setup_teardown(test_preview_keeps_to_the_disk_threshold, setup, teardown),
         cmocka_unit_test_setup_teardown(test_blocked_drain_fails_unless_paused, setup, teardown),
         cmocka_unit_test_setup_teardown(test_intent_takes_the_throttle, setup, teardown),
