@@ -277,11 +277,13 @@ static struct uuid offline_dir_id(const struct replica_manager *manager)
  * Returns false if the replica's state gives nothing to report, for example while it is opening. */
 static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
 {
-    /* If the destination fails just after a move, the metadata still names the healthy source. */
-    bool failed_after_move = replica->state == REPLICA_FAILED &&
+    /* If a directory fails just after it received the replica, the metadata still names the healthy
+     * source of the move, or no directory. The controller would take the replica for online. */
+    bool failed_unreported = replica->state == REPLICA_FAILED &&
                              replica->failure == FAILURE_DIRECTORY &&
-                             dir_by_id(replica->manager, &replica->assigned_dir) != NULL;
-    if (replica->state == REPLICA_ONLINE || failed_after_move) {
+                             (dir_by_id(replica->manager, &replica->assigned_dir) != NULL ||
+                              is_unassigned(&replica->assigned_dir));
+    if (replica->state == REPLICA_ONLINE || failed_unreported) {
         *directory = *log_dir_id(replica->dir);
         return true;
     }
