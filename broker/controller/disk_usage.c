@@ -32,25 +32,44 @@ void replica_sizes_sort(struct replica_sizes *sizes)
     }
 }
 
-int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid *topic_id,
-                           int32_t partition)
+/* Returns the number of the partition's entries, which begin at *first. */
+static int32_t find_entries(const struct replica_sizes *sizes, struct replica_size key,
+                            const struct replica_size **first)
 {
-    struct replica_size key = {.topic_id = *topic_id, .partition = partition};
     const struct replica_size *at =
         sizes->count > 0 ? bsearch(&key, sizes->items, sizes->count, sizeof key, compare_partitions)
                          : NULL;
     if (at == NULL) {
-        return -1;
+        return 0;
     }
     while (at > sizes->items && compare_partitions(at - 1, &key) == 0) {
         at--;
     }
+    *first = at;
+    while (at < sizes->items + sizes->count && compare_partitions(at, &key) == 0) {
+        at++;
+    }
+    return (int32_t)(at - *first);
+}
+
+int32_t replica_sizes_count(const struct replica_sizes *sizes, const struct uuid *topic_id,
+                            int32_t partition)
+{
+    const struct replica_size *first = NULL;
+    return find_entries(sizes, (struct replica_size){*topic_id, partition, 0}, &first);
+}
+
+int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid *topic_id,
+                           int32_t partition)
+{
+    const struct replica_size *entries = NULL;
+    int32_t count = find_entries(sizes, (struct replica_size){*topic_id, partition, 0}, &entries);
     int64_t bytes = -1;
-    for (; at < sizes->items + sizes->count && compare_partitions(at, &key) == 0; at++) {
-        if (at->bytes == REPLICA_SIZE_EMPTY_LEADER) {
-            return at->bytes;
+    for (int32_t i = 0; i < count; i++) {
+        if (entries[i].bytes <= REPLICA_SIZE_EMPTY_LEADER) {
+            return entries[i].bytes;
         }
-        bytes = at->bytes > bytes ? at->bytes : bytes;
+        bytes = entries[i].bytes > bytes ? entries[i].bytes : bytes;
     }
     return bytes;
 }

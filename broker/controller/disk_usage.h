@@ -15,8 +15,11 @@
 
 enum { DISK_USAGE_LIST_MAX = 1000 }; /* The entries of each list in one heartbeat. */
 
-/* In place of a size: the leader's log is empty, and it waits for a stopped broker. */
-enum { REPLICA_SIZE_EMPTY_LEADER = -2 };
+/* A leader reports one of these in place of its size if no new replica could copy from it. */
+enum {
+    REPLICA_SIZE_EMPTY_LEADER = -2,      /* Its log is empty, and it waits for a stopped broker. */
+    REPLICA_SIZE_NO_REMOTE_METADATA = -3 /* The metadata of its remote segments is offline. */
+};
 
 struct replica_size {
     struct uuid topic_id;
@@ -66,10 +69,13 @@ bool disk_usage_take_sizes(struct disk_usage *usage, const struct image *image,
 
 /* A whole cluster's sizes must be sorted on a worker. */
 void replica_sizes_sort(struct replica_sizes *sizes);
-/* Returns the bytes of the partition's largest replica, REPLICA_SIZE_EMPTY_LEADER, or -1. `sizes`
+/* Returns the bytes of the partition's largest replica, a REPLICA_SIZE value, or -1. `sizes`
  * must be sorted. */
 int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid *topic_id,
                            int32_t partition);
+/* Returns the number of entries for the partition. `sizes` must be sorted. */
+int32_t replica_sizes_count(const struct replica_sizes *sizes, const struct uuid *topic_id,
+                            int32_t partition);
 void replica_sizes_free(struct replica_sizes *sizes);
 
 #endif

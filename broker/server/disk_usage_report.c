@@ -1,9 +1,11 @@
 /* Reports free space and replica sizes in heartbeats (controller/disk_usage.h). The cursor of a
  * collection is a slot of the replicas' change table, which a replica keeps for its lifetime. */
 #include "broker/controller/disk_usage.h"
+#include "broker/metadata/internal_topics.h"
 #include "broker/metadata/owned_moves.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
+#include "broker/tier/metadata/record.h"
 
 enum { SLICE_DELAY_MS = 10 };
 
@@ -29,12 +31,36 @@ static void fill_dirs(struct broker *broker, struct broker_heartbeat_request *re
     }
 }
 
-static void add_size(struct broker_heartbeat_request *request, const struct replica *replica,
-                     bool is_moving)
+/* Returns true if the replica's partition of __remote_log_metadata has no leader. */
+static bool is_remote_metadata_offline(const struct broker *broker, const struct replica *replica)
 {
+    const struct image_topic *topic = image_topic_by_name(broker->image, REMOTE_LOG_METADATA_TOPIC);
+    if (topic == NULL || topic->partition_count == 0) {
+        return false;
+    }
+    int32_t count =
+        settings_int(broker->settings->values, remote_log_metadata_topic.partitions_setting);
+    count = count < topic->partition_count ? count : topic->partition_count;
+    int32_t index =
+        remote_record_partition(replica_topic_id(replica), replica_partition(replica), count);
+    return topic->partitions[index] != NULL && topic->partitions[index]->leader < 0;
+}
+
+static int64_t size_of(const struct broker *broker, const struct replica *replica)
+{
+    const struct log *log = replica_log(replica);
+    if (replica_leader_id(replica) == broker->node_id && log_start(log) < log_local_start(log) &&
+        is_remote_metadata_offline(broker, replica)) {
+        return REPLICA_SIZE_NO_REMOTE_METADATA;
+    }
+    return replica_awaits_stopped_broker(replica) ? REPLICA_SIZE_EMPTY_LEADER : log_bytes(log);
+}
+
+static void add_size(const struct report *report, const struct replica *replica, bool is_moving)
+{
+    struct broker_heartbeat_request *request = report->request;
     if (replica != NULL && !replica_is_deleted(replica) && replica_log(replica) != NULL) {
-        int64_t bytes = replica_awaits_stopped_broker(replica) ? REPLICA_SIZE_EMPTY_LEADER
-                                                               : log_bytes(replica_log(replica));
+        int64_t bytes = size_of(report->broker, replica);
         request->replica_sizes.items[request->replica_sizes.count++] =
             (struct broker_heartbeat_request_replica_size){.topic_id = *replica_topic_id(replica),
                                                            .partition = replica_partition(replica),
@@ -48,8 +74,8 @@ static bool add_moving(void *ctx, const struct stored_row *row)
     const struct report *report = ctx;
     struct owned_move move;
     if (owned_move_parse(row, &move)) {
-        add_size(report->request,
-                 replicas_find(report->broker->replicas, &move.topic_id, move.partition), true);
+        add_size(report, replicas_find(report->broker->replicas, &move.topic_id, move.partition),
+                 true);
     }
     return report->request->replica_sizes.count < DISK_USAGE_LIST_MAX;
 }
@@ -70,7 +96,7 @@ void disk_usage_report_fill(struct broker *broker, struct broker_heartbeat_reque
     const struct change_table *table = replicas_changes(broker->replicas);
     int32_t slot = self->sizes_cursor;
     for (; slot < table->count && slot - self->sizes_cursor < DISK_USAGE_LIST_MAX; slot++) {
-        add_size(request, change_table_at(table, slot), false);
+        add_size(&(struct report){broker, request}, change_table_at(table, slot), false);
     }
     request->sizes_cursor = self->sizes_cursor;
     request->next_sizes_cursor = slot < table->count ? slot : -1;

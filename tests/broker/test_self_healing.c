@@ -1034,6 +1034,52 @@ static void test_reports_a_wait_for_another_goals_stalled_move(void **state)
     AWAIT(is_blocked(HEALING_REBUILD, 3, "offline"));
 }
 
+static void resume_assignments(void *broker)
+{
+    dir_assignments_report(broker);
+}
+
+/* The directory fails before the controller has learned that a new replica is in it (KIP-858). */
+static void test_reports_a_replica_in_a_directory_that_has_just_failed(void **state)
+{
+    (void)state;
+    start("aaa", "13 13 13 13", "log.dirs=/data/a,/data/b");
+    node(2)->broker->assignments.request.failures = 7;
+    controller_request_begin(&node(2)->broker->assignments.request, WIRE_ASSIGN_REPLICAS_TO_DIRS,
+                             resume_assignments, node(2)->broker);
+    controller_request_back_off(&node(2)->broker->assignments.request, node(2)->broker->env, 100,
+                                7);
+    sim_disk_fail(node(2)->node, SIM_ANY_OP, "/data/b", 1, ERR_IO, true);
+    for (int32_t i = 0; i < 4; i++) {
+        reassign(i, "12");
+    }
+    AWAIT(goal(HEALING_REBUILD, 2)->state != NOT_LISTED);
+}
+
+/* While a partition moves, its neighbour on the new broker grows past all others. */
+static void test_a_rebalance_does_not_follow_changing_sizes(void **state)
+{
+    (void)state;
+    start("aa", "1 1 1 2", "");
+    alter(HEALING_START, HEALING_REBALANCE, CLUSTER);
+    AWAIT(started_count == 1);
+    int32_t moved = 0;
+    while (destination(moved) != 2) {
+        moved++;
+    }
+    alter(HEALING_PAUSE, 0, CLUSTER);
+    for (int i = 0; i < 40; i++) {
+        assert_int_equal(produce(3), KAFKA_NONE);
+    }
+    AWAIT(destination(moved) == 0);
+    alter(HEALING_RESUME, 0, CLUSTER);
+    AWAIT(goal(HEALING_REBALANCE, CLUSTER)->state == HEALING_GOAL_DONE);
+    assert_int_equal(partition(moved)->replicas.ids[0], 2);
+    run(5000);
+    alter(HEALING_START, HEALING_REBALANCE, CLUSTER);
+    AWAIT(partition(moved)->leader == 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1083,6 +1129,8 @@ int main(void)
         cmocka_unit_test_teardown(test_a_new_rate_repeats_no_cancelled_move, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
         cmocka_unit_test_teardown(test_reports_a_wait_for_another_goals_stalled_move, stop),
+        cmocka_unit_test_teardown(test_reports_a_replica_in_a_directory_that_has_just_failed, stop),
+        cmocka_unit_test_teardown(test_a_rebalance_does_not_follow_changing_sizes, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,6 +33,10 @@ static const struct {
     [OBSTACLE_EMPTY_LEADER] = {"the leader's log is empty, and a stopped broker may have records",
                                "start that broker, or set the topic's "
                                "unclean.leader.election.enable=true to accept their loss"},
+    [OBSTACLE_REMOTE_METADATA] =
+        {"the metadata of the partition's remote segments is offline",
+         "start a broker that has the offline partitions of __remote_log_metadata"},
+
 };
 
 static const char *const state_remedies[] = {

@@ -403,12 +403,18 @@ void goals_conclude(struct healing *healing)
 
 void goals_store(struct healing *healing)
 {
+    bool is_balancing = false;
+
     for (struct goal *goal = healing->goals, *next; goal != NULL; goal = next) {
         next = goal->hh.next;
         row_write_goal(healing->controller->image, goal->id, goal->is_stored ? &goal->row : NULL,
                        &healing->records);
+        is_balancing |= trigger_balances(goal->id.trigger) && goal->is_stored && goal->is_wanted;
         if (!goal->is_stored && goal->row.cause == CAUSE_NONE) {
             remove_goal(healing, goal);
         }
+    }
+    if (!is_balancing) {
+        replica_sizes_free(&healing->balanced);
     }
 }

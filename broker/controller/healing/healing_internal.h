@@ -39,6 +39,7 @@ enum obstacle {
     OBSTACLE_RATE_TOO_LOW,
     OBSTACLE_NO_PROGRESS,
     OBSTACLE_EMPTY_LEADER, /* See is_needed_by_empty_log() in replica/leader_recovery.c. */
+    OBSTACLE_REMOTE_METADATA,
     OBSTACLE_COUNT
 };
 
@@ -186,6 +187,8 @@ struct healing {
     /* The last plan of the disk relief has moves left, so the next goes below the threshold. */
     bool is_relief_unfinished;
     bool has_rack_violation;
+    /* The moves that the current fills and rebalance have completed, one entry for each. */
+    struct replica_sizes balanced;
     uint64_t fingerprint; /* of the observations whose change calls for a new plan */
     struct {
         struct plan_job *job;       /* NULL unless a worker is planning */
@@ -246,6 +249,8 @@ struct trigger {
 const struct trigger *trigger_of(enum healing_trigger trigger);
 /* Returns true if the trigger removes replicas from its broker, and not only improves placement. */
 bool trigger_vacates(enum healing_trigger trigger);
+/* Returns true for a fill or a rebalance. */
+bool trigger_balances(enum healing_trigger trigger);
 
 /* rows.c */
 

@@ -94,7 +94,8 @@ static void update_size(const struct healing *healing, const struct move *move, 
     int64_t bytes = usage == NULL ? -1
                                   : replica_sizes_find(&usage->moving, &move->row.topic_id,
                                                        move->row.partition);
-    *size_bytes = bytes != -1 ? countable_bytes(bytes) : *size_bytes;
+    *size_bytes =
+        bytes >= 0 || bytes == REPLICA_SIZE_EMPTY_LEADER ? countable_bytes(bytes) : *size_bytes;
 }
 
 static int64_t left_bytes(const struct move *move)
@@ -313,6 +314,11 @@ static void account_for_end(struct healing *healing, const struct move *move,
         goal->last_move_ms = healing->observed_ms;
         totals->moves_completed_total++;
         totals->bytes_moved_total += countable_bytes(move->size_bytes);
+        if (trigger_balances(move->goal.trigger)) {
+            struct replica_sizes *moved = &healing->balanced;
+            *MEM_PUSH(moved->items, moved->count, moved->capacity) =
+                (struct replica_size){topic->id, partition->partition, move->size_bytes};
+        }
         /* A rebuild leaves this to the periodic election, so that it interrupts no producer. */
         if (move->goal.trigger != HEALING_REBUILD &&
             healing_broker_of(healing, partition->replicas.ids[0])->is_usable) {

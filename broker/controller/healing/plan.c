@@ -32,6 +32,8 @@ struct plan_job {
     struct image *image;
     struct replica_sizes sizes;
     struct replica_sizes previous_sizes;
+    struct replica_sizes balanced; /* a copy of healing.balanced, in `arena` */
+
     int64_t previous_age_s;
     struct arena arena; /* the brokers and the goals, with their moves */
     struct counted_broker *brokers;
@@ -109,7 +111,7 @@ static bool load_topic(void *ctx, const struct image_topic *topic)
         int64_t bytes = replica_sizes_find(&job->sizes, &topic->id, i);
         int64_t before = replica_sizes_find(&job->previous_sizes, &topic->id, i);
         /* A move from such a leader would copy nothing, and would keep others from starting. */
-        int32_t leader = bytes == REPLICA_SIZE_EMPTY_LEADER ? NO_BROKER : partition->leader;
+        int32_t leader = bytes <= REPLICA_SIZE_EMPTY_LEADER ? NO_BROKER : partition->leader;
         job->partitions[at] = (struct placement_partition){
             .topic = first,
             .leader = leader,
@@ -128,6 +130,8 @@ static void load_cluster(struct plan_job *job)
     job->partitions = arena_array(&job->scratch, count, sizeof *job->partitions);
     job->origins = arena_array(&job->scratch, count, sizeof *job->origins);
     replica_sizes_sort(&job->sizes);
+    replica_sizes_sort(&job->balanced);
+
     image_each_topic(job->image, load_topic, job);
     replica_sizes_free(&job->previous_sizes);
     struct placement_broker *brokers =
@@ -145,7 +149,14 @@ static void mark_partitions(struct plan_job *job, enum healing_trigger trigger)
 {
     for (int i = 0; i < job->cluster.partition_count; i++) {
         const struct partition_origin *origin = &job->origins[i];
-        job->partitions[i].pinned = row_pins_partition(job->image, origin->id, trigger);
+        /* While sizes change, every plan may find an improvement. This limit ends the work. */
+        int32_t move_count =
+            trigger_balances(trigger)
+                ? replica_sizes_count(&job->balanced, &origin->id.topic_id, origin->id.index)
+                : 0;
+        bool is_at_limit = move_count >= origin->partition->replicas.count;
+        job->partitions[i].pinned =
+            is_at_limit || row_pins_partition(job->image, origin->id, trigger);
         for (int32_t k = 0; k < origin->partition->replicas.count; k++) {
             struct placement_replica *replica = &origin->replicas[k];
             replica->lost = false;
@@ -265,9 +276,11 @@ static void add_blocked(struct plan_job *job, const struct placement_blocked *bl
                         struct goal_plan *first)
 {
     enum obstacle cause = (enum obstacle)blocked->cause;
-    if (blocked->cause == PLACEMENT_CAUSE_OFFLINE && blocked->partition >= 0 &&
-        job->partitions[blocked->partition].size_bytes == REPLICA_SIZE_EMPTY_LEADER) {
-        cause = OBSTACLE_EMPTY_LEADER;
+    if (blocked->cause == PLACEMENT_CAUSE_OFFLINE && blocked->partition >= 0) {
+        int64_t size = job->partitions[blocked->partition].size_bytes;
+        cause = size == REPLICA_SIZE_EMPTY_LEADER         ? OBSTACLE_EMPTY_LEADER
+                : size == REPLICA_SIZE_NO_REMOTE_METADATA ? OBSTACLE_REMOTE_METADATA
+                                                          : cause;
     }
     struct blocked_partitions *entry = &owner_of(job, blocked->broker, first)->blocked[cause];
     if (blocked->partition < 0) {
@@ -459,6 +472,12 @@ static void submit_job(struct healing *healing, struct replica_sizes sizes)
     job->healing = healing;
     job->image = image_clone(healing->controller->image);
     job->sizes = sizes;
+    const struct replica_sizes *balanced = &healing->balanced;
+    if (balanced->count > 0) {
+        job->balanced.count = balanced->count;
+        job->balanced.items =
+            arena_dup(&job->arena, balanced->items, balanced->count * sizeof *balanced->items);
+    }
     job->previous_sizes = healing->plan.sizes;
     healing->plan.sizes = (struct replica_sizes){0};
     job->previous_age_s =
@@ -532,4 +551,5 @@ void plan_free(struct healing *healing)
     }
     arena_free(&healing->plan.arena);
     replica_sizes_free(&healing->plan.sizes);
+    replica_sizes_free(&healing->balanced);
 }

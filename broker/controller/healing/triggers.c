@@ -64,3 +64,8 @@ bool trigger_vacates(enum healing_trigger trigger)
 {
     return trigger_of(trigger)->placement == PLACEMENT_VACATE;
 }
+
+bool trigger_balances(enum healing_trigger trigger)
+{
+    return trigger == HEALING_FILL || trigger == HEALING_REBALANCE;
+}
