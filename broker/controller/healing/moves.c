@@ -435,7 +435,9 @@ static enum verdict check_planned(struct healing *healing, const struct goal *go
         return VERDICT_WAIT;
     }
     bool is_source_back =
-        goal->id.trigger == HEALING_REBUILD && ids_contain(partition->isr, move->source);
+        goal->id.trigger == HEALING_REBUILD &&
+        (ids_contain(partition->isr, move->source) ||
+         rebuild_of(healing, partition, ids_index_of(partition->replicas, move->source)) == NULL);
     double bytes = destination->incoming_bytes + (double)countable_bytes(move->size_bytes);
     /* Only the replacement of a lost copy is worth taking a disk above the threshold. */
     int free_percent =
