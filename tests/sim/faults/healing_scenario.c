@@ -2,6 +2,7 @@
  * directories are lost, racks flap, disks fill with other data, and a broker is added. They strike
  * whatever the state of the partitions and of the quorum. */
 #include "broker/log/log_internal.h"
+#include "broker/quorum/quorum_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/workloads/healing.h"
@@ -246,6 +247,18 @@ void healing_scenario_return_needed(struct simulation *run)
     run->healing->has_converged = false;
     run->healing->awaits_disk_relief = false;
     image_each_topic(checker_committed_image(run->checker), return_lost_replicas, run);
+    /* A voter that has lost its state may not vote before it has heard from all the others. */
+    bool needs_voters = false;
+    for (int i = 0; i < run->server_count; i++) {
+        const struct server *server = &run->servers[i];
+        needs_voters |= server->is_controller && server->ready && !server->stopping &&
+                        !server->broker->quorum->voting_enabled;
+    }
+    for (int i = 0; needs_voters && i < run->server_count; i++) {
+        if (run->servers[i].is_controller) {
+            bring_back(&run->servers[i]);
+        }
+    }
     for (int i = 0; i < run->flip_count; i++) {
         /* The checkers demand that no running broker keeps a damaged file. */
         faults_disk_set_dir_lost(run->flips[i].server, false);
