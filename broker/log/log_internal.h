@@ -353,10 +353,12 @@ int64_t snapshot_newest_if_sparse(const struct log *log);
 void snapshot_cover_segments(struct log *log, size_t count);
 /* Stores the content of the snapshot for `offset` in the empty `out`. If that file is missing or
  * damaged, replays the segments at `bases`, which end at `offset`, and sets *replayed. Returns
- * ERR_CORRUPT if they are damaged at or above `start_offset`. Worker threads only. */
+ * ERR_CORRUPT if they are damaged at or above `start_offset`, and ERR_STALE as producers_replay()
+ * does. Worker threads only. */
 enum err snapshot_read_or_replay(struct env_fs *fs, const char *path, const int64_t *bases,
-                                 size_t base_count, int64_t start_offset, int64_t offset,
-                                 struct bytes *out, bool *replayed, struct err_text *text);
+                                 size_t base_count, int64_t start_offset, int64_t remote_end,
+                                 int64_t offset, struct bytes *out, bool *replayed,
+                                 struct err_text *text);
 
 /* Flushes a sealed, completely written segment in the background. */
 void roll_submit(struct log *log, struct segment *segment);

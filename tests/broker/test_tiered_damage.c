@@ -1,6 +1,7 @@
 /* Damage to the objects and the local files of a tiered log. The expected results are the promises
  * of broker/docs/tiered-storage.md; Kafka neither checks nor repairs remote segments. */
 #include "broker/log/files/arbiter.h"
+#include "broker/log/log_internal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
@@ -653,6 +654,41 @@ static void a_lost_first_segment_without_any_copy_is_reported(void **state)
     three_brokers_free(t);
 }
 
+/* The state is rebuilt after local retention has released the segment, but before its deletion. */
+static void damage_in_a_released_segment_exposes_no_aborted_record(void **state)
+{
+    (void)state;
+    for (int variant = 0; variant < 2; variant++) {
+        struct txn_fixture *f = open_transaction(ONE_BROKER);
+        struct three_brokers *t = f->cluster;
+        brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
+        brokers_produce(t, "t", SEGMENT + 1);
+        assert_int_equal(end_txn(f, 3, 0, ABORT), KAFKA_NONE);
+        brokers_run(t, 3000);
+        struct log *log = log_of(t, 1);
+        struct sim_node *node = brokers_get(t, 1)->node;
+        char *path = segment_path(log->path, 0, ".log");
+        log_advance_local_start(log, log->segments[1]->base_offset);
+
+        if (variant == 0) {
+            assert_true(sim_disk_flip(node, path, BATCH_HEADER_BYTES, 0x33));
+        } else {
+            sim_disk_remove(node, path);
+        }
+        for (size_t i = 0; i < log->segment_count; i++) {
+            char *snapshot = segment_path(log->path, log->segments[i]->base_offset, ".snapshot");
+            sim_disk_remove(node, snapshot);
+            mem_free(snapshot);
+        }
+
+        log_rebuild_producers(log);
+        brokers_run(t, 5000);
+        expect_aborted(f, 1);
+        mem_free(path);
+        txn_fixture_free(f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -679,6 +715,7 @@ int main(void)
         cmocka_unit_test(copying_waits_until_lost_first_segments_are_noticed),
         cmocka_unit_test(a_partly_repaired_first_segment_stays_listed),
         cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
+        cmocka_unit_test(damage_in_a_released_segment_exposes_no_aborted_record),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

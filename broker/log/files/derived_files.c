@@ -23,6 +23,7 @@ struct scan_task {
     size_t base_count;
     int64_t start_offset;
     int64_t replay_start;
+    bool is_tiered;
     int64_t end_offset;
     int64_t size;
     int32_t index_interval_bytes;
@@ -198,13 +199,13 @@ static void replay_producers(struct scan_task *t, struct env_fs *fs)
     int64_t base_offset = t->summary.base_offset;
     if (t->check.damage[DERIVED_SNAPSHOT] != NULL && t->base_count > 1 &&
         producers_replay(&producers, fs, t->task.path, t->bases, t->base_count - 1, t->replay_start,
-                         base_offset, NULL) == ERR_NONE) {
+                         t->is_tiered ? base_offset : 0, base_offset, NULL) == ERR_NONE) {
         producers_snapshot(&producers, &t->snapshot);
     }
     producers_free(&producers);
     if (t->check.damage[DERIVED_TXN_INDEX] != NULL && t->flushed &&
         producers_replay(&producers, fs, t->task.path, t->bases, t->base_count, t->replay_start,
-                         t->end_offset, NULL) == ERR_NONE) {
+                         t->is_tiered ? base_offset : 0, t->end_offset, NULL) == ERR_NONE) {
         txns_keep(&producers.aborted, base_offset, t->end_offset);
         t->aborted = producers.aborted;
         producers.aborted = (struct txns){0};
@@ -275,6 +276,7 @@ void log_rebuild_derived_files(struct log *log, int64_t base_offset)
     t->base_count = log_segment_by_base(log, base_offset) + 1;
     t->bases = log_base_offsets(log, t->base_count);
     t->replay_start = log_replay_start(log);
+    t->is_tiered = log->config->tiered;
     t->start_offset = log->local_start;
     t->end_offset = segment->end_offset;
     t->size = segment->written;

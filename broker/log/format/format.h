@@ -319,10 +319,11 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
 /* Computes the producer state below `end_offset` into the empty `p`, from the newest valid snapshot
  * at one of `bases` and the batches after it. p->aborted lists at least the transactions that end
  * in the last of these segments. No .txnindex is read. Damage below `start_offset` is ignored.
- * Returns ERR_STALE if that offset is below the first segment, and no snapshot is valid. */
+ * Returns ERR_STALE if that offset is below the first segment, and no snapshot is valid, or if a
+ * segment below `remote_end` lacks records. */
 enum err producers_replay(struct producers *p, struct env_fs *fs, const char *path,
                           const int64_t *bases, size_t base_count, int64_t start_offset,
-                          int64_t end_offset, struct err_text *text);
+                          int64_t remote_end, int64_t end_offset, struct err_text *text);
 
 /* Durably removes the snapshots above `offset`, so that the batches after it are replayed. */
 enum err producers_remove_snapshots_above(struct env_fs *fs, const char *path, int64_t offset,

@@ -9,6 +9,7 @@ struct replay {
     int64_t start_offset; /* Damage below the log start offset is never repaired. */
     int64_t next_offset;  /* the end of the last batch that was read */
     bool found_gap;
+    bool found_damage; /* anywhere above `from` */
 };
 
 static void replay_batch(struct replay *replay, const struct scanned_batch *found)
@@ -31,6 +32,8 @@ static void replay_damage(struct replay *replay, const struct damaged_range *dam
     int64_t from = replay->from > replay->start_offset ? replay->from : replay->start_offset;
     from = damage->first_offset > from ? damage->first_offset : from;
     replay->next_offset = damage->next_offset;
+    replay->found_damage |= damage->next_offset > replay->from;
+
     if (from < damage->next_offset && from < end_offset) {
         producers_mark_damage(replay->producers, from,
                               !damage->single_batch || damage->size == MARKER_BYTES);
@@ -115,6 +118,7 @@ struct replay_log {
     int64_t end_offset;
     struct err_text *text;
     bool needs_snapshot; /* The log has remote records before its first segment. */
+    int64_t remote_end;  /* The segments below this offset also have a remote copy. */
 };
 
 /* Any remote record may belong to a transaction whose marker is local. */
@@ -135,9 +139,15 @@ static enum err replay_range(const struct replay_log *log, struct replay *replay
 {
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < log->base_count && log->bases[i] < end; i++) {
-        if (segment_end(log, i, end) > replay->from) {
-            e = replay_segment(replay, log->fs, log->path, log->bases[i], segment_end(log, i, end),
-                               log->text);
+        int64_t below = segment_end(log, i, end);
+        if (below <= replay->from) {
+            continue;
+        }
+        e = replay_segment(replay, log->fs, log->path, log->bases[i], below, log->text);
+        /* A segment with a remote copy may be deleted unrepaired, but its records remain readable.
+         * The state at its end must then come from remote storage. */
+        if (below <= log->remote_end && (replay->found_damage || replay->next_offset < below)) {
+            mark_missing_snapshot(log, replay->producers);
         }
     }
     return e;
@@ -191,11 +201,12 @@ static enum err advance_to_segment(const struct replay_log *log, struct producer
 
 enum err producers_replay(struct producers *p, struct env_fs *fs, const char *path,
                           const int64_t *bases, size_t base_count, int64_t start_offset,
-                          int64_t end_offset, struct err_text *text)
+                          int64_t remote_end, int64_t end_offset, struct err_text *text)
 {
     ASSERT(base_count > 0 && p->table.count == 0);
     struct replay_log log = {fs,           path,       bases, base_count,
-                             start_offset, end_offset, text,  start_offset < bases[0]};
+                             start_offset, end_offset, text,  start_offset < bases[0],
+                             remote_end};
     int64_t at = bases[0];
     enum err e = advance_to_segment(&log, p, &at, base_count - 1, end_offset);
     if (e == ERR_NONE && p->damage.lacks_snapshot) {
@@ -305,9 +316,15 @@ enum err producers_rebuild(struct producers *p, struct env_fs *fs, const char *p
 {
     ASSERT((snapshot >= 0 || p->table.count == 0) && start_offset <= end_offset);
     bool has_remote = base_count > 0 && log_start_offset < start_offset;
-    struct replay_log log = {
-        fs,           path,       bases, base_count,
-        start_offset, end_offset, text,  has_remote && log_start_offset < bases[0]};
+    struct replay_log log = {fs,
+                             path,
+                             bases,
+                             base_count,
+                             start_offset,
+                             end_offset,
+                             text,
+                             has_remote && log_start_offset < bases[0],
+                             has_remote ? start_offset : 0};
     enum txn_index_state *states = mem_zalloc((base_count + 1) * sizeof *states);
     enum err e = ERR_NONE;
     if (txns && base_count > 0 && snapshot > start_offset) {

@@ -108,15 +108,17 @@ int64_t snapshot_newest_if_sparse(const struct log *log)
 }
 
 enum err snapshot_read_or_replay(struct env_fs *fs, const char *path, const int64_t *bases,
-                                 size_t base_count, int64_t start_offset, int64_t offset,
-                                 struct bytes *out, bool *replayed, struct err_text *text)
+                                 size_t base_count, int64_t start_offset, int64_t remote_end,
+                                 int64_t offset, struct bytes *out, bool *replayed,
+                                 struct err_text *text)
 {
     struct producers producers = {0};
     enum err e = producers_read_snapshot(&producers, fs, path, offset, text);
     *replayed = e == ERR_NOT_FOUND || e == ERR_CORRUPT;
     if (*replayed) {
         producers_free(&producers);
-        e = producers_replay(&producers, fs, path, bases, base_count, start_offset, offset, text);
+        e = producers_replay(&producers, fs, path, bases, base_count, start_offset, remote_end,
+                             offset, text);
     }
     if (e == ERR_NONE) {
         producers_snapshot(&producers, out);

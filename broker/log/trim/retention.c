@@ -21,6 +21,7 @@ struct drop_task {
     bool creates_next; /* That segment has no file yet. */
     bool tiered;
     int64_t replay_start;
+    bool is_tiered;
     bool checkpointed; /* A checkpointed log start offset has passed all the segments. */
 };
 
@@ -73,7 +74,8 @@ static enum err save_first_snapshot(struct drop_task *t, struct env_fs *fs)
     bool replayed = false;
     enum err e = ERR_NONE;
     if (snapshot_read_or_replay(fs, t->task.path, t->bases, t->base_count, t->replay_start,
-                                t->next_base, &content, &replayed, NULL) == ERR_NONE &&
+                                t->is_tiered ? t->next_base : 0, t->next_base, &content, &replayed,
+                                NULL) == ERR_NONE &&
         replayed) {
         char *path = segment_path(t->task.path, t->next_base, ".snapshot");
         e = env_fs_replace(fs, path, content.data, content.size, &t->task.text);
@@ -185,6 +187,7 @@ void retention_step(struct log *log)
     task->next_base = log->segments[count]->base_offset;
     task->creates_next = !log->segments[count]->exists;
     task->replay_start = log_replay_start(log);
+    task->is_tiered = log->config->tiered;
     task->tiered = log->config->tiered;
     task->checkpointed = checkpointed && !task->tiered;
     task->bases = log_base_offsets(log, count);

@@ -161,9 +161,10 @@ static void export_run(struct task *task, struct env_fs *fs)
                     &result->txn_index);
         producers_snapshot(&t->producers, &result->producer_snapshot);
     } else if (e == ERR_NONE) {
-        e = snapshot_read_or_replay(fs, task->path, t->bases, t->base_count, t->log_start_offset,
-                                    result->end_offset, &result->producer_snapshot, &replayed,
-                                    &result->text);
+        e = snapshot_read_or_replay(
+            fs, task->path, t->bases, t->base_count, t->log_start_offset,
+            result->base_offset > t->log_start_offset ? result->base_offset : 0, result->end_offset,
+            &result->producer_snapshot, &replayed, &result->text);
     }
     producers_free(&t->producers);
     result->error = e;
