@@ -246,7 +246,7 @@ static bool is_needed_by_empty_log(const struct replica *replica, int32_t peer_i
 
 bool replica_awaits_stopped_broker(const struct replica *replica)
 {
-    const struct leader_recovery *recovery = replica->recovery;
+    const struct leader_recovery *recovery = replica->leading ? NULL : replica->recovery;
     for (int32_t i = 0; recovery != NULL && i < recovery->peer_count; i++) {
         const struct recovery_peer *peer = &recovery->peers[i];
         if (is_unanswered(replica, peer) && is_needed_by_empty_log(replica, peer->id)) {
