@@ -44,6 +44,13 @@ static bool is_behind_in_isr(const struct replica *replica, const struct followe
     return follower->end < log_end(replica->log) && isr_maximal_has(replica, follower->id);
 }
 
+/* Returns the space that a follower needs to rejoin: 32 MiB, or 1/40 of a small volume. */
+static int64_t spare_bytes(int64_t total_bytes)
+{
+    int64_t bytes = 2 * log_reserved_bytes(total_bytes);
+    return bytes < total_bytes / 40 ? bytes : total_bytes / 40;
+}
+
 static void apply_free_space(struct replica *replica, struct follower *follower,
                              const struct describe_log_dirs_response_result *dir)
 {
@@ -52,7 +59,7 @@ static void apply_free_space(struct replica *replica, struct follower *follower,
         follower->disk_full_end = follower->end;
         full_followers_watch(replica);
     } else if (is_full(follower) && follower->end != follower->disk_full_end &&
-               dir->usable_bytes >= 2 * log_reserved_bytes(dir->total_bytes)) {
+               dir->usable_bytes >= spare_bytes(dir->total_bytes)) {
         follower->fault = FOLLOWER_NO_FAULT;
     }
 }
