@@ -239,11 +239,18 @@ void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer
     const struct fetch_snapshot_response_partition *partition =
         fetched->topics.items[0].partitions.items;
     struct quorum_endpoint leader;
-    bool handled = quorum_handle_leader_info(
-        quorum, partition->error_code, partition->current_leader.leader_id,
-        partition->current_leader.leader_epoch,
-        QUORUM_FIND_ENDPOINT(fetched->node_endpoints, partition->current_leader.leader_id,
-                             &leader));
+    /* The source of a repair may still name a dead leader. Following it would end the download, and
+     * no election may be possible before that is complete. */
+    bool continues_repair = quorum->role != QUORUM_FOLLOWER &&
+                            partition->error_code == KAFKA_NONE &&
+                            partition->current_leader.leader_epoch == quorum->election.epoch;
+    bool handled = !continues_repair &&
+                   quorum_handle_leader_info(
+
+                       quorum, partition->error_code, partition->current_leader.leader_id,
+                       partition->current_leader.leader_epoch,
+                       QUORUM_FIND_ENDPOINT(fetched->node_endpoints,
+                                            partition->current_leader.leader_id, &leader));
     bool follows = quorum_follows(quorum, peer->voter.id);
     /* A snapshot holds only committed records, so a source that does not lead may be outdated. */
     if ((handled && follows) || !quorum->download.active ||

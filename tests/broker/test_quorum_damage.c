@@ -482,6 +482,37 @@ static void segment_with_damage_below_the_log_start_is_deleted(void **state)
     expect_repaired_and_destroy();
 }
 
+/* Only the damaged voter can be elected, and its source keeps following the dead leader. */
+static void slow_repair_outlasts_news_of_a_dead_leader(void **state)
+{
+    (void)state;
+    start(560, 3, 0, false, true);
+    commit_batches(1);
+    struct member *gone = cluster_leader(&cluster);
+    struct member *behind = follower();
+    struct member *damaged = cluster_other_voter(&cluster, gone, behind);
+    cluster.settings = NO_JOURNAL "controller.quorum.fetch.snapshot.max.bytes=20\n";
+    member_close(damaged);
+    member_start(damaged);
+    int64_t offset = commit_batches(3);
+    commit_batches(30);
+    assert_true(log_start(quorum_log(behind->quorum)) > offset);
+    member_close(behind);
+    commit_batches(1);
+    member_close(damaged);
+    member_crash(gone, SIM_KILL);
+    damage_batch(damaged, offset, IN_RECORDS);
+    member_start(damaged);
+    member_start(behind);
+    sim_disk_latency(damaged->node, SIM_WRITE, (struct sim_latency){400000, 400000, 0, 0});
+    cluster_run(&cluster, NULL, 5000);
+    assert_true(damaged->quorum->repair.has_gap);
+    cluster_run(&cluster, NULL, 60000);
+    assert_false(damaged->quorum->repair.has_gap);
+    sim_disk_latency(damaged->node, SIM_WRITE, (struct sim_latency){100, 100, 0, 0});
+    expect_repaired_and_destroy();
+}
+
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -501,6 +532,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(voter_with_an_unreadable_state_learns_epochs_over_slow_links),
         cmocka_unit_test(voter_with_an_unreadable_state_waits_for_all_epochs),
         cmocka_unit_test(segment_with_damage_below_the_log_start_is_deleted),
+        cmocka_unit_test(slow_repair_outlasts_news_of_a_dead_leader),
     };
     if (argc > 1) {
         cmocka_set_test_filter(argv[1]);
