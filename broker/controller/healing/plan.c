@@ -251,8 +251,10 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
                         origin->id);
             return;
         }
-                /* An earlier move of this change may have gained a rack, which is worth more. */
-        if (i > 0 && !trigger_vacates(first->id.trigger) && count_in_rack(job, move->destination, staying) > count_in_rack(job, move->source, staying)) {
+        /* An earlier move of this change may have gained a rack, which is worth more. */
+        if (i > 0 && !trigger_vacates(first->id.trigger) &&
+            count_in_rack(job, move->destination, staying) >
+                count_in_rack(job, move->source, staying)) {
             return;
         }
         /* The last move also applies the planner's choice of the preferred leader. */
