@@ -180,8 +180,9 @@ static struct log_dir *choose_dir(const struct replica *replica,
     struct log_dir *existing = find_existing_dir(replica, assigned_dir, &replica->key.topic_id);
     bool was_moving = assigned_dir != NULL && log_dir_remnants(assigned_dir, &replica->key.topic_id,
                                                                replica->key.partition) != 0;
-    if (existing == NULL && was_moving &&
-        !replicas_any_dir_offline(manager)) { /* Its partition.metadata may be damaged. */
+    /* Its partition.metadata may be damaged, and so may that of the move's source. */
+    if (existing == NULL && (was_moving || is_relied_upon(replica, partition)) &&
+        !replicas_any_dir_offline(manager)) {
         existing = find_existing_dir(replica, assigned_dir, &(struct uuid){0});
     }
     bool lost = is_reserved_id(assigned, DIRECTORY_LOST);

@@ -275,9 +275,18 @@ static void test_producer_sees_no_error(void **state)
 }
 
 /* The controller has not learned of the move, and no topic id identifies the moved log. */
-static void test_moved_log_loses_its_topic_id(void **state)
+static void find_topic_id_file(void *ctx, const char *path, const uint8_t *data, size_t size)
 {
-    (void)state;
+    (void)data;
+    (void)size;
+    if (strstr(path, "/t-0.") != NULL && strstr(path, "partition.metadata") != NULL) {
+        snprintf(ctx, 256, "%s", path);
+    }
+}
+
+static void move_and_lose_topic_id(bool also_in_source)
+{
+
     struct three_brokers *t = broker_with_topic_in(1, "/data/a");
     start_move(t, 1);
     while (!brokers_in_second_dir(t, 1, "t")) {
@@ -287,9 +296,22 @@ static void test_moved_log_loses_its_topic_id(void **state)
     assert_true(sim_disk_flip(brokers_get(t, 1)->node, "/data/b/t-0/partition.metadata", 1, 1));
     assert_true(
         sim_disk_flip(brokers_get(t, 1)->node, "/data/b/t-0/partition.metadata.tmp", 60, 1));
+    for (int i = 0; also_in_source && i < 2; i++) {
+        char path[256] = "";
+        sim_disk_walk(brokers_get(t, 1)->node, "/data/a", find_topic_id_file, path);
+        assert_string_not_equal(path, "");
+        sim_disk_remove(brokers_get(t, 1)->node, path);
+    }
     brokers_start(t, 1);
     assert_intact(t, RECORDS);
     three_brokers_free(t);
+}
+
+static void test_moved_log_loses_its_topic_id(void **state)
+{
+    (void)state;
+    move_and_lose_topic_id(false);
+    move_and_lose_topic_id(true);
 }
 
 /* The log starts at the beginning of the missing segment, or inside it. */
