@@ -70,9 +70,16 @@ enum err load_replace_missing_start(struct load *load, struct env_fs *fs)
     start = start > load->start_offset ? start : load->start_offset;
     /* A log that restarted at a higher offset may have older checkpoints, but no commit point. */
     bool was_synced = end <= load_checkpointed_end(load) || load->commit.end_offset > start;
-    if (load->is_metadata_log || start >= end || end - start > INT32_MAX || !was_synced) {
+    /* An index is written after the sync of its segment, and deleted before such a restart. */
+    bool has_index = load->base_count > 0 && load->index_count > 0 && load->indexed[0] < end;
+    if (load->is_metadata_log || start >= end || end - start > INT32_MAX ||
+        !(was_synced || has_index)) {
         return ERR_NONE;
     }
+    if (!was_synced) {
+        load->commit.end_offset = end; /* Otherwise the placeholder would count as a torn write. */
+    }
+
     /* A repair needs the leader epochs, and must fit in one segment. */
     bool has_epochs = load->epochs.count > 0 || load->commit.epoch_end > 0;
     if (load->base_count == 0 && (!has_epochs || load->index_count > 2)) {

@@ -116,6 +116,11 @@ static void repair_run(struct task *task, struct env_fs *fs)
     }
     t->written = e == ERR_NONE;
     task->error = t->written && t->reindexes ? rebuild_indexes(t, fs) : e;
+    if (t->written && task->error == ERR_NOT_FOUND) {
+        /* Another program has removed the file meanwhile. That is damage, not a failed disk. */
+        t->written = false;
+        task->error = ERR_TRUNCATED;
+    }
 }
 
 static struct segment *segment_of(const struct log *log, const struct log_damage *range)

@@ -1211,6 +1211,55 @@ static void test_cut_during_commit_and_power_loss(void **state)
     }
 }
 
+/* The log never commits by itself. Either the roll's commit point or an index shows the loss. */
+static void test_first_segment_of_unsynced_log_is_removed(void **state)
+{
+    (void)state;
+    for (int keeps_index = 0; keeps_index < 2; keeps_index++) {
+        struct log_fixture *fx = fixture_new(1);
+        fx->repairs_damage = true;
+        fx->config.flush_messages = INT64_MAX;
+        assert_true(fixture_open(fx));
+        append(fx, 20, 0);
+        log_roll(fx->log);
+        append(fx, 20, 0);
+        assert_true(fixture_run(fx, 500));
+        fixture_crash(fx, SIM_KILL);
+        sim_disk_remove(fx->node, file_of(0, ".log").text);
+        if (keeps_index) {
+            fixture_forget_commits(fx);
+        } else {
+            sim_disk_remove(fx->node, file_of(0, ".index").text);
+            sim_disk_remove(fx->node, file_of(0, ".timeindex").text);
+        }
+        start(fx, CRASH);
+        assert_int_equal(log_start(fx->log), 0);
+        assert_int_equal(repair_with(fx, 0, 1), ERR_NONE);
+        fixture_free(fx);
+    }
+}
+
+static void remove_first_segment(void *ctx)
+{
+    const struct log_fixture *fx = ctx;
+    sim_disk_remove(fx->node, segment_of_batch(0).text);
+}
+
+static void test_segment_is_removed_during_its_repair(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    stop(fx, CRASH);
+    zero_records(fx, 1);
+    sim_disk_remove(fx->node, file_of(0, ".index").text);
+    start(fx, CRASH);
+    sim_disk_hang(fx->node, 1U << SIM_SYNC, "00.log", 1000000);
+    sim_at(fx->sim, sim_now_us(fx->sim) + 500000, remove_first_segment, fx);
+    assert_int_equal(repair_with(fx, 1, 2), ERR_BUSY);
+    assert_false(log_failed(fx->log));
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1256,6 +1305,8 @@ int main(void)
         cmocka_unit_test(test_manifest_restores_recovery_points),
         cmocka_unit_test(test_segment_is_removed_with_its_transaction_index),
         cmocka_unit_test(test_cut_during_commit_and_power_loss),
+        cmocka_unit_test(test_first_segment_of_unsynced_log_is_removed),
+        cmocka_unit_test(test_segment_is_removed_during_its_repair),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
