@@ -39,6 +39,7 @@ struct segment_copy {
     struct remote_segment *source; /* The segment that is being rebuilt, or NULL. */
     struct remote_segment segment; /* Borrows the epochs of `files` or `source`. */
     struct remote_request request;
+    int64_t start_sent_ms;
 };
 
 struct upload_task {
@@ -242,6 +243,7 @@ static void on_start_written(struct remote_request *request, enum err error, con
         fail_write(copy, why);
         return;
     }
+    copy->partition->committed_write_ms = copy->start_sent_ms;
     struct upload_task *task = new_task(copy, &ops);
     struct remote_upload *upload = &task->upload;
     upload->file = copy->files.file;
@@ -274,6 +276,7 @@ static void on_start_written(struct remote_request *request, enum err error, con
 static void write_start(struct segment_copy *copy)
 {
     copy->step = COPY_STARTING;
+    copy->start_sent_ms = env_now_ms(copy->partition->tier->env);
     copy->request.done = on_start_written;
     remote_log_write(copy->partition->remote, &copy->segment, REMOTE_COPY_STARTED, &copy->request);
 }

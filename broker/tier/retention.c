@@ -283,11 +283,17 @@ bool retention_is_obsolete(const struct tiered_partition *partition,
     if (segment->state == REMOTE_DELETE_STARTED) {
         return true;
     }
+    bool may_still_finish = true;
     if (segment->state == REMOTE_COPY_STARTED) {
         const struct unfinished_copy *copy = find_unfinished(partition, &segment->id);
+
         if (copy == NULL || env_now_ms(partition->tier->env) - copy->since_ms < TIER_TRANSIT_MS) {
             return false;
         }
+        /* A COPY_SEGMENT_FINISHED whose write timed out may yet be committed, and local retention
+         * would then act on it. Only the commit of a later record rules that out. */
+        may_still_finish = segment->broker_id != partition->tier->config.settings->node_id ||
+                           partition->committed_write_ms - copy->since_ms < TIER_TRANSIT_MS;
     }
     if (partition->log == NULL) {
         return true;
@@ -300,10 +306,10 @@ bool retention_is_obsolete(const struct tiered_partition *partition,
         return segment->end_offset < start ||
                (has_expired(partition, segment) && useful_end(partition, segment) < 0);
     }
-    /* The local log counts if no other copy is going to be made, or if this broker is the uploader:
-     * its own copy cannot finish any more, and its failed attempts must not pile up. */
-    bool counts_local = log_configuration(partition->log)->remote_copy_disabled ||
-                        segment->broker_id == partition->tier->config.settings->node_id;
+    /* The local log counts if no other copy is going to be made, or if this one cannot finish
+     * any more. Failed attempts must not pile up. */
+    bool counts_local =
+        log_configuration(partition->log)->remote_copy_disabled || !may_still_finish;
     return remote_segment_is_redundant(partition->remote, segment, tier_lineage(partition), start,
                                        counts_local ? log_local_start(partition->log) : INT64_MAX);
 }

@@ -135,6 +135,9 @@ struct tiered_partition {
     int64_t backlog_end;
     struct unfinished_copy *unfinished;
     size_t unfinished_count;
+    /* When the last committed COPY_SEGMENT_STARTED was sent, on the monotonic clock, or 0. */
+    int64_t committed_write_ms;
+
     struct list review_node;
     struct env_timer timer;
     int64_t timer_due_ms;

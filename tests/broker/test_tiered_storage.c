@@ -668,6 +668,31 @@ static void a_stale_image_does_not_prove_a_deletion(void **state)
     three_brokers_free(t);
 }
 
+/* Replicas delete their local segment as soon as the delayed COPY_SEGMENT_FINISHED is committed. */
+static void a_copy_whose_last_write_timed_out_is_kept(void **state)
+{
+    (void)state;
+    struct three_brokers *t = tiered_brokers_new(
+        1, ONE_BROKER,
+        (const char *const[]){"log.journal.bytes=0",
+                              "rlmm.config.remote.log.metadata.consume.wait.ms=2000", NULL});
+    tiered_create_topic(t, "t");
+    brokers_set_topic_config(t, "t", "internal.segment.bytes", "1000000");
+    brokers_produce(t, "t", 1);
+    brokers_run(t, 3000);
+    log_roll(replica_log(brokers_replica(t, 1, "t")));
+    while (tiered_find_object(t, "/0", ".log") == NULL) {
+        assert_true(sim_step(t->sim));
+    }
+    char *key = mem_strdup(tiered_find_object(t, "/0", ".log"));
+    sim_disk_hang(brokers_get(t, 1)->node, 1U << SIM_SYNC, "__remote_log_metadata", 20000000);
+    brokers_run(t, 25000);
+    assert_non_null(sim_store_peek(t->sim, key));
+    assert_int_equal(brokers_read(t, 1, "t", 0), 1);
+    mem_free(key);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -697,6 +722,7 @@ int main(void)
         cmocka_unit_test(a_deleted_topic_is_cleaned_up_after_a_crash),
         cmocka_unit_test(a_recovered_quorum_does_not_prove_a_deletion),
         cmocka_unit_test(a_stale_image_does_not_prove_a_deletion),
+        cmocka_unit_test(a_copy_whose_last_write_timed_out_is_kept),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
