@@ -39,6 +39,14 @@ static bool find_segment(const struct tracked_log *tracked, struct cursor *curso
             cursor->at += batch.size;
             base = batch_next_offset(&batch);
         }
+        /* A damaged header below the log start offset has misled that walk. */
+        for (size_t at = 0; base != cursor->next && at < size; at++) {
+            if (batch_parse(data + at, size - at, &batch, &text) == ERR_NONE &&
+                batch.base_offset == cursor->next && batch_crc_ok(data + at, &batch)) {
+                cursor->at = at;
+                return true;
+            }
+        }
         /* Damage just below the log start offset may end with a torn write, which then stays. */
         while (cursor->at > 0 && cursor->at < size &&
                !(batch_parse(data + cursor->at, size - cursor->at, &batch, &text) == ERR_NONE &&
