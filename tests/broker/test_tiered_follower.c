@@ -287,6 +287,24 @@ static void recovering_leader_is_not_sent_to_deleted_segments(void **state)
     three_brokers_free(c.t);
 }
 
+/* After a crash, it would be in the ISR with a log that ends below the high watermark. */
+static void follower_joins_only_after_its_restart_at_the_log_start(void **state)
+{
+    (void)state;
+    struct cluster c = start(5, true);
+    leave_follower_behind(&c, 0);
+    brokers_set_topic_config(c.t, TOPIC, "retention.ms", "1");
+    brokers_run(c.t, 10000);
+    assert_int_equal(log_start(log_of(&c, c.leader)), RECORDS);
+    brokers_start(c.t, c.follower);
+    sim_disk_hang(brokers_get(c.t, c.follower)->node, ~0U, "22.log", 4000000);
+    brokers_run(c.t, 3000);
+    assert_int_equal(replica_isr_count(brokers_replica(c.t, c.leader, TOPIC)), 2);
+    brokers_run(c.t, 5000);
+    assert_int_equal(replica_isr_count(brokers_replica(c.t, c.leader, TOPIC)), 3);
+    three_brokers_free(c.t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -301,6 +319,7 @@ int main(void)
         cmocka_unit_test(damaged_batch_is_repaired_from_remote_storage),
         cmocka_unit_test(moved_log_keeps_its_remote_records),
         cmocka_unit_test(recovering_leader_is_not_sent_to_deleted_segments),
+        cmocka_unit_test(follower_joins_only_after_its_restart_at_the_log_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -357,5 +357,5 @@ void log_restart_from_remote(struct log *log, int64_t start_offset, struct log_r
 
 bool log_is_restarting(const struct log *log)
 {
-    return log->truncation->snapshot != NULL;
+    return log->truncation->state == TRUNCATION_FULL;
 }

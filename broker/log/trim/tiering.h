@@ -128,7 +128,8 @@ void log_remote_state_free(struct log_remote_state *state);
  *
  * The offsets change at once. A crash leaves the new state, or else a prefix of the old log. */
 void log_restart_from_remote(struct log *log, int64_t start_offset, struct log_remote_state *state);
-/* Returns true until that restart is durable, which log_events.durable reports. */
+/* Returns true until that restart, or one by log_truncate_fully(), is durable, which
+ * log_events.durable reports. */
 bool log_is_restarting(const struct log *log);
 
 #endif

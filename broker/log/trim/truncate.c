@@ -444,7 +444,7 @@ static void truncate_finished(struct task *task)
     log_edit_truncation(log)->state = TRUNCATION_NONE;
     log_edit_truncation(log)->sets_aside = false;
     arbiter_release(log, &log_edit_truncation(log)->claim);
-    if (t->snapshot != NULL) {
+    if (t->fully) {
         set_snapshot(log, NULL);
         log_notify_owner(log, LOG_EVENT_DURABLE);
     }
