@@ -413,6 +413,11 @@ static void check_change(struct healing_moves *self, struct change *ended)
             check_availability(self, &started);
         }
     } else if (!is_owned && ended->before->replicas.count != ended->after->replicas.count) {
+        /* Until it has deleted the row of a completed move, the controller sees a redirection. */
+        struct owned_move row;
+        self->run->healing->was_overruled |=
+            owned_move_find(self->before, &ended->topic->id, ended->after->partition, &row);
+
         self->run->healing->disturbed_us = sim_now_us(self->run->sim);
     }
 }
