@@ -378,6 +378,11 @@ static bool remains(const struct flipped_bytes *flip)
         sim_disk_exists(flip->server->node, renamed)) {
         return true;
     }
+    /* The broker may restore a removed file from its open descriptor, with the damage in it. */
+    if (!flip->is_lost && flip->server->ready &&
+        faults_has_lost_segment(flip->server, flip->tracked) && lacks_bytes(flip, true)) {
+        return true;
+    }
     return (flip->is_lost ? lacks_bytes(flip, true) : has_same_bytes(flip)) ||
            has_invalid_batch(flip);
 }
