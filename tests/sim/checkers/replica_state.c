@@ -6,6 +6,7 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
@@ -268,9 +269,9 @@ static void check_replica(void *ctx, struct replica *replica)
     const struct log *log = replica_log(replica);
     int64_t first = log_last_epoch(log) < 0 ? log_local_start(log) : log_start(log);
     /* A follower that has lost the segment with its high watermark has no committed record left.
-     * Its log restarts if the remaining ones diverge. */
-    bool may_restart = high < log_local_start(log) &&
-                       replica_leader_id(replica) != visit->server->id &&
+     * Its log restarts if the remaining ones diverge. So does that of an elected leader that still
+     * copies. */
+    bool may_restart = high < log_local_start(log) && !replica->leading &&
                        faults_has_lost_segment(visit->server, at);
     cursor->high = high > first && !may_restart ? retained_high_watermark(replica) : 0;
     tracked->high = high > tracked->high ? high : tracked->high;
