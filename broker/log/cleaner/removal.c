@@ -18,7 +18,7 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
-enum { FILE_VERSION = 0, FILE_BYTES = 54, FILE_LIMIT_BYTES = 4096 };
+enum { FILE_VERSION = 0, FILE_BYTES = 54, LONG_FILE_BYTES = 62, FILE_LIMIT_BYTES = 4096 };
 
 static int64_t min_i64(int64_t a, int64_t b)
 {
@@ -76,14 +76,18 @@ static void encode_record(const struct removal_record *record, struct bytes *con
     wire_put_i64(&out, record->held.time_ms);
     wire_put_i64(&out, record->waiting.end_offset);
     wire_put_i64(&out, record->waiting.time_ms);
+    /* Release 0.9.0 takes the long form for corrupt, so only an unfinished pass leaves it. */
+    if (record->cleaned_offset != record->mapped_offset) {
+        wire_put_i64(&out, record->cleaned_offset);
+    }
     wire_put_i32(&out, (int32_t)crc32c(out.bytes.data, out.bytes.size));
-    ASSERT(out.bytes.size == FILE_BYTES);
+    ASSERT(out.bytes.size == FILE_BYTES || out.bytes.size == LONG_FILE_BYTES);
     *content = out.bytes;
 }
 
 static bool decode_record(const struct bytes *content, struct removal_record *record)
 {
-    if (content->size != FILE_BYTES) {
+    if (content->size != FILE_BYTES && content->size != LONG_FILE_BYTES) {
         return false;
     }
     struct wire_in in = wire_in_of(content->data, content->size);
@@ -94,8 +98,10 @@ static bool decode_record(const struct bytes *content, struct removal_record *re
     record->held.time_ms = wire_get_i64(&in);
     record->waiting.end_offset = wire_get_i64(&in);
     record->waiting.time_ms = wire_get_i64(&in);
+    record->cleaned_offset =
+        content->size == LONG_FILE_BYTES ? wire_get_i64(&in) : record->mapped_offset;
     return version == FILE_VERSION &&
-           (uint32_t)wire_get_i32(&in) == crc32c(content->data, FILE_BYTES - sizeof(uint32_t));
+           (uint32_t)wire_get_i32(&in) == crc32c(content->data, content->size - sizeof(uint32_t));
 }
 
 enum err removal_read(struct env_fs *fs, const char *log_path, struct removal_record *record,
@@ -189,8 +195,10 @@ void removal_init(struct log *log, const struct removal_record *record)
                    log->path, (long long)assumed);
     }
     if (record->removed_offset < 0 || assumed > record->mapped_offset) {
-        edit_state(log)->record = (struct removal_record){
-            .removed_offset = max_i64(assumed, record->removed_offset), .mapped_offset = assumed};
+        edit_state(log)->record =
+            (struct removal_record){.removed_offset = max_i64(assumed, record->removed_offset),
+                                    .mapped_offset = assumed,
+                                    .cleaned_offset = compacted_offset(log)};
         edit_state(log)->changed = record->removed_offset < 0;
     }
 }
@@ -209,7 +217,7 @@ int64_t log_removed_offset(const struct log *log)
 int64_t log_highest_clean_offset(const struct log *log)
 {
     const struct removal_record *record = &state_of(log)->record;
-    return max_i64(log_clean_offset(log), max_i64(record->mapped_offset, record->removed_offset));
+    return max_i64(log_clean_offset(log), max_i64(record->cleaned_offset, record->removed_offset));
 }
 
 bool log_has_missed_removal(const struct log *log, int64_t offset, int64_t removed_offset)
@@ -298,6 +306,9 @@ void removal_on_step(struct log *log, const struct compaction *c)
         return;
     }
     record.mapped_offset = max_i64(record.mapped_offset, c->map_end);
+    if (c->phase == COMPACTION_DONE) {
+        record.cleaned_offset = max_i64(record.cleaned_offset, c->map_end);
+    }
     if (c->removed_batches > 0) {
         record.removed_offset = max_i64(record.removed_offset, c->rule.removed_offset);
     }
@@ -320,6 +331,8 @@ void removal_on_truncate(struct log *log, int64_t offset)
     record.held.end_offset = min_i64(record.held.end_offset, offset);
     record.waiting.end_offset = min_i64(record.waiting.end_offset, offset);
     record.mapped_offset = min_i64(record.mapped_offset, offset);
+    record.cleaned_offset = min_i64(record.cleaned_offset, offset);
+
     update_record(log, &record);
 }
 

@@ -20,6 +20,7 @@ struct expired_set {
 struct removal_record {
     int64_t removed_offset;
     int64_t mapped_offset;   /* the highest offset that any pass, even an interrupted one, mapped */
+    int64_t cleaned_offset;  /* the highest offset that a complete pass mapped */
     struct expired_set held; /* what the last pass kept only for other replicas */
     /* What the earliest unsatisfied pass held. A log whose clean offset has reached end_offset
      * needs none of it. The timeout counts from time_ms. */

@@ -390,6 +390,27 @@ static void test_unusable_state_file(void **state)
     }
 }
 
+/* The records that another replica's removed tombstones cancel are still in this log. */
+static void test_interrupted_pass_permits_no_repair(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_replicated_log();
+    sim_disk_hang(fx->node, 1U << SIM_SYNC, ".cleaned", INT64_C(1) << 40);
+    assert_int_equal(put(fx, "ab"), 0);
+    assert_int_equal(put_tombstones(fx, "a"), 0);
+    set_replicas(fx, 3, INT64_MAX);
+    log_roll(fx->log);
+    assert_true(fixture_wait_durable(fx));
+    log_set_high_watermark(fx->log, log_end(fx->log));
+    assert_true(fixture_run(fx, 30000));
+    fixture_crash(fx, SIM_KILL);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx));
+    assert_int_equal(fx->log->removal.state->record.mapped_offset, 3);
+    assert_false(log_may_mix_batches(fx->log, 2, 3, 3));
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -406,6 +427,7 @@ int main(void)
         cmocka_unit_test(test_copy_inherits_the_removed_offset),
         cmocka_unit_test(test_repair_sources),
         cmocka_unit_test(test_unusable_state_file),
+        cmocka_unit_test(test_interrupted_pass_permits_no_repair),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
