@@ -376,6 +376,7 @@ void damage_list_adopt(struct log *log, const struct damage_findings *findings)
              k++) {
             log->damage->entries[k].unindexed = true;
             log->damage->may_lack_epochs |= findings->may_lack_epochs;
+            log->damage->entries[k].may_lack_epochs = log->damage->may_lack_epochs;
         }
     }
     const struct producers_damage *replayed = &log->producers->damage;

@@ -15,6 +15,7 @@ struct damage_entry {
     /* The segment's indexes and timestamps, and perhaps the leader epoch cache, were built without
      * the batches of this range. */
     bool unindexed;
+    bool may_lack_epochs; /* The leader epoch cache may lack one that begins in the range. */
     bool partly_repaired; /* The range is what a patch has left of a larger one. */
 };
 

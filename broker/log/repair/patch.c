@@ -114,7 +114,7 @@ static void restore_header(struct patch *patch, const struct damage_entry *entry
     }
     /* An incomplete cache may lack an epoch that begins with this batch. */
     int32_t cached = epochs_at(epochs, batch.base_offset);
-    bool may_begin_epoch = entry->unindexed && batch.partition_leader_epoch > cached &&
+    bool may_begin_epoch = entry->may_lack_epochs && batch.partition_leader_epoch > cached &&
                            batch.partition_leader_epoch <= epochs_at(epochs, range->next_offset);
     if (!may_begin_epoch && cached < 0) {
         return;

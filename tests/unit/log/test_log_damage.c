@@ -1260,6 +1260,23 @@ static void test_segment_is_removed_during_its_repair(void **state)
     fixture_free(fx);
 }
 
+/* The flip gives the last batch of an epoch the next one, which the checkpoint refutes. */
+static void test_epoch_flips_to_its_successor(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    int32_t epoch = log_epoch_at(fx->log, 9 * RECORDS);
+    assert_int_equal(epoch ^ 1, log_epoch_at(fx->log, 10 * RECORDS));
+    stop(fx, CRASH);
+    flip(fx, 9, 15, 0);
+    sim_disk_remove(fx->node, file_of(PER_SEGMENT * RECORDS, ".index").text);
+    start(fx, CRASH);
+    log_repair_locally(fx->log, 9 * RECORDS, on_repaired, fx);
+    assert_int_equal(await_repair(fx), ERR_NONE);
+    assert_int_equal(log_epoch_at(fx->log, 9 * RECORDS), epoch);
+    check_restored(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1307,6 +1324,7 @@ int main(void)
         cmocka_unit_test(test_cut_during_commit_and_power_loss),
         cmocka_unit_test(test_first_segment_of_unsynced_log_is_removed),
         cmocka_unit_test(test_segment_is_removed_during_its_repair),
+        cmocka_unit_test(test_epoch_flips_to_its_successor),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
