@@ -143,6 +143,10 @@ bool damage_hides_sequences(const struct log *log, int64_t producer_id, bool is_
         if (range->state == LOG_DAMAGE_SOURCE_UNAVAILABLE && (!is_in_order || may_be_retry)) {
             return true;
         }
+        /* The records are intact, so a repair that failed for a read error can still succeed. */
+        if (log->damage->entries[i].header_only && may_be_retry) {
+            return true;
+        }
     }
     return false;
 }

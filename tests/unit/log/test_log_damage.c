@@ -1277,6 +1277,21 @@ static void test_epoch_flips_to_its_successor(void **state)
     check_restored(fx);
 }
 
+/* The retry would duplicate the batch, which the next attempt restores from its own file. */
+static void test_retry_waits_after_failed_repair_of_header(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    stop(fx, CRASH);
+    flip(fx, BATCHES - 2, 6, 0);
+    start(fx, CRASH);
+    assert_true(fixture_run(fx, 1000));
+    log_damage_set_state(fx->log, (BATCHES - 2) * RECORDS, LOG_DAMAGE_NO_COPY);
+    fx->next_sequence[0] -= RECORDS;
+    assert_int_equal(fixture_append(fx, RECORDS, 20, 0), KAFKA_KAFKA_STORAGE_ERROR);
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1325,6 +1340,7 @@ int main(void)
         cmocka_unit_test(test_first_segment_of_unsynced_log_is_removed),
         cmocka_unit_test(test_segment_is_removed_during_its_repair),
         cmocka_unit_test(test_epoch_flips_to_its_successor),
+        cmocka_unit_test(test_retry_waits_after_failed_repair_of_header),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
