@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/log_internal.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -282,8 +283,7 @@ static bool read_replica(const struct server *server, const struct image_topic *
     if (replica == NULL || replica_log(replica) == NULL) {
         return false;
     }
-    snprintf(path, sizeof path, "%s/%s-%d/%020d.log", server_replica_dir(server, replica),
-             topic->name, partition, 0);
+    snprintf(path, sizeof path, "%s/%020d.log", replica_log(replica)->path, 0);
     *data = NULL;
     *size = 0;
     /* A missing file counts as an empty log. */
