@@ -369,6 +369,8 @@ static void test_stalled_follower_leaves_and_returns(void **state)
 static void test_syncs_overlap(void **state)
 {
     (void)state;
+    run(1000); /* Until the journals exist, a commit needs two syncs. */
+
     for (int32_t id = 1; id <= BROKERS; id++) {
         slow_syncs(id, 60);
     }
