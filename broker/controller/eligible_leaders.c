@@ -121,6 +121,10 @@ static void set_last_known_leader(const struct partition_change *change,
         after->elr.count == 0) {
         last = before->isr.ids[0];
     }
+    /* A cancelled reassignment may remove the leader, which then deletes its log. */
+    if (last != NO_BROKER && !ids_contain(after->replicas, last) && after->elr.count > 0) {
+        last = after->elr.ids[0];
+    }
     if (last != NO_BROKER) {
         after->last_known_elr.ids = arena_dup(change->arena, &last, sizeof last);
         after->last_known_elr.count = 1;

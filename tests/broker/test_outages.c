@@ -118,6 +118,25 @@ static void test_last_known_leader_during_reassignment(void **state)
     }
 }
 
+static void test_removed_replica_is_not_the_last_known_leader(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start_cluster(THREE_BROKERS);
+    brokers_set_min_isr(t, "t", "2");
+    brokers_reassign(t, "t", (int32_t[]){3}, 1);
+    brokers_run(t, 2000);
+    sim_disk_hang(brokers_get(t, 2)->node, 1U << SIM_WRITE, "/t-0/0", 60000000);
+    brokers_reassign(t, "t", (int32_t[]){1, 3, 2}, 3);
+    brokers_run(t, 1000);
+    brokers_stop(t, 3);
+    brokers_run(t, 1000);
+    assert_int_equal(brokers_partition(t, 1, "t")->leader, 1);
+    brokers_reassign(t, "t", (int32_t[]){1}, -1); /* Cancels it, through broker 1. */
+    brokers_run(t, 1000);
+    assert_true(ids_contain(brokers_partition(t, 1, "t")->last_known_elr, 3));
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -125,6 +144,7 @@ int main(void)
         cmocka_unit_test(test_unclean_election_takes_longest_log),
         cmocka_unit_test(test_paused_single_node_keeps_leading),
         cmocka_unit_test(test_last_known_leader_during_reassignment),
+        cmocka_unit_test(test_removed_replica_is_not_the_last_known_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
