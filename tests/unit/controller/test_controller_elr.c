@@ -323,7 +323,7 @@ static void cancelled_reassignment_falls_back_to_elr(void **state)
     ASSERT_PARTITION(&cluster, 4, "4", "1 2", "");
     assert_int_equal(reassign(&cluster, NULL, -1), 0);
     assert_int_equal(partition_state(&cluster)->adding.count, 0);
-    ASSERT_PARTITION(&cluster, -1, "", "1 2", "4");
+    ASSERT_PARTITION(&cluster, -1, "", "1 2", "1"); /* Broker 4 has deleted its log. */
     unfence(&cluster, 2);
     ASSERT_PARTITION(&cluster, 2, "2", "1", "");
     assert_int_equal(partition_state(&cluster)->recovery, IMAGE_RECOVERED);
