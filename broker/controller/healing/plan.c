@@ -41,7 +41,8 @@ struct plan_job {
     int goal_count;
     bool checks_racks;
     bool has_rack_violation;
-    bool has_moves; /* A move is running, or has been planned to run. */
+    bool has_moves;      /* A move is running, or has been planned to run. */
+    bool may_free_space; /* The end of such a move may let a deferred change start. */
     /* The rest exists only while the worker runs. */
     struct arena scratch;
     struct placement_cluster cluster;
@@ -268,7 +269,14 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
         move->target = current = (struct image_ids){target, wanted.count};
         struct goal_plan *goal = owner_of(
             job, trigger_vacates(first->id.trigger) ? move->source : move->destination, first);
+        if (!job->may_free_space) {
+            /* The space is reserved for a reassignment that is stalled, or is not the goals' own.
+             */
+            blocked_add(&goal->blocked[PLACEMENT_CAUSE_NO_SPACE], origin->id);
+            continue;
+        }
         goal->waiting_count++;
+
         goal->waiting_bytes =
             MIN(goal->waiting_bytes + countable_bytes(move->size_bytes), INT64_MAX / 4 / GOALS_MAX);
         goal->is_final = false;
@@ -350,6 +358,10 @@ static void plan_goals(struct plan_job *job, enum healing_trigger trigger, enum 
     }
     mark_partitions(job, trigger);
     struct placement plan = placement_plan(&job->cluster, input, &job->scratch);
+    job->may_free_space = job->has_moves;
+    for (int i = 0; i < plan.count; i++) {
+        job->may_free_space |= !plan.changes[i].deferred;
+    }
     for (int i = 0; i < plan.count; i++) {
         add_change(job, &plan.changes[i], first);
     }
