@@ -301,7 +301,13 @@ static void on_probe(struct rpc_call *call, const struct client_result *result)
         follower_probe_list_offset(probe, EARLIEST, on_probe);
         return;
     }
-    if (probe->leader_end < 0) {
+    const struct recovery_peer *source =
+        replica->recovery != NULL ? replica->recovery->source : NULL;
+    if (probe->leader_end < 0 && source != NULL && offset < source->position.end_offset) {
+        /* It may have lost its disk. The copy stalls, and the leader then compares the logs again.
+         */
+        follower_back_off(replica, "its log has become shorter since this leader chose to copy it");
+    } else if (probe->leader_end < 0) {
         if (!refuse_truncation(replica, offset)) {
             truncate_log(replica, offset); /* The leader's log is shorter. */
         }
