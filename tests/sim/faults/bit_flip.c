@@ -10,11 +10,7 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
-#include "broker/metadata/internal_topics.h"
-#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/tier/tier_internal.h"
-
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
 #include "tests/sim/checkers/remote_segments.h"
@@ -292,28 +288,6 @@ struct file_search {
     bool lacks_bytes;
 };
 
-/* Only the remote metadata tells lost first segments from local retention. A broker cannot load it
- * past a damaged range, for which checkers/lost_records.c demands that no intact copy exists. */
-static bool awaits_lost_remote_metadata(const struct simulation *run, const struct replica *replica)
-{
-    const struct image_topic *topic =
-        image_topic_by_name(checker_committed_image(run->checker), REMOTE_LOG_METADATA_TOPIC);
-    if (topic == NULL || replica->tiered == NULL || remote_log_is_loaded(replica->tiered->remote)) {
-        return false;
-    }
-    for (int32_t i = 0; i < topic->partition_count; i++) {
-        int32_t id = topic->partitions[i]->leader;
-        const struct replica *leader =
-            id < 0 ? NULL : server_find_replica(&run->servers[id - 1], topic->name, i);
-        const struct log *log = leader != NULL ? replica_log(leader) : NULL;
-        if (log != NULL && log_damage_count(log) > 0 &&
-            log_damage_at(log, 0)->state == LOG_DAMAGE_NO_COPY) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void compare_file_sizes(void *ctx, struct replica *replica)
 {
     struct file_search *search = ctx;
@@ -323,11 +297,9 @@ static void compare_file_sizes(void *ctx, struct replica *replica)
                          replica_partition(replica)) != search->flip->tracked) {
         return;
     }
-    search->lacks_bytes =
-        log == NULL || (search->counts_listed && log_damage_count(log) > 0) ||
-        (server->simulation->tiering != NULL &&
-         remote_history_missing_offset(server->simulation, replica) >= 0 &&
-         (search->counts_listed || !awaits_lost_remote_metadata(server->simulation, replica)));
+    search->lacks_bytes = log == NULL || (search->counts_listed && log_damage_count(log) > 0) ||
+                          (server->simulation->tiering != NULL &&
+                           remote_history_missing_offset(server->simulation, replica) >= 0);
     for (size_t i = 0; log != NULL && i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         const uint8_t *data = NULL;
