@@ -234,7 +234,7 @@ static bool improve_replicas(struct search *s, struct item *it)
                 search_group(s, it, from, g, &best);
             }
         }
-        /* A fill may also take back a move, or take the replica from another broker instead. */
+        /* A fill may also undo a move, or take the replica from another broker instead. */
         for (int k = 0; k < it->count && p->goal.kind == PLACEMENT_FILL; k++) {
             if (it->brokers[k] != it->original[k]) {
                 search_group(s, it, from, (struct group){&it->original[k], 1}, &best);

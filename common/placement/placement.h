@@ -27,7 +27,7 @@ struct placement_dir {
     int64_t usable_bytes;
     bool cordoned;         /* The broker creates no replica here (KIP-1066). */
     bool relieving;        /* An earlier plan began to relieve it; continue below the threshold. */
-    int64_t deleted_bytes; /* Soon free: they need no relief, but are no room for a replica yet. */
+    int64_t deleted_bytes; /* Awaiting deletion: free for disk relief, used for placement. */
 };
 
 struct placement_broker {

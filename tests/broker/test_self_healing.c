@@ -739,7 +739,7 @@ static void test_a_request_overrides_another_goals_cancellation(void **state)
     await_empty(1);
 }
 
-/* Makes room for the next move of the current plan. */
+/* Cancels a running move, so that the next one of the current plan can start. */
 static void cancel_first_move(void)
 {
     reassign(describe()->moves.items[0].partition, NULL);

@@ -129,7 +129,7 @@ struct goal {
     int64_t bytes_per_second; /* measured; -1 if unknown */
     uint32_t announced;       /* what the log has already said about it; see goals.c */
     struct goal_plan *plan;   /* NULL until the goal has been planned */
-    /* Each observation derives the remaining fields anew. */
+    /* Each observation recomputes the remaining fields. */
     struct goal_row row;
     bool is_stored; /* The row exists, or the current step writes it. */
     bool is_wanted;

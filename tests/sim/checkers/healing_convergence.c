@@ -99,7 +99,7 @@ static bool has_room(const struct simulation *run, int32_t id)
 }
 
 /* Returns the most racks that the partition can have after its replica at `index` has moved, or -1
- * if no broker is sure to have room for it. */
+ * if no broker is known to have space for it. */
 static int racks_after_move(const struct simulation *run, const struct image_partition *partition,
                             int32_t index)
 {

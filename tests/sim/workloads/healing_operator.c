@@ -300,7 +300,7 @@ static void request_remaining_work(struct healing_operator *self)
         absent_count += server_is_absent(&run->servers[i]);
         has_full_disk |= healing_disk_percent(&run->servers[i]) > DISK_THRESHOLD_PERCENT;
     }
-    /* A repeated request has its goal planned anew, which would keep the cluster from settling. */
+    /* A repeated request causes a new plan, which would keep the cluster from settling. */
     for (int32_t i = 0; i < report->goals.count; i++) {
         if (report->goals.items[i].state == HEALING_GOAL_PLANNING) {
             return;
