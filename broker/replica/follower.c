@@ -118,14 +118,28 @@ static bool has_only_unrepairable_damage_from(const struct log *log, int64_t off
            range->next_offset >= log_assigned_end(log);
 }
 
+/* A recovering leader's high watermark may be far too low, and its source may have lost its disk
+ * since the two compared their logs. They then compare them again. */
+static bool refuse_unexpected_truncation(struct replica *replica, int64_t offset)
+{
+    if (replica->recovery == NULL || offset >= replica->recovery->divergence) {
+        return false;
+    }
+    replica->recovery->is_source_changed = true;
+    follower_back_off(replica, "its log lacks more of this leader's records than it had reported");
+    return true;
+}
+
 /* Returns true, and delays the next fetch, if the log must not be truncated to `offset`. */
 static bool refuse_truncation(struct replica *replica, int64_t offset)
 {
     struct following *following = replica->following;
     offset = offset > log_start(replica->log) ? offset : log_start(replica->log);
-    if (offset >= replica->high_watermark || loss_is_accepted(replica) ||
-        has_only_unrepairable_damage_from(replica->log, offset)) {
+    if (has_only_unrepairable_damage_from(replica->log, offset)) {
         return false;
+    }
+    if (offset >= replica->high_watermark || loss_is_accepted(replica)) {
+        return refuse_unexpected_truncation(replica, offset);
     }
     if (following->conflict_offset < 0) {
         replica_log_line(replica, LOGGER_ERROR,
@@ -301,13 +315,7 @@ static void on_probe(struct rpc_call *call, const struct client_result *result)
         follower_probe_list_offset(probe, EARLIEST, on_probe);
         return;
     }
-    const struct recovery_peer *source =
-        replica->recovery != NULL ? replica->recovery->source : NULL;
-    if (probe->leader_end < 0 && source != NULL && offset < source->position.end_offset) {
-        /* It may have lost its disk. The copy stalls, and the leader then compares the logs again.
-         */
-        follower_back_off(replica, "its log has become shorter since this leader chose to copy it");
-    } else if (probe->leader_end < 0) {
+    if (probe->leader_end < 0) {
         if (!refuse_truncation(replica, offset)) {
             truncate_log(replica, offset); /* The leader's log is shorter. */
         }
@@ -477,6 +485,9 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
     following->leader_high_watermark = part->high_watermark;
     following->leader_log_start = part->log_start_offset;
     bool appended = part->records.size > 0 && append_records(replica, part, frame);
+    if (appended && replica->recovery != NULL) {
+        replica->recovery->divergence = log_assigned_end(replica->log);
+    }
     if (following->failures == failures_before) {
         following->failures = 0;
     }

@@ -142,6 +142,8 @@ static void begin_copy(struct leader_recovery *recovery, struct recovery_peer *s
         recovery->committed_end = source->position.high_watermark;
     }
     recovery->source = source;
+    recovery->is_source_changed = false;
+    recovery->divergence = divergence_offset(replica->log, &source->position);
     recovery->copied_end = log_end(replica->log);
     recovery->copied_ms = now;
     /* The source does not know the epochs in which this broker led without appending. */
@@ -173,7 +175,7 @@ static void check_copy(struct leader_recovery *recovery, int64_t now)
         recovery->deadline_ms = now + timeout_ms(replica);
     }
     bool complete = !is_ahead_of_leader(replica, source);
-    bool stalled = now - recovery->copied_ms >= COPY_STALL_MS;
+    bool stalled = recovery->is_source_changed || now - recovery->copied_ms >= COPY_STALL_MS;
     if ((!complete && !stalled) || log_assigned_end(replica->log) != replica_local_end(replica)) {
         return;
     }

@@ -432,6 +432,34 @@ static void test_repair_rejects_diverged_follower(void **state)
     fixture_free(s.f);
 }
 
+static void send_shorter_end(struct scene *s, int32_t broker, int64_t end)
+{
+    struct list_offsets_response_partition part = {.offset = end};
+    struct list_offsets_response_topic topic = {.partitions = {&part, 1}};
+    respond_to_fetch(s, broker,
+                     &(struct fetch_response_partition){.error_code = KAFKA_OFFSET_OUT_OF_RANGE});
+    reply(s, &s->query[broker], &(struct list_offsets_response){.topics = {&topic, 1}});
+}
+
+/* After a crash, no high watermark shows that the records are committed. */
+static void test_keeps_its_records_if_the_source_loses_them(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        struct scene s;
+        int64_t end = LOCAL_END + (i & 2);
+        begin_elected(&s, 0, 0);
+        answer(&s, 2, KAFKA_NONE, same);
+        answer(&s, 3, KAFKA_NONE, (struct log_position){0, 9, 0, 0, 9});
+        send_records(&s, 3, end, 0);
+        (i & 1 ? send_shorter_end : send_divergence)(&s, 3, end - 1);
+        answer(&s, 3, KAFKA_NONE, (struct log_position){0, end - 1, 0, 0, end - 1});
+        assert_true(leads(&s));
+        assert_int_equal(log_end(replica_log(s.replica)), end);
+        fixture_free(s.f);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -449,6 +477,7 @@ int main(void)
         cmocka_unit_test(test_follower_truncates_after_an_unclean_election),
         cmocka_unit_test(test_restarted_follower_sets_its_records_aside),
         cmocka_unit_test(test_repair_rejects_diverged_follower),
+        cmocka_unit_test(test_keeps_its_records_if_the_source_loses_them),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
