@@ -78,6 +78,8 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     tiered->replica = replica;
     tiered->is_synced = false;
     tiered->start.has_checked_segments = false;
+    tiered->start.has_checked_saved_start = false;
+    tiered->start.attached_ms = env_now_ms(tier->env);
     tiered->synced_epoch = -1;
     tiered->verified_end = -1;
     tiered->discard = (struct log_discard_wait){0};
@@ -249,6 +251,7 @@ static void review_replica(struct tiered_partition *partition)
     /* The log also rolls its expired active segment, for which no metadata is needed. */
     int64_t expired_end = log_apply_local_retention(partition->log, verification_end(partition));
     verification_review(partition, expired_end);
+    start_recovery_review_saved_start(partition);
 }
 
 void tiered_partition_review(struct tiered_partition *partition)

@@ -4,12 +4,13 @@
  * Lost first segments show as a gap before the local log, which is then repaired like any damage.
  *
  * Failure modes: while those segments are unreadable, the replica keeps trying, and hides its
- * transactions meanwhile. */
+ * transactions meanwhile. If the remote log metadata is unavailable, the replica repairs every
+ * segment that it has lost, whether or not that is remote. */
 #include <sys/param.h>
 
 #include "broker/tier/tier_internal.h"
 
-enum { RETRY_MS = 200 };
+enum { RETRY_MS = 200, METADATA_WAIT_MS = 10000 };
 
 static void on_replayed(struct remote_replay *replay)
 {
@@ -59,13 +60,32 @@ static void recover_snapshot(struct tiered_partition *partition)
 
 /* Returns true once no segments are missing, or the log has listed them. That happens once after
  * each start, because a repair that finds no copy leaves the gap as it was. */
-static bool check_first_segments(struct tiered_partition *partition)
+static bool restore_from(struct log *log, int64_t offset)
 {
-    struct log *log = partition->log;
-    int64_t offset = MAX(remote_end_below(partition, log_local_start(log)),
-                         remote_log_deleted_end(partition->remote, tier_lineage(partition)));
     return offset >= log_local_start(log) || log_epoch_at(log, offset) < 0 ||
            log_restore_first_segments(log, offset);
+}
+
+static bool check_first_segments(struct tiered_partition *partition)
+{
+    return restore_from(partition->log,
+                        MAX(remote_end_below(partition, log_local_start(partition->log)),
+                            remote_log_deleted_end(partition->remote, tier_lineage(partition))));
+}
+
+void start_recovery_review_saved_start(struct tiered_partition *partition)
+{
+    struct start_recovery *state = &partition->start;
+    struct log *log = partition->log;
+    int64_t saved = log_saved_local_start(log);
+    int64_t now_ms = env_now_ms(partition->tier->env);
+    if (saved < 0 || saved >= log_first_base_offset(log) || !start_recovery_is_pending(partition)) {
+        log_save_local_start(log);
+    } else if (!state->has_checked_segments && !state->has_checked_saved_start) {
+        state->has_checked_saved_start = now_ms >= state->attached_ms + METADATA_WAIT_MS &&
+                                         restore_from(log, MAX(saved, log_start(log)));
+        tiered_partition_wake_at(partition, now_ms + RETRY_MS);
+    }
 }
 
 bool start_recovery_is_pending(const struct tiered_partition *partition)

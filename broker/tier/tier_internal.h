@@ -93,7 +93,10 @@ struct overdue_records {
 
 struct start_recovery {
     bool has_checked_segments;
-    bool copy_needs_snapshot; /* An export could not replay the producer state. */
+    int64_t attached_ms;
+    bool has_checked_saved_start; /* That check takes the place of the first one, without metadata.
+                                   */
+    bool copy_needs_snapshot;     /* An export could not replay the producer state. */
     bool is_running;
     int32_t leader_epoch; /* Of the record before the snapshot that is being restored. */
     struct backoff backoff;
@@ -426,6 +429,8 @@ void tier_recover_epochs(struct tiered_partition *partition);
 void start_recovery_review(struct tiered_partition *partition);
 /* Returns true until the replica's lost first segments, if any, are listed as damage. */
 bool start_recovery_is_pending(const struct tiered_partition *partition);
+/* The part of the review that needs no remote log metadata. */
+void start_recovery_review_saved_start(struct tiered_partition *partition);
 
 /* image_sync.c */
 void image_sync_wait(struct tier *tier, struct image_wait *wait);

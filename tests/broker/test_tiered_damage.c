@@ -689,6 +689,32 @@ static void damage_in_a_released_segment_exposes_no_aborted_record(void **state)
     }
 }
 
+/* The metadata topic cannot be created. The first segment is deleted on purpose, and the second
+ * one is lost. */
+static void a_lost_first_segment_is_repaired_without_remote_metadata(void **state)
+{
+    (void)state;
+    struct three_brokers *t = tiered_brokers_new(
+        1, THREE_BROKERS,
+        (const char *[]){"rlmm.config.remote.log.metadata.topic.replication.factor=4", NULL});
+    tiered_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    brokers_run(t, 3000);
+    log_advance_local_start(log_of(t, 1), SEGMENT);
+    brokers_run(t, 3000);
+    brokers_kill(t, 1);
+    damage_file(t, 1, SEGMENT, ".log", true);
+    for (int restarts = 0; restarts < 2; restarts++) {
+        brokers_start(t, 1);
+        brokers_run(t, restarts == 0 ? 2000 : 15000);
+        assert_false(remote_log_is_loaded(brokers_replica(t, 1, "t")->tiered->remote));
+        assert_int_equal(log_local_start(log_of(t, 1)), restarts == 0 ? 2 * SEGMENT : SEGMENT);
+        assert_int_equal(log_damage_count(log_of(t, 1)), 0);
+        brokers_kill(t, 1);
+    }
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -716,6 +742,7 @@ int main(void)
         cmocka_unit_test(a_partly_repaired_first_segment_stays_listed),
         cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
         cmocka_unit_test(damage_in_a_released_segment_exposes_no_aborted_record),
+        cmocka_unit_test(a_lost_first_segment_is_repaired_without_remote_metadata),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "broker/log/format/checked_file.h"
+#include "broker/log/format/local_start_file.h"
 #include "broker/log/lifecycle/load.h"
 #include "common/base/assert.h"
 
@@ -81,6 +82,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         load->found_set_aside = true;
     } else if (strcmp(name, REMOVAL_FILE) == 0) {
         load->found_removal_file = true;
+    } else if (strcmp(name, LOCAL_START_FILE) == 0) {
+        load->found_local_start_file = true;
     } else if (ends_with(name, ".deleted") || ends_with(name, ".cleaned") ||
                ends_with(name, ".tmp") || ends_with(name, ".swap")) {
         /* Delete index and producer snapshot files with the .swap suffix. Recovery rebuilds
@@ -385,6 +388,9 @@ void load_run(struct task *task, struct env_fs *fs)
         if (e == ERR_NONE) {
             e = clean_up_directory(load, fs);
         }
+    }
+    if (load->found_local_start_file) {
+        load->saved_local_start = local_start_file_read(fs, load->task.path);
     }
     if (e == ERR_NONE && load->found_removal_file) {
         e = removal_read(fs, load->task.path, &load->removal, &task->text);

@@ -31,6 +31,7 @@ struct load {
     /* Results, which are moved into the log when the job has finished. */
     struct log_open_result opened;
     int64_t local_start_offset;
+    int64_t saved_local_start;
     int64_t restored_headers; /* batches of the metadata log whose header was corrected */
     struct segment_summary *segments;
     size_t segment_count;
@@ -71,6 +72,7 @@ struct load {
     size_t swap_count;
     size_t swap_capacity;
     bool found_set_aside;
+    bool found_local_start_file;
     bool found_removal_file;
     bool txns;             /* the directory contains .txnindex files */
     bool no_producers;     /* the log had no producer state at its last clean shutdown */

@@ -41,6 +41,7 @@ static void apply_load(struct log *log, struct load *load)
     log->start = load->opened.start_offset;
     log->durable_start = log->start;
     log->local_start = load->local_start_offset;
+    log->saved_local_start = load->found_local_start_file ? load->saved_local_start : -1;
     log->assigned = load->opened.end_offset;
     log->written = log->assigned;
     log->durable = log->assigned;

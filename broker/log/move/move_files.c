@@ -10,6 +10,7 @@
 #include "broker/log/cleaner/removal_state.h"
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/format/checked_file.h"
+#include "broker/log/format/local_start_file.h"
 #include "broker/log/trim/set_aside.h"
 #include "common/base/mem.h"
 
@@ -217,9 +218,10 @@ enum err move_copy_remaining_files(struct move_files *files, struct env_fs *fs,
         }
     }
     mem_free(offsets.items);
-    if (e == ERR_NONE) {
-        e = copy_file(files, fs, path_join(files->source, REMOVAL_FILE),
-                      path_join(files->future, REMOVAL_FILE), text);
+    static const char *const names[] = {REMOVAL_FILE, LOCAL_START_FILE};
+    for (size_t i = 0; e == ERR_NONE && i < sizeof names / sizeof names[0]; i++) {
+        e = copy_file(files, fs, path_join(files->source, names[i]),
+                      path_join(files->future, names[i]), text);
     }
     return e == ERR_NONE ? write_epochs(files, fs, text) : e;
 }

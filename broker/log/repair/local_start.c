@@ -1,10 +1,11 @@
 /* Restores what a tiered log has lost at the start of its local part: the first producer snapshot,
- * or whole segments. Only the tier module can supply the former, or tell the latter from local
- * retention.
+ * or whole segments. The tier module supplies the former, and decides whether the latter are
+ * needed.
  *
  * Failure modes: on a full disk nothing changes, and the loss is found again later. */
 #include <string.h>
 
+#include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/trim/tiering.h"
 
@@ -156,4 +157,33 @@ bool log_restore_first_segments(struct log *log, int64_t offset)
 bool log_is_restoring_first_segments(const struct log *log)
 {
     return log->damage != NULL && log->damage->is_restoring_start;
+}
+
+static void save_start_run(struct task *task, struct env_fs *fs)
+{
+    struct restore_task *t = CONTAINER_OF(task, struct restore_task, task);
+    task->error = local_start_file_write(fs, task->path, &t->offset, &task->text);
+}
+
+static void save_start_finished(struct task *task)
+{
+    if (!task_handle_write_error(task, "save the local log start offset of")) {
+        task->log->saved_local_start = CONTAINER_OF(task, struct restore_task, task)->offset;
+    }
+}
+
+void log_save_local_start(struct log *log)
+{
+    static const struct task_ops ops = {save_start_run, save_start_finished, NULL};
+    if (log->saved_local_start != log_first_base_offset(log) && may_restore(log) &&
+        log->segments[0]->exists) {
+        struct restore_task *t = task_new(sizeof *t, log->dir, log, &ops);
+        t->offset = log_first_base_offset(log);
+        arbiter_submit(&t->task, ACCESS_SNAPSHOT, log->segments[0], log_queue(log, LOG_QUEUE_BULK));
+    }
+}
+
+int64_t log_saved_local_start(const struct log *log)
+{
+    return log->saved_local_start;
 }

@@ -4,11 +4,12 @@
  * offset is checkpointed, the files are renamed to .deleted (oldest first), and they are removed
  * after file.delete.delay.ms. After a crash, the next start removes the remaining files.
  *
- * Local retention of a tiered log advances only the local log start offset. No checkpoint has that
- * offset, here or in Kafka: after a restart it is the base offset of the first segment. */
+ * Local retention of a tiered log advances only the local log start offset. After a restart, that
+ * is the base offset of the first segment, as in Kafka. LOCAL_START_FILE is raised first. */
 #include <stdio.h>
 #include <string.h>
 
+#include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/trim/tiering.h"
 #include "common/base/assert.h"
@@ -21,7 +22,7 @@ struct drop_task {
     bool creates_next; /* That segment has no file yet. */
     bool tiered;
     int64_t replay_start;
-    bool is_tiered;
+    int64_t saved_start;
     bool checkpointed; /* A checkpointed log start offset has passed all the segments. */
 };
 
@@ -74,7 +75,7 @@ static enum err save_first_snapshot(struct drop_task *t, struct env_fs *fs)
     bool replayed = false;
     enum err e = ERR_NONE;
     if (snapshot_read_or_replay(fs, t->task.path, t->bases, t->base_count, t->replay_start,
-                                t->is_tiered ? t->next_base : 0, t->next_base, &content, &replayed,
+                                t->next_base, t->next_base, &content, &replayed,
                                 NULL) == ERR_NONE &&
         replayed) {
         char *path = segment_path(t->task.path, t->next_base, ".snapshot");
@@ -101,6 +102,10 @@ static void drop_run(struct task *task, struct env_fs *fs)
         }
     }
     e = e == ERR_NONE && t->tiered ? save_first_snapshot(t, fs) : e;
+    if (e == ERR_NONE && t->saved_start >= 0) {
+        t->saved_start = t->next_base;
+        e = local_start_file_write(fs, task->path, &t->saved_start, &task->text);
+    }
     for (size_t i = 0; e == ERR_NONE && i < t->base_count; i++) {
         e = drop_segment(t, fs, t->bases[i]);
     }
@@ -111,6 +116,7 @@ static void drop_finished(struct task *task)
 {
     struct drop_task *t = CONTAINER_OF(task, struct drop_task, task);
     struct log *log = task->log;
+    log->saved_local_start = t->saved_start;
     if (task->error == ERR_NO_SPACE) {
         log_activate(log)->retention.checkpoint =
             dir_request_checkpoint(log->dir, CHECKPOINT_START);
@@ -187,7 +193,7 @@ void retention_step(struct log *log)
     task->next_base = log->segments[count]->base_offset;
     task->creates_next = !log->segments[count]->exists;
     task->replay_start = log_replay_start(log);
-    task->is_tiered = log->config->tiered;
+    task->saved_start = log->saved_local_start;
     task->tiered = log->config->tiered;
     task->checkpointed = checkpointed && !task->tiered;
     task->bases = log_base_offsets(log, count);

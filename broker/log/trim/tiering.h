@@ -107,6 +107,11 @@ bool log_restore_first_snapshot(struct log *log, int64_t offset, const struct by
  * are not remote. Their offsets are listed as damage. */
 bool log_restore_first_segments(struct log *log, int64_t offset);
 bool log_is_restoring_first_segments(const struct log *log);
+/* Starts to record the first base offset on disk, unless the log is busy or has done so. Local
+ * retention then keeps that record up to date. */
+void log_save_local_start(struct log *log);
+/* Returns the recorded offset, or -1. If the local log starts later, it has lost segments. */
+int64_t log_saved_local_start(const struct log *log);
 
 /* What a log needs in order to continue after a remote segment. */
 struct log_remote_state {

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "broker/log/format/checked_file.h"
+#include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/segment_reader.h"
 #include "common/base/assert.h"
 
@@ -309,6 +310,9 @@ static void truncate_run(struct task *task, struct env_fs *fs)
 {
     struct truncate_task *t = CONTAINER_OF(task, struct truncate_task, task);
     enum err e = t->keep ? scan_segment(t, fs) : ERR_NONE;
+    if (e == ERR_NONE && t->fully) {
+        e = file_remove_in(fs, task->path, LOCAL_START_FILE, &task->text);
+    }
     e = e == ERR_NONE ? replace_marker(t, fs) : e;
     /* Remove the producer snapshots before the segments. Otherwise a crash could leave a snapshot
      * that lists truncated batches, and a producer that resent them would have them dropped as
@@ -498,6 +502,7 @@ static void truncate_submit(struct log *log)
     struct truncate_task *task = task_new(sizeof *task, log->dir, log, &task_ops);
     task->offset = log->truncation->offset;
     task->fully = log->truncation->state == TRUNCATION_FULL;
+    log->saved_local_start = task->fully ? -1 : log->saved_local_start;
     task->generation = log->generation;
     /* A truncation that only rebuilds the producer state leaves the commit point in force. */
     bool keeps_records = !task->fully && log->segment_count > 0 &&
