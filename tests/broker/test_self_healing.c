@@ -1080,6 +1080,23 @@ static void test_a_rebalance_does_not_follow_changing_sizes(void **state)
     AWAIT(partition(moved)->leader == 1);
 }
 
+/* Each directory of broker 3 has room for one partition, and either may get the stalled one. */
+static void test_reports_space_that_a_stalled_reassignment_reserves(void **state)
+{
+    (void)state;
+    start("aaa", "1 2", "log.dirs=/data/a,/data/b");
+    run(120000);
+
+    fill_disk(1, 79);
+    fill_disk(3, 78);
+    run(3000);
+    sim_partition(node(1)->node, node(3)->node, true);
+    reassign(0, "3");
+    run(3000);
+    alter(HEALING_START, HEALING_DRAIN, 2);
+    AWAIT(is_blocked(HEALING_DRAIN, 2, "space"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1131,6 +1148,7 @@ int main(void)
         cmocka_unit_test_teardown(test_reports_a_wait_for_another_goals_stalled_move, stop),
         cmocka_unit_test_teardown(test_reports_a_replica_in_a_directory_that_has_just_failed, stop),
         cmocka_unit_test_teardown(test_a_rebalance_does_not_follow_changing_sizes, stop),
+        cmocka_unit_test_teardown(test_reports_space_that_a_stalled_reassignment_reserves, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

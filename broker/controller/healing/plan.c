@@ -276,7 +276,6 @@ static void add_change(struct plan_job *job, const struct placement_change *chan
             continue;
         }
         goal->waiting_count++;
-
         goal->waiting_bytes =
             MIN(goal->waiting_bytes + countable_bytes(move->size_bytes), INT64_MAX / 4 / GOALS_MAX);
         goal->is_final = false;
