@@ -13,8 +13,14 @@ if [ "${1:-}" = faults ]; then
     TMPDIR=${TMPDIR:-/var/tmp} exec python3 -B tests/bench/failover/faults.py "$@"
 fi
 
+package=suite targets='barnabasd' baselines='--baseline=e036bfd --sync-baseline=048d64cc' output=build/bench
+if [ "${1:-}" = scale ]; then
+    shift
+    package=scale targets='barnabasd barnabas' baselines='--baseline=62735d98' output=build/bench/scale
+fi
+
 case " $* " in
-*' -h '* | *' --help '*) exec python3 -B tests/bench/suite --help ;;
+*' -h '* | *' --help '*) exec python3 -B tests/bench/$package --help ;;
 *' --no-kafka '*) ;;
 *)
     { command -v javac && command -v mvn; } >/dev/null || packages_need openjdk-17-jdk-headless maven
@@ -23,20 +29,20 @@ case " $* " in
 esac
 packages_need $PACKAGES_BUILD $PACKAGES_TEST python3-matplotlib
 cmake --preset release -DBARNABAS_TESTS=ON >/dev/null
-cmake --build --preset release --target barnabasd bench_client bench_floor
+cmake --build --preset release --target $targets bench_client bench_floor
 
-if [[ " $*" != *' --baseline'* ]]; then
-    for pair in --baseline=e036bfd --sync-baseline=048d64cc; do
+if [[ " $*" != *' --baseline'[\ =]* ]]; then
+    for pair in $baselines; do
         option=${pair%=*} commit=${pair#*=}
-        [[ " $*" != *" $option"* ]] && git cat-file -e "$commit" 2>/dev/null || continue
+        [[ " $*" != *" $option"[\ =]* ]] && git cat-file -e "$commit" 2>/dev/null || continue
         tree=build/baseline-$commit
         if [ ! -x "$tree/build/release/broker/barnabasd" ]; then
             mkdir -p "$tree"
             git archive "$commit" | tar -x -C "$tree"
-            (cd "$tree" && cmake --preset release >/dev/null && cmake --build --preset release --target barnabasd)
+            (cd "$tree" && cmake --preset release >/dev/null && cmake --build --preset release --target $targets)
         fi
         set -- "$option" "$tree/build/release/broker/barnabasd" "$@"
     done
 fi
 # Debian installs matplotlib for its own interpreter only. /tmp is often in memory, where fsync costs nothing.
-TMPDIR=${TMPDIR:-/var/tmp} APACHE_KAFKA_JARS=$CACHE/java/jars exec /usr/bin/python3 -B tests/bench/suite --output build/bench "$@"
+TMPDIR=${TMPDIR:-/var/tmp} APACHE_KAFKA_JARS=$CACHE/java/jars exec /usr/bin/python3 -B tests/bench/$package --output $output "$@"
