@@ -46,10 +46,13 @@ static enum err replay_file(struct replay *replay, struct env_fs *fs, const char
                             struct env_file *file, int64_t at, int64_t size, int64_t base,
                             int64_t end_offset, struct err_text *text)
 {
+    /* The replay must doubt every base offset that recovery doubts, or no repair would repeat it.
+     */
     struct segment_context context = {.log_path = path,
                                       .base_offset = base,
                                       .end_offset = INT64_MAX,
                                       .checkpointed_offset = end_offset,
+                                      .is_uncompacted = true,
                                       .ignores_epochs = true,
                                       .read_errors_are_damage = true};
     struct segment_checker checker;

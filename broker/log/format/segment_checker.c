@@ -339,8 +339,7 @@ static bool has_lowered_base_offset(struct segment_checker *c, const struct scan
     struct batch second;
     struct batch third;
     int64_t second_position = found->position + (int64_t)found->batch.size;
-    if (found->batch.records_count != offset_count(&found->batch) ||
-        !peek_header(c, second_position, &second) ||
+    if (!peek_header(c, second_position, &second) ||
         second.base_offset <= batch_next_offset(&found->batch)) {
         return false;
     }
@@ -353,6 +352,52 @@ static bool has_lowered_base_offset(struct segment_checker *c, const struct scan
            limit - second.base_offset == offset_count(&second);
 }
 
+/* Returns the offset at which the damaged batches before `position` end, by their own headers, or
+ * -1 if those are unusable. Each header has its number of records in two fields. */
+static int64_t end_by_damaged_headers(struct segment_checker *c, int64_t position)
+{
+    struct batch batch;
+    int64_t offset = c->damage.first_offset;
+    int64_t at = c->damage.position;
+    for (int i = 0; i < LOOKAHEAD_BATCHES && offset >= 0 && at < position &&
+                    peek_header(c, at, &batch) && batch.records_count == offset_count(&batch);
+         i++) {
+        offset += batch.records_count;
+        at += (int64_t)batch.size;
+    }
+    return at == position ? offset : -1;
+}
+
+/* Judges the first batch after damage, in a log without compaction. Unless the next batch confirms
+ * its base offset, the damaged headers must do so, or else the known end of the segment. */
+static bool has_flipped_base_offset(struct segment_checker *c, int64_t position)
+{
+    struct scanned_batch found = {.position = position};
+    const struct batch *batch = &found.batch;
+    struct batch next;
+    if (!c->context.is_uncompacted || !peek_header(c, position, &found.batch) ||
+        batch->records_count != offset_count(batch) ||
+        gap_reader_skip(&c->gaps, lowest_offset(c)) >= 0) {
+        return false;
+    }
+    int64_t next_position = position + (int64_t)batch->size;
+    bool has_next = peek_header(c, next_position, &next);
+    if (has_next && next.base_offset == batch_next_offset(batch)) {
+        return false;
+    }
+    int64_t expected = end_by_damaged_headers(c, position);
+    int64_t end =
+        c->context.end_offset < INT64_MAX ? c->context.end_offset : c->context.checkpointed_offset;
+    if (expected < 0 && has_next && batch_next_offset(&next) == end) {
+        expected = next.base_offset - offset_count(batch);
+    } else if (expected < 0 && next_position == c->scan.size && batch->base_offset != end) {
+        expected = end - offset_count(batch);
+    }
+    return expected <= lowest_offset(c)
+               ? has_lowered_base_offset(c, &found)
+               : __builtin_popcountll((uint64_t)(expected ^ batch->base_offset)) == 1;
+}
+
 /* Ends the damaged range at `position` if the file ends there or an intact batch begins there. */
 static bool try_end(struct segment_checker *c, int64_t position)
 {
@@ -362,14 +407,13 @@ static bool try_end(struct segment_checker *c, int64_t position)
     int64_t next_offset = c->next_offset;
     bool ends = position == c->scan.size;
     c->damage.next_offset = c->context.end_offset;
-    if (!ends && position >= c->suspect_end) {
+    if (!ends && position >= c->suspect_end && !has_flipped_base_offset(c, position)) {
         c->scan.at = position;
         c->context.checkpointed_offset = 0;
         c->context.lacks_gaps = false;         /* The damaged bytes explain a gap of any size. */
         c->next_offset = lowest_offset(c) + 1; /* The damaged bytes held at least one offset. */
         c->follows_damage = true;
-        ends = segment_checker_next_intact(c, &found, NULL) == ERR_NONE &&
-               !(context.is_uncompacted && has_lowered_base_offset(c, &found));
+        ends = segment_checker_next_intact(c, &found, NULL) == ERR_NONE;
         c->damage.next_offset = ends ? found.batch.base_offset : c->damage.next_offset;
     }
     c->follows_damage = false;

@@ -1292,6 +1292,30 @@ static void test_retry_waits_after_failed_repair_of_header(void **state)
     fixture_free(fx);
 }
 
+/* Flips one bit of a batch's base offset, and one in each field of the batch before it. The last
+ * batch of a file has no successor that could confirm its offsets. */
+static void test_any_base_offset_flip_after_any_damage(void **state)
+{
+    (void)state;
+    enum { BITS = 9, FIELDS = 7, PLACES = 3 };
+    static const int fields[FIELDS] = {5, 11, 13, 16, 26, 60, IN_RECORDS};
+    static const int batches[PLACES] = {7, 22, 23};
+    for (int i = 0; i < BITS * FIELDS * PLACES * RESTARTS; i++) {
+        int bit = i % BITS;
+        int batch = batches[i / BITS / FIELDS % PLACES];
+        enum restart how = (enum restart)(i / BITS / FIELDS / PLACES);
+        struct log_fixture *fx = open_filled_log(20);
+        stop(fx, how);
+        flip(fx, batch - 1, fields[i / BITS % FIELDS], 0);
+        flip(fx, batch, 7 - bit / 8, bit % 8);
+        start(fx, how);
+        assert_int_equal(read_batch(fx, (int64_t)(batch - 1) * RECORDS), ERR_BUSY);
+        check_damaged(fx, batch - 1, batch + 1);
+        repair_all(fx);
+        check_restored(fx);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1341,6 +1365,7 @@ int main(void)
         cmocka_unit_test(test_segment_is_removed_during_its_repair),
         cmocka_unit_test(test_epoch_flips_to_its_successor),
         cmocka_unit_test(test_retry_waits_after_failed_repair_of_header),
+        cmocka_unit_test(test_any_base_offset_flip_after_any_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
