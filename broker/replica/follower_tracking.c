@@ -318,6 +318,7 @@ static bool serve_recovering_leader(const struct replica *replica, struct replic
     if (replica->tiered != NULL && fetch->fetch_offset < log_local_start(replica->log)) {
         /* Only the leader may have known the log start offset, before it lost its log. */
         tiered_partition_skip_deleted(replica->tiered);
+        tiered_partition_serve_leader(replica->tiered);
     }
     bool valid = validate_fetch(replica, fetch);
     fill_offsets(replica, fetch);

@@ -458,7 +458,8 @@ static void queue_copy(struct tiered_partition *partition, const struct remote_s
 static void review_rebuild(struct tiered_partition *partition, int64_t now_ms)
 {
     struct remote_damage *damage = &partition->damage;
-    if (partition->copy != NULL || damage->count == 0 || !tiered_partition_leads(partition) ||
+    if (partition->copy != NULL || damage->count == 0 ||
+        !(tiered_partition_leads(partition) || now_ms < damage->source_until_ms) ||
         now_ms < MAX(damage->rebuild_after_ms, partition->tier->rebuild_after_ms) ||
         log_configuration(partition->log)->remote_copy_disabled ||
         has_too_many_segments(partition)) {

@@ -51,6 +51,14 @@ void remote_damage_record(struct tier *tier, const struct remote_location *locat
     }
 }
 
+void tiered_partition_serve_leader(struct tiered_partition *partition)
+{
+    enum { SOURCE_MS = 30000 };
+    partition->damage.source_until_ms = env_now_ms(partition->tier->env) + SOURCE_MS;
+    partition->damage.checks_last_remote = true;
+    tiered_partition_wake(partition);
+}
+
 static int64_t first_watched_offset(const struct tiered_partition *partition)
 {
     return partition->was_leader ? log_start(partition->log) : log_local_start(partition->log);

@@ -102,6 +102,9 @@ void tiered_partition_detach(struct tiered_partition *partition);
 /* Reports that the replica's role or settings have changed. Other changes are noticed every
  * remote.log.manager.task.interval.ms. */
 void tiered_partition_wake(struct tiered_partition *partition);
+/* Reports that a recovering leader copies this follower's log, and needs the indexes of the remote
+ * segment before it. The leader cannot rebuild them without a log, so the follower does. */
+void tiered_partition_serve_leader(struct tiered_partition *partition);
 /* Advances a follower's log start offset past the remote segments that a leader has deleted. Does
  * nothing until the broker has caught up with the remote log metadata. */
 void tiered_partition_skip_deleted(struct tiered_partition *partition);

@@ -73,6 +73,8 @@ struct remote_damage {
     /* Where and when the leader next tries to rebuild a segment from its log object. */
     int64_t rebuild_offset;
     int64_t rebuild_after_ms;
+    int64_t source_until_ms; /* A follower does so until then, for its recovering leader. */
+    bool checks_last_remote; /* The segment before the local log is due for a check. */
 };
 
 /* A follower's wait to discard its whole log. */

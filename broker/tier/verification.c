@@ -319,8 +319,15 @@ void verification_review(struct tiered_partition *partition, int64_t expired_end
     }
     size_t next = verification != NULL ? verification->recheck_index : 0;
     const struct remote_segment *segment = segment_to_recheck(partition, &next);
+    if (partition->damage.checks_last_remote) {
+        const struct remote_segment *last =
+            remote_log_find(partition->remote, tier_lineage(partition),
+                            log_local_start(partition->log) - 1, &(int64_t){0});
+        segment = last != NULL && last->presence == REMOTE_PRESENT ? last : segment;
+    }
     if (segment != NULL && queue_check(partition, segment, false)) {
         partition->verification->recheck_index = next;
+        partition->damage.checks_last_remote = false;
         if (needs_reading(segment)) {
             tier->reread_after_ms =
                 env_now_ms(tier->env) + segment->size_bytes / TIER_REREAD_BYTES_PER_MS;

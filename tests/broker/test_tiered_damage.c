@@ -715,6 +715,29 @@ static void a_lost_first_segment_is_repaired_without_remote_metadata(void **stat
     three_brokers_free(t);
 }
 
+/* The test fetches as the recovering leader would, before any scrubber has started. */
+static void the_source_of_a_recovering_leader_rebuilds_lost_indexes(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_copies(THREE_BROKERS, NULL, NULL);
+    int32_t leader = brokers_leader(t, "t");
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        delete_local_segments(t, id);
+    }
+    char *key = mem_strdup(tiered_find_object(t, "0000000010-", ".indexes"));
+    sim_store_remove(t->sim, key);
+    mem_free(key);
+    struct replica *source = brokers_replica(t, leader % THREE_BROKERS + 1, "t");
+    struct replica_fetch fetch = {.replica_id = leader,
+                                  .last_fetched_epoch = -1,
+                                  .current_leader_epoch = replica_leader_epoch(source)};
+    assert_false(replica_follower_fetch(source, &fetch));
+    assert_int_equal(fetch.error, KAFKA_OFFSET_MOVED_TO_TIERED_STORAGE);
+    brokers_run(t, 5000);
+    assert_non_null(tiered_find_object(t, "0000000010-", ".indexes"));
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -743,6 +766,7 @@ int main(void)
         cmocka_unit_test(a_lost_first_segment_without_any_copy_is_reported),
         cmocka_unit_test(damage_in_a_released_segment_exposes_no_aborted_record),
         cmocka_unit_test(a_lost_first_segment_is_repaired_without_remote_metadata),
+        cmocka_unit_test(the_source_of_a_recovering_leader_rebuilds_lost_indexes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
