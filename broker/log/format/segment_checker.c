@@ -110,6 +110,11 @@ static int64_t offset_count(const struct batch *batch)
     return (int64_t)batch->last_offset_delta + 1;
 }
 
+static bool differs_in_one_bit(int64_t a, int64_t b)
+{
+    return __builtin_popcountll((uint64_t)(a ^ b)) == 1;
+}
+
 /* Checks a batch that follows a gap in the offsets. A base offset that is too high looks like a gap
  * left by compaction, unless it makes the batch overlap the next one. Either base offset can then
  * be the wrong one, so this determines which of the two batches fits elsewhere. */
@@ -119,9 +124,9 @@ static bool gap_is_plausible(struct segment_checker *c, const struct scanned_bat
     struct batch third;
     int64_t second_position = found->position + (int64_t)found->batch.size;
     if (!peek_header(c, second_position, &second)) {
-        uint64_t changed_bits = (uint64_t)(found->batch.base_offset ^ c->next_offset);
         if (c->context.lacks_gaps && c->next_offset >= c->context.checkpointed_offset &&
-            found->batch.records_count > 0 && (changed_bits & (changed_bits - 1)) == 0) {
+            found->batch.records_count > 0 &&
+            differs_in_one_bit(found->batch.base_offset, c->next_offset)) {
             return false;
         }
         return c->next_offset < 0 || c->next_offset >= c->context.checkpointed_offset ||
@@ -131,7 +136,9 @@ static bool gap_is_plausible(struct segment_checker *c, const struct scanned_bat
         second.base_offset < lowest_offset(c) + offset_count(&found->batch)) {
         return true;
     }
-    if (c->context.lacks_gaps &&
+    bool may_be_flipped =
+        c->context.is_uncompacted && differs_in_one_bit(found->batch.base_offset, c->next_offset);
+    if ((c->context.lacks_gaps || may_be_flipped) &&
         second.base_offset == c->next_offset + offset_count(&found->batch)) {
         return false; /* The second batch is where it belongs, so only the first is wrong. */
     }
@@ -177,21 +184,22 @@ static bool gap_is_refuted(struct segment_checker *c, const struct scanned_batch
     int64_t position = found->position;
     int64_t count = 0;
     int matches = 0;
-    uint64_t changed_bits = (uint64_t)(batch.base_offset ^ c->next_offset);
+    bool is_confirmed = false;
     bool is_suspect = c->context.is_uncompacted && batch.records_count > 0 &&
-                      (changed_bits & (changed_bits - 1)) == 0;
+                      differs_in_one_bit(batch.base_offset, c->next_offset);
     for (int i = 0; i < LOOKAHEAD_BATCHES && matches < 2; i++) {
         position += (int64_t)batch.size;
         count += offset_count(&batch);
         if (position == c->scan.size) {
             return c->context.end_offset - c->next_offset == count ||
-                   (is_suspect && c->context.checkpointed_offset - c->next_offset == count);
+                   (is_suspect && (!is_confirmed || matches > 0) &&
+                    c->context.checkpointed_offset - c->next_offset == count);
         }
         if (!peek_header(c, position, &batch)) {
-            return is_suspect;
+            return is_suspect && !is_confirmed;
         }
         matches += batch.base_offset - c->next_offset == count;
-        is_suspect = is_suspect && batch.base_offset - found->batch.base_offset != count;
+        is_confirmed = is_confirmed || batch.base_offset - found->batch.base_offset == count;
     }
     return matches == 2;
 }
@@ -343,13 +351,12 @@ static bool has_lowered_base_offset(struct segment_checker *c, const struct scan
         second.base_offset <= batch_next_offset(&found->batch)) {
         return false;
     }
-    uint64_t changed_bits =
-        (uint64_t)((second.base_offset - offset_count(&found->batch)) ^ found->batch.base_offset);
     int64_t limit = peek_header(c, second_position + (int64_t)second.size, &third)
                         ? third.base_offset
                         : c->context.end_offset;
-    return (changed_bits & (changed_bits - 1)) == 0 && limit >= second.base_offset &&
-           limit - second.base_offset == offset_count(&second);
+    return differs_in_one_bit(second.base_offset - offset_count(&found->batch),
+                              found->batch.base_offset) &&
+           limit >= second.base_offset && limit - second.base_offset == offset_count(&second);
 }
 
 /* Returns the offset at which the damaged batches before `position` end, by their own headers, or
@@ -388,14 +395,12 @@ static bool has_flipped_base_offset(struct segment_checker *c, int64_t position)
     int64_t expected = end_by_damaged_headers(c, position);
     int64_t end =
         c->context.end_offset < INT64_MAX ? c->context.end_offset : c->context.checkpointed_offset;
-    if (expected < 0 && has_next && batch_next_offset(&next) == end) {
-        expected = next.base_offset - offset_count(batch);
-    } else if (expected < 0 && next_position == c->scan.size && batch->base_offset != end) {
-        expected = end - offset_count(batch);
+    if (expected < 0 && batch->base_offset != end &&
+        next_position + (has_next ? (int64_t)next.size : 0) == c->scan.size) {
+        expected = end - offset_count(batch) - (has_next ? offset_count(&next) : 0);
     }
-    return expected <= lowest_offset(c)
-               ? has_lowered_base_offset(c, &found)
-               : __builtin_popcountll((uint64_t)(expected ^ batch->base_offset)) == 1;
+    return expected <= lowest_offset(c) ? has_lowered_base_offset(c, &found)
+                                        : differs_in_one_bit(expected, batch->base_offset);
 }
 
 /* Ends the damaged range at `position` if the file ends there or an intact batch begins there. */
@@ -453,8 +458,9 @@ static int64_t find_batch_size(struct segment_checker *c, bool *crc_is_valid)
     return stored_size;
 }
 
-/* Returns true if a batch header at `position` is followed by another, or by the end of the file.
- * A batch that is embedded in a record is followed by the rest of that record. */
+/* Returns true if a batch header at `position` is followed by another, or by the end of the file,
+ * or continues the offsets of the damaged batches. A batch that is embedded in a record is followed
+ * by the rest of that record. */
 static bool begins_chain(struct segment_checker *c, int64_t position)
 {
     struct batch batch;
@@ -462,7 +468,8 @@ static bool begins_chain(struct segment_checker *c, int64_t position)
         return false;
     }
     int64_t end = position + (int64_t)batch.size;
-    return end == c->scan.size || peek_header(c, end, &batch);
+    return end == c->scan.size || batch.base_offset == end_by_damaged_headers(c, position) ||
+           peek_header(c, end, &batch);
 }
 
 static bool is_candidate(struct segment_checker *c, int64_t position, const uint8_t *header)

@@ -1316,6 +1316,37 @@ static void test_any_base_offset_flip_after_any_damage(void **state)
     }
 }
 
+/* Flips a header bit in each of two batches that are close together. */
+static void test_random_flips_in_neighbours(void **state)
+{
+    (void)state;
+    static const int fields[] = {7, 7, 7, 6, 3, 10, 11, 13, 15, 15, 16, 26, 60, IN_RECORDS};
+    for (uint64_t seed = 0; seed < 300; seed++) {
+        struct rng rng;
+        rng_seed(&rng, seed);
+        enum restart how = (enum restart)(seed % RESTARTS);
+        struct log_fixture *fx = open_filled_log(20);
+        bool is_damaged[BATCHES] = {false};
+        int batch = BATCHES - 1 - (int)rng_below(&rng, rng_below(&rng, 2) ? 2 : BATCHES - 5);
+        stop(fx, how);
+        for (uint64_t left = 2; left > 0; left--) {
+            int field = fields[rng_below(&rng, sizeof fields / sizeof *fields)];
+            int bit = (int)rng_below(&rng, 8);
+            flip(fx, batch, field, bit);
+            is_damaged[batch] = true;
+            batch -= 1 + (rng_below(&rng, 4) == 0);
+        }
+        start(fx, how);
+        assert_int_equal(log_end(fx->log), BATCHES * RECORDS);
+        for (int i = 0; i < BATCHES; i++) {
+            assert_int_equal(read_batch(fx, (int64_t)i * RECORDS),
+                             is_damaged[i] ? ERR_BUSY : ERR_NONE);
+        }
+        repair_all(fx);
+        check_restored(fx);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1366,6 +1397,7 @@ int main(void)
         cmocka_unit_test(test_epoch_flips_to_its_successor),
         cmocka_unit_test(test_retry_waits_after_failed_repair_of_header),
         cmocka_unit_test(test_any_base_offset_flip_after_any_damage),
+        cmocka_unit_test(test_random_flips_in_neighbours),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
