@@ -124,6 +124,11 @@ static void update_part(struct fetch_part *part, const struct fetch_request_part
         part->sent_high_watermark = -1;
         part->sent_log_start = -1;
     }
+    if (requested->log_start_offset >= 0 && requested->log_start_offset < part->sent_log_start &&
+        requested->fetch_offset == part->requested.fetch_offset) {
+        /* An idle follower that has discarded a response would never learn the new offset. */
+        part->sent_log_start = requested->log_start_offset;
+    }
     part->requested = *requested;
     part->requested.current_leader_epoch = epoch;
     part->known_high_watermark = reported || part->sent_high_watermark < 0
