@@ -27,6 +27,7 @@ enum log_access {
     ACCESS_SMALL_FILE, /* reads or writes a file that does not depend on the batches */
     /* Other jobs may have to wait for the accesses from here on. */
     ACCESS_EPOCHS,   /* writes leader-epoch-checkpoint */
+    ACCESS_START,    /* records the base offset of the first segment */
     ACCESS_INDEX,    /* syncs a segment, or writes the files that are derived from it */
     ACCESS_SNAPSHOT, /* adds a producer snapshot to a segment that was complete without one */
     ACCESS_REMOVE,   /* deletes the oldest segments */

@@ -175,11 +175,12 @@ static void save_start_finished(struct task *task)
 void log_save_local_start(struct log *log)
 {
     static const struct task_ops ops = {save_start_run, save_start_finished, NULL};
-    if (log->saved_local_start != log_first_base_offset(log) && may_restore(log) &&
-        log->segments[0]->exists) {
+    if (log->saved_local_start != log_first_base_offset(log) && log->segment_count > 0 &&
+        log->segments[0]->exists && !log->dir->space.full &&
+        arbiter_admits(log, ACCESS_START, NULL)) {
         struct restore_task *t = task_new(sizeof *t, log->dir, log, &ops);
         t->offset = log_first_base_offset(log);
-        arbiter_submit(&t->task, ACCESS_SNAPSHOT, log->segments[0], log_queue(log, LOG_QUEUE_BULK));
+        arbiter_submit(&t->task, ACCESS_START, NULL, log_queue(log, LOG_QUEUE_BULK));
     }
 }
 
