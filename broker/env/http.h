@@ -34,6 +34,7 @@ struct http_response {
     int status;
     char content_range[80];
     char etag[160];
+    char date[40];
     char error_body[2048]; /* The start of the body, unless the status is 2xx. */
 };
 

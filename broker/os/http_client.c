@@ -224,6 +224,7 @@ static void read_response(CURL *curl, struct http_response *response)
     response->status = get_status(curl);
     copy_header(curl, "Content-Range", response->content_range, sizeof response->content_range);
     copy_header(curl, "ETag", response->etag, sizeof response->etag);
+    copy_header(curl, "Date", response->date, sizeof response->date);
 }
 
 static enum err translate_error(CURLcode code)

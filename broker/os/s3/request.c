@@ -1,7 +1,9 @@
 #include "broker/os/s3/request.h"
 
 #include <openssl/evp.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "broker/os/s3/signature.h"
 #include "common/base/mem.h"
@@ -12,7 +14,8 @@ enum {
     ATTEMPTS_MAX = 4,
     FIRST_BACKOFF_MS = 50,   /* Each later one is four times as long. */
     RETRY_WINDOW_MS = 45000, /* No attempt starts later, unless the settings give a limit. */
-    DOCUMENT_MAX_BYTES = 2 << 20
+    DOCUMENT_MAX_BYTES = 2 << 20,
+    CLOCK_TOLERANCE_MS = 240000
 };
 
 /* A request and the state of its attempts. */
@@ -24,6 +27,7 @@ struct exchange {
     struct arena *arena;
     struct credentials credentials;
     char content_md5[32];
+    int64_t clock_offset_ms; /* With which the attempt was signed. */
     bool may_retry;
 };
 
@@ -133,6 +137,25 @@ static bool reveals_credentials(const char *message, const struct credentials *c
     return false;
 }
 
+/* Adopts the store's time if that can explain a refusal, as the AWS SDK does. Servers differ in
+ * their error codes for a wrong time, so any refusal counts. Returns true if a retry may help. */
+static bool correct_clock(const struct exchange *x)
+{
+    const struct http_response *http = &x->response->http;
+    struct tm date = {0};
+    if (http->status < 400 || http->status > 403 ||
+        strptime(http->date, "%a, %d %b %Y %T GMT", &date) == NULL || date.tm_year < 100) {
+        return false;
+    }
+    int64_t offset_ms =
+        (int64_t)timegm(&date) * 1000 - x->call->fs->ops->http->wall_ms(x->call->fs);
+    bool is_skewed = llabs(offset_ms - x->clock_offset_ms) > CLOCK_TOLERANCE_MS;
+    if (is_skewed) {
+        x->store->clock_offset_ms = offset_ms;
+    }
+    return is_skewed;
+}
+
 /* The server's message comes last, because it matters least if the text is cut off. */
 static enum err explain_response(struct exchange *x, struct err_text *text)
 {
@@ -153,7 +176,7 @@ static enum err explain_response(struct exchange *x, struct err_text *text)
     if (failure.error == ERR_ACCESS) {
         credentials_note_rejection(&x->store->credentials);
     }
-    x->may_retry = failure.is_temporary;
+    x->may_retry = correct_clock(x) || failure.is_temporary;
     return failure.error;
 }
 
@@ -203,7 +226,7 @@ static struct signed_request sign_request(const struct exchange *x)
                              config->kms_key_id, arena);
     }
     signature_sign(&out, &x->credentials, config->region,
-                   x->call->fs->ops->http->wall_ms(x->call->fs), arena);
+                   x->call->fs->ops->http->wall_ms(x->call->fs) + x->clock_offset_ms, arena);
     return out;
 }
 
@@ -238,6 +261,7 @@ static enum err attempt_request(struct exchange *x, int64_t timeout_ms, struct e
     if (e != ERR_NONE) {
         return e;
     }
+    x->clock_offset_ms = x->store->clock_offset_ms;
     struct signed_request signed_request = sign_request(x);
     struct http_request http = {
         .method = request->method,

@@ -14,6 +14,7 @@ struct s3_store {
     const char *host;        /* "HOST:PORT" */
     const char *bucket_path; /* "" unless the endpoint has a path or the bucket is in the path. */
     struct credentials_cache credentials;
+    _Atomic int64_t clock_offset_ms; /* How far the store's clock is ahead of this host's. */
 };
 
 struct s3_request {

@@ -36,6 +36,7 @@ struct step {
 static const int64_t START_MS = 1369353600000; /* 2013-05-24T00:00:00Z */
 static const struct step *script;
 static int64_t now_ms;
+static const char *store_date;
 static struct os *os;
 static const struct env_fs_ops *real_ops;
 static struct s3_config config;
@@ -65,6 +66,7 @@ static enum err send_scripted(struct env_fs *fs, const struct http_request *requ
     *response = (struct http_response){.status = step->status, .etag = "\"e\""};
     snprintf(response->content_range, sizeof response->content_range, "%s",
              step->content_range != NULL ? step->content_range : "");
+    snprintf(response->date, sizeof response->date, "%s", store_date);
     if (step->status < 300) {
         bytes_append(out, body, strlen(body));
     } else {
@@ -102,6 +104,7 @@ static int setup(void **state)
     ops.http = &http;
     call.fs->ops = &ops;
     now_ms = START_MS;
+    store_date = "";
     config = (struct s3_config){.bucket = "logs",
                                 .region = "eu-west-1",
                                 .access_key_id = "AKIDSECRET",
@@ -394,6 +397,25 @@ static void a_request_to_a_hung_server_is_cancelled(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+/* Apache Kafka 4.4.0 with Aiven's plug-in copies segments although the store is 20 minutes ahead.
+ */
+static void requests_are_signed_with_the_time_of_the_store(void **state)
+{
+    (void)state;
+    store_date = "Fri, 24 May 2013 00:20:00 GMT";
+    SCRIPT({"*date:20130524T000000Z*", 403, ERROR("RequestTimeTooSkewed"), NULL},
+           {"*date:20130524T002000Z*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    SCRIPT({"*date:20130524T002000Z*", 403, ERROR("AccessDenied"), NULL});
+    expect(delete_key(), ERR_ACCESS, "permission");
+    store_date = "Wed, 22 May 2013 00:00:00 GMT";
+    SCRIPT({"*", 400, ERROR("InvalidRequest"), NULL}, {"*date:20130522T000000Z*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    store_date = "";
+    SCRIPT({"*", 403, ERROR("RequestTimeTooSkewed"), NULL});
+    expect(delete_key(), ERR_ACCESS, "synchronize the clocks");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -409,6 +431,7 @@ int main(void)
         TEST(each_source_precedes_the_previous_ones),
         TEST(a_rejection_rereads_the_credentials_file),
         TEST(a_request_to_a_hung_server_is_cancelled),
+        TEST(requests_are_signed_with_the_time_of_the_store),
     };
     os = os_open(NULL, &text);
     call.fs = os_fs(os);
