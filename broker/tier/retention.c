@@ -15,6 +15,8 @@
  * - The last leader of an orphan may be down. The leader of its metadata partition also acts.
  *
  * Source: KIP-405, KIP-950; Kafka's RLMExpirationTask. */
+#include <sys/param.h>
+
 #include "broker/metadata/internal_topics.h"
 #include "broker/tier/tier_internal.h"
 
@@ -163,6 +165,10 @@ int64_t retention_start_offset(const struct tiered_partition *partition)
         }
         excess -= walk.counted_bytes;
         unexpired = walk.end > unexpired ? walk.end : unexpired;
+    }
+    /* Expired records need no copy, so an outage of the store does not keep them (KAFKA-19952). */
+    if (unexpired >= local_start) {
+        unexpired = MAX(unexpired, log_expired_end(partition->log, high_watermark));
     }
     if (unexpired > start) {
         tier_log_line(partition, LOGGER_INFO,

@@ -693,6 +693,54 @@ static void a_copy_whose_last_write_timed_out_is_kept(void **state)
     three_brokers_free(t);
 }
 
+/* Source: KAFKA-19952. Kafka 4.4.0 keeps these segments until they are copied. */
+static void total_retention_continues_during_an_outage(void **state)
+{
+    (void)state;
+    struct three_brokers *t = cluster_with_topic(THREE_BROKERS, NULL);
+    produce_segments(t, "t", 1);
+    tiered_await_local_start(t, 1, "t", SEGMENT);
+    tiered_set_outage(t, true);
+    brokers_produce(t, "t", 4 * SEGMENT);
+    brokers_set_topic_config(t, "t", "retention.bytes", "1500");
+    brokers_run(t, 5000);
+
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        assert_int_equal(log_start(log_of(t, id)), 3 * SEGMENT);
+        assert_int_equal(log_first_base_offset(log_of(t, id)), 3 * SEGMENT);
+    }
+    brokers_set_topic_config(t, "t", "retention.ms", "60000");
+    brokers_run(t, 65000);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        assert_int_equal(log_bytes(log_of(t, id)), 0);
+    }
+    tiered_set_outage(t, false);
+    tiered_await_objects(t, 0);
+    three_brokers_free(t);
+}
+
+/* Source: KAFKA-20609. The later records expire, but the first one keeps them in the log. */
+static void a_future_timestamp_delays_only_total_retention(void **state)
+{
+    (void)state;
+    enum { AHEAD_MS = 3000000 };
+    struct three_brokers *t = cluster_with_topic(ONE_BROKER, NULL);
+    brokers_set_topic_config(t, "t", "message.timestamp.type", "LogAppendTime");
+    brokers_set_topic_config(t, "t", "local.retention.bytes", "-2");
+    brokers_set_topic_config(t, "t", "local.retention.ms", "5000");
+    brokers_set_topic_config(t, "t", "retention.ms", "20000");
+    sim_node_wall_offset(brokers_get(t, 1)->node, AHEAD_MS);
+    brokers_produce(t, "t", 1);
+    sim_node_wall_offset(brokers_get(t, 1)->node, 0);
+    brokers_produce(t, "t", 2 * SEGMENT);
+    tiered_await_local_start(t, 1, "t", 2 * SEGMENT + 1);
+    tiered_set_outage(t, true);
+    produce_segments(t, "t", 1);
+    brokers_run(t, 30000);
+    assert_int_equal(log_start(log_of(t, 1)), 0);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -723,6 +771,8 @@ int main(void)
         cmocka_unit_test(a_recovered_quorum_does_not_prove_a_deletion),
         cmocka_unit_test(a_stale_image_does_not_prove_a_deletion),
         cmocka_unit_test(a_copy_whose_last_write_timed_out_is_kept),
+        cmocka_unit_test(total_retention_continues_during_an_outage),
+        cmocka_unit_test(a_future_timestamp_delays_only_total_retention),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ struct segment {
     int64_t max_timestamp_offset;
     int64_t first_timestamp; /* timestamp of the first batch, for segment.ms; -1 if empty */
     int64_t created_ms;      /* Unix time */
-    /* Unix time of the last write. Retention uses it if the records have no timestamps. */
+    /* Unix time of the last write. Retention uses it if timestamps are missing or too new. */
     int64_t modified_ms;
     /* The monotonic time from which its derived files may be checked again (derived_files.c). */
     int64_t rebuild_after_ms;

@@ -296,12 +296,23 @@ void log_roll(struct log *log)
     }
 }
 
-static void apply_time_and_size_limits(struct log *log, int64_t high_watermark)
+static int64_t expired_end_of(struct log_view view, int64_t high_watermark)
 {
-    struct log_view view = log_view_of(log);
     int64_t by_time = policy_start_by_time(&view, high_watermark);
     int64_t by_size = policy_start_by_size(&view, high_watermark);
-    int64_t start = by_time > by_size ? by_time : by_size;
+    return by_time > by_size ? by_time : by_size;
+}
+
+int64_t log_expired_end(const struct log *log, int64_t high_watermark)
+{
+    return log->config->cleanup_delete && arbiter_admits(log, ACCESS_STATE, NULL)
+               ? expired_end_of(log_view_of(log), high_watermark)
+               : log->local_start;
+}
+
+static void apply_time_and_size_limits(struct log *log, int64_t high_watermark)
+{
+    int64_t start = log_expired_end(log, high_watermark);
     if (start <= log->local_start) {
         return;
     }
@@ -328,9 +339,8 @@ static int64_t locally_expired_end(const struct log *log)
     limits.retention_bytes = limits.local_retention_bytes;
     struct log_view view = log_view_of(log);
     view.config = &limits;
-    int64_t by_time = policy_start_by_time(&view, log->high_watermark);
-    int64_t by_size = policy_start_by_size(&view, log->high_watermark);
-    return by_time > by_size ? by_time : by_size;
+    view.ignores_future = true; /* The records stay readable (KAFKA-20609). */
+    return expired_end_of(view, log->high_watermark);
 }
 
 int64_t log_apply_local_retention(struct log *log, int64_t remote_end)
@@ -383,7 +393,7 @@ void log_apply_retention(struct log *log, int64_t high_watermark)
         /* A roll may have left a segment entirely below the start offset. */
         delete_below_start(log);
     }
-    if (log->config->cleanup_delete && !has_local_retention(log)) {
+    if (!has_local_retention(log)) {
         apply_time_and_size_limits(log, high_watermark);
     }
     size_t count = 0;

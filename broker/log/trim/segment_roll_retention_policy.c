@@ -49,8 +49,10 @@ int64_t policy_start_by_time(const struct log_view *log, int64_t high_watermark)
     }
     for (size_t i = 0; i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
-        if (end_of(log, i) > high_watermark ||
-            log->now_ms - segment_largest_timestamp(segment) <= log->config->retention_ms) {
+        int64_t time_ms = segment_largest_timestamp(segment);
+        time_ms =
+            log->ignores_future && segment->modified_ms < time_ms ? segment->modified_ms : time_ms;
+        if (end_of(log, i) > high_watermark || log->now_ms - time_ms <= log->config->retention_ms) {
             break;
         }
         start = end_of(log, i);

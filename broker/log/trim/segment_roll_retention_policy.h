@@ -14,7 +14,8 @@ struct log_view {
     size_t segment_count;
     int64_t start_offset;
     int64_t size_bytes;
-    int64_t now_ms; /* Unix time */
+    int64_t now_ms;      /* Unix time */
+    bool ignores_future; /* For retention, no segment is newer than its last write. */
 };
 
 struct cleanable_range {

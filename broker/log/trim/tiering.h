@@ -87,6 +87,9 @@ void log_export_free(struct log_export *segment);
  * An expired active segment is rolled, so that it can be copied. Returns the offset below which the
  * limits allow deletion, whatever `remote_end` is. */
 int64_t log_apply_local_retention(struct log *log, int64_t remote_end);
+/* Returns the offset, at most `high_watermark`, below which the local segments alone are beyond
+ * retention.ms or retention.bytes. */
+int64_t log_expired_end(const struct log *log, int64_t high_watermark);
 /* Returns log_dir_full() of the log's directory. */
 bool log_disk_is_full(const struct log *log);
 /* Deletes the local segments below `offset`, which must be at a segment boundary, whether or not

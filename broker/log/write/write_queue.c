@@ -165,9 +165,7 @@ static void assign_position(struct log *log, struct pending_batch *pending)
     pending->position = active->size;
     pending->previous_end = active->end_offset;
     segment_append(active, batch, index_interval_bytes);
-    if (batch->max_timestamp < 0) {
-        active->modified_ms = env_wall_ms(log->env);
-    }
+    active->modified_ms = env_wall_ms(log->env);
     log_remember_batch(log, pending);
     log->bytes += (int64_t)batch->size;
     list_push(&log_activate(log)->writer.batches, &pending->node);
