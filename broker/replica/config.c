@@ -50,7 +50,7 @@ void replica_reload_config(struct replica *replica, const char *topic, struct co
 void replicas_reconfigure(struct replica_manager *manager)
 {
     struct config_cache cache = {0};
-    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         replica_reload_config(replica, replica->topic, &cache);
     }
     config_cache_free(&cache);

@@ -44,8 +44,7 @@ static bool could_lead(const struct replica *replica, int32_t id)
 static int32_t next_candidate(const struct replica_manager *manager)
 {
     int32_t next = -1;
-    for (const struct replica *replica = manager->by_key; replica != NULL;
-         replica = replica->hh.next) {
+    for (const struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         for (int32_t i = 0; i < replica->isr.count && is_ready_for_handoff(replica); i++) {
             int32_t id = replica->isr.ids[i];
             if (id > manager->handoff.candidate && (next < 0 || id < next) &&
@@ -88,9 +87,9 @@ static void query_free_space(struct replica_manager *manager, int32_t id)
     struct describe_log_dirs_request *request = arena_alloc(&handoff->arena, sizeof *request);
     wire_defaults(&wire_describe_log_dirs_request, request);
     request->topics.items =
-        arena_array(&handoff->arena, HASH_COUNT(manager->by_key), sizeof *request->topics.items);
+        arena_array(&handoff->arena, manager->count, sizeof *request->topics.items);
     request->topics.count = 0;
-    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         if (is_ready_for_handoff(replica) && could_lead(replica, id)) {
             request->topics.items[request->topics.count++] =
                 free_space_topic(replica, &handoff->arena);
@@ -112,7 +111,7 @@ static void continue_search(struct replica_manager *manager)
     }
     handoff->candidate = -1;
     bool any_waiting = false;
-    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         bool leads = replica->needs_handoff && replica->leading;
         if (leads && !log_dir_full(replica->dir)) {
             replica->needs_handoff = false;

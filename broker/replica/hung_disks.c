@@ -27,8 +27,8 @@ bool replicas_write_is_blocked(struct replica_manager *manager, const struct log
     }
     /* The replicas take turns, so that a busy one cannot hide one that is blocked. */
     *sample = (struct pending_write){0};
-    for (unsigned left = HASH_COUNT(manager->by_key); left > 0; left--) {
-        replica = replica != NULL && replica->hh.next != NULL ? replica->hh.next : manager->by_key;
+    for (unsigned left = manager->count; left > 0; left--) {
+        replica = replica != NULL && replica->next != NULL ? replica->next : manager->first;
         if (has_pending_write(replica, dir)) {
             *sample = (struct pending_write){replica->key.topic_id, replica->key.partition,
                                              replica_local_end(replica)};
@@ -76,8 +76,7 @@ bool hung_disk_blocks_fetch(const struct replica *replica)
 
 bool replicas_are_all_replaceable(const struct replica_manager *manager)
 {
-    for (const struct replica *replica = manager->by_key; replica != NULL;
-         replica = replica->hh.next) {
+    for (const struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         if (isr_has(replica, manager->config.broker_id) &&
             replica->isr.count <= replica_min_isr(replica)) {
             return false;
@@ -102,10 +101,7 @@ void replicas_resign_unlisted(struct replica_manager *manager,
     }
     qsort(led, count, sizeof *led, compare_keys);
     int resigned = 0;
-    struct replica *replica;
-    struct replica *next;
-    HASH_ITER(hh, manager->by_key, replica, next)
-    {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         if (replica->leading &&
             bsearch(&replica->key, led, count, sizeof *led, compare_keys) == NULL) {
             replica->redirect_after_ms = 0;

@@ -243,7 +243,7 @@ static void on_shrink(struct env_timer *timer)
     struct replica_manager *manager =
         CONTAINER_OF(timer, struct replica_manager, isr_sender.shrink);
     int logged = 0;
-    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         if (replica->leading && replica->state == REPLICA_ONLINE) {
             isr_maybe_shrink(replica, &logged);
         }

@@ -49,7 +49,7 @@ static void add_config_changes(struct replica_manager *manager, const struct ima
     }
     if (has_broker_change) { /* Topics inherit the broker's defaults. */
         throttle_load_rates(manager);
-        for (struct replica *each = manager->by_key; each != NULL; each = each->hh.next) {
+        for (struct replica *each = manager->first; each != NULL; each = each->next) {
             add_change(manager, CHANGE_CONFIG, &each->key.topic_id, each->key.partition);
         }
     }

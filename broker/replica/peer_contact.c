@@ -309,7 +309,7 @@ static void review_partitions(struct replica_manager *manager)
     bool may_move = now_ms >= contacts->next_move_ms;
     int logged = 0;
     contacts->must_review = false;
-    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         bool is_affected = false;
         for (int32_t i = 0; i < replica_follower_count(replica); i++) {
             is_affected = update_follower(replica, &replica->followers.items[i]) || is_affected;

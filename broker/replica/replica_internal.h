@@ -151,7 +151,8 @@ struct replica {
     struct env_post advance_post;
     struct replica_traffic traffic;
     struct list removed_node; /* Entry in manager->removed during deletion. */
-    UT_hash_handle hh;
+    struct replica *prev;     /* The links of the list at manager->first. */
+    struct replica *next;
 };
 
 /* The log directory that an operator chose for a replica that does not exist yet. */
@@ -176,8 +177,11 @@ struct replica_manager {
     struct log_dir **dirs;
     int dir_count;
     struct replicas_config config;
-    struct replica *by_key; /* A hash table keyed by topic ID and partition. */
-    struct list removed;    /* Replicas removed from by_key whose logs are still being deleted. */
+    struct replica *first; /* All replicas, oldest first (replica_table.c). */
+    unsigned count;
+    struct topic_replicas *topics;     /* A hash table keyed by topic ID. */
+    struct topic_replicas *last_topic; /* The result of the last lookup. */
+    struct list removed;               /* Dropped replicas whose logs are still being deleted. */
     /* The latest metadata image; NULL if replication is disabled (config.rpc is NULL). */
     struct image *image;
     struct metadata_update update;
@@ -225,6 +229,8 @@ static inline void replica_mark_changed(const struct replica *replica)
     change_table_mark(&replica->manager->changes, replica->change_slot);
 }
 
+void replica_table_add(struct replica_manager *manager, struct replica *replica);
+void replica_table_remove(struct replica_manager *manager, struct replica *replica);
 /* Starts opening the log. The log directory must be chosen and the directory name unused. */
 void replica_open_log(struct replica *replica);
 /* Records that one log open has finished, successfully or not. */

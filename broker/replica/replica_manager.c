@@ -163,7 +163,7 @@ static void on_maintenance(struct env_timer *timer)
         begin_check(&manager->retention_checked_ms, manager->config.retention_check_ms, now_ms);
     bool producers =
         begin_check(&manager->producers_checked_ms, manager->config.producer_check_ms, now_ms);
-    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         if (retention && replica->state == REPLICA_ONLINE) {
             apply_retention(replica);
         } else if (producers && replica->state == REPLICA_ONLINE) {
@@ -202,7 +202,7 @@ static struct replica *replica_new(struct replica_manager *manager, const char *
     list_init(&replica->isr.queue);
     env_post_init(&replica->advance_post, on_advance_post);
     replica_load_config(replica, topic, cache);
-    HASH_ADD(hh, manager->by_key, key, sizeof replica->key, replica);
+    replica_table_add(manager, replica);
     return replica;
 }
 
@@ -295,7 +295,7 @@ static void start_delete(struct replica *replica)
 void replica_drop(struct replica *replica, int16_t error)
 {
     struct replica_manager *manager = replica->manager;
-    HASH_DEL(manager->by_key, replica);
+    replica_table_remove(manager, replica);
     list_push(&manager->removed, &replica->removed_node);
     list_remove(&replica->misplaced);
     bool was_leader = replica->leading;
@@ -487,15 +487,6 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     return manager;
 }
 
-struct replica *replicas_find(struct replica_manager *manager, const struct uuid *topic_id,
-                              int32_t partition)
-{
-    struct replica_key key = {*topic_id, partition};
-    struct replica *replica = NULL;
-    HASH_FIND(hh, manager->by_key, &key, sizeof key, replica);
-    return replica;
-}
-
 const struct image_broker *replicas_broker(const struct replica_manager *manager, int32_t id)
 {
     return manager->image != NULL ? image_broker(manager->image, id) : NULL;
@@ -518,10 +509,10 @@ static int compare_by_name(const void *a, const void *b)
 void replicas_each(struct replica_manager *manager,
                    void (*each)(void *ctx, struct replica *replica), void *ctx)
 {
-    size_t count = HASH_COUNT(manager->by_key);
+    size_t count = manager->count;
     struct replica **sorted = mem_array(count, sizeof(struct replica *));
     size_t n = 0;
-    for (struct replica *replica = manager->by_key; replica != NULL; replica = replica->hh.next) {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         sorted[n++] = replica;
     }
     qsort(sorted, n, sizeof(struct replica *), compare_by_name);
@@ -557,10 +548,7 @@ void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), vo
     for (int i = 0; i < manager->dir_count; i++) {
         log_dir_begin_shutdown(manager->dirs[i]);
     }
-    struct replica *replica;
-    struct replica *next;
-    HASH_ITER(hh, manager->by_key, replica, next)
-    {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
         if (replica->leading) {
             replica_notify_lost_leadership(replica);
@@ -589,12 +577,10 @@ static void free_with_log(struct replica *replica)
 
 void replicas_free(struct replica_manager *manager)
 {
-    struct replica *replica;
-    struct replica *next;
     remote_reads_stop(manager);
-    HASH_ITER(hh, manager->by_key, replica, next)
-    {
-        HASH_DEL(manager->by_key, replica);
+    while (manager->first != NULL) {
+        struct replica *replica = manager->first;
+        replica_table_remove(manager, replica);
         free_with_log(replica);
     }
     struct list *node;

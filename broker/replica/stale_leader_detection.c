@@ -79,10 +79,7 @@ bool replica_redirects_clients(const struct replica *replica)
 static void on_check_timer(struct env_timer *timer)
 {
     struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, isolation.timer);
-    struct replica *replica;
-    struct replica *next;
-    HASH_ITER(hh, manager->by_key, replica, next)
-    {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         if (replica_is_isolated(replica)) {
             replica_reject_acks_all(replica);
             replica_fire_watches(replica);
@@ -121,11 +118,8 @@ void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, i
 
 void replicas_resign_all(struct replica_manager *manager)
 {
-    struct replica *replica;
-    struct replica *next;
     int count = 0;
-    HASH_ITER(hh, manager->by_key, replica, next)
-    {
+    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         if (replica->leading) {
             replica_resign(replica);
             count++;
