@@ -331,15 +331,19 @@ void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enu
     if (quorum->role != QUORUM_FOLLOWER && peer->api_key == WIRE_FETCH_SNAPSHOT) {
         quorum_download_cancel(quorum); /* Another peer may have a snapshot too. */
     }
-    if (leader_refused && quorum_can_be_candidate(quorum) &&
-        !quorum->follower.tried_fast_election) {
-        logger_info(env_logger(quorum->env),
-                    "quorum: node %" PRId32 " is starting a pre-vote because leader %" PRId32
-                    " refused the connection",
-                    quorum->config.node_id, peer->voter.id);
-        /* A refused connection suggests that the leader is dead, so start an election without
-         * waiting for the fetch timeout. Do this only once until a Fetch succeeds again. */
+    if (leader_refused && !quorum->follower.tried_fast_election) {
+        bool can_be_candidate = quorum_can_be_candidate(quorum);
+        logger_info(
+            env_logger(quorum->env),
+            "quorum: node %" PRId32 " is %s because leader %" PRId32 " refused the connection",
+            quorum->config.node_id,
+            can_be_candidate ? "starting a pre-vote" : "looking for a new leader", peer->voter.id);
+        /* A refused connection suggests that the leader is dead, so do not wait for the fetch
+         * timeout. Do this only once until a Fetch succeeds again. */
         quorum->follower.tried_fast_election = true;
+        if (!can_be_candidate) {
+            quorum_suspect_leader(quorum); /* The voters name it until their election begins. */
+        }
         quorum_become_prospective(quorum);
     } else if (error != ERR_NONE && quorum->role == QUORUM_FOLLOWER) {
         quorum->follower.leader_alive = quorum->follower.leader_alive && !leader_refused;

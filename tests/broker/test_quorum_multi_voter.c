@@ -408,6 +408,24 @@ static void an_earlier_epochs_entry_is_not_committed_by_counting(void **state)
     cluster_destroy(&cluster);
 }
 
+static bool observer_follows_leader(struct cluster *all)
+{
+    const struct member *leader = cluster_leader(all);
+    return leader != NULL && quorum_follows(all->members[all->voters].quorum, leader->id);
+}
+
+static void observer_finds_successor_before_fetch_timeout(void **state)
+{
+    (void)state;
+    cluster_init(&cluster, 72, 3, 1);
+    cluster_start(&cluster);
+    cluster_expect_progress(&cluster, 10000);
+    cluster_run(&cluster, NULL, 5000);
+    member_crash(cluster_leader(&cluster), SIM_KILL);
+    assert_true(cluster_run(&cluster, observer_follows_leader, 600));
+    cluster_destroy(&cluster);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -421,6 +439,7 @@ int main(void)
         cmocka_unit_test(new_cluster_waits_for_all_voters),
         cmocka_unit_test(resigning_passes_leadership_on),
         cmocka_unit_test(an_earlier_epochs_entry_is_not_committed_by_counting),
+        cmocka_unit_test(observer_finds_successor_before_fetch_timeout),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
