@@ -40,6 +40,7 @@ struct fetch {
     struct list todo;   /* Partitions that have not been checked yet. */
     struct list served; /* Partitions that have records to send. */
     struct fetch_part *current;
+    int64_t entries_left; /* How many more changed partitions this pass may find. */
     int64_t bytes;
     /* The number of record bytes that were copied into memory instead of being sent from files. */
     int64_t copied;
@@ -80,7 +81,7 @@ bool fetch_reads_committed(const struct request *request)
 
 /* Cleans up after a Fetch request has finished or been cancelled. For fairness, partitions that
  * returned records move to the back of the read order for the fetch session's next request. */
-static void detach(struct fetch *fetch)
+static void detach(struct fetch *fetch, bool has_responded)
 {
     struct fetch_set *set = fetch->set;
     ASSERT(set->fetch == fetch);
@@ -92,7 +93,11 @@ static void detach(struct fetch *fetch)
     list_splice(&set->due, &fetch->served);
     struct list *node;
     while ((node = list_pop(&fetch->touched)) != NULL) {
-        drop_range(CONTAINER_OF(node, struct fetch_part, touched));
+        struct fetch_part *part = CONTAINER_OF(node, struct fetch_part, touched);
+        if (!has_responded && fetch_part_changed(part)) {
+            fetch_part_queue(part);
+        }
+        drop_range(part);
     }
     set->fetch = NULL;
     long_poll_stop(&fetch->poll);
@@ -114,7 +119,7 @@ static void on_cancel(struct request *request)
 {
     struct fetch *fetch = request->state;
     struct fetch_set *set = fetch->set;
-    detach(fetch);
+    detach(fetch, false);
     release(set);
 }
 
@@ -129,7 +134,7 @@ void fetch_abort(struct fetch *fetch, int16_t error)
 {
     struct request *request = fetch->poll.request;
     ASSERT(fetch->set->session != NULL);
-    detach(fetch);
+    detach(fetch, false);
     respond_error(request, error);
 }
 
@@ -141,7 +146,7 @@ static void respond(struct fetch *fetch)
     throttling_charge(request, QUOTA_FETCH, (double)fetch->bytes);
     struct fetch_response *response = fetch_response_build(
         request, set, fetch->incremental ? &fetch->touched : NULL, fetch->urgent);
-    detach(fetch);
+    detach(fetch, true);
     request_respond(request, response);
     release(set);
 }
@@ -345,6 +350,7 @@ static void requeue_current(struct fetch *fetch, bool more)
 {
     struct fetch_part *part = fetch->current;
     fetch->current = NULL;
+    fetch->entries_left -= fetch_part_changed(part);
     list_remove(&part->due);
     if (part->range.size > 0) {
         list_push(&fetch->served, &part->due);
@@ -484,8 +490,16 @@ static void continue_pass(struct long_poll *poll)
     struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
     ASSERT(!fetch->reading);
     int checks = 0;
+    /* Each slice of a metadata change queues partitions, and a follower's pass must outpace it. */
+    int64_t min_checks =
+        fetch->set->pulse != NULL ? replicas_fetch_slice(poll->request->api->replicas) : 0;
     while (!list_empty(&fetch->todo)) {
-        if (long_poll_yields(poll, ++checks)) {
+        if (fetch->entries_left == 0) { /* The next request checks the remaining partitions. */
+            list_splice(&fetch->set->due, &fetch->todo);
+            fetch->urgent = true;
+            break;
+        }
+        if (++checks > min_checks && long_poll_yields(poll, checks)) {
             return;
         }
         fetch->current = CONTAINER_OF(fetch->todo.next, struct fetch_part, due);
@@ -509,6 +523,10 @@ static void begin_pass(struct long_poll *poll)
     struct fetch *fetch = CONTAINER_OF(poll, struct fetch, poll);
     ASSERT(list_empty(&fetch->todo) && list_empty(&fetch->served));
     list_splice(&fetch->todo, &fetch->set->due);
+    /* A follower applies a response in one turn. */
+    fetch->entries_left = fetch->incremental && fetch->set->pulse != NULL
+                              ? replicas_fetch_slice(poll->request->api->replicas)
+                              : INT64_MAX;
     fetch->bytes = 0;
     fetch->copied = 0;
     fetch->counted_bytes = 0;
@@ -602,8 +620,10 @@ void api_fetch(struct request *request)
     /* Respond immediately to a request without partitions, such as one that closes a fetch
      * session. */
     bool has_partitions = fetch_set_count(fetch->set) > 0;
+    bool has_backlog = fetch_follower_queue_rechecks(request, fetch->set);
     static const struct long_poll_ops ops = {"Fetch", begin_pass, continue_pass};
     long_poll_init(&fetch->poll, request, &ops,
-                   has_partitions && fetch->quota_bytes > 0 ? body->max_wait_ms : 0);
+                   has_partitions && !has_backlog && fetch->quota_bytes > 0 ? body->max_wait_ms
+                                                                            : 0);
     long_poll_run(&fetch->poll);
 }

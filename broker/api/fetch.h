@@ -25,7 +25,9 @@ struct fetch_part {
     /* Links the partition into one of the lists of partitions to read or to send: set->due,
      * fetch->todo or fetch->served. */
     struct list due;
-    struct list touched; /* Entry in fetch->touched, the partitions checked for this request. */
+    struct list touched;     /* Entry in fetch->touched, the partitions checked for this request. */
+    struct list outside_isr; /* Entry in set->outside_isr. */
+    int64_t recheck_ms;      /* When that entry is due. */
     struct fetch_request_partition requested;
     struct replica_watch watch;
     struct replica *replica; /* Valid until `watch` fires or is cancelled. */
@@ -58,7 +60,8 @@ struct fetch_part {
 struct fetch_set {
     struct fetch_part *parts; /* A hash table of all partitions in the set. */
     struct list due;
-    int64_t bytes; /* The memory of the partitions. */
+    struct list outside_isr; /* The partitions whose ISR the follower has yet to join. */
+    int64_t bytes;           /* The memory of the partitions. */
     bool by_id;
     struct fetch *fetch;           /* The request in progress, or NULL. */
     struct fetch_session *session; /* NULL for a sessionless request. */
@@ -69,11 +72,15 @@ struct fetch_set {
 void fetch_set_init(struct fetch_set *set, bool by_id);
 /* Frees the partitions of a set. No request may be in progress on the set. */
 void fetch_set_free(struct fetch_set *set);
+/* The same, until the turn is over. Returns true if no partition is left. */
+bool fetch_set_free_slice(struct fetch_set *set, struct env *env);
 int32_t fetch_set_count(const struct fetch_set *set);
 /* Returns the most that the request's partitions add to a set's `bytes`. */
 int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id);
 /* Adds or updates each partition that the request lists, and queues it to be checked. */
 void fetch_set_update(struct fetch_set *set, const struct fetch_request *body);
+/* Queues the partition to be checked, unless it is queued already. */
+void fetch_part_queue(struct fetch_part *part);
 /* Queues all partitions to be checked, including idle ones. */
 void fetch_set_recheck_all(struct fetch_set *set);
 /* Removes the partitions in the request's forgotten topics list. */
@@ -94,6 +101,8 @@ void fetch_part_mark_sent(struct fetch_part *part);
  * should read the records in [fetch_offset, limit_offset) from the replica's log. */
 bool fetch_check_consumer(struct fetch_part *part, struct replica *replica);
 bool fetch_check_follower(struct fetch_part *part, struct replica *replica);
+/* Queues a slice of the due partitions of set->outside_isr. Returns true if more are due. */
+bool fetch_follower_queue_rechecks(const struct request *request, struct fetch_set *set);
 
 struct request *fetch_part_request(const struct fetch_part *part);
 /* Sets a partition error and forces an immediate response. The next request rechecks the
@@ -106,7 +115,8 @@ void fetch_respond_now(struct fetch_part *part);
 void fetch_respond_within(struct fetch_part *part, int32_t delay_ms);
 /* Wakes a delayed fetch because one of its partitions has changed. */
 void fetch_wake(struct fetch *fetch);
-/* Completes the fetch with a top-level error and no partitions. */
+/* Completes the fetch with a top-level error and no partitions. The session's next request
+ * reports the changes that it had found. */
 void fetch_abort(struct fetch *fetch, int16_t error);
 
 /* Returns the response, in the request's arena, and moves the partitions' records into it. For an
@@ -131,7 +141,7 @@ bool fetch_reads_committed(const struct request *request);
 
 /* Finds, creates or closes the request's session. Returns 0 and stores the session's partitions in
  * `set` (NULL for a sessionless request), or returns a top-level Kafka error code. A delayed
- * earlier request of the same session is completed with an error. */
+ * earlier request of the same session is completed without partitions. */
 int16_t fetch_session_resolve(struct request *request, struct fetch_set **set);
 void fetch_sessions_count_check(struct fetch_sessions *all);
 int32_t fetch_session_id(const struct fetch_session *session);

@@ -10,6 +10,46 @@
 /* A response that would carry only a new high watermark waits this long for records. Otherwise a
  * producer's next batch would find the followers busy with that extra round trip. */
 enum { OFFSETS_LINGER_MS = 5 };
+/* Not every obstacle to joining an ISR ends with an event, so an idle partition is checked again
+ * after this time. The time grows with the session, which limits the rate of these checks. */
+enum { RECHECK_MS = 100, RECHECKS_PER_MS = 50 };
+
+static bool may_join_isrs(const struct request *request)
+{
+    const struct image_broker *broker =
+        image_broker(request->api->image, fetch_replica_id(request));
+    return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown;
+}
+
+bool fetch_follower_queue_rechecks(const struct request *request, struct fetch_set *set)
+{
+    int64_t left = replicas_fetch_slice(request->api->replicas);
+    LIST_FOREACH(node, &set->outside_isr) {
+        struct fetch_part *part = CONTAINER_OF(node, struct fetch_part, outside_isr);
+        if (part->recheck_ms > env_now_ms(request->api->env) || !may_join_isrs(request)) {
+            break;
+        }
+        if (left-- == 0) {
+            return true;
+        }
+        list_remove(node);
+        fetch_part_queue(part);
+    }
+    return false;
+}
+
+static void schedule_recheck(struct fetch_part *part)
+{
+    const struct request *request = fetch_part_request(part);
+    if (!part->follower.is_outside_isr) {
+        list_remove(&part->outside_isr);
+    } else if (list_empty(&part->outside_isr)) {
+        /* The partitions of a fenced broker are due as soon as it is unfenced. */
+        int64_t delay_ms = RECHECK_MS + fetch_set_count(part->set) / RECHECKS_PER_MS;
+        part->recheck_ms = env_now_ms(request->api->env) + (may_join_isrs(request) ? delay_ms : 0);
+        list_push(&part->set->outside_isr, &part->outside_isr);
+    }
+}
 
 /* Checks the follower's id and broker epoch. Returns 0 or a retriable error, because either
  * broker's metadata may simply be out of date. */
@@ -76,6 +116,7 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     compaction_describe(replica_log(replica), out);
     part->limit_offset = fetch->limit_offset;
     part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
+    schedule_recheck(part);
     bool followers_serve_consumers = fetch_part_request(part)->api->rack_aware;
     if (fetch->diverging_epoch >= 0 || (fetch->offsets_changed && followers_serve_consumers)) {
         fetch_respond_now(part);

@@ -5,13 +5,18 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
+void fetch_part_queue(struct fetch_part *part)
+{
+    if (list_empty(&part->due)) {
+        list_push(&part->set->due, &part->due);
+    }
+}
+
 static void on_watch(struct replica_watch *watch)
 {
     struct fetch_part *part = CONTAINER_OF(watch, struct fetch_part, watch);
     part->changed = true;
-    if (list_empty(&part->due)) {
-        list_push(&part->set->due, &part->due);
-    }
+    fetch_part_queue(part);
     if (part->set->fetch != NULL) {
         fetch_wake(part->set->fetch);
     }
@@ -21,6 +26,7 @@ void fetch_set_init(struct fetch_set *set, bool by_id)
 {
     *set = (struct fetch_set){.by_id = by_id};
     list_init(&set->due);
+    list_init(&set->outside_isr);
 }
 
 /* Builds a partition's hash key in `buffer`. The key is valid until the buffer is reused. */
@@ -67,6 +73,7 @@ static struct fetch_part *part_new(struct fetch_set *set, const uint8_t *key, si
     part->set = set;
     set->bytes += part_bytes(size);
     list_init(&part->due);
+    list_init(&part->outside_isr);
     list_init(&part->touched);
     list_init(&part->watch.node);
     part->watch.fire = on_watch;
@@ -83,6 +90,7 @@ static void part_free(struct fetch_part *part)
     ASSERT(list_empty(&part->touched) && part->range.size == 0);
     replica_watch_cancel(&part->watch);
     list_remove(&part->due);
+    list_remove(&part->outside_isr);
     part->set->bytes -= part_bytes(part->key_size);
     HASH_DEL(part->set->parts, part);
     mem_free(part);
@@ -99,6 +107,19 @@ void fetch_set_free(struct fetch_set *set)
     }
     session_clock_unref(set->pulse);
     set->pulse = NULL;
+}
+
+bool fetch_set_free_slice(struct fetch_set *set, struct env *env)
+{
+    enum { PARTS_PER_CLOCK_READ = 16 };
+    struct fetch_part *part = set->parts;
+    for (int i = 1; part != NULL && (i % PARTS_PER_CLOCK_READ != 0 || !scheduler_turn_is_over(env));
+         i++) {
+        struct fetch_part *next = part->hh.next;
+        part_free(part);
+        part = next;
+    }
+    return part == NULL;
 }
 
 int32_t fetch_set_count(const struct fetch_set *set)
@@ -134,9 +155,7 @@ static void update_part(struct fetch_part *part, const struct fetch_request_part
     part->known_high_watermark = reported || part->sent_high_watermark < 0
                                      ? requested->high_watermark
                                      : part->sent_high_watermark;
-    if (list_empty(&part->due)) {
-        list_push(&part->set->due, &part->due);
-    }
+    fetch_part_queue(part);
 }
 
 void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
@@ -159,9 +178,7 @@ void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
 void fetch_set_recheck_all(struct fetch_set *set)
 {
     for (struct fetch_part *part = set->parts; part != NULL; part = part->hh.next) {
-        if (list_empty(&part->due)) {
-            list_push(&set->due, &part->due);
-        }
+        fetch_part_queue(part);
     }
 }
 

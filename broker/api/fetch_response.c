@@ -6,26 +6,21 @@
 #include "broker/replica/statistics.h"
 #include "common/base/assert.h"
 
-static int32_t select_partitions(struct fetch_set *set, struct list *checked,
-                                 struct fetch_part **chosen)
+/* Appends pointers to the partitions of the response to `chosen`. */
+static void select_partitions(struct fetch_set *set, struct list *checked, struct bytes *chosen)
 {
-    int32_t count = 0;
     if (checked == NULL) {
-        struct fetch_part *part = NULL;
-        struct fetch_part *next = NULL;
-        HASH_ITER(hh, set->parts, part, next)
-        {
-            chosen[count++] = part;
+        for (struct fetch_part *part = set->parts; part != NULL; part = part->hh.next) {
+            bytes_append(chosen, &part, sizeof(struct fetch_part *));
         }
-        return count;
+        return;
     }
     LIST_FOREACH(node, checked) {
         struct fetch_part *part = CONTAINER_OF(node, struct fetch_part, touched);
         if (fetch_part_changed(part)) {
-            chosen[count++] = part;
+            bytes_append(chosen, &part, sizeof(struct fetch_part *));
         }
     }
-    return count;
 }
 
 /* Adds the current leader and its address to the response for partitions with a leadership error
@@ -139,13 +134,15 @@ struct fetch_response *fetch_response_build(struct request *request, struct fetc
                                             struct list *checked, bool may_have_errors)
 {
     struct fetch_response *response = api_response(request);
-    struct fetch_part **parts =
-        arena_array(&request->arena, (size_t)fetch_set_count(set), sizeof(struct fetch_part *));
-    int32_t count = select_partitions(set, checked, parts);
+    struct bytes chosen = {0};
+    select_partitions(set, checked, &chosen);
+    struct fetch_part **parts = (void *)chosen.data;
+    int32_t count = (int32_t)(chosen.size / sizeof(struct fetch_part *));
     if (may_have_errors && request->header.api_version >= 16) {
         add_leader_hints(request, response, parts, count);
     }
     put_parts(request, response, parts, count);
+    bytes_free(&chosen);
     response->session_id = set->session != NULL ? fetch_session_id(set->session) : 0;
     return response;
 }

@@ -30,7 +30,7 @@ enum { FOLLOWER_IDLE_MS = 30000, SWEEP_EVERY_MS = 10000 };
 enum { EVICT_AFTER_MS = 120000, EVICTION_BACKOFF_MS = 1000 };
 enum { EPOCH_NONE = -1, EPOCH_FULL = 0 };
 enum { CACHED_NAME_MAX_BYTES = 255 };
-enum { LARGE_CACHE_BYTES = 16 << 20, FOLLOWERS_MIN_BYTES = 64 << 20 };
+enum { LARGE_CACHE_BYTES = 16 << 20, FOLLOWERS_MIN_BYTES = 64 << 20, FREE_AT_ONCE_BYTES = 4 << 20 };
 
 struct priority {
     bool privileged; /* The session belongs to a follower. */
@@ -59,7 +59,7 @@ struct fetch_session {
     int64_t created_ms;
     int64_t used_ms;
     struct fetch_set set;
-    struct list used; /* Entry in the cache's LRU list. */
+    struct list used; /* Entry in the cache's LRU list, or in its list of ended sessions. */
     UT_hash_handle hh;
 };
 
@@ -69,11 +69,35 @@ struct fetch_sessions {
     struct fetch_session *by_id; /* A hash table of all sessions. */
     struct list used;            /* All sessions, least recently used first. */
     struct session_owner *owners;
+    struct list ended; /* Sessions that are freed in slices. They stay charged until then. */
+    struct turn free_turn;
     uint64_t check_count;
     struct env_timer sweep; /* Armed while there are sessions. */
 };
 
 static void expire_idle_sessions(struct env_timer *timer);
+
+static void session_free(struct fetch_session *session)
+{
+    memory_charge_release(&session->charge);
+    list_remove(&session->used);
+    fetch_set_free(&session->set);
+    principal_unref(session->principal);
+    mem_free(session);
+}
+
+static void free_ended_sessions(struct turn *turn)
+{
+    struct fetch_sessions *cache = CONTAINER_OF(turn, struct fetch_sessions, free_turn);
+    LIST_FOREACH(node, &cache->ended) {
+        struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);
+        if (!fetch_set_free_slice(&session->set, cache->env)) {
+            scheduler_request_turn(cache->env, NULL, turn);
+            return;
+        }
+        session_free(session);
+    }
+}
 
 struct fetch_sessions *fetch_sessions_new(struct env *env, int32_t slots)
 {
@@ -81,6 +105,8 @@ struct fetch_sessions *fetch_sessions_new(struct env *env, int32_t slots)
     cache->env = env;
     cache->slots = slots;
     cache->sweep.fire = expire_idle_sessions;
+    cache->free_turn = (struct turn){.run = free_ended_sessions, .activity = "Fetch"};
+    list_init(&cache->ended);
     list_init(&cache->used);
     return cache;
 }
@@ -94,25 +120,28 @@ static void session_end(struct fetch_sessions *cache, struct fetch_session *sess
         HASH_DEL(cache->owners, session->owner);
         mem_free(session->owner);
     }
-    memory_charge_release(&session->charge);
     HASH_DEL(cache->by_id, session);
     list_remove(&session->used);
-    fetch_set_free(&session->set);
-    principal_unref(session->principal);
-    mem_free(session);
+    list_push(&cache->ended, &session->used);
+    if (!session->priority.privileged && session->set.bytes <= FREE_AT_ONCE_BYTES) {
+        session_free(session); /* The client may need the memory for its next session. */
+    } else {
+        scheduler_request_turn(cache->env, NULL, &cache->free_turn);
+    }
 }
 
 void fetch_sessions_free(struct fetch_sessions *cache)
 {
-    struct fetch_session *session = NULL;
-    struct fetch_session *next = NULL;
     if (cache == NULL) {
         return;
     }
-    HASH_ITER(hh, cache->by_id, session, next)
-    {
-        session_end(cache, session);
+    LIST_FOREACH(node, &cache->used) {
+        session_end(cache, CONTAINER_OF(node, struct fetch_session, used));
     }
+    LIST_FOREACH(node, &cache->ended) {
+        session_free(CONTAINER_OF(node, struct fetch_session, used));
+    }
+    scheduler_cancel_turn(&cache->free_turn);
     env_timer_cancel(cache->env, &cache->sweep);
     mem_free(cache);
 }
@@ -436,7 +465,9 @@ static int16_t continue_session(struct fetch_sessions *cache, const struct reque
         return KAFKA_FETCH_SESSION_TOPIC_ID_ERROR;
     }
     if (session->set.fetch != NULL) {
-        fetch_abort(session->set.fetch, KAFKA_INVALID_FETCH_SESSION_EPOCH);
+        /* Followers supersede their delayed requests on purpose (broker/replica/fetcher.c). */
+        fetch_abort(session->set.fetch,
+                    session->priority.privileged ? KAFKA_NONE : KAFKA_INVALID_FETCH_SESSION_EPOCH);
     }
     if (!update_session(cache, session, request)) {
         session_end(cache, session);

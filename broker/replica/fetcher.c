@@ -5,20 +5,24 @@
  *
  * Happy path: once the previous response is written (and fsynced, if required), the fetcher sends
  * the partitions whose offsets changed. A fetch offset therefore covers only stored records, and
- * records produced during an fsync form the next round (group commit).
+ * records produced during an fsync form the next round (group commit). Each request adds at most
+ * replicas_fetch_slice() partitions to the session, and idle partitions cost nothing.
+ *
+ * If a partition becomes ready while the leader is delaying a fetch, the session's next request
+ * supersedes that fetch on a new connection. Every leader, including Apache Kafka, advances the
+ * session epoch when a request arrives, so the session continues. Fetches then wait only briefly
+ * for as long as more partitions arrive.
  *
  * Failure modes:
  * - A failed request ends the session, and a full fetch follows after exponential backoff. An
  *   unknown session ID or invalid session epoch is retried at once.
  * - A request that is overdue while the leader answers probes (peer_contact.c) is resent on a new
  *   connection. Its replacement gets twice as long, in case the leader's disk is slow.
- * - If the leader creates no session, every request is a full fetch.
+ * - If the leader creates no session, or has no room to extend it, a full fetch lists all
+ *   partitions. A new partition cancels such a fetch.
  * - A failing partition leaves the session until its backoff ends.
  * - A partition whose write takes more than a second leaves the session until it has finished.
- * - Response data is ignored for partitions that left or rejoined after the request was sent.
- * - If a partition becomes ready while the leader is delaying a fetch, that fetch is soon cancelled
- *   and replaced by a full one, so acks=all producers do not wait for it. The wait before
- *   cancelling doubles each time, so that new partitions cannot starve the others. */
+ * - Response data is ignored for partitions that left or rejoined after the request was sent. */
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -28,20 +32,30 @@
  * (KIP-1166). */
 enum { FETCH_MIN_VERSION = 15, FETCH_MAX_VERSION = 18 };
 enum { FIRST_BACKOFF_MS = 10, WRITE_WAIT_MS = 1000 };
-enum { RESTART_DELAY_MS = 10, RESTART_DOUBLINGS_MAX = 4 };
+/* For SHORT_WAIT_PERIOD_MS after a partition has arrived, fetches wait for SHORT_WAIT_MS. */
+enum { SUPERSEDE_DELAY_MS = 10, SHORT_WAIT_MS = 25, SHORT_WAIT_PERIOD_MS = 100 };
+enum { READY_CHECK_MS = 500 }; /* For a partition that waits for an event and not for a time. */
+/* A request must list all partitions that left. Beyond this many slices, a new session begins. */
+enum { FORGOTTEN_SLICES_MAX = 8 };
 /* A response is overdue this long after max_wait_ms, or after its latest bytes. Catch-up fetches
  * read from the leader's disk, so they start with a few doublings. */
 enum { OVERDUE_MS = 750, CATCH_UP_DOUBLINGS = 2, OVERDUE_DOUBLINGS_MAX = 6 };
 /* A self-healing move fetches as much as its rate allows in this time. Such a fetch also waits no
- * longer, so that the next move can join without cancelling it, which would waste its bytes. */
+ * longer, so that the next move can join without superseding it, which would waste its bytes. */
 enum { MOVE_STEP_MS = 50 };
+
+struct fetch_call {
+    struct fetcher *fetcher;
+    struct rpc_call rpc;
+    struct arena arena; /* Owns the memory of the request. */
+};
 
 struct fetcher {
     struct replica_manager *manager;
     struct list node; /* Entry in manager->fetchers. */
     int32_t source;
     enum rpc_channel channel;
-    /* The partitions that this fetcher replicates, in the order in which it requests them. */
+    /* The partitions that this fetcher replicates. Those in the session are near the back. */
     struct list members;
     int32_t member_count;
     int32_t writing_count; /* The number of partitions with unfinished disk writes. */
@@ -52,20 +66,24 @@ struct fetcher {
     int32_t session_count; /* The number of partitions in the session. */
     /* Partitions whose fetch position may have changed since the last Fetch request. */
     struct list pending;
+    struct list joining; /* Partitions that wait for room in a request, oldest first. */
+    struct heap delayed; /* Partitions that are not ready, by the time of their next check. */
+    bool has_grown;      /* The last request enlarged the session. */
+    bool lists_all;      /* The next full fetch must list every partition. */
+    bool is_long_poll;   /* The last request may wait for longer than SHORT_WAIT_MS. */
+    int64_t short_wait_until_ms;
     struct bytes forgotten; /* Array of replica_key to remove from the leader's session. */
     bool sent;
     int64_t due_ms; /* When the in-flight request's max_wait_ms ends. */
     int64_t responded_ms;
     int32_t overdue_doublings;
-    struct rpc_call call;
-    struct arena arena; /* Owns the memory of the in-flight Fetch request. */
+    struct fetch_call calls[2];
+    struct fetch_call *current; /* These two point into `calls`. */
+    struct fetch_call *superseded;
     int32_t failures;
     int64_t retry_at_ms;
     struct env_timer timer;
-    /* Cancels and resends the in-flight Fetch request when a partition that it does not include
-     * becomes ready to fetch. */
-    struct env_timer restart_timer;
-    int32_t restarts; /* Consecutive fetches cancelled by restart_timer. */
+    struct env_timer supersede_timer;
     struct env_post send_post;
 };
 
@@ -79,25 +97,94 @@ int64_t fetcher_backoff_ms(const struct replica_manager *manager, int32_t failur
     return wait < limit ? wait : limit;
 }
 
-static bool is_member(const struct fetcher *fetcher, const struct replica *replica)
+int64_t replicas_fetch_slice(const struct replica_manager *manager)
 {
-    return replica->following != NULL && replica->following->fetcher == fetcher;
+    /* Fetching a partition costs less than changing its metadata. */
+    return 4 * (int64_t)manager->config.replication.fetch_slice_items;
 }
 
-static void handle_partition(struct fetcher *fetcher, const struct uuid *topic_id,
+static void fetcher_wake(struct fetcher *fetcher)
+{
+    env_post(fetcher->manager->env, &fetcher->send_post);
+}
+
+static void dequeue(struct following *following)
+{
+    list_remove(&following->pending);
+    if (heap_node_linked(&following->delay)) {
+        heap_remove(&following->fetcher->delayed, &following->delay);
+    }
+}
+
+static void enqueue(struct following *following, struct list *before)
+{
+    dequeue(following);
+    list_push(before, &following->pending);
+}
+
+static void delay(struct following *following, int64_t now_ms)
+{
+    dequeue(following);
+    heap_push(&following->fetcher->delayed, &following->delay,
+              following->retry_at_ms > now_ms ? following->retry_at_ms : now_ms + READY_CHECK_MS);
+}
+
+/* Queues the session's partitions to be sent again. They keep their order and go behind the joining
+ * partitions, which a session that keeps failing would otherwise never reach. */
+static void requeue_session(struct fetcher *fetcher, bool keeps_session)
+{
+    struct list *before = &fetcher->joining;
+    struct list *node = fetcher->members.prev;
+    for (int32_t left = fetcher->session_count; left > 0; node = node->prev) {
+        ASSERT(node != &fetcher->members);
+        struct following *following = CONTAINER_OF(node, struct following, node);
+        left -= following->in_session;
+        following->last_sent.leader_epoch = -1;
+        if (following->in_session && (!keeps_session || list_empty(&following->pending))) {
+            following->in_session = keeps_session;
+            enqueue(following, before);
+            before = &following->pending;
+        }
+    }
+}
+
+/* `replica` may be NULL. */
+static bool is_in_session(const struct fetcher *fetcher, const struct replica *replica)
+{
+    return replica != NULL && replica->following != NULL &&
+           replica->following->fetcher == fetcher && replica->following->in_session;
+}
+
+static void handle_partition(const struct fetch_call *call, const struct uuid *topic_id,
                              const struct fetch_response_partition *part, struct buf *frame)
 {
+    struct fetcher *fetcher = call->fetcher;
     struct replica *replica = replicas_find(fetcher->manager, topic_id, part->partition_index);
-    if (replica == NULL || !is_member(fetcher, replica) || !replica->following->in_session) {
+    if (!is_in_session(fetcher, replica)) {
         /* The partition left or rejoined the fetch session after the request was sent, so its data
          * is stale. */
         return;
     }
     fetcher_mark_changed(replica);
-    if (follower_handle_response(replica, part, frame) && is_member(fetcher, replica)) {
+    if (call->rpc.is_superseded) {
+        /* The data may be older than a later response. The leader repeats records and errors, but
+         * repeats its offsets only for a partition that is new in the session. */
+        replica->following->must_rejoin = true;
+    } else if (follower_handle_response(replica, part, frame) && is_in_session(fetcher, replica)) {
         /* Move the partition to the back, so that it cannot use up every response's size limit. */
         list_remove(&replica->following->node);
         list_push(&fetcher->members, &replica->following->node);
+    }
+}
+
+static void handle_partitions(const struct fetch_call *call, const struct client_result *result)
+{
+    const struct fetch_response *response = result->response;
+    for (int32_t i = 0; i < response->responses.count; i++) {
+        const struct fetch_response_response *topic = &response->responses.items[i];
+        for (int32_t k = 0; k < topic->partitions.count; k++) {
+            handle_partition(call, &topic->topic_id, &topic->partitions.items[k], result->frame);
+        }
     }
 }
 
@@ -121,6 +208,7 @@ static void handle_request_error(struct fetcher *fetcher, int16_t error)
     fetcher->session_epoch = 0;
     if (unknown) {
         fetcher->session_id = 0;
+        fetcher->lists_all = fetcher->has_grown;
     }
     if (full || (!unknown && error != KAFKA_INVALID_FETCH_SESSION_EPOCH)) {
         back_off(fetcher, kafka_error_name(error));
@@ -128,29 +216,56 @@ static void handle_request_error(struct fetcher *fetcher, int16_t error)
 }
 
 /* Advances the session epoch. Session ID 0 means that the leader keeps no session. */
-static void update_session(struct fetcher *fetcher, const struct fetch_response *response)
+static void update_session(struct fetcher *fetcher, int32_t session_id)
 {
-    if (response->session_id == 0) {
+    fetcher->lists_all = session_id == 0;
+    if (session_id == 0) {
         fetcher->session_epoch = 0;
     } else {
         fetcher->session_epoch =
             fetcher->session_epoch == INT32_MAX ? 1 : fetcher->session_epoch + 1;
     }
-    fetcher->session_id = response->session_id;
+    fetcher->session_id = session_id;
+}
+
+/* Also ends the session, because the leader may or may not have seen the cancelled request. */
+static void cancel_fetch(struct fetcher *fetcher)
+{
+    fetcher->sent = false;
+    fetcher->session_epoch = 0;
+    rpc_cancel(&fetcher->current->rpc);
+    rpc_cancel(&fetcher->superseded->rpc);
+    env_timer_cancel(fetcher->manager->env, &fetcher->supersede_timer);
+}
+
+static void handle_superseded(struct fetcher *fetcher, const struct client_result *result)
+{
+    const struct fetch_response *response = result->response;
+    if (result->error != ERR_NONE) {
+        cancel_fetch(fetcher); /* The lost response may have had offsets of any partition. */
+    } else if (response->error_code != KAFKA_NONE) {
+        /* Barnabas 0.9.0 forgets the changes that it had collected for the failed request. */
+        requeue_session(fetcher, true);
+    } else {
+        handle_partitions(fetcher->superseded, result);
+    }
 }
 
 static void on_response(struct rpc_call *call, const struct client_result *result)
 {
-    struct fetcher *fetcher = CONTAINER_OF(call, struct fetcher, call);
+    struct fetcher *fetcher = CONTAINER_OF(call, struct fetch_call, rpc)->fetcher;
     const struct fetch_response *response = result->response;
+    fetcher_wake(fetcher);
+    if (call->is_superseded) {
+        handle_superseded(fetcher, result);
+        return;
+    }
     ASSERT(fetcher->sent);
     fetcher->sent = false;
-    fetcher->restarts = 0;
-    env_timer_cancel(fetcher->manager->env, &fetcher->restart_timer);
+    env_timer_cancel(fetcher->manager->env, &fetcher->supersede_timer);
     if (result->error != ERR_NONE) {
         fetcher->session_epoch = 0;
         back_off(fetcher, result->error_message);
-        fetcher_wake(fetcher);
         return;
     }
     fetcher->responded_ms = env_now_ms(fetcher->manager->env);
@@ -159,7 +274,6 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     }
     if (response->error_code != KAFKA_NONE) {
         handle_request_error(fetcher, response->error_code);
-        fetcher_wake(fetcher);
         return;
     }
     if (fetcher->failures > 0) {
@@ -168,14 +282,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
                     fetcher->failures);
     }
     fetcher->failures = 0;
-    update_session(fetcher, response);
-    for (int32_t i = 0; i < response->responses.count; i++) {
-        const struct fetch_response_response *topic = &response->responses.items[i];
-        for (int32_t k = 0; k < topic->partitions.count; k++) {
-            handle_partition(fetcher, &topic->topic_id, &topic->partitions.items[k], result->frame);
-        }
-    }
-    fetcher_wake(fetcher);
+    update_session(fetcher, response->session_id);
+    handle_partitions(fetcher->current, result);
 }
 
 static bool is_unchanged_in_session(const struct replica *replica)
@@ -201,8 +309,14 @@ static void fill_partition(struct fetcher *fetcher, struct replica *replica,
     following->last_sent.is_damaged = replica->repair != NULL;
     following->last_sent.leader_epoch = replica->leader_epoch;
     following->last_sent.last_epoch = log_last_epoch(replica->log);
-    fetcher->session_count += !following->in_session;
-    following->in_session = true;
+    if (!following->in_session) {
+        following->in_session = true;
+        following->must_rejoin = false;
+        fetcher->session_count++;
+        fetcher->has_grown = true;
+        list_remove(&following->node);
+        list_push(&fetcher->members, &following->node);
+    }
     ASSERT(following->last_sent.offset == log_assigned_end(replica->log));
     wire_struct_defaults(&wire_struct_fetch_request_partition, part);
     part->partition = replica->key.partition;
@@ -243,57 +357,60 @@ static void leave_session(struct fetcher *fetcher, struct replica *replica)
     }
 }
 
-/* Removes a partition that rejoins the fetch session from the list of forgotten partitions. The
- * leader applies removals after additions, so it would otherwise drop the partition. */
-static void remove_from_forgotten(struct fetcher *fetcher, const struct replica_key *key)
-{
-    struct replica_key *keys = (struct replica_key *)(void *)fetcher->forgotten.data;
-    size_t count = fetcher->forgotten.size / sizeof *keys;
-    for (size_t i = 0; i < count; i++) {
-        if (keys[i].partition == key->partition && uuid_equal(&keys[i].topic_id, &key->topic_id)) {
-            keys[i] = keys[count - 1];
-            fetcher->forgotten.size -= sizeof *keys;
-            return;
-        }
-    }
-}
-
-/* Prepares a full fetch by marking every partition as pending and outside the session. */
+/* Prepares a full fetch, which also closes the leader's previous session. */
 static void begin_session(struct fetcher *fetcher)
 {
-    list_init(&fetcher->pending);
-    LIST_FOREACH(node, &fetcher->members) {
-        struct replica *replica = CONTAINER_OF(node, struct following, node)->replica;
-        replica->following->in_session = false;
-        list_push(&fetcher->pending, &replica->following->pending);
-    }
+    cancel_fetch(fetcher);
+    requeue_session(fetcher, false);
     fetcher->session_count = 0;
     fetcher->forgotten.size = 0;
 }
 
+/* Makes a slice of the joining partitions pending. Those whose delay is over queue behind them. */
+static void admit_partitions(struct fetcher *fetcher, int64_t now_ms)
+{
+    int64_t limit = fetcher->lists_all ? INT64_MAX : replicas_fetch_slice(fetcher->manager);
+    for (int64_t i = 0; i < limit; i++) {
+        struct heap_node *first = heap_first(&fetcher->delayed);
+        if (first != NULL && first->key <= now_ms) {
+            enqueue(CONTAINER_OF(first, struct following, delay), &fetcher->joining);
+        }
+        if (list_empty(&fetcher->joining)) {
+            return;
+        }
+        list_push(&fetcher->pending, list_pop(&fetcher->joining));
+    }
+}
+
 /* Adds to `request` the partitions that are ready to fetch and whose fetch position has changed.
  * Adjacent partitions of a topic share one topic entry. Lowers *wake_ms to the earliest time at
- * which a partition's retry backoff ends. */
+ * which another partition can be added. */
 static void add_partitions(struct fetcher *fetcher, struct fetch_request *request, int64_t *wake_ms)
 {
     int64_t now = env_now_ms(fetcher->manager->env);
     int32_t limit = 0;
+    admit_partitions(fetcher, now);
+    fetcher->has_grown = false;
     LIST_FOREACH(node, &fetcher->pending) {
         limit++;
     }
     struct fetch_request_partition *parts =
-        arena_array(&fetcher->arena, (size_t)limit, sizeof *parts);
+        arena_array(&fetcher->current->arena, (size_t)limit, sizeof *parts);
     request->topics.items =
-        arena_array(&fetcher->arena, (size_t)limit, sizeof *request->topics.items);
+        arena_array(&fetcher->current->arena, (size_t)limit, sizeof *request->topics.items);
     request->topics.count = 0;
     LIST_FOREACH(node, &fetcher->pending) {
         struct replica *replica = CONTAINER_OF(node, struct following, pending)->replica;
         struct fetch_request_topic *topic = NULL;
         follower_maybe_pause(replica, now);
         if (!follower_ready(replica, now)) {
-            int64_t at = replica->following->retry_at_ms;
-            *wake_ms = at > now && at < *wake_ms ? at : *wake_ms;
             leave_session(fetcher, replica);
+            delay(replica->following, now);
+            continue;
+        }
+        if (replica->following->in_session && replica->following->must_rejoin) {
+            leave_session(fetcher, replica);
+            enqueue(replica->following, &fetcher->joining);
             continue;
         }
         list_remove(&replica->following->pending);
@@ -310,10 +427,15 @@ static void add_partitions(struct fetcher *fetcher, struct fetch_request *reques
             topic->partitions.items = parts;
             topic->partitions.count = 0;
         }
-        remove_from_forgotten(fetcher, &replica->key);
         fill_partition(fetcher, replica, parts);
         limit_move(replica, parts++, wake_ms);
         topic->partitions.count++;
+    }
+    const struct heap_node *first = heap_first(&fetcher->delayed);
+    if (!list_empty(&fetcher->joining)) {
+        *wake_ms = now;
+    } else if (first != NULL && first->key < *wake_ms) {
+        *wake_ms = first->key > now ? first->key : now;
     }
 }
 
@@ -324,22 +446,31 @@ static void add_forgotten(struct fetcher *fetcher, struct fetch_request *request
     const struct replica_key *keys = (const void *)fetcher->forgotten.data;
     size_t count = fetcher->forgotten.size / sizeof *keys;
     __typeof__(request->forgotten_topics_data.items) topics =
-        arena_array(&fetcher->arena, count, sizeof *topics);
-    for (size_t i = 0; i < count; i++) {
-        int32_t *partition = arena_alloc(&fetcher->arena, sizeof *partition);
-        *partition = keys[i].partition;
-        topics[i].topic_id = keys[i].topic_id;
-        topics[i].partitions.items = partition;
-        topics[i].partitions.count = 1;
-    }
+        arena_array(&fetcher->current->arena, count, sizeof *topics);
     request->forgotten_topics_data.items = topics;
-    request->forgotten_topics_data.count = (int32_t)count;
+    for (size_t i = 0; i < count; i++) {
+        /* The leader applies removals after additions, so it would drop a rejoined partition. */
+        if (!is_in_session(fetcher,
+                           replicas_find(fetcher->manager, &keys[i].topic_id, keys[i].partition))) {
+            topics->topic_id = keys[i].topic_id;
+            topics->partitions.items =
+                arena_dup(&fetcher->current->arena, &keys[i].partition, sizeof(int32_t));
+            topics->partitions.count = 1;
+            topics++;
+        }
+    }
+    request->forgotten_topics_data.count = (int32_t)(topics - request->forgotten_topics_data.items);
     fetcher->forgotten.size = 0;
 }
 
 static int32_t max_wait_ms(const struct fetcher *fetcher, int64_t wake_ms)
 {
     int64_t wait = fetcher->manager->config.replication.fetch_wait_max_ms;
+    /* A fetch can be superseded only once the session's ID is known, and only one at a time. */
+    bool is_short = (fetcher->session_epoch == 0 && !fetcher->lists_all) ||
+                    rpc_is_pending(&fetcher->superseded->rpc) ||
+                    env_now_ms(fetcher->manager->env) < fetcher->short_wait_until_ms;
+    wait = is_short && wait > SHORT_WAIT_MS ? SHORT_WAIT_MS : wait;
     int64_t until = wake_ms == INT64_MAX ? wait : wake_ms - env_now_ms(fetcher->manager->env);
     return (int32_t)(until < wait ? until : wait);
 }
@@ -348,10 +479,12 @@ static void send_fetch(struct fetcher *fetcher)
 {
     struct replica_manager *manager = fetcher->manager;
     int64_t wake_ms = INT64_MAX;
-    arena_free(&fetcher->arena);
-    struct fetch_request *request = arena_alloc(&fetcher->arena, sizeof *request);
+    arena_free(&fetcher->current->arena);
+    struct fetch_request *request = arena_alloc(&fetcher->current->arena, sizeof *request);
     wire_defaults(&wire_fetch_request, request);
-    if (fetcher->session_epoch == 0) {
+    int64_t forgotten = (int64_t)(fetcher->forgotten.size / sizeof(struct replica_key));
+    if (fetcher->session_epoch == 0 ||
+        forgotten > FORGOTTEN_SLICES_MAX * replicas_fetch_slice(manager)) {
         begin_session(fetcher);
     }
     add_partitions(fetcher, request, &wake_ms);
@@ -371,36 +504,36 @@ static void send_fetch(struct fetcher *fetcher)
     request->min_bytes = manager->config.replication.fetch_min_bytes;
     request->max_bytes = manager->config.replication.fetch_response_max_bytes;
     fetcher->sent = true;
+    fetcher->is_long_poll = request->max_wait_ms > SHORT_WAIT_MS;
     fetcher->due_ms = env_now_ms(manager->env) + request->max_wait_ms;
-    fetcher->call = (struct rpc_call){.broker_id = fetcher->source,
-                                      .channel = fetcher->channel,
-                                      .api_key = WIRE_FETCH,
-                                      .min_version = FETCH_MIN_VERSION,
-                                      .max_version = FETCH_MAX_VERSION,
-                                      .request = request,
-                                      .done = on_response};
-    replicas_send(manager, &fetcher->call);
+    fetcher->current->rpc = (struct rpc_call){.broker_id = fetcher->source,
+                                              .channel = fetcher->channel,
+                                              .api_key = WIRE_FETCH,
+                                              .min_version = FETCH_MIN_VERSION,
+                                              .max_version = FETCH_MAX_VERSION,
+                                              .request = request,
+                                              .done = on_response};
+    replicas_send(manager, &fetcher->current->rpc);
 }
 
-static void cancel_fetch(struct fetcher *fetcher)
+static void on_supersede_timer(struct env_timer *timer)
 {
-    ASSERT(fetcher->sent);
-    fetcher->sent = false;
-    /* Start a new fetch session, because the leader may or may not have seen the cancelled
-     * request. */
-    fetcher->session_epoch = 0;
-    rpc_cancel(&fetcher->call);
-    env_timer_cancel(fetcher->manager->env, &fetcher->restart_timer);
-}
-
-static void on_restart_timer(struct env_timer *timer)
-{
-    struct fetcher *fetcher = CONTAINER_OF(timer, struct fetcher, restart_timer);
-    if (fetcher->sent) {
-        fetcher->restarts++;
-        cancel_fetch(fetcher);
-        fetcher_wake(fetcher);
+    struct fetcher *fetcher = CONTAINER_OF(timer, struct fetcher, supersede_timer);
+    struct fetch_call *call = fetcher->current;
+    ASSERT(fetcher->sent && !rpc_is_pending(&fetcher->superseded->rpc));
+    if (rpc_progress_ms(&call->rpc) != INT64_MIN) {
+        return; /* The response is arriving. */
     }
+    if (fetcher->session_epoch == 0) {
+        cancel_fetch(fetcher);
+    } else {
+        call->rpc.is_superseded = true;
+        fetcher->current = fetcher->superseded;
+        fetcher->superseded = call;
+        fetcher->sent = false;
+        update_session(fetcher, fetcher->session_id);
+    }
+    fetcher_wake(fetcher);
 }
 
 static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
@@ -411,7 +544,7 @@ static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
     int32_t doublings = fetcher->overdue_doublings +
                         (fetcher->channel == RPC_CHANNEL_CATCH_UP ? CATCH_UP_DOUBLINGS : 0);
     int64_t since_ms = at_ms - ((int64_t)OVERDUE_MS << doublings);
-    return fetcher->due_ms <= since_ms && rpc_progress_ms(&fetcher->call) <= since_ms;
+    return fetcher->due_ms <= since_ms && rpc_progress_ms(&fetcher->current->rpc) <= since_ms;
 }
 
 struct fetch_activity fetchers_activity(const struct replica_manager *manager, int32_t source)
@@ -425,8 +558,8 @@ struct fetch_activity fetchers_activity(const struct replica_manager *manager, i
         if (fetcher->responded_ms > activity.responded_ms) {
             activity.responded_ms = fetcher->responded_ms;
         }
-        if (rpc_progress_ms(&fetcher->call) > activity.progress_ms) {
-            activity.progress_ms = rpc_progress_ms(&fetcher->call);
+        if (rpc_progress_ms(&fetcher->current->rpc) > activity.progress_ms) {
+            activity.progress_ms = rpc_progress_ms(&fetcher->current->rpc);
         }
         activity.is_overdue = activity.is_overdue || is_overdue(fetcher, env_now_ms(manager->env));
     }
@@ -452,20 +585,6 @@ void fetchers_restart_overdue(struct replica_manager *manager, int32_t source, i
     }
 }
 
-/* Returns true if a partition is ready to fetch but is not in the session. */
-static bool has_new_partition(const struct fetcher *fetcher)
-{
-    int64_t now = env_now_ms(fetcher->manager->env);
-    LIST_FOREACH(node, &fetcher->pending) {
-        const struct replica *replica = CONTAINER_OF(node, struct following, pending)->replica;
-        if (!replica->following->in_session && follower_ready(replica, now) &&
-            follower_move_rate(replica) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* One partition's write can take long while the disk is healthy, for example if it has to wait for
  * a truncation that rebuilds producer state. */
 static void await_writes(struct fetcher *fetcher)
@@ -483,11 +602,6 @@ static void maybe_send_fetch(struct env_post *post)
 {
     struct fetcher *fetcher = CONTAINER_OF(post, struct fetcher, send_post);
     struct env *env = fetcher->manager->env;
-    if (fetcher->sent && !env_timer_armed(&fetcher->restart_timer) && has_new_partition(fetcher)) {
-        int32_t doublings =
-            fetcher->restarts < RESTART_DOUBLINGS_MAX ? fetcher->restarts : RESTART_DOUBLINGS_MAX;
-        env_timer_after(env, &fetcher->restart_timer, (int64_t)RESTART_DELAY_MS << doublings);
-    }
     if (fetcher->sent || fetcher->member_count == 0) {
         return;
     }
@@ -508,19 +622,27 @@ static void on_timer(struct env_timer *timer)
     fetcher_wake(CONTAINER_OF(timer, struct fetcher, timer));
 }
 
-void fetcher_wake(struct fetcher *fetcher)
-{
-    ASSERT(fetcher != NULL);
-    env_post(fetcher->manager->env, &fetcher->send_post);
-}
-
 void fetcher_mark_changed(struct replica *replica)
 {
     struct following *following = replica->following;
-    ASSERT(following->fetcher != NULL);
-    if (list_empty(&following->pending)) {
-        list_push(&following->fetcher->pending, &following->pending);
+    struct fetcher *fetcher = following->fetcher;
+    struct env *env = replica->manager->env;
+    ASSERT(fetcher != NULL);
+    if (following->in_session) {
+        enqueue(following, &fetcher->pending);
+    } else if (!follower_ready(replica, env_now_ms(env))) {
+        delay(following, env_now_ms(env));
+    } else if (list_empty(&following->pending)) {
+        enqueue(following, &fetcher->joining);
+        if (follower_move_rate(replica) == 0) {
+            fetcher->short_wait_until_ms = env_now_ms(env) + SHORT_WAIT_PERIOD_MS;
+            if (fetcher->sent && fetcher->is_long_poll &&
+                !env_timer_armed(&fetcher->supersede_timer)) {
+                env_timer_after(env, &fetcher->supersede_timer, SUPERSEDE_DELAY_MS);
+            }
+        }
     }
+    fetcher_wake(fetcher);
 }
 
 void fetcher_count_writing(struct fetcher *fetcher, bool increment)
@@ -558,7 +680,11 @@ static struct fetcher *find_or_create_fetcher(struct replica_manager *manager, i
     fetcher->retry_at_ms = INT64_MIN;
     fetcher->responded_ms = INT64_MIN;
     fetcher->timer.fire = on_timer;
-    fetcher->restart_timer.fire = on_restart_timer;
+    fetcher->supersede_timer.fire = on_supersede_timer;
+    fetcher->current = &fetcher->calls[0];
+    fetcher->superseded = &fetcher->calls[1];
+    fetcher->current->fetcher = fetcher->superseded->fetcher = fetcher;
+    list_init(&fetcher->joining);
     list_init(&fetcher->members);
     list_init(&fetcher->pending);
     env_post_init(&fetcher->send_post, maybe_send_fetch);
@@ -570,14 +696,14 @@ static void fetcher_free(struct fetcher *fetcher)
 {
     struct replica_manager *manager = fetcher->manager;
     ASSERT(list_empty(&fetcher->members));
-    if (fetcher->sent) {
-        cancel_fetch(fetcher);
-    }
+    cancel_fetch(fetcher);
     env_timer_cancel(manager->env, &fetcher->timer);
     env_post_cancel(manager->env, &fetcher->send_post);
     list_remove(&fetcher->node);
     bytes_free(&fetcher->forgotten);
-    arena_free(&fetcher->arena);
+    heap_free(&fetcher->delayed);
+    arena_free(&fetcher->current->arena);
+    arena_free(&fetcher->superseded->arena);
     mem_free(fetcher);
 }
 
@@ -588,11 +714,9 @@ void fetcher_join(struct replica *replica)
         find_or_create_fetcher(replica->manager, replica->following->source, channel_of(replica));
     replica->following->fetcher = fetcher;
     peer_contact_keep(replica->manager, fetcher->source);
-    /* A new partition goes to the front of the fetch order. */
     list_push(fetcher->members.next, &replica->following->node);
     fetcher->member_count++;
     fetcher_mark_changed(replica);
-    fetcher_wake(fetcher);
 }
 
 void fetcher_leave(struct replica *replica)
@@ -601,7 +725,7 @@ void fetcher_leave(struct replica *replica)
     ASSERT(fetcher != NULL && fetcher->member_count > 0);
     leave_session(fetcher, replica);
     list_remove(&replica->following->node);
-    list_remove(&replica->following->pending);
+    dequeue(replica->following);
     replica->following->fetcher = NULL;
     fetcher->member_count--;
     if (fetcher->member_count == 0) { /* An empty fetcher has nothing to send. */

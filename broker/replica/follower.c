@@ -76,7 +76,6 @@ void follower_back_off(struct replica *replica, const char *reason)
                      "%s-%d: fetch from broker %d failed: %s; retrying in %lld ms", replica->topic,
                      replica->key.partition, following->source, reason, (long long)wait_ms);
     fetcher_mark_changed(replica);
-    fetcher_wake(following->fetcher);
 }
 
 static void truncate_log(struct replica *replica, int64_t offset)
@@ -255,7 +254,7 @@ static void probe_free(struct following *following)
 void follower_probe_end(struct replica *replica)
 {
     probe_free(replica->following);
-    fetcher_wake(replica->following->fetcher);
+    fetcher_mark_changed(replica);
 }
 
 const struct list_offsets_response_partition *
@@ -531,7 +530,7 @@ void follower_advance(struct replica *replica)
     update_writing(replica);
     if (!following->in_session && writes_finished(replica)) {
         /* Resume fetching, because a write that a full disk had blocked may have finished. */
-        fetcher_wake(following->fetcher);
+        fetcher_mark_changed(replica);
     }
 }
 

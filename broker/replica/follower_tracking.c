@@ -348,6 +348,7 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
     fetch->leader_log_start_offset = -1;
     fetch->offsets_changed = false;
     fetch->needs_recheck = false;
+    fetch->is_outside_isr = false;
     fetch->move_delay_ms = 0;
     /* Check leadership separately from replica_check(), which would reject the fetch if this leader
      * has lost contact with the cluster. A follower's fetch must still be accepted then, since it
@@ -388,7 +389,8 @@ bool replica_follower_fetch(struct replica *replica, struct replica_fetch *fetch
         return reject_fetch(fetch, KAFKA_INELIGIBLE_REPLICA);
     }
     fill_offsets(replica, fetch);
-    fetch->needs_recheck = !isr_maximal_has(replica, follower->id) || follower->needs_copy;
+    fetch->is_outside_isr = !isr_maximal_has(replica, follower->id);
+    fetch->needs_recheck = follower->needs_copy || fetch->fetch_offset < fetch->limit_offset;
     fetch->repeated = fetch->fetch_offset == follower->served_offset;
     fetch->throttled = replica->throttled_leader;
     if (fetch->throttled && !isr_has(replica, follower->id) &&

@@ -58,6 +58,8 @@ struct replication_settings {
     int32_t fetch_response_max_bytes; /* replica.fetch.response.max.bytes (default 10 MiB) */
     int32_t fetch_backoff_ms;  /* replica.fetch.backoff.ms, the maximum backoff (default 1000) */
     int32_t socket_timeout_ms; /* replica.socket.timeout.ms (default 30000) */
+    /* metadata.slice.max.items (default 500); see replicas_fetch_slice(). */
+    int32_t fetch_slice_items;
     /* leader.recovery.timeout.ms. It has no default here: 0 disables leader recovery. */
     int32_t leader_recovery_timeout_ms;
     /* replica.contact.timeout.ms. It has no default here: 0 disables peer_contact.c. */
@@ -316,6 +318,10 @@ struct session_clock {
     int64_t last_fetch_ms;
 };
 
+/* Returns how many partitions a follower adds to its fetch session in one request, and how many a
+ * leader returns in one incremental response. */
+int64_t replicas_fetch_slice(const struct replica_manager *manager);
+
 struct session_clock *session_clock_new(void);
 /* Releases one reference to `clock`, which may be NULL. */
 void session_clock_unref(struct session_clock *clock);
@@ -357,9 +363,10 @@ struct replica_fetch {
     bool throttled;
     /* If positive, records are withheld from a self-healing move; call again after this time. */
     int32_t move_delay_ms;
-    /* True if the follower is outside the ISR. Its next incremental fetch must then evaluate this
-     * partition even if it is unchanged, so that the follower can rejoin the ISR. */
+    /* True if the next incremental fetch must evaluate this partition even if it is unchanged. */
     bool needs_recheck;
+    /* True if some later fetch must do so, because the follower may then join the ISR. */
+    bool is_outside_isr;
     /* True if the follower was already sent the batch at its fetch offset. It may have rejected it
      * as corrupt, which no follower reports, so the batch must be checked again. */
     bool repeated;

@@ -207,14 +207,16 @@ struct following {
     int32_t source; /* The broker to fetch from: the leader, except during leader recovery. */
     /* The offset from which the source lacks this replica's committed records, or -1. */
     int64_t conflict_offset;
-    bool behind;        /* The replica is far behind and uses the catch-up fetcher. */
-    bool has_caught_up; /* The log has reached the high watermark of a response. */
-    struct list node;   /* Entry in the fetcher's list of partitions. */
-    /* Entry in the fetcher's list of partitions whose fetch position may have changed. */
+    bool behind;            /* The replica is far behind and uses the catch-up fetcher. */
+    bool has_caught_up;     /* The log has reached the high watermark of a response. */
+    struct list node;       /* Entry in the fetcher's list of partitions. */
+    struct heap_node delay; /* Entry in the fetcher's heap of partitions that are not ready. */
+    /* Entry in the fetcher's list of changed or of joining partitions. */
     struct list pending;
     /* True if the partition is in the leader's fetch session, with the fetch position in
      * `last_sent`. */
     bool in_session;
+    bool must_rejoin; /* A response for the partition was discarded. */
     struct {
         int64_t offset;
         int64_t log_start;
@@ -268,11 +270,9 @@ void fetcher_leave(struct replica *replica);
 /* Moves the partition to the fetcher reserved for replicas that are far behind, or back to its
  * normal fetcher, according to following.behind. */
 void fetcher_move(struct replica *replica);
-/* Tells the fetcher that the partition's fetch position or backoff has changed, so that the next
+/* Tells the fetcher that the partition's fetch position or readiness has changed, so that the next
  * incremental Fetch request is updated. */
 void fetcher_mark_changed(struct replica *replica);
-/* Schedules an attempt to send the next Fetch request. */
-void fetcher_wake(struct fetcher *fetcher);
 /* Increments or decrements the number of partitions whose disk writes the fetcher waits for. */
 void fetcher_count_writing(struct fetcher *fetcher, bool increment);
 /* Returns the retry delay after `failures` consecutive failures. */

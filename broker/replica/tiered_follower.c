@@ -54,7 +54,6 @@ static void restart_log(struct probe *probe)
     replica->high_watermark = log_local_start(replica->log); /* Remote records are committed. */
     replica_clamp_high_watermark(replica);
     replica->following->failures = 0;
-    fetcher_mark_changed(replica);
     follower_probe_end(replica);
 }
 

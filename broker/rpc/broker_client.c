@@ -89,7 +89,8 @@ static struct rpc_connection *conn_find(const struct broker_client *client,
 {
     LIST_FOREACH(node, &client->conns) {
         struct rpc_connection *conn = CONTAINER_OF(node, struct rpc_connection, node);
-        if (conn->broker_id == call->broker_id && conn->channel == call->channel) {
+        if (conn->broker_id == call->broker_id && conn->channel == call->channel &&
+            (list_empty(&conn->calls) || !first_call(&conn->calls)->is_superseded)) {
             return conn;
         }
     }
@@ -140,9 +141,11 @@ static void on_response(void *ctx, const struct client_result *result)
     struct rpc_call *call = ctx;
     struct rpc_connection *conn = call->connection;
     const struct broker_client_config *config = &client_of(call->rpc)->config;
-    if (result->error == ERR_NONE && call->api_key == WIRE_FETCH &&
-        config->fetcher_connected != NULL &&
-        !env_conn_equal(conn->reported, node_client_conn(conn->peer))) {
+    if (call->is_superseded) {
+        retire(client_of(call->rpc), conn);
+    } else if (result->error == ERR_NONE && call->api_key == WIRE_FETCH &&
+               config->fetcher_connected != NULL &&
+               !env_conn_equal(conn->reported, node_client_conn(conn->peer))) {
         conn->reported = node_client_conn(conn->peer);
         config->fetcher_connected(config->ctx, conn->reported, result->version);
     }
@@ -165,7 +168,9 @@ static const struct rpc_handler *handler_of(const struct rpc_call *call)
 
 static void cancel_call(struct rpc_call *call)
 {
-    if (call->connection != NULL) {
+    if (call->connection != NULL && call->is_superseded) {
+        retire(client_of(call->rpc), call->connection);
+    } else if (call->connection != NULL) {
         node_client_cancel(call->connection->peer, call);
     } else if (call->handler_state != NULL) {
         const struct rpc_handler *handler = handler_of(call);

@@ -49,6 +49,9 @@ struct rpc_call {
      * ACLs and quotas apply after all. NULL for the broker's own requests. */
     const char *principal;
     const char *client_host;
+    /* May be set while the call is pending alone on its channel. Later calls then use a new
+     * connection, and this call's connection closes when it ends. */
+    bool is_superseded;
     /* Runs once, and may free or resend the call. The result is valid only until it returns. */
     void (*done)(struct rpc_call *call, const struct client_result *result);
     /* Private. */

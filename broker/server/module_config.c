@@ -219,6 +219,7 @@ struct replication_settings module_config_replication(const struct broker *broke
         .fetch_response_max_bytes =
             module_config_positive(values, "replica.fetch.response.max.bytes"),
         .fetch_backoff_ms = module_config_positive(values, "replica.fetch.backoff.ms"),
+        .fetch_slice_items = settings_int(values, "metadata.slice.max.items"),
         .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),
         .leader_recovery_timeout_ms = settings_int(values, "leader.recovery.timeout.ms"),
         .contact_timeout_ms = contact_timeout_ms(values),

@@ -1,6 +1,7 @@
 /* Tests how a leader handles follower fetches. Broker 1 is real and leads partition r-0. The test
  * sends the requests of its follower, broker 2. */
 #include "common/base/mem.h"
+#include "broker/api/fetch_session.h"
 #include "broker/controller/controller.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/single_broker_fixture.h"
@@ -594,6 +595,88 @@ static void test_leader_throttle(void **state)
     assert_false(is_throttled(13, "*", true));
 }
 
+/* Opens a session at offset 0, and returns its next request. */
+static struct fetch_request *open_session(struct fixture *p)
+{
+    struct fetch_request *r = fetch_as(p, 2, p->epoch, 0);
+    r->max_wait_ms = 0;
+    r->session_epoch = 0;
+    const struct fetch_response *out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
+    r->session_id = out->session_id;
+    r->session_epoch = 1;
+    return r;
+}
+
+static void test_superseded_fetch_loses_no_high_watermark(void **state)
+{
+    (void)state;
+    struct fixture *p = fixture_with(2, without_selector, "");
+    produce(p);
+    struct fetch_request *r = open_session(p);
+    r->topics.items[0].partitions.items[0].fetch_offset = 1;
+    r->max_wait_ms = WAIT_MS;
+    int32_t id = raw_conn_send(p->follower, WIRE_FETCH, 17, r);
+    one_broker_run(p->server, 2);
+    r->topics.count = 0;
+    r->session_epoch++;
+    const struct fetch_response *out = raw_conn_call(p->consumer, WIRE_FETCH, 17, r, &p->arena);
+    assert_int_equal(out->responses.count, 1);
+    assert_int_equal(out->responses.items[0].partitions.items[0].high_watermark, 1);
+    out = raw_conn_receive(p->follower, WIRE_FETCH, 17, id, &p->arena);
+    assert_int_equal(out->error_code, KAFKA_NONE);
+    fixture_free(p);
+}
+
+static void set_fenced(struct fixture *p, bool is_fenced)
+{
+    struct broker_heartbeat_request *h = request_new(WIRE_BROKER_HEARTBEAT, &p->arena);
+    h->broker_id = 2;
+    h->broker_epoch = p->epoch;
+    h->current_metadata_offset = INT32_MAX;
+    h->want_fence = is_fenced;
+    raw_conn_call(p->controller, WIRE_BROKER_HEARTBEAT, 1, h, &p->arena);
+    one_broker_run(p->server, 200);
+}
+
+static void test_fenced_follower_is_rechecked_once_unfenced(void **state)
+{
+    (void)state;
+    struct fixture *p = fixture_new(3);
+    const struct broker *broker = p->server->broker;
+    const struct replica *replica = replicas_find(broker->replicas, &p->topic_id, 0);
+    set_fenced(p, true);
+    struct fetch_request *r = open_session(p);
+    r->topics.count = 0;
+    r->max_wait_ms = 500;
+    for (; r->session_epoch < 20; r->session_epoch++) {
+        raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
+    }
+    assert_in_range(fetch_sessions_check_count(broker->api.fetch_sessions), 1, 2);
+    set_fenced(p, false);
+    assert_int_equal(replica_isr_count(replica), 1);
+    raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
+    assert_int_equal(replica_isr_count(replica), 2);
+    fixture_free(p);
+}
+
+static void test_incremental_response_is_bounded(void **state)
+{
+    (void)state;
+    struct fixture *p = fixture_new(4);
+    int32_t slice = (int32_t)replicas_fetch_slice(p->server->broker->replicas);
+    struct fetch_request *r = open_session(p);
+    struct fetch_request_partition *parts =
+        arena_array(&p->arena, (size_t)slice + 1, sizeof *parts);
+    for (int32_t i = 0; i <= slice; i++) {
+        parts[i].partition = i + 1; /* It does not exist, so the response reports an error. */
+    }
+    r->topics.items[0].partitions.items = parts;
+    r->topics.items[0].partitions.count = slice + 1;
+    const struct fetch_response *out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
+    assert_int_equal(out->responses.items[0].partitions.count, slice);
+    fixture_free(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -608,6 +691,9 @@ int main(void)
         cmocka_unit_test(test_preferred_read_replica),
         cmocka_unit_test(test_session_of_a_follower),
         cmocka_unit_test(test_leader_throttle),
+        cmocka_unit_test(test_superseded_fetch_loses_no_high_watermark),
+        cmocka_unit_test(test_fenced_follower_is_rechecked_once_unfenced),
+        cmocka_unit_test(test_incremental_response_is_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

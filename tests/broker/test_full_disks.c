@@ -8,14 +8,14 @@ static const char second_dir[] = "/data/b";
 static void test_full_directory_does_not_block_others(void **state)
 {
     (void)state;
-    enum { TOPICS = 8 };
+    enum { TOPICS = 20 };
     struct three_brokers *t = three_brokers_new(7, THREE_BROKERS);
     char names[TOPICS][3] = {{0}};
     const char *full = NULL;
     const char *beside = NULL;
-    for (int i = 0; i < TOPICS; i++) {
+    for (int i = 0; i < TOPICS && (full == NULL || beside == NULL); i++) {
         names[i][0] = 't';
-        names[i][1] = (char)('0' + i);
+        names[i][1] = (char)('a' + i);
         brokers_create_topic(t, names[i]);
         if (brokers_leader(t, names[i]) == 1 && brokers_in_second_dir(t, 2, names[i])) {
             full = names[i];

@@ -10,12 +10,16 @@ struct peer {
     struct fixture *w;
     struct rpc links;
     struct rpc_call *fetch;
+    struct rpc_call *superseded;
     struct rpc_call *lookup;
     int32_t session; /* The session ID to put in Fetch responses. */
 };
 
 static struct rpc_call **slot_for(struct peer *peer, const struct rpc_call *call)
 {
+    if (call == peer->superseded) {
+        return &peer->superseded;
+    }
     return call->api_key == WIRE_LIST_OFFSETS ? &peer->lookup : &peer->fetch;
 }
 
@@ -23,6 +27,11 @@ static void on_send(struct rpc *rpc, struct rpc_call *call)
 {
     struct peer *test = CONTAINER_OF(rpc, struct peer, links);
     if (call->broker_id == LEADER) {
+        if (test->fetch != NULL && test->fetch->is_superseded) {
+            assert_null(test->superseded);
+            test->superseded = test->fetch;
+            test->fetch = NULL;
+        }
         assert_null(*slot_for(test, call));
         *slot_for(test, call) = call;
     }
@@ -51,7 +60,7 @@ static void reply(struct rpc_call **place, const void *response)
     rpc_complete(call, &result);
 }
 
-/* Responds to the pending fetch. A NULL `partition` gives an empty response. */
+/* Responds to the oldest pending fetch. A NULL `partition` gives an empty response. */
 static void respond_with(struct peer *peer, struct uuid id,
                          struct fetch_response_partition *partition)
 {
@@ -65,7 +74,7 @@ static void respond_with(struct peer *peer, struct uuid id,
     response.responses.items = &topic;
     response.responses.count = partition != NULL;
     response.session_id = peer->session;
-    reply(&peer->fetch, &response);
+    reply(peer->superseded != NULL ? &peer->superseded : &peer->fetch, &response);
 }
 
 static void fail_fetch(struct peer *peer, struct uuid id, int16_t error)
@@ -198,7 +207,7 @@ static void test_later_epoch_batches_are_ignored(void **state)
     fixture_free(f);
 }
 
-/* Makes this broker follow both partitions of a new topic, and waits for its first Fetch. */
+/* Makes this broker follow both partitions of a new topic, and waits for a long poll. */
 static struct uuid follow_two_partitions(struct fixture *f, struct peer *peer)
 {
     peer->links = (struct rpc){.send = on_send, .cancel = on_cancel};
@@ -208,6 +217,8 @@ static struct uuid follow_two_partitions(struct fixture *f, struct peer *peer)
     fixture_apply_all(f);
     struct uuid id = fixture_topic(f, "orders", 2, (const int32_t[]){LEADER, 1}, 2);
     fixture_run(f, 1000);
+    respond_with(peer, id, NULL);
+    fixture_run(f, 1);
     assert_non_null(peer->fetch);
     return id;
 }
@@ -456,6 +467,107 @@ static void test_new_dir_is_reported_after_open(void **state)
     fixture_free(f);
 }
 
+static const struct fetch_request *next_request(struct peer *peer)
+{
+    respond_with(peer, uuid_zero(), NULL);
+    fixture_run(peer->w, 1);
+    assert_non_null(peer->fetch);
+    return peer->fetch->request;
+}
+
+static void reject(struct rpc_call **place, int16_t error)
+{
+    struct fetch_response response;
+    wire_defaults(&wire_fetch_response, &response);
+    response.error_code = error;
+    reply(place, &response);
+}
+
+/* Adds a topic while the leader delays a fetch of two partitions. Returns the ID of their topic. */
+static struct uuid supersede_fetch(struct peer *peer, int32_t new_partitions)
+{
+    *peer = (struct peer){.w = fixture_new(7), .session = 5};
+    struct uuid id = follow_two_partitions(peer->w, peer);
+    peer->w->replicas->config.replication.fetch_slice_items = 1;
+    fixture_topic(peer->w, "new", new_partitions, (const int32_t[]){LEADER, 1}, 2);
+    fixture_run(peer->w, 100);
+    assert_non_null(peer->superseded);
+    const struct fetch_request *request = peer->fetch->request;
+    assert_int_equal(request->session_id, 5);
+    assert_int_equal(request->session_epoch, 2);
+    return id;
+}
+
+static void test_partitions_join_in_slices(void **state)
+{
+    (void)state;
+    struct peer peer;
+    supersede_fetch(&peer, 40);
+    for (int32_t sent = 0; sent < 40; sent += requested_partitions(&peer)) {
+        assert_in_range(next_request(&peer)->max_wait_ms, 0, sent < 36 ? 25 : 500);
+        assert_in_range(requested_partitions(&peer), 1, 4);
+    }
+    assert_int_equal(next_request(&peer)->topics.count, 0);
+    fixture_free(peer.w);
+}
+
+/* Growing a new session in slices would fail at the same size again. */
+static void test_session_without_room_ends_slices(void **state)
+{
+    (void)state;
+    struct peer peer;
+    supersede_fetch(&peer, 40);
+    reject(&peer.fetch, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    fixture_run(peer.w, 1);
+    const struct fetch_request *request = peer.fetch->request;
+    int32_t count = 0;
+    for (int32_t i = 0; i < request->topics.count; i++) {
+        count += request->topics.items[i].partitions.count;
+    }
+    assert_int_equal(count, 42);
+    fixture_free(peer.w);
+}
+
+static void test_partition_of_superseded_response_rejoins(void **state)
+{
+    (void)state;
+    struct peer peer;
+    struct uuid id = supersede_fetch(&peer, 1);
+    respond_with_batch(&peer, id, "a value");
+    assert_int_equal(log_assigned_end(replica_log(fixture_replica(peer.w, id, 0))), 0);
+    assert_int_equal(next_request(&peer)->forgotten_topics_data.count, 1);
+    assert_int_equal(next_request(&peer)->session_epoch, 4);
+    assert_int_equal(requested_partitions(&peer), 1);
+    fixture_free(peer.w);
+}
+
+/* Apache Kafka and Barnabas 0.9.0 fail the superseded request. */
+static void test_rejected_superseded_fetch_keeps_session(void **state)
+{
+    (void)state;
+    struct peer peer;
+    supersede_fetch(&peer, 1);
+    reject(&peer.superseded, KAFKA_INVALID_FETCH_SESSION_EPOCH);
+    const struct fetch_request *request = next_request(&peer);
+    assert_int_equal(request->session_epoch, 3);
+    assert_int_equal(request->topics.count, 2);
+    fixture_free(peer.w);
+}
+
+static void test_lost_superseded_response_replaces_session(void **state)
+{
+    (void)state;
+    struct peer peer;
+    supersede_fetch(&peer, 1);
+    rpc_fail(peer.superseded, ERR_CLOSED, "the connection was closed");
+    peer.superseded = NULL;
+    fixture_run(peer.w, 1);
+    const struct fetch_request *request = peer.fetch->request;
+    assert_int_equal(request->session_id, 5);
+    assert_int_equal(request->session_epoch, 0);
+    fixture_free(peer.w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -466,6 +578,11 @@ int main(void)
         cmocka_unit_test(test_outdated_log_is_copied_again),
         cmocka_unit_test(test_rejoined_partition_stays_in_session),
         cmocka_unit_test(test_new_dir_is_reported_after_open),
+        cmocka_unit_test(test_partitions_join_in_slices),
+        cmocka_unit_test(test_session_without_room_ends_slices),
+        cmocka_unit_test(test_partition_of_superseded_response_rejoins),
+        cmocka_unit_test(test_rejected_superseded_fetch_keeps_session),
+        cmocka_unit_test(test_lost_superseded_response_replaces_session),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -340,6 +340,7 @@ static void test_follower_truncates_after_an_unclean_election(void **state)
     begin(&s, 3, LOCAL_BROKER);
     change(&s, 2, 0, 0, IMAGE_RECOVERING);
     change(&s, 2, 0, 0, IMAGE_RECOVERED);
+    reply(&s, &s.fetch[2], &(struct fetch_response){0}); /* The fetch of the earlier epoch. */
     send_divergence(&s, 2, 1);
     assert_int_equal(log_end(replica_log(s.replica)), 1);
     fixture_free(s.f);

@@ -1,0 +1,115 @@
+/* Counts the partitions that leaders check for their followers, which must be proportional to the
+ * partitions that change. */
+#include "broker/api/fetch_session.h"
+#include "broker/memory/budget.h"
+#include "broker/replica/replica_internal.h"
+#include "broker/server/server_internal.h"
+#include "tests/broker/three_broker_fixture.h"
+
+enum { PARTITIONS = 600, FOLLOWERS = THREE_BROKERS - 1 };
+
+static void create_topic(struct three_brokers *t, const char *name, int32_t partitions)
+{
+    struct arena arena = {0};
+    struct raw_conn *conn = raw_conn_new(brokers_get(t, 1));
+    struct create_topics_request *request = request_new(WIRE_CREATE_TOPICS, &arena);
+    request->timeout_ms = 5000;
+    request->topics.count = 1;
+    request->topics.items = arena_array(&arena, 1, sizeof *request->topics.items);
+    request->topics.items->name = wire_str(name);
+    request->topics.items->num_partitions = partitions;
+    request->topics.items->replication_factor = THREE_BROKERS;
+    const struct create_topics_response *response =
+        raw_conn_call(conn, WIRE_CREATE_TOPICS, 7, request, &arena);
+    assert_int_equal(response->topics.items->error_code, KAFKA_NONE);
+    raw_conn_free(conn);
+    arena_free(&arena);
+}
+
+static struct three_brokers *begin(void)
+{
+    struct three_brokers *t = three_brokers_new_with(
+        1, THREE_BROKERS, (const char *[]){"metadata.slice.max.items=4", NULL});
+    create_topic(t, "idle", PARTITIONS);
+    brokers_run(t, 5000);
+    return t;
+}
+
+static uint64_t count_checks(struct three_brokers *t)
+{
+    uint64_t count = 0;
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        count += fetch_sessions_check_count(brokers_get(t, id)->broker->api.fetch_sessions);
+    }
+    return count;
+}
+
+static void test_new_partitions_do_not_touch_idle_ones(void **state)
+{
+    (void)state;
+    struct three_brokers *t = begin();
+    uint64_t before = count_checks(t);
+    assert_in_range(before, PARTITIONS * FOLLOWERS, 4 * PARTITIONS * FOLLOWERS);
+    for (char name[] = "a"; name[0] <= 'j'; name[0]++) {
+        create_topic(t, name, 1);
+        brokers_run(t, 150); /* Much less than replica.fetch.wait.max.ms. */
+        const struct replica *leader = brokers_replica(t, brokers_leader(t, name), name);
+        for (int i = 0; i < FOLLOWERS; i++) {
+            assert_int_equal(leader->followers.items[i].end, 0);
+        }
+        brokers_run(t, 200);
+    }
+    assert_in_range(count_checks(t) - before, 10 * FOLLOWERS, 40 * FOLLOWERS);
+    for (int32_t id = 1; id <= THREE_BROKERS; id++) {
+        assert_int_equal(fetch_sessions_count(brokers_get(t, id)->broker->api.fetch_sessions),
+                         FOLLOWERS);
+    }
+    three_brokers_free(t);
+}
+
+static bool has_one_session(void *ctx)
+{
+    return fetch_sessions_count(((struct broker *)ctx)->api.fetch_sessions) == 1;
+}
+
+static void test_expired_session_is_freed_in_slices(void **state)
+{
+    (void)state;
+    struct three_brokers *t = begin();
+    struct broker *broker = brokers_get(t, 1)->broker;
+    brokers_kill(t, 3);
+    assert_true(sim_run_until(t->sim, has_one_session, broker, 60000, 0));
+    int64_t bytes = memory_budget_usage(broker->env, MEMORY_FETCH_SESSIONS).bytes;
+    brokers_run(t, 100);
+    assert_in_range(memory_budget_usage(broker->env, MEMORY_FETCH_SESSIONS).bytes, 1, bytes - 1);
+    three_brokers_free(t);
+}
+
+static void test_catching_up_checks_each_partition_a_few_times(void **state)
+{
+    (void)state;
+    struct three_brokers *t = begin();
+    brokers_kill(t, 3);
+    brokers_run(t, 10000);
+    const struct broker *leader = brokers_get(t, 1)->broker;
+    uint64_t before = fetch_sessions_check_count(leader->api.fetch_sessions);
+    brokers_start(t, 3);
+    brokers_run(t, 5000);
+    uint64_t led = 0;
+    for (const struct replica *each = leader->replicas->first; each != NULL; each = each->next) {
+        assert_int_equal(replica_isr_count(each), THREE_BROKERS);
+        led += each->leading;
+    }
+    assert_in_range(fetch_sessions_check_count(leader->api.fetch_sessions) - before, led, 8 * led);
+    three_brokers_free(t);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_new_partitions_do_not_touch_idle_ones),
+        cmocka_unit_test(test_expired_session_is_freed_in_slices),
+        cmocka_unit_test(test_catching_up_checks_each_partition_a_few_times),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
