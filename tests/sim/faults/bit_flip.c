@@ -10,6 +10,7 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
+#include "broker/log/trim/tiering.h"
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 #include "common/wire/batch.h"
@@ -297,9 +298,10 @@ static void compare_file_sizes(void *ctx, struct replica *replica)
                          replica_partition(replica)) != search->flip->tracked) {
         return;
     }
-    search->lacks_bytes = log == NULL || (search->counts_listed && log_damage_count(log) > 0) ||
-                          (server->simulation->tiering != NULL &&
-                           remote_history_missing_offset(server->simulation, replica) >= 0);
+    search->lacks_bytes =
+        log == NULL || (search->counts_listed && log_damage_count(log) > 0) ||
+        (server->simulation->tiering != NULL && search->flip->first_offset < log_local_start(log) &&
+         remote_history_missing_offset(server->simulation, replica) >= 0);
     for (size_t i = 0; log != NULL && i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
         const uint8_t *data = NULL;
@@ -405,8 +407,13 @@ bool faults_has_unlisted_damage(const struct server *server, int tracked, const 
     for (int i = 0; i < run->flip_count; i++) {
         const struct flipped_bytes *flip = &run->flips[i];
         const struct log_damage *range = log_damage_from(log, flip->first_offset);
+        /* A lost first segment lies below the local log, although retention has not deleted it. */
+        bool is_lost_start = flip->is_lost && log_saved_local_start(log) >= 0 &&
+                             flip->first_offset >= log_saved_local_start(log) &&
+                             flip->first_offset >= log_start(log) &&
+                             flip->first_offset < log_first_base_offset(log);
         if (flip->server == server && flip->tracked == tracked &&
-            flip->first_offset >= log_local_start(log) &&
+            (flip->first_offset >= log_local_start(log) || is_lost_start) &&
             (range == NULL || range->first_offset >= flip->next_offset) && has_same_bytes(flip) &&
             !is_position_listed(flip, log)) {
             return true;
