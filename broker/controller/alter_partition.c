@@ -19,7 +19,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/broker_failover.h"
 #include "common/wire/messages.h"
 
 enum {
@@ -33,6 +33,7 @@ struct isr_update {
     struct record_list *records;
     const struct image_topic *topic; /* NULL if the topic id is unknown */
     struct name_set seen;            /* detects duplicate partitions in the request */
+    int32_t topic_index;             /* the position in the request */
     int32_t changed;
     int32_t moved_from_unreachable;
     /* a description of the request's first ISR change, for the summary log message */
@@ -135,7 +136,8 @@ static int16_t check_member(struct isr_update *isr_update, const struct image_pa
         return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
                                 "a proposed ISR member is not registered");
     }
-    if (broker->in_controlled_shutdown || broker->fenced) {
+    if (broker->in_controlled_shutdown || broker->fenced ||
+        failover_is_pending(isr_update->controller, id, FAILOVER_DIRECTORIES)) {
         return reject_partition(isr_update, KAFKA_INELIGIBLE_REPLICA,
                                 "a proposed ISR member is fenced or in controlled shutdown");
     }
@@ -232,6 +234,7 @@ static int16_t alter_isr(struct isr_update *isr_update,
     if (requested->is_leader_unreachable && reachability_choose_leader(&change)) {
         change.reason = "the followers cannot reach the leader";
         isr_update->moved_from_unreachable++;
+        isr_update->controller->failovers.must_repeat = true;
     }
     struct image_partition after;
     if (partition_change_add(&change, isr_update->records, &after) && isr_update->changed++ == 0) {
@@ -254,23 +257,32 @@ static int16_t alter_isr(struct isr_update *isr_update,
     return 0;
 }
 
-static void alter_topic(struct isr_update *isr_update,
+/* Returns false if the slice ends first. */
+static bool alter_topic(struct isr_update *isr_update,
                         const struct alter_partition_request_topic *requested,
                         struct alter_partition_response_topic *out)
 {
-    ASSERT(out->partitions.count == 0);
     isr_update->topic = image_topic_by_id(isr_update->controller->image, &requested->topic_id);
-    out->topic_id = requested->topic_id;
-    out->partitions.items =
-        arena_array(isr_update->call->arena, (size_t)requested->partitions.count + 1,
-                    sizeof *out->partitions.items);
-    for (int32_t i = 0; i < requested->partitions.count; i++) {
+    if (out->partitions.items == NULL) {
+        out->topic_id = requested->topic_id;
+        out->partitions.items =
+            arena_array(isr_update->call->arena, (size_t)requested->partitions.count + 1,
+                        sizeof *out->partitions.items);
+    }
+    while (out->partitions.count < requested->partitions.count &&
+           task_may_continue(isr_update->controller, 0)) {
+        int32_t i = out->partitions.count++;
         struct alter_partition_response_partition *part = &out->partitions.items[i];
         wire_struct_defaults(&wire_struct_alter_partition_response_partition, part);
         part->partition_index = requested->partitions.items[i].partition_index;
         part->error_code = alter_isr(isr_update, &requested->partitions.items[i], part);
     }
-    out->partitions.count = requested->partitions.count;
+    return !task_is_paused(isr_update->controller);
+}
+
+static void release_update(void *state)
+{
+    name_set_free(&((struct isr_update *)state)->seen);
 }
 
 void alter_partition_handle(struct controller *controller, struct api_call *call,
@@ -287,30 +299,33 @@ void alter_partition_handle(struct controller *controller, struct api_call *call
                     request->broker_id, request->broker_epoch);
         return;
     }
-    struct isr_update isr_update = {.controller = controller, .call = call, .records = records};
-    response->topics.items =
-        arena_array(call->arena, (size_t)request->topics.count + 1, sizeof *response->topics.items);
-    for (int32_t i = 0; i < request->topics.count; i++) {
-        wire_struct_defaults(&wire_struct_alter_partition_response_topic,
-                             &response->topics.items[i]);
-        alter_topic(&isr_update, &request->topics.items[i], &response->topics.items[i]);
+    struct isr_update *isr_update = task_state(controller, sizeof *isr_update, release_update);
+    if (isr_update->call == NULL) {
+        *isr_update =
+            (struct isr_update){.controller = controller, .call = call, .records = records};
+        response->topics.items = arena_array(call->arena, (size_t)request->topics.count + 1,
+                                             sizeof *response->topics.items);
+    }
+    for (int32_t i = isr_update->topic_index; i < request->topics.count;
+         i = ++isr_update->topic_index) {
+        if (!alter_topic(isr_update, &request->topics.items[i], &response->topics.items[i])) {
+            return;
+        }
     }
     response->topics.count = request->topics.count;
-    ASSERT((size_t)isr_update.changed == records->count);
-    if (isr_update.moved_from_unreachable > 0) {
+    if (isr_update->moved_from_unreachable > 0) {
         logger_warn(controller_logger(controller),
                     "controller: moved the leadership of %" PRId32
                     " partition(s) away from broker %" PRId32
                     ", which its followers cannot reach; check the network and the firewall rules "
                     "for its inter-broker listener",
-                    isr_update.moved_from_unreachable, request->broker_id);
+                    isr_update->moved_from_unreachable, request->broker_id);
     }
     logger_info(controller_logger(controller),
                 "controller: broker %" PRId32 " changed the ISR of %" PRId32
                 " partition(s)%s%s; %" PRId32 " rejected%s%s",
-                request->broker_id, isr_update.changed, isr_update.first.text,
-                isr_update.changed > 1 ? " and others" : "", isr_update.rejected,
-                isr_update.rejected > 0 ? ": " : "",
-                isr_update.rejected > 0 ? isr_update.reason : "");
-    name_set_free(&isr_update.seen);
+                request->broker_id, isr_update->changed, isr_update->first.text,
+                isr_update->changed > 1 ? " and others" : "", isr_update->rejected,
+                isr_update->rejected > 0 ? ": " : "",
+                isr_update->rejected > 0 ? isr_update->reason : "");
 }

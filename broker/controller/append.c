@@ -2,7 +2,6 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
-#include "broker/metadata/image_slices.h"
 #include "broker/metrics/counters.h"
 #include "common/wire/messages.h"
 
@@ -11,11 +10,22 @@ const struct logger *controller_logger(const struct controller *controller)
     return env_logger(controller->env);
 }
 
+int64_t controller_slice_items(const struct controller *controller)
+{
+    return controller->config.slice_items > 0 ? controller->config.slice_items : INT32_MAX;
+}
+
+bool controller_has_backlog(const struct controller *controller)
+{
+    enum { BACKLOG_SLICES_MAX = 8 };
+    return controller->appended_offset - image_offset(controller->committed) >=
+           BACKLOG_SLICES_MAX * controller_slice_items(controller);
+}
+
 static void free_discarded(struct env_post *post)
 {
     struct controller *controller = CONTAINER_OF(post, struct controller, free_discarded);
-    int32_t slice_items = controller->config.slice_items;
-    int64_t items_left = slice_items > 0 ? slice_items : INT64_MAX;
+    int64_t items_left = controller_slice_items(controller);
     while (controller->discarded_count > 0) {
         if (!image_free_slice(controller->discarded[controller->discarded_count - 1],
                               &items_left)) {

@@ -233,6 +233,7 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct api_ca
         assign_directory(&assignment, &request->directories.items[i],
                          &response->directories.items[i]);
     }
+    controller->failovers.must_repeat |= records->count > 0;
     logger_info(controller_logger(controller),
                 "controller: broker %" PRId32 " assigned log directories to %" PRId32
                 " replica(s); %" PRId32 " rejected",

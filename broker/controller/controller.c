@@ -2,7 +2,7 @@
 
 #include <inttypes.h>
 
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/broker_failover.h"
 #include "broker/controller/healing/healing.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
@@ -78,7 +78,7 @@ struct controller *controller_new(struct env *env, const struct controller_confi
     list_init(&controller->completed);
     env_post_init(&controller->completion, run_completions);
     append_init(controller);
-    controller->election_timer.fire = failover_on_election_timer;
+    failovers_init(controller);
     tasks_init(controller);
     return controller;
 }
@@ -97,7 +97,7 @@ static void drop_uncommitted(struct controller *controller)
 static void drop_active_state(struct controller *controller)
 {
     sessions_end(controller);
-    env_timer_cancel(controller->env, &controller->election_timer);
+    failovers_drop(controller);
     placement_reset(controller);
     leader_rebalance_stop(controller);
     delegation_tokens_stop(controller);
@@ -151,6 +151,9 @@ void controller_committed(struct controller *controller, const struct image *ima
         controller_discard_image(controller, own);
     }
     calls_committed(controller, last_offset);
+    if (!list_empty(&controller->failovers.queue)) {
+        env_post(controller->env, &controller->failovers.resume);
+    }
     healing_on_commit(controller);
 }
 

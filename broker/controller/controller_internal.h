@@ -17,6 +17,7 @@
 #include "broker/env/scheduler.h"
 #include "common/base/hash.h"
 #include "broker/metadata/copy_on_write_map.h"
+#include "broker/metadata/image_slices.h"
 #include "broker/metadata/record_serde.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -54,7 +55,7 @@ struct session {
     int64_t broker_epoch;
     struct evidence evidence;
     int64_t metadata_offset; /* the metadata log offset reported in the broker's latest heartbeat */
-    int64_t controlled_shutdown_offset; /* the offset at which controlled shutdown began, or -1 */
+    int64_t controlled_shutdown_offset; /* the offset at which its leaders have moved, or -1 */
     /* Another process that is trying to register with this broker's id; see session_outlives(). */
     struct {
         struct uuid incarnation_id;
@@ -114,6 +115,14 @@ struct controller {
     struct list client_tasks;
     struct list deferred_tasks; /* see task_defer() */
     struct env_post resume;
+    struct {
+        struct list queue;     /* Only the first failover makes progress. */
+        int32_t removal_count; /* Clients and timers wait while the queue has a removal. */
+        /* A request may have added to the partitions that the first failover has passed. */
+        bool must_repeat;
+        const struct failover *finished; /* Set while the requests that waited for it run. */
+        struct env_post resume;
+    } failovers;
     /* Images that are being freed in slices. */
     struct image **discarded;
     size_t discarded_count;
@@ -136,6 +145,7 @@ struct controller {
     struct healing *healing; /* NULL unless self-healing runs */
     struct env_timer session_timer;
     struct env_timer balance_timer;
+    struct image_cursor balance_cursor;
     struct env_timer election_timer; /* armed while an election waits for a broker */
     struct token_index *token_index; /* NULL until a request needs it */
     struct env_timer token_timer;
@@ -147,11 +157,11 @@ struct controller {
  * response with an error for the whole request. */
 struct controller_api {
     int16_t api_key;
-    /* True if the request's metadata records may be split over several batches. Broker state
-     * changes need this, because they must succeed however many partitions they affect. Any other
-     * request comes from a client, and is rejected if its records do not fit in one atomic batch.
-     */
+    /* True if the records of each slice are appended at once, so that the request succeeds however
+     * many partitions it affects. Other requests run between its slices, so the handler may keep no
+     * pointer into the image. Otherwise the records must fit in one atomic batch. */
     bool may_span_batches;
+    bool is_from_node; /* It goes before the requests of clients, and runs during a removal. */
     void (*handle)(struct controller *controller, struct api_call *call,
                    struct record_list *records);
     void (*reject)(struct api_call *call, int16_t error, const char *message);
@@ -190,16 +200,18 @@ bool task_may_continue(struct controller *controller, size_t bytes);
 void task_count_items(struct controller *controller, int64_t count);
 bool task_is_paused(const struct controller *controller);
 /* Lets other requests run, and calls the handler again after tasks_resume_deferred(). The handler
- * must have added no records, must keep no pointer into the image, and must then return. */
+ * must be one that may span batches, and must then return. */
 void task_defer(struct controller *controller);
 void tasks_resume_deferred(struct controller *controller);
 /* Returns the controller's image with the request's records so far, which must then not be
  * truncated. Returns NULL if the slice is full first, or if a record is invalid. */
 const struct image *task_apply_records(struct controller *controller);
-/* Timers and probes may append only while the controller is not busy. tasks_finish() brings that
- * about, in the current turn. */
+/* Timers and probes may append only while the controller is not busy. They may also start a
+ * failover after tasks_finish(), which ends the current request and runs those of nodes. */
 bool controller_is_busy(const struct controller *controller);
 void tasks_finish(struct controller *controller);
+/* Runs a slice of the current request, if any. Returns true if it is still unfinished. */
+bool task_continue(struct controller *controller);
 void calls_committed(struct controller *controller, int64_t last_offset);
 void tasks_reject(struct controller *controller); /* with NOT_CONTROLLER */
 void tasks_drop(struct controller *controller);
@@ -207,6 +219,10 @@ void tasks_drop(struct controller *controller);
 /* append.c */
 
 void append_init(struct controller *controller);
+int64_t controller_slice_items(const struct controller *controller);
+/* Returns true if several slices of records are not committed and applied yet. Work that the
+ * controller starts itself then waits, so that no response queues behind many records. */
+bool controller_has_backlog(const struct controller *controller);
 /* Adds a ConfigRecord. A null `value` deletes the config. */
 void add_config_record(struct record_list *records, enum image_resource type, struct wire_str name,
                        struct wire_str key, struct wire_str value);
@@ -452,34 +468,6 @@ bool hung_disks_require_fencing(const struct controller *controller,
 /* Adds the records for a heartbeat's hung disks, and fills in the response's private fields. */
 void hung_disks_on_heartbeat(struct controller *controller, struct session *session,
                              struct api_call *call, struct record_list *records);
-
-/* Adds records that remove the broker from every ISR and replace it as leader. Like the next four
- * functions, it returns the number of partitions changed. `event` follows "broker N" in the log. */
-size_t failover_remove_broker(struct controller *controller, int32_t broker_id,
-                              struct record_list *records, const char *event);
-/* Like failover_remove_broker, for a broker that may have lost data: also removes it from every
- * ELR. */
-size_t failover_remove_unclean_broker(struct controller *controller, int32_t broker_id,
-                                      struct record_list *records, const char *event);
-/* Like failover_remove_broker, but only where min.insync.replicas healthy ISR members remain. */
-size_t failover_remove_unresponsive(struct controller *controller, int32_t broker_id,
-                                    struct record_list *records, const char *event);
-/* Like failover_remove_broker, but only for replicas in the given log directories. */
-size_t failover_remove_directories(struct controller *controller, int32_t broker_id,
-                                   const struct uuid *directories, int32_t count,
-                                   struct record_list *records);
-/* Adds records that elect leaders for leaderless partitions, treating the broker as unfenced. */
-size_t failover_restore_broker(struct controller *controller, int32_t broker_id,
-                               struct record_list *records);
-/* Elects a leader for every leaderless partition that has a candidate, and appends the records.
- * Returns false if the append failed. */
-bool failover_elect_leaderless(struct controller *controller);
-void failover_on_election_timer(struct env_timer *timer);
-/* Adds records that clear the ELR of each partition whose ISR will satisfy min.insync.replicas
- * in `next_image`, which is the result of `records`. The high watermark of such a partition can
- * advance again, so its ELR members may no longer have all committed records. */
-void failover_clear_unsafe_elrs(struct controller *controller, const struct image *next_image,
-                                struct record_list *records);
 
 struct new_replicas {
     int32_t *replicas; /* replication_factor broker ids per partition, allocated in the arena */

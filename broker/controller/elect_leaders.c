@@ -82,6 +82,7 @@ struct election_request {
         const struct image_topic *topic;
         int32_t partition;
     } * candidates;
+    struct image *image; /* Keeps the topics of the candidates alive. */
     size_t candidate_count;
     size_t candidate_capacity;
     size_t topic_count;
@@ -93,6 +94,7 @@ static void release_election(void *state)
     struct election_request *election = state;
     name_set_free(&election->moved);
     mem_free(election->candidates);
+    controller_discard_image(election->controller, election->image);
 }
 
 static const char *failure_reason(const struct partition_change *change)
@@ -161,12 +163,12 @@ static void elect_named(struct election_request *election)
             &request->topic_partitions.items[election->topic_index];
         if (response->replica_election_results.count == election->topic_index) {
             add_topic(election->call, requested->topic, requested->partitions.count);
-            election->last = topic_lookup(election->controller->image, requested->topic);
             election->partition_index = 0;
         }
         if (election->partition_index < requested->partitions.count) {
             int32_t id = requested->partitions.items[election->partition_index++];
-            int16_t error = elect(election, election->last, id);
+            int16_t error =
+                elect(election, topic_lookup(election->controller->image, requested->topic), id);
             add_result(last_topic(election->call), id, error, election->reason);
         }
         election->topic_index += election->partition_index >= requested->partitions.count;
@@ -191,7 +193,9 @@ static void elect_all(struct election_request *election)
     while ((size_t)election->partition_index < election->candidate_count &&
            task_may_continue(election->controller, 0)) {
         struct candidate candidate = election->candidates[election->partition_index++];
-        int16_t error = elect(election, candidate.topic, candidate.partition);
+        const struct image_topic *topic =
+            image_topic_by_id(election->controller->image, &candidate.topic->id);
+        int16_t error = elect(election, topic, candidate.partition);
         if (error == KAFKA_ELECTION_NOT_NEEDED) {
             continue;
         }
@@ -262,6 +266,7 @@ void elect_leaders_handle(struct controller *controller, struct api_call *call,
         *election = (struct election_request){.controller = controller,
                                               .call = call,
                                               .records = records,
+                                              .image = image_clone(controller->image),
                                               .unclean = request->election_type == TYPE_UNCLEAN};
         if (all && election->unclean) {
             image_each_leaderless(controller->image, add_candidate, election);

@@ -6,17 +6,19 @@
  * hangs while it also leads partitions. */
 #include <inttypes.h>
 
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/broker_failover.h"
 #include "broker/controller/cordons.h"
 #include "common/wire/messages.h"
 
 enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
+enum { LEAVING_RECHECK_MS = 100 };
 /* A broker's last heartbeat can arrive after the first request of its replacement, so it takes
  * several, some time apart, to prove that the broker is still running. */
 enum { PROOF_HEARTBEATS = 2, PROOF_SPACING_MS = 500, CONTENDER_SILENCE_MS = 2000 };
 
 /* Each heartbeat replaces the broker's earlier reports. */
-static void store_reports(struct evidence *evidence, const struct broker_heartbeat_request *request)
+static void store_reports(struct evidence *evidence, const struct image_broker *broker,
+                          const struct broker_heartbeat_request *request)
 {
     struct fault_report report = {.kind = FAULT_HUNG_METADATA, .reporter = request->broker_id};
     evidence_withdraw(evidence, report.reporter);
@@ -24,9 +26,12 @@ static void store_reports(struct evidence *evidence, const struct broker_heartbe
         evidence_add(evidence, report);
     }
     report.kind = FAULT_HUNG_DIRECTORY;
-    for (int32_t i = 0; i < request->hung_log_dirs.count; i++) {
-        report.directory = request->hung_log_dirs.items[i];
-        evidence_add(evidence, report);
+    for (int32_t i = 0; i < broker->log_dir_count; i++) {
+        report.directory = broker->log_dirs[i];
+        if (uuids_contain(request->hung_log_dirs.items, request->hung_log_dirs.count,
+                          &report.directory)) {
+            evidence_add(evidence, report);
+        }
     }
     report.kind = FAULT_BROKEN_LINK;
     for (int32_t i = 0; i < request->unreachable_brokers.count && i < CONTROLLER_UNREACHABLE_MAX;
@@ -103,6 +108,20 @@ static void add_fencing(struct record_list *records, const struct image_broker *
     record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 0, &record);
 }
 
+static struct failover_request fencing_of(const struct image_broker *broker, const char *event)
+{
+    struct failover_request request = {
+        .kind = FAILOVER_FENCE, .broker_id = broker->id, .event = event};
+    add_fencing(&request.last, broker, FENCE);
+    return request;
+}
+
+/* Returns true if the broker is about to be fenced or to lose its registration. */
+static bool is_leaving(const struct controller *controller, int32_t broker_id)
+{
+    return failover_is_pending(controller, broker_id, FAILOVER_FENCE);
+}
+
 /* Sets the timer for the next broker session to expire. Sessions that have already expired make the
  * timer fire immediately, unless their brokers are already fenced or unregistered. */
 static void schedule_expiry(struct controller *controller)
@@ -116,6 +135,9 @@ static void schedule_expiry(struct controller *controller)
         int64_t end_ms = session_end_ms(controller, session);
         const struct image_broker *broker = image_broker(controller->image, session->broker_id);
         bool already_handled = end_ms <= now_ms && (broker == NULL || broker->fenced);
+        if (end_ms <= now_ms && is_leaving(controller, session->broker_id)) {
+            end_ms = now_ms + LEAVING_RECHECK_MS;
+        }
         if (!already_handled && end_ms < due_ms) {
             due_ms = end_ms;
         }
@@ -141,23 +163,17 @@ static bool fence(struct controller *controller, const struct image_broker *brok
                   const char *reason)
 {
     ASSERT(!broker->fenced && controller->epoch != -1);
-    struct record_list records = {0};
     struct err_text event;
     err_set(&event, "was fenced: %s", reason);
-    size_t changed = failover_remove_broker(controller, broker->id, &records, event.text);
-    add_fencing(&records, broker, FENCE);
-    logger_warn(controller_logger(controller),
-                "controller: fenced broker %" PRId32 " (%zu partition(s) updated): %s", broker->id,
-                changed, reason);
-    bool ok = controller_append(controller, &records, false) == ERR_NONE;
-    record_list_free(&records);
-    return ok;
+    logger_warn(controller_logger(controller), "controller: fenced broker %" PRId32 ": %s",
+                broker->id, reason);
+    return failover_start_now(controller, fencing_of(broker, event.text));
 }
 
 static bool must_be_fenced(const struct controller *controller, const struct session *session)
 {
     const struct image_broker *broker = image_broker(controller->image, session->broker_id);
-    return broker != NULL && !broker->fenced &&
+    return broker != NULL && !broker->fenced && !is_leaving(controller, broker->id) &&
            env_now_ms(controller->env) >= session_end_ms(controller, session);
 }
 
@@ -211,7 +227,8 @@ bool controller_broker_died(struct controller *controller, int32_t broker_id, in
     }
     const struct image_broker *broker = image_broker(controller->image, broker_id);
     const struct session *session = session_of(controller, broker_id);
-    if (broker == NULL || broker->fenced || broker->epoch != broker_epoch) {
+    if (broker == NULL || broker->fenced || broker->epoch != broker_epoch ||
+        is_leaving(controller, broker_id)) {
         return false;
     }
     ASSERT(session != NULL && session->broker_epoch == broker_epoch);
@@ -327,6 +344,7 @@ static enum state next_state(struct controller *controller, const struct image_b
     }
     if (broker->in_controlled_shutdown) {
         bool can_shut_down =
+            !failover_is_pending(controller, broker->id, FAILOVER_SHUTDOWN) &&
             !image_leads_any(controller->image, broker->id) &&
             session->controlled_shutdown_offset <= lowest_active_offset(controller);
         return can_shut_down ? SHUTDOWN_NOW : CONTROLLED_SHUTDOWN;
@@ -341,27 +359,24 @@ static enum state next_state(struct controller *controller, const struct image_b
 static void enter_state(struct controller *controller, const struct image_broker *broker,
                         enum state state, struct record_list *records)
 {
-    size_t changed = 0;
-    const char *event = NULL;
+    struct failover_request request = {
+        .kind = FAILOVER_ELECT, .broker_id = broker->id, .event = "is unfenced"};
     if (state == UNFENCED) {
-        event = "is unfenced";
         add_fencing(records, broker, UNFENCE);
-        changed = failover_restore_broker(controller, broker->id, records);
     } else if (state == CONTROLLED_SHUTDOWN) {
-        event = "began controlled shutdown";
+        request.kind = FAILOVER_SHUTDOWN;
+        request.event = "began controlled shutdown";
         struct broker_registration_change_record record = registration_change(broker);
         record.in_controlled_shutdown = ENTER_CONTROLLED_SHUTDOWN;
         record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 1, &record);
-        changed = failover_remove_broker(controller, broker->id, records, event);
     } else {
-        event = state == FENCED ? "is fenced at its own request"
-                                : "completed controlled shutdown and is fenced";
-        changed = failover_remove_broker(controller, broker->id, records, event);
-        add_fencing(records, broker, FENCE);
+        request =
+            fencing_of(broker, state == FENCED ? "is fenced at its own request"
+                                               : "completed controlled shutdown and is fenced");
     }
-    logger_info(controller_logger(controller),
-                "controller: broker %" PRId32 " %s; %zu partition(s) updated", broker->id, event,
-                changed);
+    logger_info(controller_logger(controller), "controller: broker %" PRId32 " %s", broker->id,
+                request.event);
+    (void)failover_start(controller, request, records);
 }
 
 /* Returns how many of the broker's registered log directories the heartbeat reports as offline.
@@ -395,16 +410,20 @@ static void remove_offline_directories(struct controller *controller,
                                        int32_t offline, struct record_list *records)
 {
     ASSERT(offline > 0 && offline < broker->log_dir_count);
-    size_t changed =
-        failover_remove_directories(controller, broker->id, directories, offline, records);
+    struct failover_request request = {.kind = FAILOVER_DIRECTORIES,
+                                       .broker_id = broker->id,
+                                       .event = "reported a log directory failure",
+                                       .directories = directories,
+                                       .directory_count = offline};
     struct broker_registration_change_record record = registration_change(broker);
     record.log_dirs.items = &directories[offline];
     record.log_dirs.count = broker->log_dir_count - offline;
-    record_list_add(records, RECORD_BROKER_REGISTRATION_CHANGE, 2, &record);
+    record_list_add(&request.last, RECORD_BROKER_REGISTRATION_CHANGE, 2, &record);
     logger_warn(controller_logger(controller),
                 "controller: broker %" PRId32 " reported a log directory failure; %" PRId32
-                " of %" PRId32 " log directories remain online; %zu partition(s) updated",
-                broker->id, record.log_dirs.count, broker->log_dir_count, changed);
+                " of %" PRId32 " log directories remain online",
+                broker->id, record.log_dirs.count, broker->log_dir_count);
+    (void)failover_start(controller, request, records);
 }
 
 /* Adds a record if the broker's list of cordoned directories has changed. */
@@ -460,6 +479,46 @@ static void renew_session(struct controller *controller, struct session *session
     session->evidence.is_heard = true;
 }
 
+static void update_state(struct controller *controller, const struct image_broker *broker,
+                         struct session *session, struct api_call *call,
+                         struct record_list *records)
+{
+    const struct broker_heartbeat_request *request = call->request;
+    struct broker_heartbeat_response *response = call->response;
+    enum state current = broker->fenced                   ? FENCED
+                         : broker->in_controlled_shutdown ? CONTROLLED_SHUTDOWN
+                                                          : UNFENCED;
+    enum state next = next_state(controller, broker, session, request);
+    struct uuid *directories =
+        arena_array(call->arena, (size_t)broker->log_dir_count + 1, sizeof *directories);
+    int32_t offline = newly_offline(broker, request, directories);
+    if (current == FENCED && next == UNFENCED && offline > 0) {
+        /* The heartbeat reports newly failed log directories. Keep the broker fenced until they
+         * have been removed from its registration, so that replicas in them are not elected
+         * leader. */
+        next = FENCED;
+    }
+    if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {
+        enter_state(controller, broker, next, records);
+    } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {
+        /* A previous controller did not finish moving leadership off this broker. */
+        struct failover_request rest = {.kind = FAILOVER_SHUTDOWN,
+                                        .broker_id = broker->id,
+                                        .event = "is in controlled shutdown"};
+        (void)failover_start(controller, rest, records);
+    }
+    if (next == CONTROLLED_SHUTDOWN && session->controlled_shutdown_offset < 0) {
+        session->controlled_shutdown_offset =
+            controller->writer.next_offset(controller->writer.ctx);
+    }
+    if (offline > 0 && !failover_is_pending(controller, broker->id, FAILOVER_DIRECTORIES)) {
+        remove_offline_directories(controller, broker, directories, offline, records);
+    }
+    response->is_caught_up = request->current_metadata_offset >= broker->epoch;
+    response->is_fenced = next == FENCED || next == SHUTDOWN_NOW;
+    response->should_shut_down = next == SHUTDOWN_NOW;
+}
+
 void broker_heartbeat_handle(struct controller *controller, struct api_call *call,
                              struct record_list *records)
 {
@@ -485,44 +544,28 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
         /* This is the first heartbeat in this broker epoch. */
         session = session_start(controller, broker->id, broker->epoch);
     }
-    enum state current = broker->fenced                   ? FENCED
-                         : broker->in_controlled_shutdown ? CONTROLLED_SHUTDOWN
-                                                          : UNFENCED;
-    enum state next = next_state(controller, broker, session, request);
-    struct uuid *directories =
-        arena_array(call->arena, (size_t)broker->log_dir_count + 1, sizeof *directories);
-    int32_t offline = newly_offline(broker, request, directories);
-    if (current == FENCED && next == UNFENCED && offline > 0) {
-        /* The heartbeat reports newly failed log directories. Keep the broker fenced until they
-         * have been removed from its registration, so that replicas in them are not elected
-         * leader. */
-        next = FENCED;
-    }
     renew_session(controller, session, broker);
     unclean_recovery_on_heartbeat(controller, session, call);
     session->metadata_offset = request->current_metadata_offset;
     count_heartbeat_for_contender(session, request);
-    store_reports(&session->evidence, request);
+    store_reports(&session->evidence, broker, request);
     store_min_isr(controller, session, request->min_insync_replicas);
     session->never_confirms_logs = !request->confirms_logs;
-    if (next != current && !(current == FENCED && next == SHUTDOWN_NOW)) {
-        enter_state(controller, broker, next, records);
-    } else if (next == CONTROLLED_SHUTDOWN && image_leads_any(controller->image, broker->id)) {
-        /* A previous controller did not finish moving leadership off this broker. */
-        failover_remove_broker(controller, broker->id, records, "is in controlled shutdown");
+    if (!is_leaving(controller, broker->id)) {
+        update_state(controller, broker, session, call, records);
     }
-    if (next == CONTROLLED_SHUTDOWN && session->controlled_shutdown_offset < 0) {
-        session->controlled_shutdown_offset =
-            controller->writer.next_offset(controller->writer.ctx);
-    }
-    if (offline > 0) {
-        remove_offline_directories(controller, broker, directories, offline, records);
+    if (is_leaving(controller, broker->id)) {
+        /* The broker acts on the response, so only the fencing record may cause it. A broker that
+         * is shutting down asks again, and would give up after a long silence. */
+        response->is_fenced = false;
+        response->should_shut_down = false;
+        if (!request->want_shut_down) {
+            task_defer(controller);
+        }
+        return;
     }
     hung_disks_on_heartbeat(controller, session, call, records);
     update_cordoned(controller, broker, request, records);
     disk_usage_on_heartbeat(&controller->disk_usage, controller->image, call);
-    response->is_caught_up = request->current_metadata_offset >= broker->epoch;
-    response->is_fenced = next == FENCED || next == SHUTDOWN_NOW;
-    response->should_shut_down = next == SHUTDOWN_NOW;
     ensure_expiry_scheduled(controller);
 }

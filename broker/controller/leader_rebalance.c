@@ -37,18 +37,25 @@ static bool elect_preferred(void *ctx, const struct image_topic *topic,
                             const struct image_partition *partition)
 {
     struct balance *balance = ctx;
+    if (balance->moved + balance->waiting == MOVES_MAX) {
+        return false;
+    }
     bool moved = leader_rebalance_elect(balance->controller, topic, partition, balance->records);
     balance->moved += moved;
     balance->waiting += !moved;
-    return balance->moved < MOVES_MAX;
+    return true;
 }
 
-/* Returns the number of leaders moved, or -1 if the append failed. */
-static int32_t rebalance_leaders(struct controller *controller)
+/* Returns the delay until the next step in milliseconds, or -1 if the append failed. */
+static int64_t rebalance_leaders(struct controller *controller)
 {
     struct record_list records = {0};
     struct balance balance = {controller, &records, 0, 0};
-    image_each_imbalanced(controller->image, elect_preferred, &balance);
+    bool is_complete =
+        image_scan_partitions(controller->image, IMAGE_IMBALANCED, NO_BROKER,
+                              &controller->balance_cursor, elect_preferred, &balance);
+    int64_t wait_ms =
+        is_complete ? controller->config.leader_rebalance_interval_ms : NEXT_BATCH_DELAY_MS;
     if (balance.moved > 0) {
         logger_info(controller_logger(controller),
                     "controller: automatic leader rebalance moved %" PRId32
@@ -56,31 +63,30 @@ static int32_t rebalance_leaders(struct controller *controller)
                     " partition(s) whose preferred replica is unavailable",
                     balance.moved, balance.waiting);
         if (controller_append(controller, &records, false) != ERR_NONE) {
-            balance.moved = -1;
+            wait_ms = -1;
         }
     }
     record_list_free(&records);
-    return balance.moved;
+    return wait_ms;
 }
 
 static void on_rebalance_timer(struct env_timer *timer)
 {
     struct controller *controller = CONTAINER_OF(timer, struct controller, balance_timer);
     ASSERT(controller->epoch != -1);
-    if (controller_is_busy(controller)) {
+    if (controller_is_busy(controller) || controller_has_backlog(controller)) {
         env_timer_after(controller->env, timer, NEXT_BATCH_DELAY_MS);
         return;
     }
-    int32_t moved = rebalance_leaders(controller);
-    int64_t wait_ms =
-        moved == MOVES_MAX ? NEXT_BATCH_DELAY_MS : controller->config.leader_rebalance_interval_ms;
-    if (moved >= 0) {
+    int64_t wait_ms = rebalance_leaders(controller);
+    if (wait_ms >= 0) {
         env_timer_after(controller->env, timer, wait_ms);
     }
 }
 
 void leader_rebalance_start(struct controller *controller)
 {
+    controller->balance_cursor = (struct image_cursor){0};
     controller->balance_timer.fire = on_rebalance_timer;
     if (controller->config.leader_rebalance_interval_ms > 0) {
         env_timer_after(controller->env, &controller->balance_timer,

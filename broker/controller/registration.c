@@ -1,7 +1,7 @@
 /* BrokerRegistration, UnregisterBroker and ControllerRegistration (KIP-631, 858, 919). */
 #include <inttypes.h>
 
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/broker_failover.h"
 #include "common/wire/messages.h"
 
 enum { VERSION_WITH_EPOCH = 3 /* first request version with PreviousBrokerEpoch (KIP-966) */ };
@@ -254,8 +254,11 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     fill_record(&record, version, request, call->arena);
     bool same_incarnation =
         existing != NULL && uuid_equal(&existing->incarnation_id, &request->incarnation_id);
-    size_t changed = 0;
     bool unclean = false;
+    if (failover_is_pending(controller, request->broker_id, FAILOVER_DIRECTORIES)) {
+        task_defer(controller); /* The failover's last record is for the current registration. */
+        return;
+    }
     if (same_incarnation) {
         record.broker_epoch = existing->epoch;
         record.fenced = existing->fenced;
@@ -264,13 +267,15 @@ void broker_registration_handle(struct controller *controller, struct api_call *
         controller->follows_outage |= existing != NULL && !existing->fenced &&
                                       session_if_heard(controller, existing->id) == NULL;
         unclean = elr_enabled(controller->image) && !restarted_cleanly(call, existing);
-        changed =
-            unclean ? failover_remove_unclean_broker(controller, request->broker_id, records,
-                                                     "restarted and may have lost records")
-                    : failover_remove_broker(controller, request->broker_id, records, "restarted");
+        bool is_retired =
+            failover_retire(controller, request->broker_id, unclean,
+                            unclean ? "restarted and may have lost records" : "restarted", records);
         if (!unclean) {
             /* The broker is about to lead these partitions again, so they need no warning. */
             controller->failures.offline_count = 0;
+        }
+        if (!is_retired) {
+            return;
         }
         record.fenced = true;
         record.broker_epoch =
@@ -280,13 +285,12 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     response->broker_epoch = record.broker_epoch;
     logger_line(controller_logger(controller),
                 unclean && existing != NULL ? LOGGER_WARN : LOGGER_INFO,
-                "controller: broker %" PRId32 " %s (epoch %" PRId64 "); %zu partition(s) updated",
-                request->broker_id,
+                "controller: broker %" PRId32 " %s (epoch %" PRId64 ")", request->broker_id,
                 same_incarnation   ? "updated its registration"
                 : existing == NULL ? "registered for the first time"
                 : unclean ? "registered after an unclean shutdown or the loss of a log directory"
                           : "registered after a restart",
-                record.broker_epoch, changed);
+                record.broker_epoch);
 }
 
 void unregister_broker_reject(struct api_call *call, int16_t error, const char *message)
@@ -311,18 +315,16 @@ void unregister_broker_handle(struct controller *controller, struct api_call *ca
             arena_printf(call->arena, "broker %" PRId32 " is not registered", request->broker_id));
         return;
     }
-    size_t changed =
-        elr_enabled(controller->image)
-            ? failover_remove_unclean_broker(controller, broker->id, records, "was unregistered")
-            : failover_remove_broker(controller, broker->id, records, "was unregistered");
+    if (!failover_retire(controller, broker->id, elr_enabled(controller->image), "was unregistered",
+                         records)) {
+        return;
+    }
     struct unregister_broker_record record;
     wire_defaults(&wire_unregister_broker_record, &record);
     record.broker_id = broker->id;
     record.broker_epoch = broker->epoch;
     record_list_add(records, RECORD_UNREGISTER_BROKER, 0, &record);
-    controller_audit(controller, call,
-                     "unregistered broker %" PRId32 ", which changed %zu partition(s)", broker->id,
-                     changed);
+    controller_audit(controller, call, "unregistered broker %" PRId32, broker->id);
 }
 
 void controller_registration_reject(struct api_call *call, int16_t error, const char *message)

@@ -1,5 +1,5 @@
 /* The table of the controller's APIs. task.c runs their handlers. */
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/broker_failover.h"
 #include "broker/controller/healing/healing.h"
 #include "common/wire/messages.h"
 
@@ -10,6 +10,7 @@ static void elect_after_config_change(struct controller *controller)
 }
 
 #define API(key, name) .api_key = (key), .handle = name##_handle, .reject = name##_reject
+#define FROM_NODE      .is_from_node = true, .may_span_batches = true
 
 static const struct controller_api apis[] = {
     {API(WIRE_CREATE_TOPICS, create_topics)},
@@ -22,21 +23,21 @@ static const struct controller_api apis[] = {
     {API(WIRE_RENEW_DELEGATION_TOKEN, renew_delegation_token)},
     {API(WIRE_EXPIRE_DELEGATION_TOKEN, expire_delegation_token)},
     {API(WIRE_ALTER_CLIENT_QUOTAS, alter_client_quotas)},
-    {API(WIRE_ELECT_LEADERS, elect_leaders)},
+    {API(WIRE_ELECT_LEADERS, elect_leaders), .may_span_batches = true},
     {API(WIRE_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs),
      .appended = elect_after_config_change},
     {API(WIRE_ALTER_PARTITION_REASSIGNMENTS, alter_partition_reassignments)},
     {API(WIRE_LIST_PARTITION_REASSIGNMENTS, list_partition_reassignments)},
     {API(WIRE_ALTER_USER_SCRAM_CREDENTIALS, alter_user_scram_credentials)},
-    {API(WIRE_ALTER_PARTITION, alter_partition), .may_span_batches = true},
+    {API(WIRE_ALTER_PARTITION, alter_partition), FROM_NODE},
     {API(WIRE_UPDATE_FEATURES, update_features)},
-    {API(WIRE_BROKER_REGISTRATION, broker_registration), .may_span_batches = true},
-    {API(WIRE_BROKER_HEARTBEAT, broker_heartbeat), .may_span_batches = true,
+    {API(WIRE_BROKER_REGISTRATION, broker_registration), FROM_NODE},
+    {API(WIRE_BROKER_HEARTBEAT, broker_heartbeat), FROM_NODE,
      .is_committed = broker_heartbeat_is_committed},
-    {API(WIRE_UNREGISTER_BROKER, unregister_broker), .may_span_batches = true},
-    {API(WIRE_ALLOCATE_PRODUCER_IDS, allocate_producer_ids), .may_span_batches = true},
-    {API(WIRE_CONTROLLER_REGISTRATION, controller_registration), .may_span_batches = true},
-    {API(WIRE_ASSIGN_REPLICAS_TO_DIRS, assign_replicas_to_dirs), .may_span_batches = true},
+    {API(WIRE_UNREGISTER_BROKER, unregister_broker), FROM_NODE},
+    {API(WIRE_ALLOCATE_PRODUCER_IDS, allocate_producer_ids), FROM_NODE},
+    {API(WIRE_CONTROLLER_REGISTRATION, controller_registration), FROM_NODE},
+    {API(WIRE_ASSIGN_REPLICAS_TO_DIRS, assign_replicas_to_dirs), FROM_NODE},
     {API(WIRE_UNREGISTER_CONTROLLER, unregister_controller)},
     {API(WIRE_DESCRIBE_SELF_HEALING, describe_self_healing)},
     {API(WIRE_ALTER_SELF_HEALING, alter_self_healing)},

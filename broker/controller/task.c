@@ -7,9 +7,9 @@
  * A client's large request is handled, and its records are applied, in slices that use the client's
  * share of the event loop. It is still appended as one batch, and other requests wait until then.
  * While a node's request waits, every iteration of the loop runs a slice, so that busy clients
- * cannot delay heartbeats for long. */
+ * cannot delay heartbeats for long. A request that may span batches instead returns to its queue
+ * after each slice. */
 #include "broker/controller/controller_internal.h"
-#include "broker/metadata/image_slices.h"
 #include "broker/metrics/counters.h"
 
 enum { ATOMIC_RECORDS_MAX = 2 * CONTROLLER_RECORDS_PER_CALL_MAX };
@@ -166,7 +166,8 @@ const struct image *task_apply_records(struct controller *controller)
 
 bool controller_is_busy(const struct controller *controller)
 {
-    return controller->task != NULL || !list_empty(&controller->node_tasks);
+    return controller->task != NULL || !list_empty(&controller->node_tasks) ||
+           controller->failovers.removal_count > 0;
 }
 
 /* Lets the waiting tasks start, and discards what the current one has not appended. */
@@ -182,14 +183,26 @@ static void release_controller(struct controller *controller)
 
 void task_defer(struct controller *controller)
 {
-    ASSERT(controller->task->records.count == 0 && !controller->task->api->may_span_batches);
+    ASSERT(controller->task->api->may_span_batches);
     controller->task->is_paused = true;
     controller->task->is_deferred = true;
 }
 
+static void queue_task(struct controller_task *task)
+{
+    struct controller *controller = task->controller;
+    list_remove(&task->node);
+    list_push(task->api->is_from_node ? &controller->node_tasks : &controller->client_tasks,
+              &task->node);
+    env_post(controller->env, &controller->resume);
+}
+
 void tasks_resume_deferred(struct controller *controller)
 {
-    list_splice(&controller->client_tasks, &controller->deferred_tasks);
+    list_splice(&controller->deferred_tasks, &controller->node_tasks); /* These arrived later. */
+    LIST_FOREACH(node, &controller->deferred_tasks) {
+        queue_task(CONTAINER_OF(node, struct controller_task, node));
+    }
     env_post(controller->env, &controller->resume);
 }
 
@@ -241,6 +254,7 @@ static void time_task(struct controller_task *task, enum timed_event event)
     task->since_us = now_us;
 }
 
+/* Appends the records so far. A paused task then waits for its next slice, and any other ends. */
 static void finish_task(struct controller_task *task)
 {
     struct controller *controller = task->controller;
@@ -253,6 +267,15 @@ static void finish_task(struct controller_task *task)
     finish_audit(controller, ok, task->records.count > 0);
     time_task(task, TIMED_CONTROLLER_PROCESSING);
     release_controller(controller);
+    if (ok && task->is_paused) {
+        record_list_truncate(&task->records, 0);
+        if (task->is_deferred) {
+            list_push(&controller->deferred_tasks, &task->node);
+        } else {
+            queue_task(task);
+        }
+        return;
+    }
     task_free(task);
     if (!ok) {
         return;
@@ -272,8 +295,8 @@ static void run_slice(struct controller_task *task)
 {
     struct controller *controller = task->controller;
     bool is_atomic = !task->api->may_span_batches;
-    int32_t slice_items = controller->config.slice_items;
-    task->items_left = is_atomic && slice_items > 0 ? slice_items : INT64_MAX;
+    task->items_left = controller_slice_items(controller);
+    task->is_deferred = false;
     task->is_paused = false;
     if (!task->is_handled) {
         task->api->handle(controller, task->call, &task->records);
@@ -283,11 +306,7 @@ static void run_slice(struct controller_task *task)
         task->records.count <= ATOMIC_RECORDS_MAX) {
         (void)task_apply_records(controller);
     }
-    if (task->is_deferred) {
-        task->is_deferred = false;
-        list_push(&controller->deferred_tasks, &task->node);
-        release_controller(controller);
-    } else if (task->is_paused) {
+    if (task->is_paused && is_atomic) {
         scheduler_request_turn(controller->env, task->call->scheduler_client, &task->turn);
     } else {
         finish_task(task);
@@ -314,7 +333,9 @@ static void start_task(struct controller_task *task)
     list_remove(&task->node);
     time_task(task, TIMED_CONTROLLER_QUEUE);
     controller->task = task;
-    wire_defaults(wire_api_of(task->call->api_key)->response, task->call->response);
+    if (task->state == NULL) {
+        wire_defaults(wire_api_of(task->call->api_key)->response, task->call->response);
+    }
     run_slice(task);
 }
 
@@ -328,12 +349,23 @@ static void on_turn(struct turn *turn)
     }
 }
 
+bool task_continue(struct controller *controller)
+{
+    if (controller->task != NULL) {
+        run_slice(controller->task);
+    }
+    return controller->task != NULL;
+}
+
 void tasks_finish(struct controller *controller)
 {
     while (controller->task != NULL) {
         run_slice(controller->task);
     }
-    LIST_FOREACH(node, &controller->node_tasks) {
+    struct list due;
+    list_init(&due);
+    list_splice(&due, &controller->node_tasks);
+    LIST_FOREACH(node, &due) {
         start_task(CONTAINER_OF(node, struct controller_task, node));
     }
 }
@@ -402,13 +434,11 @@ void tasks_enqueue(struct controller *controller, const struct controller_api *a
     call->submitted = true;
     call->wait_offset = -1;
     call->error_code = 0;
-    if (!controller_is_busy(controller)) {
+    if (controller_is_busy(controller)) {
+        queue_task(task);
+    } else {
         start_task(task);
-        return;
     }
-    list_push(api->may_span_batches ? &controller->node_tasks : &controller->client_tasks,
-              &task->node);
-    env_post(controller->env, &controller->resume);
 }
 
 void controller_cancel(struct controller *controller, struct api_call *call)

@@ -13,7 +13,7 @@
  * - Time in which this node did not run is not counted, here or in the session. */
 #include <inttypes.h>
 
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/broker_failover.h"
 
 /* Twice the longest wait of an idle node's Fetch, in Kafka as in Barnabas. */
 enum { FETCH_SILENCE_MS = 1000 };
@@ -56,7 +56,9 @@ int32_t controller_broker_pinged(struct controller *controller, int32_t broker_i
                     gap_ms);
     }
     session->evidence.last_ping_ms = now_ms;
-    return broker_active(controller->image, broker_id) ? session->evidence.ping_timeout_ms : 0;
+    bool is_active = broker_active(controller->image, broker_id) &&
+                     !failover_is_pending(controller, broker_id, FAILOVER_FENCE);
+    return is_active ? session->evidence.ping_timeout_ms : 0;
 }
 
 void controller_watch_predecessor(struct controller *controller, int32_t broker_id,
@@ -143,28 +145,27 @@ static bool has_timed_out(struct controller *controller, const struct session *s
 {
     int32_t timeout_ms = session->evidence.ping_timeout_ms;
     struct evidence_scope scope = {.leader = NO_BROKER};
-    return is_watched(controller, session) && silence_of(controller, session) >= timeout_ms &&
+    return is_watched(controller, session) &&
+           !failover_is_pending(controller, session->broker_id, FAILOVER_FENCE) &&
+           silence_of(controller, session) >= timeout_ms &&
            env_now_ms(controller->env) >= controller->isolated_ms + timeout_ms &&
            (session_faults(controller, session->broker_id, scope) & FAULT_UNRESPONSIVE) == 0;
 }
 
 static bool replace_broker(struct controller *controller, struct session *session)
 {
-    struct record_list records = {0};
     struct err_text event;
     err_set(&event, "has not responded for %" PRId64 " ms", silence_of(controller, session));
     struct fault_report report = {.kind = FAULT_UNRESPONSIVE,
                                   .reporter = controller->config.node_id};
     evidence_add(&session->evidence, report);
-    size_t changed =
-        failover_remove_unresponsive(controller, session->broker_id, &records, event.text);
     logger_warn(controller_logger(controller),
-                "controller: broker %" PRId32 " %s (broker.unresponsive.timeout.ms); removed it "
-                "from the ISR of %zu partition(s). It will be fenced if its session expires",
-                session->broker_id, event.text, changed);
-    bool ok = records.count == 0 || controller_append(controller, &records, false) == ERR_NONE;
-    record_list_free(&records);
-    return ok;
+                "controller: broker %" PRId32 " %s (broker.unresponsive.timeout.ms); removing it "
+                "from the ISRs that can spare it. It will be fenced if its session expires",
+                session->broker_id, event.text);
+    struct failover_request request = {
+        .kind = FAILOVER_UNHEALTHY, .broker_id = session->broker_id, .event = event.text};
+    return failover_start_now(controller, request);
 }
 
 void controller_check_pings(struct controller *controller)

@@ -213,9 +213,6 @@ typedef bool image_partition_fn(void *ctx, const struct image_topic *topic,
 /* Visits the partitions whose ISR contains the broker. */
 void image_each_isr_partition(const struct image *image, int32_t broker_id,
                               image_partition_fn *each, void *ctx);
-/* Visits the partitions whose eligible leader replicas (ELR, KIP-966) include the broker. */
-void image_each_elr_partition(const struct image *image, int32_t broker_id,
-                              image_partition_fn *each, void *ctx);
 /* Visits the partitions whose ELR is not empty. */
 void image_each_with_elr(const struct image *image, image_partition_fn *each, void *ctx);
 void image_each_leaderless(const struct image *image, image_partition_fn *each, void *ctx);

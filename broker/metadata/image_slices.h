@@ -38,6 +38,19 @@ enum err image_apply_slice(struct image *image, struct image_delta *delta,
                            struct err_text *text);
 bool image_batch_reader_at_end(const struct image_batch_reader *reader);
 
+enum image_partition_set { IMAGE_IN_ISR, IMAGE_IN_ELR, IMAGE_LEADERLESS, IMAGE_IMBALANCED };
+/* A position in such a set, which stays valid when the image changes. Zero is the start. */
+struct image_cursor {
+    struct uuid topic_id;
+    int32_t partition;
+};
+/* Visits a set from `cursor` on, like the iterators of image.h. The first two sets are those of
+ * `broker_id`. If `each` returns false, so does this function, and the next call begins with that
+ * partition. Otherwise it resets the cursor. */
+bool image_scan_partitions(const struct image *image, enum image_partition_set set,
+                           int32_t broker_id, struct image_cursor *cursor, image_partition_fn *each,
+                           void *ctx);
+
 /* Frees the image, which may be NULL, in slices. Returns true once it is freed. Until then, it may
  * only be passed to this function or to image_free(). */
 bool image_free_slice(struct image *image, int64_t *items_left);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "broker/metadata/image_internal.h"
+#include "broker/metadata/image_slices.h"
 
 enum { LEADERLESS = -1, REASSIGNING = -2, IMBALANCED = -3, WITH_ELR = -4 };
 enum { CHUNK = 512, WORD_BITS = 64 };
@@ -194,17 +195,23 @@ struct index_iterator {
      * partition */
     image_partition_fn *each;
     void *ctx;
+    struct image_cursor cursor;
+    bool is_stopped;
 };
 
-static bool visit_bits(const struct index_iterator *iterator, const struct index_node *node)
+static bool visit_bits(struct index_iterator *iterator, const struct index_node *node)
 {
     const struct image_topic *topic = image_topic_by_id(iterator->image, &node->topic_id);
     ASSERT(topic != NULL);
+    int32_t first =
+        uuid_equal(&topic->id, &iterator->cursor.topic_id) ? iterator->cursor.partition : 0;
     for (int32_t word = 0; word < CHUNK / WORD_BITS; word++) {
         for (uint64_t left = node->bits[word]; left != 0; left &= left - 1) {
             int32_t id = node->first + word * WORD_BITS + (int32_t)__builtin_ctzll(left);
             ASSERT(id < topic->partition_count && topic->partitions[id] != NULL);
-            if (!iterator->each(iterator->ctx, topic, topic->partitions[id])) {
+            if (id >= first && !iterator->each(iterator->ctx, topic, topic->partitions[id])) {
+                iterator->cursor = (struct image_cursor){topic->id, id};
+                iterator->is_stopped = true;
                 return false;
             }
         }
@@ -228,7 +235,8 @@ static bool visit_node(void *ctx, struct pmap_value *value)
 
 static void iterate_index(struct index_iterator *iterator)
 {
-    struct id_key from = id_key_of(iterator->broker_id);
+    struct index_key from =
+        key_of(iterator->broker_id, &iterator->cursor.topic_id, iterator->cursor.partition);
     pmap_each(&iterator->image->broker_index, (struct pmap_key){from.bytes, sizeof from.bytes},
               visit_node, iterator);
 }
@@ -242,15 +250,20 @@ void image_each_isr_partition(const struct image *image, int32_t broker_id,
     iterate_index(&iterator);
 }
 
-void image_each_elr_partition(const struct image *image, int32_t broker_id,
-                              image_partition_fn *each, void *ctx)
+bool image_scan_partitions(const struct image *image, enum image_partition_set set,
+                           int32_t broker_id, struct image_cursor *cursor, image_partition_fn *each,
+                           void *ctx)
 {
-    ASSERT(each != NULL && broker_id >= 0);
-    struct index_iterator iterator = {
-        .image = image, .broker_id = elr_pseudo_id(broker_id), .each = each, .ctx = ctx};
-    if (has_elr_pseudo_id(broker_id)) {
+    struct index_iterator iterator = {.image = image, .each = each, .ctx = ctx, .cursor = *cursor};
+    iterator.broker_id = set == IMAGE_IN_ISR       ? broker_id
+                         : set == IMAGE_IN_ELR     ? elr_pseudo_id(broker_id)
+                         : set == IMAGE_LEADERLESS ? LEADERLESS
+                                                   : IMBALANCED;
+    if (set != IMAGE_IN_ELR || has_elr_pseudo_id(broker_id)) {
         iterate_index(&iterator);
     }
+    *cursor = iterator.is_stopped ? iterator.cursor : (struct image_cursor){0};
+    return !iterator.is_stopped;
 }
 
 static void iterate_set(const struct image *image, int32_t pseudo_id, image_partition_fn *each,

@@ -22,6 +22,9 @@
 #include "common/wire/kafka_error.h"
 
 enum { ALTER_VERSION = 3 /* AlterPartition v3 adds broker epochs (KIP-903). */ };
+/* Heartbeats wait behind a request, and the metadata can still supersede a change that is queued.
+ */
+enum { CHANGES_PER_REQUEST_MAX = 2000 };
 
 bool isr_has(const struct replica *replica, int32_t id)
 {
@@ -408,7 +411,9 @@ static void maybe_send_request(struct env_post *post)
     }
     int32_t count = 0;
     LIST_FOREACH(node, &sender->waiting) {
-        count++;
+        if (++count == CHANGES_PER_REQUEST_MAX) {
+            break;
+        }
     }
     arena_free(&sender->arena);
     struct alter_partition_request *request = arena_alloc(&sender->arena, sizeof *request);
@@ -418,18 +423,22 @@ static void maybe_send_request(struct env_post *post)
     request->topics.items =
         arena_array(&sender->arena, (size_t)count, sizeof *request->topics.items);
     sender->round++;
-    struct list *node;
-    while ((node = list_pop(&sender->waiting)) != NULL) {
-        struct replica *replica = CONTAINER_OF(node, struct replica, isr.queue);
-        struct alter_partition_request_topic *topic =
-            &request->topics.items[request->topics.count++];
+    struct alter_partition_request_partition *parts =
+        arena_array(&sender->arena, (size_t)count, sizeof *parts);
+    struct alter_partition_request_topic *topic = NULL;
+    for (int32_t i = 0; i < count; i++) {
+        struct replica *replica = CONTAINER_OF(sender->waiting.next, struct replica, isr.queue);
         ASSERT(replica->isr.change != ISR_STEADY && !replica->isr.awaits_metadata);
         replica->isr.round = sender->round;
+        list_remove(&replica->isr.queue);
         list_push(&sender->sent_changes, &replica->isr.queue);
-        topic->topic_id = replica->key.topic_id;
-        topic->partitions.count = 1;
-        topic->partitions.items = arena_alloc(&sender->arena, sizeof *topic->partitions.items);
-        fill_partition(replica, &sender->arena, topic->partitions.items);
+        if (topic == NULL || !uuid_equal(&topic->topic_id, &replica->key.topic_id)) {
+            topic = &request->topics.items[request->topics.count++];
+            topic->topic_id = replica->key.topic_id;
+            topic->partitions.items = &parts[i];
+        }
+        topic->partitions.count++;
+        fill_partition(replica, &sender->arena, &parts[i]);
     }
     sender->sent = true;
     sender->call = (struct rpc_call){.broker_id = RPC_CONTROLLER,

@@ -129,10 +129,3 @@ bool replicas_continue_update(struct replica_manager *manager, int64_t *items_le
     metadata_update_free(update);
     return true;
 }
-
-void replicas_apply(struct replica_manager *manager, const struct image *image,
-                    const struct image_delta *delta)
-{
-    replicas_begin_update(manager, image, delta);
-    (void)replicas_continue_update(manager, &(int64_t){INT64_MAX});
-}

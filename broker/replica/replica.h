@@ -1,6 +1,6 @@
 /* The replica manager: the partitions hosted on this broker, their leader or follower roles, their
  * high watermarks and the requests that wait on them. Replicas follow the committed metadata image
- * (replicas_apply). A replica is the only writer of its log.
+ * (replicas_continue_update). A replica is the only writer of its log.
  *
  * The "local end offset" of a replica is its fsynced end offset if the topic has flush.messages=1,
  * and its log end offset otherwise. A follower fetches from its local end offset.
@@ -11,7 +11,8 @@
  *
  * Event-loop thread only. Callers own the replica_append and replica_watch structs, which are
  * unlinked before their callbacks run. A callback never runs inside the call that registers it, but
- * calls that end leadership, such as replicas_apply, fail waiting appends before returning.
+ * calls that end leadership, such as replicas_continue_update, fail waiting appends before
+ * returning.
  *
  * Source: Kafka's ReplicaManager and Partition. */
 #ifndef BROKER_REPLICA_REPLICA_H
@@ -109,10 +110,8 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
 /* Reloads every topic's config through replicas_config.topic_settings. */
 void replicas_reconfigure(struct replica_manager *manager);
 /* Creates, updates and deletes replicas to match `image`. Only the topics and configs in `delta`
- * are examined. The caller keeps ownership of both arguments. Logs open asynchronously. */
-void replicas_apply(struct replica_manager *manager, const struct image *image,
-                    const struct image_delta *delta);
-/* These do the same in slices. The second handles up to *items_left partitions, subtracts them, and
+ * are examined. The caller keeps ownership of both arguments. Logs open asynchronously.
+ * The second function handles up to *items_left partitions, subtracts them, and
  * returns true at the end. Until then no other update may begin. An update must not be continued
  * after replicas_close(). */
 void replicas_begin_update(struct replica_manager *manager, const struct image *image,
@@ -127,7 +126,7 @@ void replicas_free(struct replica_manager *manager);
 bool replicas_logs_opened(const struct replica_manager *manager);
 
 /* Returns the partition's replica, or NULL if this broker does not host it. The pointer is valid
- * until replicas_apply removes the partition. */
+ * until replicas_continue_update removes the partition. */
 struct replica *replicas_find(struct replica_manager *manager, const struct uuid *topic_id,
                               int32_t partition);
 /* Calls `each` for every replica, sorted by topic name and partition. */
@@ -174,7 +173,7 @@ struct future_replica {
 
 struct future_replica replica_future(const struct replica *replica);
 /* Renames partition directories that belong to none of this broker's replicas to "-stray". Call it
- * once, after a first replicas_apply whose delta covered the whole image. */
+ * once, after a first update whose delta covered the whole image. */
 void replicas_rename_strays(struct replica_manager *manager);
 
 const char *replica_topic(const struct replica *replica);

@@ -17,7 +17,7 @@
  * Controlled shutdown (KIP-841): the broker keeps serving until the controller has moved its
  * leaderships and the other brokers have seen the change. If several nodes stop together, the
  * active controller stops last. The broker stops anyway after SHUTDOWN_SILENCE_MS without a
- * response, or after SHUTDOWN_MAX_MS in total. */
+ * response, or after SHUTDOWN_MAX_MS and a further second for every 5,000 partitions. */
 #include "broker/controller/mixed_cluster.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/metadata_compatibility.h"
@@ -33,7 +33,8 @@ enum {
     SHUTDOWN_RETRY_MS = 50,
     SHUTDOWN_LINGER_MS = 200,
     SHUTDOWN_SILENCE_MS = 5000,
-    SHUTDOWN_MAX_MS = 30000
+    SHUTDOWN_MAX_MS = 30000,
+    SHUTDOWN_PARTITIONS_PER_MS = 5
 };
 
 static void resend(void *ctx)
@@ -245,10 +246,6 @@ struct peer_counts {
     int32_t own_id;
     int unfenced;
     int shutting_down; /* The number of unfenced brokers in controlled shutdown. */
-    int64_t
-        /* The sum of the epochs of the brokers in controlled shutdown, used to detect changes to
-         * that set of brokers. */
-        shutdown_epochs;
 };
 
 static bool count_peer(void *ctx, const struct image_broker *broker)
@@ -256,9 +253,7 @@ static bool count_peer(void *ctx, const struct image_broker *broker)
     struct peer_counts *others = ctx;
     bool counts = broker->id != others->own_id && !broker->fenced;
     others->unfenced += counts;
-    bool leaves = counts && broker->in_controlled_shutdown;
-    others->shutting_down += leaves;
-    others->shutdown_epochs += leaves ? broker->epoch : 0;
+    others->shutting_down += counts && broker->in_controlled_shutdown;
     return true;
 }
 
@@ -293,9 +288,12 @@ static void wait_for_controller(struct broker *broker)
 {
     struct registration *self = &broker->registration;
     int64_t until_ms = env_now_ms(broker->env) + SHUTDOWN_SILENCE_MS;
+    int64_t deadline_ms =
+        self->shutdown_deadline_ms +
+        (int64_t)image_partition_count(broker->image) / SHUTDOWN_PARTITIONS_PER_MS;
     self->shutdown_timer.fire = on_shutdown_timeout;
     env_timer_set(broker->env, &self->shutdown_timer,
-                  until_ms < self->shutdown_deadline_ms ? until_ms : self->shutdown_deadline_ms);
+                  until_ms < deadline_ms ? until_ms : deadline_ms);
 }
 
 /* Returns true if this node must delay its exit because it is the active controller and other
@@ -503,19 +501,6 @@ void broker_lifecycle_send_heartbeat(struct broker *broker)
     controller_request_send(&self->request, broker->rpc, on_heartbeat);
 }
 
-/* Sends a heartbeat as soon as another broker enters controlled shutdown. That broker cannot stop
- * until all others have reported the new metadata offset (KIP-841). */
-static void acknowledge_peer_shutdown(struct broker *broker)
-{
-    struct registration *self = &broker->registration;
-    struct peer_counts others = count_peers(broker);
-    bool changed = others.shutting_down > 0 && others.shutdown_epochs != self->peer_shutdown_epochs;
-    self->peer_shutdown_epochs = others.shutdown_epochs;
-    if (changed && self->phase == REGISTRATION_LIVE) {
-        broker_lifecycle_send_heartbeat(broker);
-    }
-}
-
 void broker_lifecycle_image_changed(struct broker *broker)
 {
     struct registration *self = &broker->registration;
@@ -524,14 +509,18 @@ void broker_lifecycle_image_changed(struct broker *broker)
         return;
     }
     if (self->phase == REGISTRATION_ACCEPTED) {
-        self->phase = REGISTRATION_FENCED;
         /* On the first registration, pass the whole metadata image to the replica manager and the
          * group coordinator. After a re-registration they already have it. */
-        if (!broker->publishing) {
+        if (!broker->has_all_replicas) {
             metadata_publisher_start(broker);
+            return;
         }
+        self->phase = REGISTRATION_FENCED;
         durability_write_markers(broker);
         self->replicas_opened = replicas_logs_opened(broker->replicas);
+        if (self->replicas_opened) {
+            status_log_load_summary(broker);
+        }
         self->opening_since_ms = env_now_ms(broker->env);
         broker_lifecycle_send_heartbeat(broker);
         dir_assignments_report(broker);
@@ -545,7 +534,11 @@ void broker_lifecycle_image_changed(struct broker *broker)
                     "broker %d was fenced by the controller", broker->node_id);
         broker_lifecycle_send_heartbeat(broker);
     }
-    acknowledge_peer_shutdown(broker);
+    /* A broker in controlled shutdown cannot stop until all others have reported the metadata
+     * offset of its last change (KIP-841). */
+    if (self->phase == REGISTRATION_LIVE && count_peers(broker).shutting_down > 0) {
+        broker_lifecycle_send_heartbeat(broker);
+    }
     /* If this is the last unfenced broker, end controlled shutdown now. The quorum may have lost
      * its majority, in which case the controller could never commit the shutdown. */
     bool alone = controller_active(broker->controller) && count_peers(broker).unfenced == 0;
@@ -557,7 +550,7 @@ void broker_lifecycle_image_changed(struct broker *broker)
 
 void broker_lifecycle_on_replicas_opened(struct broker *broker)
 {
-    if (!broker->registration.replicas_opened) {
+    if (broker->has_all_replicas && !broker->registration.replicas_opened) {
         broker->registration.replicas_opened = true;
         status_log_load_summary(broker);
         broker_lifecycle_send_heartbeat(broker);

@@ -1,7 +1,7 @@
 /* Applies committed metadata records to the image and publishes the changes to other modules.
  *
  * During the replay at startup, changes are not published. When the replay reaches this broker's
- * registration, the whole image is published, and after that each committed batch.
+ * registration, the whole image is published in slices, and after that each committed batch.
  *
  * Once the node has caught up, a large batch takes several iterations of the event loop, during
  * which the quorum delivers nothing else. Its records are applied to a clone, so requests see all
@@ -23,7 +23,10 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
+enum source { FROM_LOG, FROM_SNAPSHOT, FROM_STARTUP };
+
 struct publication {
+    enum source source;
     struct broker *broker;
     const struct image_delta *delta;
     struct image *next_image; /* NULL once it has become the broker's image. */
@@ -31,7 +34,6 @@ struct publication {
     size_t step;
     size_t position; /* The progress within the step. */
     int64_t items_left;
-    /* The remaining fields are for committed batches. */
     void *batches;
     struct image_batch_reader reader;
     struct image_delta changes;
@@ -57,19 +59,7 @@ static void publish_image(struct broker *broker, const struct image_delta *delta
     shares_apply(broker->api.shares, delta);
     share_coordinator_set_image(broker->share_coordinator, broker->image, delta);
     groups_set_image(broker->groups, broker->image, delta);
-}
-
-void metadata_publisher_start(struct broker *broker)
-{
-    ASSERT(!broker->publishing);
-    broker->publishing = true;
-    broker->api.acls_loaded = true; /* The image includes this process's registration. */
-    struct image_delta everything = {0};
-    image_delta_all(&everything, broker->image);
-    publish_image(broker, &everything);
-    replicas_apply(broker->replicas, broker->image, &everything);
-    image_delta_clear(&everything);
-    replicas_rename_strays(broker->replicas);
+    replicas_begin_update(broker->replicas, broker->image, delta);
 }
 
 static void on_opened(void *ctx, enum err error, const struct err_text *text)
@@ -158,7 +148,6 @@ static enum outcome switch_image(struct publication *p)
     p->is_published = broker->publishing && broker->phase < BROKER_STOPPING;
     if (p->is_published) {
         publish_image(broker, p->delta);
-        replicas_begin_update(broker->replicas, broker->image, p->delta);
     }
     return DONE;
 }
@@ -216,15 +205,6 @@ static void update_registration(struct broker *broker, const struct image_delta 
     }
 }
 
-void metadata_publisher_image_changed(struct broker *broker, const struct image_delta *delta)
-{
-    ASSERT(broker->publication == NULL);
-    struct publication p = {.broker = broker, .delta = delta, .items_left = INT64_MAX};
-    if (run_steps(&p) == DONE) {
-        update_registration(broker, delta);
-    }
-}
-
 int64_t metadata_publisher_offset(const struct broker *broker)
 {
     return broker->publication != NULL ? broker->publication->published_offset
@@ -246,12 +226,25 @@ void metadata_publisher_free(struct broker *broker)
     mem_free(p);
 }
 
+void metadata_publisher_finish_start(struct broker *broker)
+{
+    if (broker->publishing && !broker->has_all_replicas) {
+        broker->has_all_replicas = true;
+        (void)replicas_continue_update(broker->replicas, &(int64_t){INT64_MAX});
+        replicas_rename_strays(broker->replicas);
+    }
+}
+
 static void finish_publication(struct publication *p, enum outcome outcome)
 {
     struct broker *broker = p->broker;
     p->is_finished = true;
     p->published_offset = image_offset(broker->image);
-    if (p->next_image == NULL) {
+    if (p->source == FROM_STARTUP) {
+        metadata_publisher_finish_start(broker);
+    } else if (p->source == FROM_SNAPSHOT) {
+        controller_restored(broker->controller, broker->image);
+    } else if (p->next_image == NULL) {
         controller_committed(broker->controller, broker->image, p->last_offset);
     }
     if (outcome == DONE) {
@@ -264,7 +257,7 @@ static void run_slice(struct env_post *post)
 {
     struct publication *p = CONTAINER_OF(post, struct publication, resume);
     struct broker *broker = p->broker;
-    p->items_left = broker->has_caught_up
+    p->items_left = broker->has_caught_up || broker->publishing
                         ? settings_int(broker->settings->values, "metadata.slice.max.items")
                         : INT64_MAX;
     if (!p->is_finished) {
@@ -278,27 +271,61 @@ static void run_slice(struct env_post *post)
     if (is_over) {
         p->old_image = NULL;
         metadata_publisher_free(broker);
+        if (!broker->publishing && broker->phase < BROKER_STOPPING) {
+            broker_lifecycle_image_changed(broker); /* The first publication may have waited. */
+        }
     } else {
         env_post(broker->env, post);
     }
 }
 
-static void on_committed(void *ctx, const struct quorum_committed *committed)
+static struct publication *begin_publication(struct broker *broker, enum source source,
+                                             struct image *next_image)
 {
-    struct broker *broker = ctx;
     struct publication *p = mem_alloc(sizeof *p);
-    *p = (struct publication){.broker = broker,
+    *p = (struct publication){.source = source,
+                              .broker = broker,
                               .delta = &p->changes,
-                              .next_image = image_clone(broker->image),
+                              .next_image = next_image,
                               .old_image = image_clone(broker->image),
-                              .batches = mem_dup(committed->batches, committed->size_bytes),
-                              .published_offset = image_offset(broker->image),
-                              .base_offset = committed->base_offset,
-                              .last_offset = committed->last_offset};
-    p->reader.in = wire_in_of(p->batches, committed->size_bytes);
+                              .published_offset = image_offset(broker->image)};
     env_post_init(&p->resume, run_slice);
     ASSERT(broker->publication == NULL);
     broker->publication = p;
+    return p;
+}
+
+static void on_committed(void *ctx, const struct quorum_committed *committed)
+{
+    struct broker *broker = ctx;
+    struct publication *p = begin_publication(broker, FROM_LOG, image_clone(broker->image));
+    p->batches = mem_dup(committed->batches, committed->size_bytes);
+    p->base_offset = committed->base_offset;
+    p->last_offset = committed->last_offset;
+    p->reader.in = wire_in_of(p->batches, committed->size_bytes);
+    run_slice(&p->resume);
+}
+
+void metadata_publisher_install(struct broker *broker, struct image *image)
+{
+    struct publication *p = begin_publication(broker, FROM_SNAPSHOT, image);
+    image_delta_between(&p->changes, broker->image, image);
+    run_slice(&p->resume);
+}
+
+void metadata_publisher_start(struct broker *broker)
+{
+    if (broker->publishing || broker->publication != NULL) {
+        return;
+    }
+    struct publication *p = begin_publication(broker, FROM_STARTUP, NULL);
+    broker->publishing = true;
+    broker->publishing_since_ms = env_now_ms(broker->env);
+    broker->api.acls_loaded = true; /* The image includes this process's registration. */
+    image_delta_all(&p->changes, broker->image);
+    publish_image(broker, p->delta);
+    p->is_published = true;
+    p->step = sizeof steps / sizeof steps[0] - 1; /* Only the replicas remain. */
     run_slice(&p->resume);
 }
 

@@ -3,20 +3,6 @@
 #include "broker/server/server_internal.h"
 #include "common/base/assert.h"
 
-/* Replaces the image with the loaded snapshot and publishes the difference between the two. */
-static void install_snapshot(struct broker *broker)
-{
-    struct image_delta delta = {0};
-    image_delta_between(&delta, broker->image, broker->loading);
-    image_replace(broker->image, broker->loading);
-    broker->loading = NULL;
-    controller_restored(broker->controller, broker->image);
-    logger_info(env_logger(broker->env), "loaded a metadata snapshot up to offset %lld",
-                (long long)image_offset(broker->image));
-    metadata_publisher_image_changed(broker, &delta);
-    image_delta_clear(&delta);
-}
-
 void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part)
 {
     struct broker *broker = ctx;
@@ -40,7 +26,10 @@ void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part)
     }
     if (part->last) {
         image_set_position(broker->loading, part->last_offset, part->epoch, part->timestamp_ms);
-        install_snapshot(broker);
+        logger_info(env_logger(broker->env), "loaded a metadata snapshot up to offset %lld",
+                    (long long)part->last_offset);
+        metadata_publisher_install(broker, broker->loading);
+        broker->loading = NULL;
     }
 }
 

@@ -70,8 +70,6 @@ struct registration {
     int64_t disk_full_ms;  /* The last time that the metadata log lacked disk space. */
     bool metadata_stalled; /* The last heartbeat requested fencing because metadata is stalled. */
     int reported_failed_dirs; /* The number of offline directories at the last heartbeat. */
-    /* The sum of the epochs of other brokers in controlled shutdown, used to detect changes. */
-    int64_t peer_shutdown_epochs;
     bool shutting_down;
     struct env_timer
         shutdown_timer; /* Ends controlled shutdown if the controller does not respond. */
@@ -164,6 +162,8 @@ struct broker {
     struct image *loading; /* The partial image of a snapshot being loaded, or NULL. */
     /* The initial replay is over, and metadata changes are published as they commit. */
     bool publishing;
+    int64_t publishing_since_ms;
+    bool has_all_replicas;           /* The first publication has created them. */
     bool has_caught_up;              /* The image has been current at least once. */
     struct publication *publication; /* The committed batches that are being applied, or NULL. */
     /* The replication factor that the log last advised for each internal topic and then for
@@ -247,8 +247,11 @@ void stop_close_dirs(struct broker *broker);
 const struct quorum_events *metadata_publisher_quorum_events(void);
 struct controller_writer metadata_publisher_controller_writer(struct broker *broker);
 /* Publishes the whole image to the replica manager and the group coordinator, and enables
- * incremental publishing. */
+ * incremental publishing. broker_lifecycle_image_changed() runs when that is done, and also when
+ * another publication has prevented the start. */
 void metadata_publisher_start(struct broker *broker);
+/* Completes that publication now. A clean shutdown must not pass over a log that needs recovery. */
+void metadata_publisher_finish_start(struct broker *broker);
 /* Returns the metadata offset up to which the replicas have applied every change. */
 int64_t metadata_publisher_offset(const struct broker *broker);
 void metadata_publisher_free(struct broker *broker);
@@ -266,8 +269,8 @@ void startup_check_free(struct broker *broker);
 /* Quorum callbacks that load the metadata image from a snapshot and write it to one. */
 void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part);
 void metadata_snapshot_write(void *ctx);
-/* Applies a metadata change to the dynamic configs, the registrations and the other modules. */
-void metadata_publisher_image_changed(struct broker *broker, const struct image_delta *delta);
+/* Takes over `image` as the node's image, and publishes the difference. */
+void metadata_publisher_install(struct broker *broker, struct image *image);
 
 /* Registers this broker with the controller, or sends a heartbeat if it is already registered. */
 void broker_lifecycle_register(struct broker *broker);

@@ -135,7 +135,6 @@ void status_log_load_summary(const struct broker *broker)
                     "loaded %zu of %zu partition logs in %" PRId64 " ms; recovery checked %" PRId64
                     " bytes",
                     loads.finished - loads.failed, loads.started,
-                    env_now_ms(broker->env) - broker->registration.opening_since_ms,
-                    loads.recovered_bytes);
+                    env_now_ms(broker->env) - broker->publishing_since_ms, loads.recovered_bytes);
     }
 }

@@ -149,6 +149,7 @@ void stop_begin(struct broker *broker)
                 broker->exit_code != BROKER_EXIT_OK ? LOGGER_ERROR : LOGGER_INFO, "stopping%s%s",
                 broker->why[0] != '\0' ? ": " : "", broker->why);
     socket_server_close(&broker->sockets);
+    metadata_publisher_finish_start(broker);
     stop_cancel_tasks(broker);
     if (broker->replicas == NULL) {
         close_quorum(broker);

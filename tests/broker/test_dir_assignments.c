@@ -19,16 +19,18 @@ static void publish(struct fake_voters *t, enum record_key key, int16_t version,
                     const void *message)
 {
     struct record_list list = {0};
-    struct image_delta delta = {0};
+    struct image *image = image_clone(t->broker->image);
     struct err_text text = {""};
     record_list_add(&list, key, version, message);
     struct wire_bytes record = record_list_at(&list, 0);
-    if (image_apply_record(t->broker->image, &delta, record.data, (size_t)record.size, 0, 1, 0,
-                           &text) != ERR_NONE) {
+    if (image_apply_record(image, NULL, record.data, (size_t)record.size, 0, 1, 0, &text) !=
+        ERR_NONE) {
         fail_msg("%s", text.text);
     }
-    metadata_publisher_image_changed(t->broker, &delta);
-    image_delta_clear(&delta);
+    metadata_publisher_install(t->broker, image);
+    while (t->broker->publication != NULL) {
+        assert_true(sim_step(t->sim));
+    }
     record_list_free(&list);
 }
 

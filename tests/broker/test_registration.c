@@ -438,8 +438,8 @@ static void apply_peer_registration(struct fake_voters *t, int64_t epoch, bool s
 }
 
 /* The controller lets a broker shut down only after the other brokers' heartbeats show that they
- * have seen the leader changes. To shorten that wait, a broker sends a heartbeat as soon as a peer
- * starts shutting down. */
+ * have seen the leader changes. To shorten that wait, a broker sends a heartbeat after each change
+ * while a peer is shutting down, because its leaders may move in several batches. */
 static void test_peer_shutdown_triggers_heartbeat(void **state)
 {
     (void)state;
@@ -450,13 +450,14 @@ static void test_peer_shutdown_triggers_heartbeat(void **state)
     assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
     respond_to_heartbeat(t);
     apply_peer_registration(t, 20, true);
-    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 4);
+    respond_to_heartbeat(t);
     /* A new broker epoch shows that broker 2 has restarted, which must not trigger a heartbeat. */
     apply_peer_registration(t, 21, false);
-    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 3);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 4);
     /* A shutdown in a new broker epoch triggers a heartbeat again. */
     apply_peer_registration(t, 21, true);
-    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 4);
+    assert_int_equal(fake_voters_count(t, WIRE_BROKER_HEARTBEAT, 2), 5);
     fake_voters_free(t);
 }
 

@@ -5,10 +5,12 @@
  *   session. Only a broker whose process has died may be fenced sooner.
  * - A controller replaces an unresponsive broker within its session only if the settings of both
  *   allow it, and only after the broker's own lease has ended. That takes no ISR below
- *   min.insync.replicas. */
+ *   min.insync.replicas.
+ * - A fenced or unregistered broker leads no partition, and is in no ISR that has a leader. Any
+ *   controller can therefore take over between two slices of a failover. */
 #include <string.h>
 
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/broker_failover.h"
 #include "broker/server/server_internal.h"
 #include "tests/sim/simulation.h"
 
@@ -72,6 +74,7 @@ static void check_replacement(const struct server *active, const struct server *
 
 struct isr_census {
     const struct controller *controller;
+    struct simulation *run;
     int64_t short_count;
 };
 
@@ -81,6 +84,14 @@ static bool count_short_isrs(void *ctx, const struct image_topic *topic)
     const struct image *image = census->controller->image;
     const struct image_partition *partition;
     for (int32_t i = 0; (partition = image_partition_of(image, &topic->id, i)) != NULL; i++) {
+        for (int32_t k = 0; k < partition->isr.count && partition->leader >= 0; k++) {
+            const struct image_broker *member = image_broker(image, partition->isr.ids[k]);
+            if (member == NULL || member->fenced) {
+                report_violation(&census->run->status,
+                                 "fencing: fenced broker %d is still in the ISR of %s-%d",
+                                 partition->isr.ids[k], topic->name, i);
+            }
+        }
         census->short_count +=
             partition->isr.count < elr_min_isr(census->controller, image, topic->name);
     }
@@ -89,7 +100,8 @@ static bool count_short_isrs(void *ctx, const struct image_topic *topic)
 
 static void check_isrs(struct server *active, bool has_only_replaced)
 {
-    struct isr_census census = {.controller = active->broker->controller};
+    struct isr_census census = {.controller = active->broker->controller,
+                                .run = active->simulation};
     struct fencing_state *state = &active->fencing;
     if (census.controller->appended_offset == state->appended_offset) {
         return;
@@ -118,7 +130,11 @@ static void check_controller(struct simulation *run, struct server *active)
         struct evidence_scope scope = {.leader = NO_BROKER};
         bool is_unresponsive =
             (session_faults(controller, server->id, scope) & FAULT_UNRESPONSIVE) != 0;
-        if (peer != NULL && peer->fenced && peer->epoch == state->unfenced_epochs[b]) {
+        /* The decision is checked, because the record may follow several slices later. */
+        bool is_fenced = peer == NULL || peer->fenced ||
+                         (failover_is_pending(controller, server->id, FAILOVER_FENCE) &&
+                          !failover_is_pending(controller, server->id, FAILOVER_RETIRE));
+        if (peer != NULL && is_fenced && peer->epoch == state->unfenced_epochs[b]) {
             has_fenced = true;
             if (session != NULL && is_running(server, peer->epoch)) {
                 check_fencing(active, server, session);
@@ -128,7 +144,7 @@ static void check_controller(struct simulation *run, struct server *active)
             has_replaced = true;
             check_replacement(active, server, session);
         }
-        state->unfenced_epochs[b] = peer != NULL && !peer->fenced ? peer->epoch : -1;
+        state->unfenced_epochs[b] = is_fenced ? -1 : peer->epoch;
         state->is_unresponsive[b] = is_unresponsive;
     }
     /* A waiting request, such as AlterPartition, may have been handled in the same event. */

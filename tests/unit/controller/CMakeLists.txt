@@ -16,3 +16,4 @@ unit_test(test_controller_elr_feature SOURCES test_controller_elr_feature.c elr_
 unit_test(test_controller_malformed_requests SOURCES test_controller_malformed_requests.c elr_fixture.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_chaos SOURCES test_controller_chaos.c durability_checker.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
 unit_test(test_controller_slices SOURCES test_controller_slices.c ${fixture} USES controller metadata_inspect metadata simenv wire base)
+unit_test(test_controller_failover SOURCES test_controller_failover.c ${fixture} USES controller metadata_inspect metadata simenv wire base)

@@ -49,7 +49,9 @@ static int teardown(void **state)
 static void settle(struct slices *s)
 {
     sim_run_for(s->fixture.sim, 100);
-    fixture_commit(&s->fixture);
+    do {
+        fixture_commit(&s->fixture);
+    } while (s->fixture.committed < s->fixture.count);
 }
 
 static size_t topic_count(const struct slices *s)

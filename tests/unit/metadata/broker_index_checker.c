@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "broker/metadata/image_slices.h"
+
 enum { LEADERLESS = -1, REASSIGNING = -2, IMBALANCED = -3, WITH_ELR = -4, LOWEST_PSEUDO_ID = -4 };
 
 struct tally {
@@ -82,7 +84,8 @@ static void iterate_index(const struct image *image, struct tally *tally)
         break;
     default:
         if (tally->eligible) {
-            image_each_elr_partition(image, tally->broker_id, visit_indexed, tally);
+            (void)image_scan_partitions(image, IMAGE_IN_ELR, tally->broker_id,
+                                        &(struct image_cursor){0}, visit_indexed, tally);
         } else {
             image_each_isr_partition(image, tally->broker_id, visit_indexed, tally);
         }

@@ -147,7 +147,8 @@ static void publish_metadata(struct fixture *f, const struct image_delta *delta)
             }
         }
     }
-    replicas_apply(f->replicas, f->image, delta);
+    replicas_begin_update(f->replicas, f->image, delta);
+    assert_true(replicas_continue_update(f->replicas, &(int64_t){INT64_MAX}));
 }
 
 void fixture_apply(struct fixture *f, struct record_list *list)
