@@ -316,6 +316,7 @@ static struct replica *find_leader(struct produce_part *part)
     }
     struct replica *replica =
         replicas_find(part->produce->request->api->replicas, &part->topic_id, part->in->index);
+    replica_prioritize(replica);
     part->append.error =
         replica != NULL ? replica_check(replica, -1, true) : KAFKA_NOT_LEADER_OR_FOLLOWER;
     return part->append.error == KAFKA_NONE ? replica : NULL;

@@ -57,7 +57,8 @@ struct log_opening {
     struct log *log;
     void (*done)(void *ctx, struct log *log, const struct log_open_result *opened);
     struct list node; /* links the log into a list of dir_opening until its job starts */
-    bool counted;     /* The log counts towards struct log_load_progress. */
+    enum load_priority priority;
+    bool counted; /* The log counts towards struct log_load_progress. */
 };
 
 /* The write queue, which runs one write or truncation job at a time. */
@@ -113,8 +114,11 @@ struct log_commit {
 
 /* The state of the leader-epoch-checkpoint file. */
 struct log_epoch_file {
-    bool dirty;         /* the leader epoch cache has changed since the file was last written */
-    bool is_urgent;     /* the next write is attempted even if the disk is full */
+    bool dirty;     /* the leader epoch cache has changed since the file was last written */
+    bool is_urgent; /* the next write is attempted even if the disk is full */
+    /* Neither the file nor the copy of partition.metadata has been written yet. */
+    bool is_new;
+    bool is_deferred;   /* The commit point may replace both for now. */
     uint32_t writes;    /* the number of writes that were started */
     int64_t end_offset; /* the file contains every leader epoch that starts below this offset */
 };
@@ -367,6 +371,10 @@ void roll_submit(struct log *log, struct segment *segment);
 /* Schedules a write of leader-epoch-checkpoint if the file is out of date. A new epoch is not
  * written until it has a record. */
 void epoch_checkpoint_schedule(struct log *log);
+/* Returns true if a commit point can replace the log's small files (epoch_checkpoint.c). */
+bool log_may_defer_files(const struct log *log);
+/* Schedules the write of those files if they were deferred. Returns true while it is under way. */
+bool log_write_deferred_files(struct log *log);
 /* Returns true if an epoch that starts below `offset` is missing from leader-epoch-checkpoint. */
 bool log_has_unsaved_epoch(const struct log *log, int64_t offset);
 /* Removes the leader epochs that start at or above `offset`, and marks leader-epoch-checkpoint for

@@ -85,9 +85,9 @@ struct replicas_config {
      * the next epoch, because another broker may have led in between. */
     void (*became_leader)(void *ctx, struct replica *replica);
     void (*lost_leadership)(void *ctx, const char *topic, int32_t partition);
-    /* Called whenever all partition logs that were being opened have either opened or failed. May
-     * be NULL. */
+    /* Called when a log has opened or failed, if replicas_logs_opened() holds. May be NULL. */
     void (*logs_opened)(void *ctx);
+    int32_t awaited_idle_logs; /* replicas_logs_opened() waits for up to this many idle logs. */
     void *ctx;
     /* Called when a replica goes offline or is not in the log directory that the metadata assigns
      * (see replicas_misplaced). May be NULL. */
@@ -122,8 +122,11 @@ bool replicas_continue_update(struct replica_manager *manager, int64_t *items_le
 void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), void *ctx);
 /* Frees memory without any disk I/O. For a clean shutdown, call replicas_close first. */
 void replicas_free(struct replica_manager *manager);
-/* Returns true if no log is still being opened. */
+/* Returns true if no log is still being opened, or only logs that were idle before a crash and are
+ * too many to wait for. A replica has no role until its log is open. */
 bool replicas_logs_opened(const struct replica_manager *manager);
+/* Notes that a client needs the replica, so that its log is loaded next. `replica` may be NULL. */
+void replica_prioritize(struct replica *replica);
 
 /* Returns the partition's replica, or NULL if this broker does not host it. The pointer is valid
  * until replicas_continue_update removes the partition. */

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broker/log/lifecycle/load_progress.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -245,7 +246,7 @@ static void on_closed_post(struct env_post *post)
 static void on_opened_post(struct env_post *post)
 {
     struct replica_manager *manager = CONTAINER_OF(post, struct replica_manager, opened_post);
-    if (manager->opening == 0 && manager->config.logs_opened != NULL) {
+    if (replicas_logs_opened(manager) && manager->config.logs_opened != NULL) {
         manager->config.logs_opened(manager->config.ctx);
     }
 }
@@ -254,7 +255,7 @@ void replicas_opening_ended(struct replica_manager *manager)
 {
     ASSERT(manager->opening > 0);
     manager->opening--;
-    if (manager->opening == 0) {
+    if (replicas_logs_opened(manager)) {
         env_post(manager->env, &manager->opened_post);
     }
     check_closed(manager);
@@ -412,6 +413,9 @@ void replica_open_log(struct replica *replica)
     replica->log =
         log_open(replica->dir, replica->topic, replica->key.partition, &replica->key.topic_id,
                  &config, ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &log_callbacks, on_opened, replica);
+    if (strncmp(replica->topic, "__", 2) == 0) {
+        replica_prioritize(replica); /* The coordinators need the internal topics. */
+    }
 }
 
 /* Returns this broker's index in the partition's replica list, or -1. */
@@ -524,7 +528,18 @@ void replicas_each(struct replica_manager *manager,
 
 bool replicas_logs_opened(const struct replica_manager *manager)
 {
-    return manager->opening == 0;
+    int idle = 0;
+    for (int i = 0; i < manager->dir_count; i++) {
+        idle += log_dir_count_idle_loads(manager->dirs[i]);
+    }
+    return manager->opening == (idle > manager->config.awaited_idle_logs ? idle : 0);
+}
+
+void replica_prioritize(struct replica *replica)
+{
+    if (replica != NULL && replica->state == REPLICA_OPENING && replica->log != NULL) {
+        log_prioritize_load(replica->log);
+    }
 }
 
 static void stop_background_work(struct replica_manager *manager)

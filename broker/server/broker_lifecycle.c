@@ -550,9 +550,9 @@ void broker_lifecycle_image_changed(struct broker *broker)
 
 void broker_lifecycle_on_replicas_opened(struct broker *broker)
 {
+    status_log_load_summary(broker);
     if (broker->has_all_replicas && !broker->registration.replicas_opened) {
         broker->registration.replicas_opened = true;
-        status_log_load_summary(broker);
         broker_lifecycle_send_heartbeat(broker);
     }
 }

@@ -62,6 +62,7 @@ struct registration {
     bool are_sizes_wanted; /* The next heartbeat has the replica sizes at sizes_cursor. */
     int32_t sizes_cursor;
     bool replicas_opened;
+    bool has_loaded_logs;     /* The summary of the loaded logs has been logged. */
     int64_t opening_since_ms; /* When the broker began to open its replicas. */
     /* When the broker stopped applying metadata because its disk was full. stalled_offset is the
      * metadata offset at which it stopped. */

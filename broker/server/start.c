@@ -567,6 +567,7 @@ static void open_quorum(struct broker *broker)
                                        .rpc = broker->rpc,
                                        .tier = broker->tier,
                                        .replication = module_config_replication(broker)};
+    replicas.awaited_idle_logs = settings_int(broker->settings->values, "metadata.slice.max.items");
     replicas.retention_check_ms =
         settings_long(broker->settings->values, "log.retention.check.interval.ms");
     replicas.producer_check_ms =

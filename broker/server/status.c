@@ -127,9 +127,14 @@ struct broker_status broker_status(const struct broker *broker)
     return status;
 }
 
-void status_log_load_summary(const struct broker *broker)
+void status_log_load_summary(struct broker *broker)
 {
     struct log_load_progress loads = sum_load_progress(broker);
+    if (!broker->has_all_replicas || broker->registration.has_loaded_logs ||
+        loads.finished < loads.started) {
+        return;
+    }
+    broker->registration.has_loaded_logs = true;
     if (loads.started > 0 && broker->phase < BROKER_STOPPING) {
         logger_line(env_logger(broker->env), loads.failed > 0 ? LOGGER_WARN : LOGGER_INFO,
                     "loaded %zu of %zu partition logs in %" PRId64 " ms; recovery checked %" PRId64

@@ -16,6 +16,6 @@ struct broker_status {
 /* May be called at any time between broker_start() and broker_free(). */
 struct broker_status broker_status(const struct broker *broker);
 /* Logs the result of loading the partition logs at startup. */
-void status_log_load_summary(const struct broker *broker);
+void status_log_load_summary(struct broker *broker);
 
 #endif

@@ -430,7 +430,8 @@ static struct log *select_log(struct log_dir *dir, bool checkpointed,
     if (dir->cleaner.log != NULL || dir->space.full) {
         return NULL;
     }
-    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
+    for (size_t k = 0; k < dir->stored_count; k++) {
+        struct dir_entry *entry = dir->stored[k];
         struct log *log = entry->log;
         if (log == NULL || !may_be_cleaned(log)) {
             continue;

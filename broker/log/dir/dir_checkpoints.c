@@ -87,7 +87,8 @@ void dir_collect_checkpoints(struct log_dir *dir, int mask, struct checkpoint li
 {
     refresh_active_entries(dir);
     dir->checkpoints.changed_mask &= ~mask;
-    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
+    for (size_t k = 0; k < dir->stored_count; k++) {
+        struct dir_entry *entry = dir->stored[k];
         if (!entry->on_disk) {
             continue;
         }
@@ -180,7 +181,8 @@ static void checkpoint_finished(struct task *task)
     }
     dir->checkpoints.completed = t->number;
     dir_record_space(dir, t->free_bytes, t->total_bytes);
-    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
+    for (size_t k = 0; k < dir->stored_count; k++) {
+        struct dir_entry *entry = dir->stored[k];
         if (t->mask & CHECKPOINT_RECOVERY_POINT) {
             entry->checkpointed_recovery_point = entry->submitted_recovery_point;
         }

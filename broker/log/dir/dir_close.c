@@ -176,6 +176,7 @@ void log_dir_free(struct log_dir *dir)
         ASSERT(entry->log == NULL);
         dir_entry_drop(dir, entry);
     }
+    mem_free(dir->stored);
     dir_commits_fini(dir);
     env_queue_close(dir->env, dir->checkpoint_queue);
     env_queue_close(dir->env, dir->bulk_queue);

@@ -24,6 +24,7 @@ struct commit_point dir_commits_prepare(struct log *log, enum commit_cell cell, 
         end_offset = log->truncation->file_end_offset; /* The log was truncated inside a gap. */
     }
     struct commit_point point = commit_point_of(log->name, marker, end_offset, &log->epochs);
+    point.topic_id = log->topic_id;
     point.cell = (log->entry->commit_slot - 1) * CELLS_PER_LOG + cell;
     return point;
 }

@@ -31,6 +31,7 @@ struct open_task {
     struct checkpoint checkpoints[CHECKPOINTS];
     int lost_checkpoints; /* the CHECKPOINT_* files that have no usable version */
     bool had_write_failure;
+    bool is_synced;
     struct err_text write_failure; /* the cause that the startup warning names */
     struct rebuilt_files rebuilt;
     struct journal_replay replay;
@@ -289,8 +290,15 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
     if (e == ERR_NONE && t->found.clean_shutdown) {
         read_manifest(t, fs);
     }
+    return e == ERR_NONE ? remnants_load(&t->remnants, fs, t->task.path, &t->task.text) : e;
+}
+
+/* Reads the topic ids that neither the manifest nor a commit point has supplied. */
+static enum err read_topic_ids(struct open_task *t, struct env_fs *fs)
+{
+    enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < t->entry_count; i++) {
-        if (t->entries[i].manifest_count > 0) {
+        if (!uuid_is_zero(&t->entries[i].topic_id)) {
             continue;
         }
         char *path = path_join(t->task.path, t->entries[i].name);
@@ -308,7 +316,15 @@ static enum err read_partitions(struct open_task *t, struct env_fs *fs)
         }
         mem_free(path);
     }
-    return e == ERR_NONE ? remnants_load(&t->remnants, fs, t->task.path, &t->task.text) : e;
+    return e;
+}
+
+/* One syncfs replaces two syncs in the recovery of each log. */
+static enum err sync_partitions(struct open_task *t, struct env_fs *fs)
+{
+    t->is_synced = !t->found.clean_shutdown && !t->had_write_failure &&
+                   dir_prefers_sync_all(t->task.dir, t->entry_count);
+    return t->is_synced ? sync_all(fs, t->lock, &t->task.text) : ERR_NONE;
 }
 
 /* The previous process may have ended before it saw or recorded a write error. If the error were
@@ -369,6 +385,7 @@ static enum err open_commit_points(struct open_task *t, struct env_fs *fs)
         if (point.marker != 0) {
             *MEM_PUSH(kept->items, kept->count, kept->capacity) = point;
             t->entries[i].commit_slot = ++t->commits.slot_count;
+            t->entries[i].topic_id = point.topic_id;
         }
     }
     mem_free(all.items);
@@ -460,10 +477,20 @@ static void open_run(struct task *task, struct env_fs *fs)
 {
     struct open_task *t = CONTAINER_OF(task, struct open_task, task);
     enum err e = create_directories(fs, t->task.path, &task->text);
-    static enum err (*const steps[])(struct open_task *, struct env_fs *) = {
-        lock_directory,    read_meta,          read_write_failure_marker, read_durability_marker,
-        read_clean_marker, read_checkpoints,   read_partitions,           take_earlier_write_error,
-        replay_journal,    open_commit_points, restore_recovery_points};
+    static enum err (*const steps[])(struct open_task *,
+                                     struct env_fs *) = {lock_directory,
+                                                         read_meta,
+                                                         read_write_failure_marker,
+                                                         read_durability_marker,
+                                                         read_clean_marker,
+                                                         read_checkpoints,
+                                                         read_partitions,
+                                                         take_earlier_write_error,
+                                                         replay_journal,
+                                                         open_commit_points,
+                                                         read_topic_ids,
+                                                         sync_partitions,
+                                                         restore_recovery_points};
     for (size_t i = 0; e == ERR_NONE && i < sizeof steps / sizeof *steps; i++) {
         e = steps[i](t, fs);
     }
@@ -513,7 +540,8 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
             continue;
         }
         struct dir_entry *entry = dir_find_or_add_entry(dir, topic, partition);
-        entry->on_disk = true;
+        dir_entry_mark_stored(dir, entry);
+        entry->is_synced = t->is_synced;
         entry->commit_slot = t->entries[i].commit_slot;
         entry->clean = t->found.clean_shutdown;
         entry->topic_id = t->entries[i].topic_id;
@@ -635,7 +663,9 @@ struct log_dir *log_dir_open(struct env *env, const char *path,
     list_init(&dir->remnants);
     env_post_init(&dir->close.post, dir_close_step);
     list_init(&dir->opening.blocked);
-    list_init(&dir->opening.waiting);
+    for (int i = 0; i < LOAD_PRIORITIES; i++) {
+        list_init(&dir->opening.waiting[i]);
+    }
     dir_init_active_logs(dir);
     dir_init_checkpoints(dir);
     sync_group_init(&dir->partition_creator, dir, &partition_create_ops, ENV_WORKER_LIFECYCLE);

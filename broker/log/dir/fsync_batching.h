@@ -35,9 +35,10 @@ struct sync_item {
     /* log->generation when the job started. If it differs afterwards, the log was truncated
      * meanwhile. */
     uint32_t generation;
-    int64_t end_offset;   /* the job makes the log's data below this offset durable */
-    char *path;           /* the file or directory to create or sync; may be NULL */
-    struct bytes content; /* the content of the file to create */
+    int64_t end_offset;    /* the job makes the log's data below this offset durable */
+    char *path;            /* the file or directory to create or sync; may be NULL */
+    struct bytes content;  /* the content of the file to create */
+    struct uuid copied_id; /* If this is not zero, the job writes the copy of partition.metadata. */
     struct segment_write write;
     struct commit_point point;
     uint32_t journal_marker; /* If this is not 0, the job creates that marker file in `path`. */

@@ -57,7 +57,7 @@ static enum err write_commit_points(struct sync_round *round, struct env_fs *fs,
     enum err e = ERR_NONE;
     bool needs_sync = false;
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
-        const struct sync_item *item = &round->items[i];
+        struct sync_item *item = &round->items[i];
         if (item->point.marker != 0 && (item->write.segment == NULL || item->write.succeeded)) {
             e = commit_point_write(&item->point, fs, file, text);
             needs_sync = true;
@@ -215,6 +215,10 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
     if (item->journal_marker != 0) {
         ASSERT(log->journal_marker == 0);
         log->journal_marker = item->journal_marker;
+    }
+    if (item->round->group->ops == &group_commit_ops &&
+        (!item->point.is_written || log->journal_marker == 0)) {
+        log_write_deferred_files(log);
     }
     if (log_is_truncating(log)) {
         write_queue_schedule(log); /* The truncation may be waiting for the marker. */

@@ -15,6 +15,7 @@ void dir_entry_reset(struct dir_entry *entry)
 {
     entry->on_disk = false;
     entry->clean = false;
+    entry->is_synced = false;
     entry->topic_id = uuid_zero();
     entry->recovery_point = -1;
     entry->high_watermark = -1;
@@ -45,8 +46,22 @@ struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, 
     return entry;
 }
 
+void dir_entry_mark_stored(struct log_dir *dir, struct dir_entry *entry)
+{
+    entry->on_disk = true;
+    if (entry->stored_slot == 0) {
+        *MEM_PUSH(dir->stored, dir->stored_count, dir->stored_capacity) = entry;
+        entry->stored_slot = (uint32_t)dir->stored_count;
+    }
+}
+
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry)
 {
+    if (entry->stored_slot != 0) {
+        struct dir_entry *last = dir->stored[--dir->stored_count];
+        last->stored_slot = entry->stored_slot;
+        dir->stored[last->stored_slot - 1] = last;
+    }
     scrubber_forget_entry(dir, entry);
     dir_commits_release_slot(dir, entry);
     HASH_DEL(dir->entries, entry);

@@ -23,10 +23,12 @@ struct dir_entry {
     const char *topic;
     int32_t partition;
     struct uuid topic_id; /* from partition.metadata; zero if that is missing */
-    bool on_disk;
-    bool renaming;        /* the directory is being renamed and cannot be opened */
-    bool moving_in;       /* a move from another log directory has reserved the name */
-    bool clean;           /* closed cleanly since it was last written */
+    uint32_t stored_slot; /* the index in log_dir.stored plus 1, or 0 */
+    bool on_disk;         /* Only dir_entry_mark_stored() sets this. */
+    bool is_synced; /* The files were synced after the crash, and have not been loaded since. */
+    bool renaming;  /* the directory is being renamed and cannot be opened */
+    bool moving_in; /* a move from another log directory has reserved the name */
+    bool clean;     /* closed cleanly since it was last written */
     uint32_t commit_slot; /* 0 until the log has a commit point (dir_commits.h) */
     /* The marker file of the closed log, which keeps its commit point until the last checkpoint. */
     uint32_t closed_marker;
@@ -186,10 +188,19 @@ struct dir_active_logs {
     size_t added;                 /* the number of logs that were added since */
 };
 
+/* The order in which logs are loaded. */
+enum load_priority {
+    LOAD_URGENT, /* A client needs the log, or it was being written at the time of the crash. */
+    LOAD_NORMAL,
+    LOAD_IDLE, /* The log needs recovery, but had no recent write. */
+    LOAD_PRIORITIES
+};
+
 /* The logs that are being opened. */
 struct dir_opening {
-    struct list blocked; /* logs that wait for a rename or a checkpoint write */
-    struct list waiting; /* logs that wait for other logs to finish loading */
+    struct list blocked;                  /* logs that wait for a rename or a checkpoint write */
+    struct list waiting[LOAD_PRIORITIES]; /* logs that wait for other logs to finish loading */
+    int idle_count;                       /* the LOAD_IDLE logs, whether they wait or run */
     int running;
 };
 
@@ -207,6 +218,10 @@ struct log_dir {
     bool had_write_failure;     /* recovery must rewrite data, because of an earlier I/O error */
     _Atomic bool shutting_down; /* recovery reads this on a worker thread */
     struct dir_entry *entries;  /* hash table of partitions, by name */
+    /* The entries that are or were on disk, in no order. Periodic scans visit only these. */
+    struct dir_entry **stored;
+    size_t stored_count;
+    size_t stored_capacity;
     struct list tasks;
     struct list remnants;  /* directories left by moves (move_remnants.c) */
     int remnant_removals;  /* the jobs that are renaming one */
@@ -244,6 +259,7 @@ void dir_purge_checkpoints(struct log_dir *dir);
 struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, int32_t partition);
 /* Resets the entry to describe a partition that does not exist on disk. */
 void dir_entry_reset(struct dir_entry *entry);
+void dir_entry_mark_stored(struct log_dir *dir, struct dir_entry *entry);
 void dir_entry_clear_manifest(struct dir_entry *entry);
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry);
 /* Returns DIR/TOPIC-PARTITION.UNIQUE followed by `suffix`. The caller frees the string. */
@@ -347,6 +363,10 @@ void sendfile_tracker_fini(struct log_dir *dir);
 /* Returns true if the partition directory exists. Otherwise schedules its creation, after which the
  * write queue resumes. */
 bool partition_ensure_created(struct log *log);
+
+/* Writes the copy of partition.metadata, if the item asks for it. Worker threads only. */
+enum err partition_put_id_copy(const struct sync_item *item, struct env_fs *fs, bool sync,
+                               struct err_text *text);
 
 /* Records a new sample of the volume's free space. */
 void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_bytes);

@@ -12,6 +12,21 @@
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
 
+enum err partition_put_id_copy(const struct sync_item *item, struct env_fs *fs, bool sync,
+                               struct err_text *text)
+{
+    if (uuid_is_zero(&item->copied_id)) {
+        return ERR_NONE;
+    }
+    struct bytes content = {0};
+    char *path = path_join(item->path, PARTITION_METADATA_FILE);
+    partition_metadata_format(&item->copied_id, &content);
+    enum err e = checked_file_put_copy(fs, path, &content, sync, text);
+    bytes_free(&content);
+    mem_free(path);
+    return e;
+}
+
 /* Creates a partition directory and its partition.metadata. An existing directory without segments
  * is reused, because an interrupted attempt may have left it. */
 static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool sync,
@@ -23,13 +38,16 @@ static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool
         e = segment_list_offsets(fs, item->path, SEGMENT_RECORDS, &bases, text);
         item->has_segments = bases.count > 0;
         mem_free(bases.items);
+        if (e == ERR_NONE && !item->has_segments) { /* An old copy would override the new file. */
+            e = file_remove_in(fs, item->path, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX, text);
+        }
     }
     if (e != ERR_NONE || item->has_segments) {
         return e;
     }
     char *path = path_join(item->path, PARTITION_METADATA_FILE);
     e = file_put(fs, path, item->content.data, item->content.size, sync, text);
-    e = e == ERR_NONE ? checked_file_put_copy(fs, path, &item->content, sync, text) : e;
+    e = e == ERR_NONE ? partition_put_id_copy(item, fs, sync, text) : e;
     if (e == ERR_NONE && sync) {
         e = env_fs_sync_dir(fs, item->path, text);
     }
@@ -78,7 +96,7 @@ static void reject_existing_directory(struct log *log)
             log->path);
     /* Record that the unexpected directory exists, so that it can later be renamed as a stray
      * replica. */
-    log->entry->on_disk = true;
+    dir_entry_mark_stored(log->dir, log->entry);
     log->entry->topic_id = uuid_zero();
     log_fail_alone(log, ERR_EXISTS, &text);
 }
@@ -90,7 +108,9 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
         reject_existing_directory(log);
     } else if (error == ERR_NONE) {
         log->created = true;
-        log->entry->on_disk = true;
+        log->epoch_file.is_new = uuid_is_zero(&item->copied_id);
+        log->epoch_file.is_deferred = true;
+        dir_entry_mark_stored(log->dir, log->entry);
         write_queue_schedule(log);
     } else if (error == ERR_NO_SPACE) {
         disk_space_notify_blocked(log);
@@ -101,6 +121,7 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
 static bool prepare_item(struct log *log, struct sync_item *item)
 {
     item->path = mem_strdup(log->path);
+    item->copied_id = log_may_defer_files(log) ? uuid_zero() : log->topic_id;
     partition_metadata_format(&log->topic_id, &item->content);
     return true;
 }

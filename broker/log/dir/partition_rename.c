@@ -64,7 +64,7 @@ static void rename_run(struct task *task, struct env_fs *fs)
 static void restore_entry(struct log_dir *dir, const struct rename_task *t)
 {
     dir_entry_clear_manifest(t->entry);
-    t->entry->on_disk = true;
+    dir_entry_mark_stored(t->task.dir, t->entry);
     t->entry->clean = false;
     t->entry->recovery_point = t->old.end_offset;
     t->entry->start = t->old.start_offset;

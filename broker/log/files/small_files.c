@@ -130,7 +130,8 @@ static void log_check_release(struct task *task)
 void log_check_small_files(struct log *log)
 {
     static const struct task_ops task_ops = {log_check_run, log_check_finished, log_check_release};
-    if (!log->created || !arbiter_admits(log, ACCESS_SMALL_FILE, NULL) ||
+    if (!log->created || log_write_deferred_files(log) || log->epoch_file.is_new ||
+        !arbiter_admits(log, ACCESS_SMALL_FILE, NULL) ||
         log->activity->epoch_write.state != SYNC_IDLE) {
         return;
     }

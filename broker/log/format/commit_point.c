@@ -10,12 +10,14 @@
 
 /* The size divides that of a sector, so a disk with atomic sector writes tears no cell. */
 enum { CELL_BYTES = 64, CRC_BYTES = 4, FILE_LIMIT_BYTES = 256 << 20, SPARE_LOGS = 32 };
+enum { TOPIC_ID_AT = 48 };
 
 struct commit_point commit_point_of(const char *partition, uint32_t marker, int64_t end_offset,
                                     const struct epochs *epochs)
 {
     struct commit_point point = {.name_crc = crc32c(partition, strlen(partition)),
                                  .marker = marker,
+                                 .first_epoch = -1,
                                  .end_offset = end_offset};
     size_t count = epochs != NULL ? epochs->count : 0;
     while (count > 0 && epochs->entries[count - 1].start_offset >= end_offset) {
@@ -26,6 +28,7 @@ struct commit_point commit_point_of(const char *partition, uint32_t marker, int6
         point.previous_epoch = count > 1 ? epochs->entries[count - 2].epoch : -1;
         point.epoch_start = epochs->entries[count - 1].start_offset;
         point.epoch_end = end_offset;
+        point.first_epoch = epochs_at(epochs, 0);
     }
     return point;
 }
@@ -54,6 +57,8 @@ static void encode(const struct commit_point *point, uint8_t cell[CELL_BYTES])
     wire_store_be(cell + 24, (uint32_t)point->previous_epoch, 4);
     wire_store_be(cell + 28, (uint64_t)point->epoch_start, 8);
     wire_store_be(cell + 36, (uint64_t)point->epoch_end, 8);
+    wire_store_be(cell + 44, (uint32_t)point->first_epoch, 4);
+    memcpy(cell + TOPIC_ID_AT, &point->topic_id, sizeof point->topic_id);
     wire_store_be(cell, crc32c(cell + CRC_BYTES, CELL_BYTES - CRC_BYTES), CRC_BYTES);
 }
 
@@ -68,6 +73,8 @@ static bool decode(const uint8_t cell[CELL_BYTES], struct commit_point *point)
     point->previous_epoch = wire_get_i32(&in);
     point->epoch_start = wire_get_i64(&in);
     point->epoch_end = wire_get_i64(&in);
+    point->first_epoch = wire_get_i32(&in);
+    memcpy(&point->topic_id, cell + TOPIC_ID_AT, sizeof point->topic_id);
     return crc == crc32c(cell + CRC_BYTES, CELL_BYTES - CRC_BYTES) && point->epoch_start >= 0;
 }
 
@@ -80,8 +87,8 @@ enum err commit_points_open(struct env_fs *fs, const char *dir_path, struct env_
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
-enum err commit_point_write(const struct commit_point *point, struct env_fs *fs,
-                            struct env_file *file, struct err_text *text)
+enum err commit_point_write(struct commit_point *point, struct env_fs *fs, struct env_file *file,
+                            struct err_text *text)
 {
     uint8_t cell[CELL_BYTES];
     const struct env_iov iov = {cell, sizeof cell};
@@ -90,6 +97,7 @@ enum err commit_point_write(const struct commit_point *point, struct env_fs *fs,
     }
     encode(point, cell);
     enum err e = env_fs_write(fs, file, &iov, 1, (int64_t)point->cell * CELL_BYTES, text);
+    point->is_written = e == ERR_NONE;
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 

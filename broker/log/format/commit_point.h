@@ -27,6 +27,10 @@ struct commit_point {
     int32_t previous_epoch;
     int64_t epoch_start;
     int64_t epoch_end;
+    /* These two replace the files that a new log defers (dir/epoch_checkpoint.c). */
+    int32_t first_epoch;  /* the leader epoch of offset 0, or -1 */
+    struct uuid topic_id; /* zero if unknown */
+    bool is_written;      /* commit_point_write() has stored the cell. */
 };
 
 struct commit_points {
@@ -46,8 +50,8 @@ int64_t commit_point_confirm_epochs(const struct commit_point *point, struct epo
 enum err commit_points_open(struct env_fs *fs, const char *dir_path, struct env_file **file,
                             struct err_text *text);
 /* Writes the point to its cell, without a sync. Does nothing if point->marker is 0. */
-enum err commit_point_write(const struct commit_point *point, struct env_fs *fs,
-                            struct env_file *file, struct err_text *text);
+enum err commit_point_write(struct commit_point *point, struct env_fs *fs, struct env_file *file,
+                            struct err_text *text);
 /* Adds the points durably in new cells at the end of the file. */
 enum err commit_points_append(const struct commit_points *points, struct env_fs *fs,
                               const char *dir_path, struct err_text *text);

@@ -184,7 +184,7 @@ void log_close_step(struct log *log)
             /* Nothing has been written since the last clean shutdown. */
             log_activate(log)->closing.state = CLOSING_FLUSHED;
             finish_close(log);
-        } else {
+        } else if (!log_write_deferred_files(log)) {
             submit_final_flush(log);
         }
     }

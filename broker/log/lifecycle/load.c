@@ -7,6 +7,7 @@
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/lifecycle/load.h"
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 
 static void free_names(char **names, size_t count)
 {
@@ -45,10 +46,27 @@ static bool ends_with(const char *name, const char *suffix)
     return length > tail && strcmp(name + length - tail, suffix) == 0;
 }
 
+static void add_name_checksum(void *sum, const char *name, bool is_dir)
+{
+    (void)is_dir;
+    *(uint64_t *)sum += crc32c(name, strlen(name));
+}
+
+/* Comparing the names would miss a replaced file, so loads that may replace one are excluded. */
+bool load_names_are_synced(const struct load *load, struct env_fs *fs)
+{
+    uint64_t sum = 0;
+    return load->is_synced && load->rebuilt.count == 0 && load->swap_count == 0 && !load->txns &&
+           load->gap_index_count == 0 &&
+           env_fs_list(fs, load->task.path, add_name_checksum, &sum, NULL) == ERR_NONE &&
+           sum == load->name_checksum;
+}
+
 static void on_name(void *ctx, const char *name, bool is_dir)
 {
     struct load *load = ctx;
     int64_t offset = 0;
+    add_name_checksum(&load->name_checksum, name, is_dir);
     if (is_dir) {
         return;
     }
@@ -169,6 +187,36 @@ static bool has_other_damaged_id(struct load *load, struct env_fs *fs)
     return balance < -2 && !uuid_is_zero(&load->topic_id);
 }
 
+/* Returns true if two files differ in exactly one byte, which two random topic ids never do. */
+static bool differs_in_one_byte(const struct bytes *a, const struct bytes *b)
+{
+    size_t count = 0;
+    for (size_t i = 0; a->size == b->size && i < a->size; i++) {
+        count += a->data[i] != b->data[i];
+    }
+    return count == 1;
+}
+
+/* Corrects a partition.metadata that has no copy, by the commit point or else by the expected id.
+ */
+static void verify_without_copy(struct load *load, struct bytes *content, enum checked_state *state)
+{
+    bool has_point = !uuid_is_zero(&load->commit.topic_id);
+    /* Reserved ids are small numbers. */
+    bool is_random = memcmp(&load->topic_id, &(uint64_t){0}, sizeof(uint64_t)) != 0;
+    struct bytes right = {0};
+    partition_metadata_format(has_point ? &load->commit.topic_id : &load->topic_id, &right);
+    if (content->size == right.size && memcmp(content->data, right.data, right.size) == 0) {
+        *state = has_point ? CHECKED_INTACT : *state;
+    } else if (has_point || (is_random && differs_in_one_byte(content, &right))) {
+        *state = *state == CHECKED_ABSENT ? CHECKED_MISSING : CHECKED_DAMAGED;
+        content->size = 0;
+        bytes_append(content, right.data, right.size);
+    }
+    load->lacks_id_copy = has_point;
+    bytes_free(&right);
+}
+
 /* A partition without any trace of a topic id adopts the expected one, as in Kafka. */
 static enum err check_metadata(struct load *load, struct env_fs *fs)
 {
@@ -179,6 +227,9 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
     char *path = path_join(load->task.path, PARTITION_METADATA_FILE);
     enum err e = checked_file_read(fs, path, &content, &state, &load->task.text);
     mem_free(path);
+    if (e == ERR_NONE && (state == CHECKED_UNVERIFIED || state == CHECKED_ABSENT)) {
+        verify_without_copy(load, &content, &state);
+    }
     bool valid = e == ERR_NONE && content.size > 0 &&
                  partition_metadata_parse(content.data, content.size, &found, NULL) == ERR_NONE;
     const char *damage =

@@ -11,7 +11,8 @@ struct load {
     struct uuid topic_id;
     bool fresh; /* the partition is new; its first write will create its directory */
     bool clean;
-    bool counted; /* the load is included in the directory's progress counters */
+    bool is_synced; /* See struct dir_entry. */
+    bool counted;   /* the load is included in the directory's progress counters */
     /* An earlier run had an I/O error, so data may be in the page cache but not on disk. */
     bool had_write_failure;
     bool is_metadata_log;
@@ -38,11 +39,14 @@ struct load {
     size_t segment_capacity;
     struct epochs epochs;
     bool epoch_file_current; /* leader-epoch-checkpoint already matches `epochs` */
+    bool lacks_id_copy;      /* The commit point has replaced the copy of partition.metadata. */
+    bool lacks_epoch_file;   /* It has also replaced leader-epoch-checkpoint. */
     struct producers producers;
     struct rebuilt_files rebuilt;
     struct removal_record removal;
     struct damage_findings damage;
     /* Working state of the job: the files found in the partition directory. */
+    uint64_t name_checksum; /* of the names in the first listing */
     int64_t *bases;
     size_t base_count;
     size_t base_capacity;
@@ -85,6 +89,8 @@ struct load {
 
 void load_run(struct task *task, struct env_fs *fs);
 void load_release(struct task *task);
+/* Returns true if the names in the partition directory are known to be durable. */
+bool load_names_are_synced(const struct load *load, struct env_fs *fs);
 /* Removes a segment's files, except for its producer snapshot. `keep_txns` also keeps the
  * .txnindex and the gap index, which a compaction has already rewritten. */
 enum err load_remove_segment(struct load *load, struct env_fs *fs, int64_t base_offset,

@@ -293,6 +293,11 @@ enum err load_epochs(struct load *load, struct env_fs *fs)
         epochs_free(&load->epochs);
         e = file_remove(fs, path, &load->task.text);
     }
+    load->lacks_epoch_file = state == CHECKED_ABSENT && load->recovery_point <= 0 &&
+                             !uuid_is_zero(&load->commit.topic_id);
+    if (load->lacks_epoch_file) {
+        (void)epochs_assign(&load->epochs, load->commit.first_epoch, 0);
+    }
     if (damage != NULL) {
         load->lost_epochs = !valid;
         rebuilt_files_add(&load->rebuilt, EPOCH_CHECKPOINT_FILE, damage);

@@ -5,23 +5,73 @@
 #include "broker/log/files/derived_files.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/lifecycle/load.h"
+#include "broker/log/lifecycle/load_progress.h"
 #include "common/base/assert.h"
 
 /* The maximum number of load jobs per directory. A job is larger than its log, and the heap would
  * keep the holes if there were one for every partition at once. */
 enum { LOADS_MAX = 128 };
 
+/* An urgent load waits for at most this many loads of idle logs. */
+enum { IDLE_LOADS_MAX = 32 };
+
+static bool may_start_load(const struct log_dir *dir, int priority)
+{
+    return dir->opening.running < (priority == LOAD_IDLE ? IDLE_LOADS_MAX : LOADS_MAX);
+}
+
 static void start_waiting_loads(struct log_dir *dir)
 {
-    while (dir->opening.running < LOADS_MAX && !list_empty(&dir->opening.waiting)) {
-        log_open_step(CONTAINER_OF(dir->opening.waiting.next, struct log_opening, node)->log);
+    for (int i = 0; i < LOAD_PRIORITIES; i++) {
+        const struct list *waiting = &dir->opening.waiting[i];
+        while (may_start_load(dir, i) && !list_empty(waiting)) {
+            log_open_step(CONTAINER_OF(waiting->next, struct log_opening, node)->log);
+        }
     }
 }
 
 void dir_resume_opening(struct log_dir *dir)
 {
-    list_splice(&dir->opening.waiting, &dir->opening.blocked);
+    list_splice(&dir->opening.waiting[LOAD_NORMAL], &dir->opening.blocked);
     start_waiting_loads(dir);
+}
+
+/* The high watermark checkpoint is a few seconds old, so a later commit shows a recent write. */
+static enum load_priority initial_priority(const struct log *log)
+{
+    const struct dir_entry *entry = log->entry;
+    if (!entry->on_disk || entry->clean || log->config->flush_messages > 1) {
+        return LOAD_NORMAL;
+    }
+    return dir_commits_recovered(log->dir, entry).end_offset > entry->high_watermark ? LOAD_URGENT
+                                                                                     : LOAD_IDLE;
+}
+
+static void set_priority(struct log *log, enum load_priority priority)
+{
+    log->dir->opening.idle_count += (priority == LOAD_IDLE) - (log->opening->priority == LOAD_IDLE);
+    log->opening->priority = priority;
+}
+
+void log_prioritize_load(struct log *log)
+{
+    if (log->opening != NULL && log->opening->priority != LOAD_URGENT) {
+        set_priority(log, LOAD_URGENT);
+        log_open_step(log);
+    }
+}
+
+int log_dir_count_idle_loads(const struct log_dir *dir)
+{
+    return dir->opening.idle_count;
+}
+
+static void end_opening(struct log *log)
+{
+    set_priority(log, LOAD_NORMAL);
+    list_remove(&log->opening->node);
+    mem_free(log->opening);
+    log->opening = NULL;
 }
 
 static void apply_load(struct log *log, struct load *load)
@@ -49,6 +99,8 @@ static void apply_load(struct log *log, struct load *load)
     log->epochs = load->epochs;
     load->epochs = (struct epochs){0};
     log->epoch_file.dirty = true;
+    log->epoch_file.is_new = load->lacks_id_copy;
+    log->epoch_file.is_deferred = load->lacks_epoch_file && load->rebuilt.count == 0;
     log->epoch_file.end_offset = load->epoch_file_current ? log->assigned : 0;
     producers_swap(log_edit_producers(log), &load->producers);
     log->producers_loaded = true;
@@ -60,7 +112,9 @@ static void apply_load(struct log *log, struct load *load)
     producers_on_high_watermark(log_edit_producers(log), log->high_watermark);
     producer_memory_recount(log);
     log->created = !load->fresh;
-    log->entry->on_disk = log->created;
+    if (log->created) {
+        dir_entry_mark_stored(log->dir, log->entry);
+    }
     log->entry->topic_id = log->topic_id;
     removal_init(log, &load->removal);
     if (load->found_set_aside) {
@@ -83,8 +137,7 @@ static bool is_partition_error(enum err error)
 static void report_opened(struct log *log, const struct log_open_result *opened)
 {
     struct log_opening opening = *log->opening;
-    mem_free(log->opening);
-    log->opening = NULL;
+    end_opening(log);
     opening.done(log->owner.ctx, log, opened); /* This may free the log. */
 }
 
@@ -121,7 +174,7 @@ static void load_finished(struct task *task)
     apply_load(log, load);
     log->state = LOG_OPEN;
     damage_list_adopt(log, &load->damage);
-    if (log_has_unsaved_epoch(log, log->written)) {
+    if (log->epoch_file.is_new || log_has_unsaved_epoch(log, log->written)) {
         epoch_checkpoint_schedule(log); /* Persist the epochs that recovery found in the batches. */
     }
     log->entry->clean =
@@ -188,6 +241,8 @@ static void copy_entry(struct load *load, const struct log *log)
     load->counted = log->opening->counted;
     load->clean = entry->clean;
     load->is_metadata_log = strcmp(log->name, "__cluster_metadata-0") == 0;
+    load->is_synced = entry->is_synced && !load->is_metadata_log;
+    entry->is_synced = false;
     load->had_write_failure = log->dir->had_write_failure;
     load->manifest = entry->manifest;
     load->manifest_count = entry->manifest_count;
@@ -269,7 +324,8 @@ log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct
     dir->loads.started += log->opening->counted;
     log->owner.ctx = ctx;
     log_init_optional_state(log);
-    list_push(&dir->opening.waiting, &log->opening->node);
+    set_priority(log, initial_priority(log));
+    list_push(&dir->opening.blocked, &log->opening->node);
     log_open_step(log);
     return log;
 }
@@ -288,8 +344,8 @@ void log_open_step(struct log *log)
         list_push(&dir->opening.blocked, &log->opening->node);
         return;
     }
-    if (dir->opening.running >= LOADS_MAX) {
-        list_push(&dir->opening.waiting, &log->opening->node);
+    if (!may_start_load(dir, (int)log->opening->priority)) {
+        list_push(&dir->opening.waiting[log->opening->priority], &log->opening->node);
         return;
     }
     dir->opening.running++;
@@ -334,8 +390,7 @@ void log_destroy(struct log *log)
     removal_destroy(log);
     log_activity_free(log);
     if (log->opening != NULL) {
-        list_remove(&log->opening->node);
-        mem_free(log->opening);
+        end_opening(log);
     }
     intern_release(&log->dir->shared, log->config);
     intern_release(&log->dir->shared, log->owner.events);
@@ -358,6 +413,9 @@ void log_configure(struct log *log, const struct log_config *config)
     }
     if (log->state == LOG_OPEN && !log->config->tiered) {
         log_advance_start(log, log->local_start);
+    }
+    if (log->epoch_file.is_new) {
+        epoch_checkpoint_schedule(log);
     }
     if (log->state == LOG_OPEN && log->written > log->durable) {
         group_commit_schedule(log);

@@ -4,8 +4,8 @@
  * indexes are loaded and only the batch headers after their last entries are read.
  *
  * After a crash, segments that are not entirely below the recovery point have every CRC checked and
- * their indexes rebuilt. They are then synced, as they may exist only in the page cache. After a
- * write failure they are also rewritten.
+ * their indexes rebuilt. They may exist only in the page cache, so they are then synced, unless one
+ * syncfs has covered the whole log directory. After a write failure they are also rewritten.
  *
  * Failure modes: an invalid batch at or above the recovery point, the checkpointed high
  * watermark and the commit point is an incomplete write, and the log is truncated there, unless a
@@ -365,10 +365,12 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     if (e == ERR_NONE && check && load->had_write_failure) {
         e = rewrite_file(fs, file, summary->size, &load->task.text);
     }
-    if (e == ERR_NONE && (check || !*intact)) {
+    bool is_synced = load->is_synced && summary->end_offset <= load_checkpointed_end(load);
+    if (e == ERR_NONE && ((check && !is_synced) || !*intact)) {
         e = segment_sync(fs, file, &load->task.text);
     }
-    if (e == ERR_NONE && rebuild_index && (last || !*intact)) {
+    if (e == ERR_NONE && rebuild_index && (last || !*intact) &&
+        load->index_count + load->time_index_count > 0) {
         e = segment_remove_indexes(fs, load->task.path, base, &load->task.text);
     }
     /* If the disk is full, a rebuilt index stays in memory and is written later. Indexes are
@@ -586,8 +588,8 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         (void)epochs_truncate_start(&load->epochs, load->opened.start_offset);
         struct bytes now = {0};
         epochs_format(&load->epochs, &now);
-        load->epoch_file_current =
-            now.size == as_read.size && memcmp(now.data, as_read.data, now.size) == 0;
+        load->epoch_file_current = !load->lacks_epoch_file && now.size == as_read.size &&
+                                   memcmp(now.data, as_read.data, now.size) == 0;
         bytes_free(&now);
         e = load_producers(load, fs, load->opened.end_offset);
     }
@@ -596,7 +598,8 @@ enum err load_segments(struct load *load, struct env_fs *fs)
         e = drop_below_start(load, fs);
     }
     e = e == ERR_NONE ? load_gap_indexes(load, fs, from_manifest) : e;
-    if (e == ERR_NONE && !load->clean && !load->opened.created) {
+    if (e == ERR_NONE && !load->clean && !load->opened.created &&
+        !load_names_are_synced(load, fs)) {
         e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
     return e;

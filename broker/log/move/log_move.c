@@ -346,6 +346,7 @@ static void switch_directory(struct log_move *move)
     }
     log->set_aside.may_exist = log->set_aside.additions > 0; /* The copies have not expired yet. */
     log->journal_marker = 0;
+    log->epoch_file.is_new = false;
     log->epoch_file.dirty = true;
     log->epoch_file.end_offset = 0;
     log->durable = log->written;
@@ -375,7 +376,7 @@ static void on_renamed(struct log_move *move)
  * destination checkpoints the partition before the rename. */
 static void on_copy_complete(struct log_move *move)
 {
-    move->entry->on_disk = true;
+    dir_entry_mark_stored(move->destination, move->entry);
     move->checkpoint = dir_request_checkpoint(move->destination, CHECKPOINT_ALL);
 }
 

@@ -36,7 +36,9 @@ void log_expire_producers(struct log *log)
         return;
     }
     struct dir_expiry *expiry = &log->dir->expiry;
-    if (producers_count(log->producers) <= FEW_PRODUCERS) {
+    if (producers_count(log->producers) == 0) {
+        producer_memory_recount(log);
+    } else if (producers_count(log->producers) <= FEW_PRODUCERS) {
         (void)expire_pages(log, &(int64_t){0}, &(size_t){SIZE_MAX});
     } else if (list_empty(&log->activity->expiry.node)) {
         log_activate(log)->expiry.next_id = 0;

@@ -23,6 +23,7 @@ enum {
     /* The least that a step is charged, which bounds the rate of I/O on small files. */
     STEP_MIN_COST_BYTES = 32 << 10,
     ENTRIES_PER_CALLBACK = 1024,
+    DEFERRED_LOGS_MAX = 128,
     RESTARTS_MAX = 3,
     BUSY_RETRY_MS = 100,
     BUSY_RETRIES_MAX = 100,
@@ -154,7 +155,8 @@ static void begin_pass(struct scrubber *s, struct dir_entry *first)
 {
     s->progress.running = true;
     s->progress.total_bytes = 0;
-    for (const struct dir_entry *entry = s->dir->entries; entry != NULL; entry = entry->hh.next) {
+    for (size_t i = 0; i < s->dir->stored_count; i++) {
+        const struct dir_entry *entry = s->dir->stored[i];
         s->progress.total_bytes += entry->log != NULL ? entry->log->bytes : 0;
     }
     move_to_entry(s, first);
@@ -294,6 +296,20 @@ static void submit_step(struct scrubber *s, struct log *log, const struct segmen
     arbiter_submit(&t->task, ACCESS_SCAN, segment, s->queue);
 }
 
+/* Nothing checks the commit points, so they replace a log's files only until its first visit. The
+ * next logs share the syncs. Returns true while the files of the first log are being written. */
+static bool write_deferred_files(struct dir_entry *entry)
+{
+    bool is_writing = log_write_deferred_files(entry->log);
+    for (int i = 0; is_writing && entry != NULL && i < DEFERRED_LOGS_MAX;
+         i++, entry = entry->hh.next) {
+        if (entry->log != NULL) {
+            log_write_deferred_files(entry->log);
+        }
+    }
+    return is_writing;
+}
+
 enum visit { VISIT_WORKED, VISIT_BUSY, VISIT_DONE };
 
 static enum visit visit_log(struct scrubber *s, struct log *log)
@@ -301,7 +317,7 @@ static enum visit visit_log(struct scrubber *s, struct log *log)
     if (log == NULL || log->failed || (log->state != LOG_OPEN && log->state != LOG_OPENING)) {
         return VISIT_DONE;
     }
-    if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
+    if (!arbiter_admits(log, ACCESS_STATE, NULL) || write_deferred_files(log->entry)) {
         return VISIT_BUSY;
     }
     if (s->end_offset < 0 && log->created) {

@@ -111,5 +111,6 @@ void roll_submit(struct log *log, struct segment *segment)
     task->producers = segment->producers;
     txns_encode(&log->producers->aborted, segment->base_offset, segment->end_offset, &task->txns);
     log->entry->clean = false;
+    log_write_deferred_files(log);
     arbiter_submit(&task->task, ACCESS_INDEX, segment, log_queue(log, LOG_QUEUE_BULK));
 }

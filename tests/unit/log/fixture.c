@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "broker/log/log_internal.h"
 #include "common/base/mem.h"
 #include "tests/sim/env/sim_internal.h"
 
@@ -115,6 +116,14 @@ static bool wait_for(struct log_fixture *fx, bool (*reached)(void *ctx))
 bool fixture_wait_durable(struct log_fixture *fx)
 {
     return wait_for(fx, reached_durable);
+}
+
+void fixture_write_deferred_files(struct log_fixture *fx)
+{
+    assert_true(fixture_wait_durable(fx));
+    while (log_write_deferred_files(fx->log)) {
+        assert_true(sim_step(fx->sim));
+    }
 }
 
 bool fixture_wait_written(struct log_fixture *fx)

@@ -85,6 +85,8 @@ bool fixture_close_log(struct log_fixture *fx); /* Closes only the log; the call
 /* Closes the log directory. The log, if any, is freed without being closed. */
 bool fixture_close_dir(struct log_fixture *fx);
 bool fixture_wait_durable(struct log_fixture *fx);
+/* Makes a new log write the small files that it has deferred. */
+void fixture_write_deferred_files(struct log_fixture *fx);
 bool fixture_wait_written(struct log_fixture *fx);
 bool fixture_wait(struct log_fixture *fx); /* Waits until fx->completed is set. */
 /* The callback for log_open(), whose context is the fixture. */

@@ -80,6 +80,7 @@ static void test_partial_files_are_removed(void **state)
             assert_int_equal(fixture_append(fx, 2, 300, i), 0);
         }
         struct buf *buf = fixture_build(fx, 1, 10, -1, 1000);
+        fixture_write_deferred_files(fx);
         assert_true(fixture_run(fx, 70000) && opened);
         sim_disk_limit(fx->node, sim_disk_used(fx->node) + 150);
         if (variant == ROLL) {

@@ -154,6 +154,7 @@ static void test_offset_checkpoints_do_not_rely_on_journal(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_log(4);
+    fixture_write_deferred_files(fx);
     size_t synced_size = file_size(fx, SEGMENT);
     commit(fx, 5, 100);
     log_set_high_watermark(fx->log, 6);
@@ -519,6 +520,7 @@ static void test_rare_high_watermark_checkpoints(void **state)
 {
     (void)state;
     struct log_fixture *fx = open_log(18);
+    fixture_write_deferred_files(fx);
     log_dir_configure_checkpoints(fx->dir, 24 * 3600 * 1000, 1000);
     commit(fx, 5, 100);
     assert_true(fixture_run(fx, 8000));

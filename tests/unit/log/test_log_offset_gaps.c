@@ -479,6 +479,7 @@ static void test_truncate_during_epoch_checkpoint(void **state)
     for (int i = 0; i < 5; i++) {
         assert_int_equal(put(fx, "ab"), 0);
     }
+    assert_true(fixture_wait_written(fx) && log_write_deferred_files(fx->log));
     while (fx->log->activity->epoch_write.state != SYNC_RUNNING) {
         assert_true(sim_step(fx->sim));
     }

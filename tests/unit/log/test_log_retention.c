@@ -135,6 +135,8 @@ static void test_checkpoint_intervals(void **state)
     const char *const names[] = {"/data/logs/recovery-point-offset-checkpoint",
                                  "/data/logs/replication-offset-checkpoint"};
     const int64_t usual_ms[] = {60000, 5000};
+    assert_int_equal(put(fx, "a"), 0);
+    fixture_write_deferred_files(fx);
     for (int i = 0; i < 2; i++) {
         for (int quick = 0; quick < 2; quick++) {
             int64_t every_ms = quick ? 300 : usual_ms[i];

@@ -85,6 +85,7 @@ static struct log_set lose_a_write(int count, enum env_worker commit_worker)
     open_logs(&f, commit_worker);
     append(&f, 0, count, 1000);
     set_flush_messages(&f, 100);
+    assert_true(fixture_run(f.fx, 1000)); /* The logs write and sync their deferred files. */
     append(&f, 0, count, 20);
     sim_disk_fail_writeback(f.fx->node, "/data/logs/t-0/00000000000000000000.log");
     sim_disk_latency(f.fx->node, SIM_SYNC, (struct sim_latency){SYNC_US, SYNC_US, 0, 0});
