@@ -35,7 +35,16 @@ struct known_segment {
     struct remote_log_segment_metadata_record record;
 };
 
+/* The highest log start offset of one incarnation of DELETED_TOPIC. */
+struct known_start {
+    struct uuid topic_id;
+    int64_t offset;
+};
+
 struct remote_history {
+    struct known_start *starts;
+    size_t start_count;
+    size_t start_capacity;
     struct arena arena; /* Holds the records. */
     struct known_segment *segments;
     size_t count;
@@ -60,6 +69,7 @@ void remote_history_free(struct remote_history *history, struct run_stats *stats
     }
     arena_free(&history->arena);
     mem_free(history->segments);
+    mem_free(history->starts);
     mem_free(history);
 }
 
@@ -350,15 +360,39 @@ struct visit {
     size_t size;
 };
 
+/* Retention deletes expired records without a copy, and a replica whose checkpoint is damaged
+ * forgets that. tiered_retention.c checks retention itself, on EXPIRING_TOPIC. */
+static int64_t track_log_start(struct remote_history *history, const struct replica *replica)
+{
+    size_t i = 0;
+    while (i < history->start_count &&
+           !uuid_equal(&history->starts[i].topic_id, replica_topic_id(replica))) {
+        i++;
+    }
+    if (i == history->start_count) {
+        *MEM_PUSH(history->starts, history->start_count, history->start_capacity) =
+            (struct known_start){*replica_topic_id(replica), 0};
+    }
+    if (log_start(replica_log(replica)) > history->starts[i].offset) {
+        history->starts[i].offset = log_start(replica_log(replica));
+    }
+    return history->starts[i].offset;
+}
+
 int64_t remote_history_missing_offset(struct simulation *run, const struct replica *replica)
 {
     const struct log *log = replica_log(replica);
-    if (log == NULL || log_failed(log) || log_local_start(log) == log_start(log)) {
+    if (log == NULL || log_failed(log)) {
         return -1;
     }
     const char *topic = replica_topic(replica);
     int32_t partition = replica_partition(replica);
-    int64_t offset = retention_history_first_offset(run, topic, partition);
+    int64_t offset = strcmp(topic, DELETED_TOPIC) == 0
+                         ? track_log_start(run->tiering->remote, replica)
+                         : retention_history_first_offset(run, topic, partition);
+    if (log_local_start(log) == log_start(log)) {
+        return -1;
+    }
     offset = log_start(log) > offset ? log_start(log) : offset;
     /* The other topics lose segments when they are deleted, or after an unclean election. */
     bool is_tracked = checker_find_log(run->checker, topic, partition) >= 0;
