@@ -341,8 +341,13 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
                     "one of the two replicas has missed a compaction, so its batches could restore "
                     "deleted records");
     } else if (part->error_code == KAFKA_NONE && part->records.size > 0) {
-        log_repair(repair->replica->log, repair->offset, part->records.data,
-                   size_before_divergence(repair, part), on_repaired, repair);
+        /* The batches may lack tombstones, which a follower of this log must be able to learn. */
+        bool is_saved =
+            log_adopt_removal(repair->replica->log, repair->offset, part->removed_offset);
+        repair->unanswered |= !is_saved;
+        (is_saved ? log_repair
+                  : log_repair_exactly)(repair->replica->log, repair->offset, part->records.data,
+                                        size_before_divergence(repair, part), on_repaired, repair);
         return;
     } else if (part->error_code == KAFKA_CORRUPT_MESSAGE ||
                part->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {

@@ -342,7 +342,12 @@ bool log_copy_from(struct log *log, int64_t clean_offset, int64_t removed_offset
     *copied = log->assigned == log->local_start
                   ? clean_offset
                   : min_i64(*copied, max_i64(clean_offset, log->assigned));
-    if (removed_offset <= log->assigned) {
+    return log_adopt_removal(log, log->assigned, removed_offset);
+}
+
+bool log_adopt_removal(struct log *log, int64_t offset, int64_t removed_offset)
+{
+    if (removed_offset <= offset) {
         return true;
     }
     struct removal_record record = state_of(log)->record;

@@ -47,6 +47,8 @@ int64_t log_removal_wait_ms(const struct log *log);
 /* Prepares the log for appending batches from a log with these offsets. Returns true once it may
  * append them. Until then, a job saves the removed offset, and the caller must try again. */
 bool log_copy_from(struct log *log, int64_t clean_offset, int64_t removed_offset);
+/* The same for a repair, whose batches begin at `offset`. */
+bool log_adopt_removal(struct log *log, int64_t offset, int64_t removed_offset);
 /* Lowers the offsets to the log end offset. A log whose copy is incomplete has higher ones. */
 void log_end_copy(struct log *log);
 

@@ -1,5 +1,6 @@
 /* Leader recovery, and the follower's refusal to truncate committed records. The test acts as the
  * controller and as brokers 2 and 3. */
+#include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/log_internal.h"
 #include "broker/replica/log_position.h"
@@ -461,6 +462,35 @@ static void test_keeps_its_records_if_the_source_loses_them(void **state)
     }
 }
 
+/* Otherwise a follower that has missed the compaction would keep the records that it deleted. */
+static void test_repair_adopts_the_removed_offset_of_its_source(void **state)
+{
+    (void)state;
+    struct scene s;
+    begin(&s, LOCAL_END, 2);
+    struct log *log = replica_log(s.replica);
+    log->removal.copied_clean_offset = LOCAL_END;
+    char *path = segment_path(log->path, 0, ".log");
+    assert_true(sim_disk_flip_bit(s.f->node, path, BATCH_HEADER_BYTES, 3, true));
+    mem_free(path);
+    log_check_segment(log, 0);
+    fixture_run(s.f, 100);
+    struct buf *batch = fixture_batch(-1, -1, "less");
+    batch_set_leader_epoch(batch->data, 0);
+    struct fetch_response_partition part = {
+        .clean_offset = LOCAL_END,
+        .removed_offset = 3,
+        .records = {.data = batch->data, .size = (int32_t)batch->size}};
+    for (int32_t broker = 2; broker <= 3; broker++) {
+        assert_int_equal(log_damage_count(log), 1); /* The offset is saved first. */
+        respond_to_fetch(&s, broker, &part);
+    }
+    assert_int_equal(log_damage_count(log), 0);
+    assert_int_equal(log_removed_offset(log), 3);
+    buf_unref(batch);
+    fixture_free(s.f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -479,6 +509,7 @@ int main(void)
         cmocka_unit_test(test_restarted_follower_sets_its_records_aside),
         cmocka_unit_test(test_repair_rejects_diverged_follower),
         cmocka_unit_test(test_keeps_its_records_if_the_source_loses_them),
+        cmocka_unit_test(test_repair_adopts_the_removed_offset_of_its_source),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
