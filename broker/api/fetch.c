@@ -62,9 +62,9 @@ struct fetch {
 
 static void drop_range(struct fetch_part *part)
 {
-    env_file_unref(part->range.file);
-    buf_unref(part->range.bytes);
-    part->range = (struct api_range){0};
+    env_file_unref(part->result->range.file);
+    buf_unref(part->result->range.bytes);
+    part->result->range = (struct api_range){0};
 }
 
 struct request *fetch_part_request(const struct fetch_part *part)
@@ -98,6 +98,8 @@ static void detach(struct fetch *fetch, bool has_responded)
             fetch_part_queue(part);
         }
         drop_range(part);
+        mem_free(part->result);
+        part->result = NULL;
     }
     set->fetch = NULL;
     long_poll_stop(&fetch->poll);
@@ -163,17 +165,17 @@ void fetch_respond_within(struct fetch_part *part, int32_t delay_ms)
 
 void fetch_error(struct fetch_part *part, int16_t error)
 {
-    part->out.error_code = error;
-    part->out.high_watermark = -1;
-    part->out.last_stable_offset = -1;
-    part->out.log_start_offset = -1;
+    part->result->out.error_code = error;
+    part->result->out.high_watermark = -1;
+    part->result->out.last_stable_offset = -1;
+    part->result->out.log_start_offset = -1;
     part->needs_recheck = true;
     fetch_respond_now(part);
 }
 
 static void reset_out(struct fetch_part *part)
 {
-    struct fetch_response_partition *out = &part->out;
+    struct fetch_response_partition *out = &part->result->out;
     *out = (struct fetch_response_partition){.partition_index = part->requested.partition};
     out->aborted_transactions.count = fetch_reads_committed(fetch_part_request(part)) ? 0 : -1;
     out->preferred_read_replica = -1;
@@ -219,10 +221,11 @@ static struct replica *check_partition(struct fetch *fetch, struct fetch_part *p
     struct request *request = fetch->poll.request;
     int16_t error = KAFKA_NONE;
     bool existed = list_empty(&part->touched) ? part->sent_high_watermark >= 0
-                                              : part->out.error_code == KAFKA_NONE;
+                                              : part->result->out.error_code == KAFKA_NONE;
     if (list_empty(&part->touched)) {
         list_push(&fetch->touched, &part->touched);
-        part->follower = (struct replica_fetch){0};
+        part->result = mem_alloc(sizeof *part->result);
+        *part->result = (struct fetch_result){0};
     }
     fetch_sessions_count_check(request->api->fetch_sessions);
     part->needs_recheck = false;
@@ -265,7 +268,7 @@ static struct replica *check_partition(struct fetch *fetch, struct fetch_part *p
 
 static void add_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
 {
-    __typeof__(&((struct fetch_part *)0)->out.aborted_transactions) list = ctx;
+    __typeof__(&((struct fetch_result *)0)->out.aborted_transactions) list = ctx;
     __typeof__(&list->items[0]) out = &list->items[list->count++];
     out->producer_id = producer_id;
     out->first_offset = first_offset;
@@ -277,11 +280,11 @@ static void list_aborted_transactions(struct fetch_part *part, const struct fetc
     struct request *request = fetch_part_request(part);
     int64_t from = part->requested.fetch_offset;
     if (fetch->read.needs_aborted) {
-        API_ARRAY(request, part->out.aborted_transactions,
+        API_ARRAY(request, part->result->out.aborted_transactions,
                   replica_read_each_aborted(&fetch->read, fetch->log, from, NULL, NULL));
-        part->out.aborted_transactions.count = 0;
+        part->result->out.aborted_transactions.count = 0;
         (void)replica_read_each_aborted(&fetch->read, fetch->log, from, add_aborted,
-                                        &part->out.aborted_transactions);
+                                        &part->result->out.aborted_transactions);
     }
 }
 
@@ -298,7 +301,7 @@ static void apply_damage(const struct fetch *fetch, struct fetch_part *part)
     }
     if (read->damage_end_offset >= 0 &&
         (fetch_is_repair(fetch->poll.request) || fetch_replica_id(fetch->poll.request) >= 0)) {
-        part->out.damage_end_offset = read->damage_end_offset;
+        part->result->out.damage_end_offset = read->damage_end_offset;
     }
 }
 
@@ -308,9 +311,9 @@ static void apply_read_result(struct fetch *fetch)
     struct log_read *read = &fetch->read.log;
     if (read->error == ERR_NONE) {
         ASSERT((read->size > 0) == (read->file != NULL || read->bytes != NULL));
-        part->range = (struct api_range){read->file, read->bytes, read->at, read->size,
-                                         log_read_validation(read, fetch->read_started_ms)};
-        part->record_count = read->next_offset - part->requested.fetch_offset;
+        part->result->range = (struct api_range){read->file, read->bytes, read->at, read->size,
+                                                 log_read_validation(read, fetch->read_started_ms)};
+        part->result->record_count = read->next_offset - part->requested.fetch_offset;
         fetch->bytes += read->size;
         fetch->copied += read->bytes != NULL && !fetch->read.is_remote ? read->size : 0;
         bool hit_limit = fetch->bytes > 0 && read->next_offset < read->limit_offset &&
@@ -318,8 +321,8 @@ static void apply_read_result(struct fetch *fetch)
         fetch->counted_bytes += hit_limit ? read->max_bytes : read->size;
         fetch->behind |= fetch->bytes > 0 && read->more_segments;
         list_aborted_transactions(part, fetch);
-        if (part->out.clean_offset > 0) { /* A compaction may have run during the read. */
-            part->out.removed_offset = log_removed_offset(fetch->log);
+        if (part->result->out.clean_offset > 0) { /* A compaction may have run during the read. */
+            part->result->out.removed_offset = log_removed_offset(fetch->log);
         }
         return;
     }
@@ -352,7 +355,7 @@ static void requeue_current(struct fetch *fetch, bool more)
     fetch->current = NULL;
     fetch->entries_left -= fetch_part_changed(part);
     list_remove(&part->due);
-    if (part->range.size > 0) {
+    if (part->result->range.size > 0) {
         list_push(&fetch->served, &part->due);
     } else if (more || part->needs_recheck || part->changed) {
         list_push(&part->set->due, &part->due);
@@ -376,7 +379,7 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct repl
     struct log_read *read = &fetch->read.log;
     *read = (struct log_read){0};
     read->offset = part->requested.fetch_offset;
-    read->limit_offset = part->limit_offset;
+    read->limit_offset = part->result->limit_offset;
     int64_t wanted =
         part->requested.partition_max_bytes < left ? part->requested.partition_max_bytes : left;
     read->max_bytes = wanted > 0 ? (uint32_t)wanted : 0;
@@ -395,7 +398,7 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct repl
     read->skip_batch_cache = body->min_bytes > COPY_MAX_BYTES && !fetch->poll.wait_expired;
     int32_t replica_id = fetch_replica_id(request);
     read->for_consumer = replica_id < 0 && replica_id != DEBUGGING_REPLICA_ID;
-    read->recheck = part->follower.repeated;
+    read->recheck = part->result->follower.repeated;
     fetch->log = replica_log(replica);
     fetch->read_started_ms = env_now_ms(request->api->env);
     if (replica_read(replica, &fetch->read)) {

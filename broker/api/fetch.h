@@ -19,6 +19,16 @@ struct fetch;
 struct fetch_session;
 struct fetch_set;
 
+/* A partition's state for the current request. Idle partitions have none. */
+struct fetch_result {
+    struct fetch_response_partition out;
+    /* The records to send, owned here until the response is built. Size 0 means no records. */
+    struct api_range range;
+    int64_t record_count; /* The offsets that `range` spans, from the fetch offset on. */
+    int64_t limit_offset; /* The exclusive upper bound of the offsets that may be read. */
+    struct replica_fetch follower;
+};
+
 struct fetch_part {
     struct fetch_set *set;
     UT_hash_handle hh; /* Entry in set->parts, which keeps the partitions in request order. */
@@ -34,14 +44,8 @@ struct fetch_part {
     bool changed;            /* The replica has changed since the last check. */
     bool needs_recheck; /* Check the partition on the next request even if it has not changed. */
     bool topic_was_known;
-    /* State for the current request, initialized when the partition is first checked. */
-    struct fetch_response_partition out;
-    struct uuid topic_id; /* Zero if the topic is unknown. */
-    /* The records to send, owned here until the response is built. Size 0 means no records. */
-    struct api_range range;
-    int64_t record_count; /* The offsets that `range` spans, from the fetch offset on. */
-    int64_t limit_offset; /* The exclusive upper bound of the offsets that may be read. */
-    struct replica_fetch follower;
+    struct fetch_result *result; /* NULL unless the partition is in fetch->touched. */
+    struct uuid topic_id;        /* Zero if the topic is unknown. */
     /* The high watermark and log start offset that were last sent in this fetch session. Both are
      * -1 initially and after an error. */
     int64_t sent_high_watermark;
@@ -97,8 +101,8 @@ bool fetch_part_changed(const struct fetch_part *part);
 void fetch_part_mark_sent(struct fetch_part *part);
 
 /* These two functions validate the fetch of one partition by a consumer or a follower, and fill in
- * its response entry part->out, which must hold its default values. They return true if the caller
- * should read the records in [fetch_offset, limit_offset) from the replica's log. */
+ * its response entry result->out, which must hold its default values. They return true if the
+ * caller should read the records in [fetch_offset, limit_offset) from the replica's log. */
 bool fetch_check_consumer(struct fetch_part *part, struct replica *replica);
 bool fetch_check_follower(struct fetch_part *part, struct replica *replica);
 /* Queues a slice of the due partitions of set->outside_isr. Returns true if more are due. */

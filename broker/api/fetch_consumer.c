@@ -65,8 +65,8 @@ static bool diverges(struct fetch_part *part, const struct log *log)
         return true;
     }
     if (epoch < part->requested.last_fetched_epoch || end < part->requested.fetch_offset) {
-        part->out.diverging_epoch.epoch = epoch;
-        part->out.diverging_epoch.end_offset = end;
+        part->result->out.diverging_epoch.epoch = epoch;
+        part->result->out.diverging_epoch.end_offset = end;
         part->needs_recheck = true;
         fetch_respond_now(part);
         return true;
@@ -87,14 +87,15 @@ bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
     }
     const struct log *log = replica_log(replica);
     int64_t offset = part->requested.fetch_offset;
-    part->out.high_watermark = replica_high_watermark(replica);
-    part->out.last_stable_offset = log_reported_stable_offset(log, part->out.high_watermark);
-    part->out.log_start_offset = log_start(log);
-    part->limit_offset = fetch_reads_committed(fetch_part_request(part))
-                             ? log_last_stable_offset(log, part->out.high_watermark)
-                             : part->out.high_watermark;
-    part->out.preferred_read_replica = any_replica ? preferred_replica(part, replica) : -1;
-    if (part->out.preferred_read_replica >= 0) {
+    part->result->out.high_watermark = replica_high_watermark(replica);
+    part->result->out.last_stable_offset =
+        log_reported_stable_offset(log, part->result->out.high_watermark);
+    part->result->out.log_start_offset = log_start(log);
+    part->result->limit_offset = fetch_reads_committed(fetch_part_request(part))
+                                     ? log_last_stable_offset(log, part->result->out.high_watermark)
+                                     : part->result->out.high_watermark;
+    part->result->out.preferred_read_replica = any_replica ? preferred_replica(part, replica) : -1;
+    if (part->result->out.preferred_read_replica >= 0) {
         part->needs_recheck = true;
         fetch_respond_now(part);
         return false;
@@ -112,5 +113,5 @@ bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
         return false;
     }
-    return offset < part->limit_offset;
+    return offset < part->result->limit_offset;
 }

@@ -41,7 +41,7 @@ bool fetch_follower_queue_rechecks(const struct request *request, struct fetch_s
 static void schedule_recheck(struct fetch_part *part)
 {
     const struct request *request = fetch_part_request(part);
-    if (!part->follower.is_outside_isr) {
+    if (!part->result->follower.is_outside_isr) {
         list_remove(&part->outside_isr);
     } else if (list_empty(&part->outside_isr)) {
         /* The partitions of a fenced broker are due as soon as it is unfenced. */
@@ -72,7 +72,7 @@ static void fill_replica_fetch(struct fetch_part *part)
     const struct fetch_request *body = request->body;
     const struct fetch_request_partition *requested = &part->requested;
     int16_t version = request->header.api_version;
-    struct replica_fetch *fetch = &part->follower;
+    struct replica_fetch *fetch = &part->result->follower;
     fetch->replica_id = fetch_replica_id(request);
     fetch->broker_epoch = version >= 15 ? body->replica_state.replica_epoch : -1;
     fetch->current_leader_epoch = requested->current_leader_epoch;
@@ -91,8 +91,8 @@ static void fill_replica_fetch(struct fetch_part *part)
 
 bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
 {
-    struct replica_fetch *fetch = &part->follower;
-    struct fetch_response_partition *out = &part->out;
+    struct replica_fetch *fetch = &part->result->follower;
+    struct fetch_response_partition *out = &part->result->out;
     fill_replica_fetch(part);
     int16_t error = validate_follower(fetch_part_request(part), fetch);
     if (error != KAFKA_NONE) {
@@ -114,7 +114,7 @@ bool fetch_check_follower(struct fetch_part *part, struct replica *replica)
     out->diverging_epoch.epoch = fetch->diverging_epoch;
     out->diverging_epoch.end_offset = fetch->diverging_end_offset;
     compaction_describe(replica_log(replica), out);
-    part->limit_offset = fetch->limit_offset;
+    part->result->limit_offset = fetch->limit_offset;
     part->needs_recheck = fetch->needs_recheck || fetch->diverging_epoch >= 0;
     schedule_recheck(part);
     bool followers_serve_consumers = fetch_part_request(part)->api->rack_aware;

@@ -52,7 +52,8 @@ static struct fetch_part *find(struct fetch_set *set, const uint8_t *key, size_t
 
 static int64_t part_bytes(size_t key_size)
 {
-    return memory_block_bytes(sizeof(struct fetch_part) + key_size) + MEMORY_HASH_ITEM_BYTES;
+    return memory_block_bytes(sizeof(struct fetch_part) + key_size) +
+           memory_block_bytes(sizeof(struct fetch_result)) + MEMORY_HASH_ITEM_BYTES;
 }
 
 int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id)
@@ -87,7 +88,7 @@ static struct fetch_part *part_new(struct fetch_set *set, const uint8_t *key, si
 
 static void part_free(struct fetch_part *part)
 {
-    ASSERT(list_empty(&part->touched) && part->range.size == 0);
+    ASSERT(list_empty(&part->touched) && part->result == NULL);
     replica_watch_cancel(&part->watch);
     list_remove(&part->due);
     list_remove(&part->outside_isr);
@@ -242,8 +243,8 @@ struct uuid fetch_part_topic_id(const struct fetch_part *part)
 
 bool fetch_part_changed(const struct fetch_part *part)
 {
-    const struct fetch_response_partition *out = &part->out;
-    return out->error_code != KAFKA_NONE || part->range.size > 0 ||
+    const struct fetch_response_partition *out = &part->result->out;
+    return out->error_code != KAFKA_NONE || part->result->range.size > 0 ||
            out->diverging_epoch.epoch >= 0 || out->preferred_read_replica >= 0 ||
            out->high_watermark != part->sent_high_watermark ||
            out->log_start_offset != part->sent_log_start ||
@@ -253,12 +254,12 @@ bool fetch_part_changed(const struct fetch_part *part)
 
 void fetch_part_mark_sent(struct fetch_part *part)
 {
-    bool error = part->out.error_code != KAFKA_NONE;
-    part->sent_high_watermark = error ? -1 : part->out.high_watermark;
-    part->sent_log_start = error ? -1 : part->out.log_start_offset;
-    part->sent_lowest_clean = part->out.lowest_clean_offset;
-    part->sent_lowest_in_sync_clean = part->out.lowest_in_sync_clean_offset;
+    bool error = part->result->out.error_code != KAFKA_NONE;
+    part->sent_high_watermark = error ? -1 : part->result->out.high_watermark;
+    part->sent_log_start = error ? -1 : part->result->out.log_start_offset;
+    part->sent_lowest_clean = part->result->out.lowest_clean_offset;
+    part->sent_lowest_in_sync_clean = part->result->out.lowest_in_sync_clean_offset;
     if (!error) {
-        part->known_high_watermark = part->out.high_watermark;
+        part->known_high_watermark = part->result->out.high_watermark;
     }
 }

@@ -26,18 +26,18 @@ bool fetch_check_repair(struct fetch_part *part, struct replica *replica)
     }
     if (range != NULL && range->missing && range->first_offset <= part->requested.fetch_offset) {
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
-        part->out.damage_end_offset = range->next_offset;
+        part->result->out.damage_end_offset = range->next_offset;
         return false;
     }
     if (part->requested.fetch_offset < log_local_start(log) ||
         part->requested.fetch_offset >= log_assigned_end(log)) {
         fetch_error(part, KAFKA_OFFSET_OUT_OF_RANGE);
-        part->out.damage_end_offset = log_local_start(log);
+        part->result->out.damage_end_offset = log_local_start(log);
         return false;
     }
-    part->out.high_watermark = replica_high_watermark(replica);
-    part->out.log_start_offset = log_start(log);
-    part->out.clean_offset = log_highest_clean_offset(log);
-    part->limit_offset = log_end(log);
-    return part->requested.fetch_offset < part->limit_offset;
+    part->result->out.high_watermark = replica_high_watermark(replica);
+    part->result->out.log_start_offset = log_start(log);
+    part->result->out.clean_offset = log_highest_clean_offset(log);
+    part->result->limit_offset = log_end(log);
+    return part->requested.fetch_offset < part->result->limit_offset;
 }

@@ -34,9 +34,9 @@ static void add_leader_hints(struct request *request, struct fetch_response *res
     for (int32_t i = 0; i < part_count; i++) {
         struct fetch_part *part = parts[i];
         leaders[i] = api_leader_hint(request, &part->topic_id, part->requested.partition,
-                                     part->out.error_code);
-        part->out.current_leader.leader_id = leaders[i].id;
-        part->out.current_leader.leader_epoch = leaders[i].epoch;
+                                     part->result->out.error_code);
+        part->result->out.current_leader.leader_id = leaders[i].id;
+        part->result->out.current_leader.leader_epoch = leaders[i].epoch;
     }
     int32_t count = api_leader_endpoints(request, leaders, part_count, &nodes);
     API_ARRAY(request, response->node_endpoints, count);
@@ -61,17 +61,17 @@ static void count_consumed(const struct request *request, const struct fetch_par
             ? replicas_find(request->api->replicas, &part->topic_id, part->requested.partition)
             : part->replica;
     if (replica != NULL) {
-        replica_count_consumed(replica, part->range.size, part->record_count);
+        replica_count_consumed(replica, part->result->range.size, part->result->record_count);
     }
 }
 
 static void count_for_client(struct request *request, const struct fetch_part *part)
 {
-    if (part->out.error_code != KAFKA_NONE) {
-        request->last_error = part->out.error_code;
-    } else if (part->range.size > 0) {
-        struct client_transfer transfer = {.bytes_out = part->range.size,
-                                           .records_out = part->record_count};
+    if (part->result->out.error_code != KAFKA_NONE) {
+        request->last_error = part->result->out.error_code;
+    } else if (part->result->range.size > 0) {
+        struct client_transfer transfer = {.bytes_out = part->result->range.size,
+                                           .records_out = part->result->record_count};
         client_count_transfer(&request->counted_as, &part->topic_id, part->requested.partition,
                               transfer, env_now_ms(request->api->env));
     }
@@ -81,28 +81,29 @@ static void count_for_client(struct request *request, const struct fetch_part *p
  * because `part` may belong to a fetch session and outlive the request. */
 static struct fetch_response_partition put_part(struct request *request, struct fetch_part *part)
 {
-    request_metrics_fetched(request, &part->topic_id, part->out.error_code, part->range.size);
+    request_metrics_fetched(request, &part->topic_id, part->result->out.error_code,
+                            part->result->range.size);
     count_for_client(request, part);
     fetch_part_mark_sent(part);
-    if (part->range.size > 0 && part->follower.throttled) {
-        replicas_charge_leader_quota(request->api->replicas, part->range.size);
+    if (part->result->range.size > 0 && part->result->follower.throttled) {
+        replicas_charge_leader_quota(request->api->replicas, part->result->range.size);
     }
-    if (part->range.size > 0 && fetch_replica_id(request) >= 0) {
+    if (part->result->range.size > 0 && fetch_replica_id(request) >= 0) {
         replicas_note_served(request->api->replicas, &part->topic_id, part->requested.partition,
-                             &part->follower, part->range.size);
-    } else if (part->range.size > 0 && is_from_console(request)) {
-        counters_add(request->api->counters, COUNTER_CONSOLE_BYTES_OUT, part->range.size);
-    } else if (part->range.size > 0) {
+                             &part->result->follower, part->result->range.size);
+    } else if (part->result->range.size > 0 && is_from_console(request)) {
+        counters_add(request->api->counters, COUNTER_CONSOLE_BYTES_OUT, part->result->range.size);
+    } else if (part->result->range.size > 0) {
         count_consumed(request, part);
     }
-    if (part->range.size > 0) {
+    if (part->result->range.size > 0) {
         struct api_range *range = arena_alloc(&request->arena, sizeof *range);
-        *range = part->range;
-        part->range = (struct api_range){0};
-        part->out.records.size = (int32_t)range->size;
-        part->out.records.splice = range;
+        *range = part->result->range;
+        part->result->range = (struct api_range){0};
+        part->result->out.records.size = (int32_t)range->size;
+        part->result->out.records.splice = range;
     }
-    return part->out;
+    return part->result->out;
 }
 
 static void put_parts(struct request *request, struct fetch_response *response,

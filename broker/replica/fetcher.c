@@ -39,7 +39,7 @@ enum { READY_CHECK_MS = 500 }; /* For a partition that waits for an event and no
 enum { FORGOTTEN_SLICES_MAX = 8 };
 /* A response is overdue this long after max_wait_ms, or after its latest bytes. Catch-up fetches
  * read from the leader's disk, so they start with a few doublings. */
-enum { OVERDUE_MS = 750, CATCH_UP_DOUBLINGS = 2, OVERDUE_DOUBLINGS_MAX = 6 };
+enum { OVERDUE_MS = 750, CATCH_UP_DOUBLINGS = 2, OVERDUE_DOUBLINGS_MAX = 6, CHECKS_PER_MS = 50 };
 /* A self-healing move fetches as much as its rate allows in this time. Such a fetch also waits no
  * longer, so that the next move can join without superseding it, which would waste its bytes. */
 enum { MOVE_STEP_MS = 50 };
@@ -543,7 +543,9 @@ static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
     }
     int32_t doublings = fetcher->overdue_doublings +
                         (fetcher->channel == RPC_CHANNEL_CATCH_UP ? CATCH_UP_DOUBLINGS : 0);
-    int64_t since_ms = at_ms - ((int64_t)OVERDUE_MS << doublings);
+    /* After a failover, the leader may have to check every partition of the session. */
+    int64_t since_ms =
+        at_ms - ((int64_t)OVERDUE_MS << doublings) - fetcher->session_count / CHECKS_PER_MS;
     return fetcher->due_ms <= since_ms && rpc_progress_ms(&fetcher->current->rpc) <= since_ms;
 }
 
