@@ -73,6 +73,9 @@ static struct pmap_node *node_unshare(struct pmap_node *node)
 static int key_compare(struct pmap_key key, const struct pmap_node *node)
 {
     size_t size = key.size < node->key_size ? key.size : node->key_size;
+    if (size > 0 && *(const uint8_t *)key.data != node->key[0]) { /* As for most topic IDs. */
+        return *(const uint8_t *)key.data - node->key[0];
+    }
     int order = size == 0 ? 0 : memcmp(key.data, node->key, size);
     if (order != 0) {
         return order;
