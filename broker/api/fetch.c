@@ -122,7 +122,11 @@ static void on_cancel(struct request *request)
     struct fetch *fetch = request->state;
     struct fetch_set *set = fetch->set;
     detach(fetch, false);
-    release(set);
+    if (set->session != NULL && !fetch->incremental) { /* The client never learns its id. */
+        fetch_session_end(request->api->fetch_sessions, set->session);
+    } else {
+        release(set);
+    }
 }
 
 static void respond_error(struct request *request, int16_t error)

@@ -147,6 +147,8 @@ bool fetch_reads_committed(const struct request *request);
  * `set` (NULL for a sessionless request), or returns a top-level Kafka error code. A delayed
  * earlier request of the same session is completed without partitions. */
 int16_t fetch_session_resolve(struct request *request, struct fetch_set **set);
+/* Removes the session from the cache. Its set must not be used afterwards. */
+void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *session);
 void fetch_sessions_count_check(struct fetch_sessions *all);
 int32_t fetch_session_id(const struct fetch_session *session);
 

@@ -111,7 +111,7 @@ struct fetch_sessions *fetch_sessions_new(struct env *env, int32_t slots)
     return cache;
 }
 
-static void session_end(struct fetch_sessions *cache, struct fetch_session *session)
+void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *session)
 {
     if (session->set.fetch != NULL) {
         fetch_abort(session->set.fetch, KAFKA_FETCH_SESSION_ID_NOT_FOUND);
@@ -136,7 +136,7 @@ void fetch_sessions_free(struct fetch_sessions *cache)
         return;
     }
     LIST_FOREACH(node, &cache->used) {
-        session_end(cache, CONTAINER_OF(node, struct fetch_session, used));
+        fetch_session_end(cache, CONTAINER_OF(node, struct fetch_session, used));
     }
     LIST_FOREACH(node, &cache->ended) {
         session_free(CONTAINER_OF(node, struct fetch_session, used));
@@ -233,7 +233,7 @@ static void expire_idle_sessions(struct env_timer *timer)
         if (session->priority.privileged
                 ? is_idle_for(cache, session, FOLLOWER_IDLE_MS)
                 : is_large && is_idle_for(cache, session, EVICT_AFTER_MS)) {
-            session_end(cache, session);
+            fetch_session_end(cache, session);
         }
     }
     if (cache->by_id != NULL) {
@@ -304,7 +304,7 @@ static bool reserve_slot(struct fetch_sessions *cache, const struct memory_accou
     }
     bool is_own = victim->owner == owner;
     counters_add(cache->env->counters, COUNTER_FETCH_SESSION_EVICTIONS, 1);
-    session_end(cache, victim);
+    fetch_session_end(cache, victim);
     return is_own || fetch_sessions_count(cache) < usable_slots(cache, owner, candidate);
 }
 
@@ -470,11 +470,11 @@ static int16_t continue_session(struct fetch_sessions *cache, const struct reque
                     session->priority.privileged ? KAFKA_NONE : KAFKA_INVALID_FETCH_SESSION_EPOCH);
     }
     if (!update_session(cache, session, request)) {
-        session_end(cache, session);
+        fetch_session_end(cache, session);
         return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     }
     if (fetch_set_count(&session->set) == 0) {
-        session_end(cache, session);
+        fetch_session_end(cache, session);
         return KAFKA_NONE;
     }
     uint64_t acl_version = authorizer_version(request->api->authorizer);
@@ -504,7 +504,7 @@ int16_t fetch_session_resolve(struct request *request, struct fetch_set **set)
         if (old->set.fetch != NULL) {
             fetch_abort(old->set.fetch, KAFKA_NONE); /* Closing a session is not an error. */
         }
-        session_end(cache, old);
+        fetch_session_end(cache, old);
     }
     if (body->session_epoch == EPOCH_FULL) {
         *set = create_session(cache, request);

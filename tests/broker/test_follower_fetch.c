@@ -677,6 +677,23 @@ static void test_incremental_response_is_bounded(void **state)
     fixture_free(p);
 }
 
+/* A follower of version 0.9.0 cancels its full fetch for each new partition. */
+static void test_cancelled_full_fetch_leaves_no_session(void **state)
+{
+    (void)state;
+    struct fixture *p = fixture_new(5);
+    struct raw_conn *conn = raw_conn_new(p->server);
+    struct fetch_request *r = fetch_as(p, 2, p->epoch, 0);
+    r->session_epoch = 0;
+    raw_conn_send(conn, WIRE_FETCH, 17, r);
+    one_broker_run(p->server, 100);
+    assert_int_equal(fetch_sessions_count(p->server->broker->api.fetch_sessions), 1);
+    raw_conn_free(conn);
+    one_broker_run(p->server, 100);
+    assert_int_equal(fetch_sessions_count(p->server->broker->api.fetch_sessions), 0);
+    fixture_free(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -694,6 +711,7 @@ int main(void)
         cmocka_unit_test(test_superseded_fetch_loses_no_high_watermark),
         cmocka_unit_test(test_fenced_follower_is_rechecked_once_unfenced),
         cmocka_unit_test(test_incremental_response_is_bounded),
+        cmocka_unit_test(test_cancelled_full_fetch_leaves_no_session),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
