@@ -25,17 +25,6 @@ static const char *override_of(void *ctx, const char *name)
     return image_config_value(from->image, from->type, from->resource, name);
 }
 
-static bool is_requested(const struct describe_configs_request_resource *requested,
-                         const char *name)
-{
-    for (int32_t i = 0; i < requested->configuration_keys.count; i++) {
-        if (wire_str_is(requested->configuration_keys.items[i], name)) {
-            return true;
-        }
-    }
-    return requested->configuration_keys.count <= 0;
-}
-
 /* Collects the config entries to return for one resource of a DescribeConfigs request. */
 struct collector {
     struct request *request;
@@ -44,6 +33,18 @@ struct collector {
     size_t count;
     size_t capacity;
 };
+
+static bool is_requested(void *ctx, const char *name)
+{
+    const struct describe_configs_request_resource *requested =
+        ((struct collector *)ctx)->requested;
+    for (int32_t i = 0; i < requested->configuration_keys.count; i++) {
+        if (wire_str_is(requested->configuration_keys.items[i], name)) {
+            return true;
+        }
+    }
+    return requested->configuration_keys.count <= 0;
+}
 
 /* The settings may change before the response is encoded. */
 static struct wire_str copy_text(struct request *request, const char *text)
@@ -56,7 +57,7 @@ static void collect(void *ctx, const struct config_view *view)
     struct collector *collector = ctx;
     struct request *request = collector->request;
     const struct describe_configs_request *body = request->body;
-    if (!is_requested(collector->requested, view->name)) {
+    if (!is_requested(collector, view->name)) {
         return;
     }
     struct describe_configs_response_config *out =
@@ -216,7 +217,8 @@ static void describe_resource(struct request *request, struct description *state
     struct describe_configs_response_result *result = &state->response->results.items[index];
     struct collector *collector = &state->collector;
     const struct config_visitor visitor = {collect, collector, &request->arena,
-                                           requested->configuration_keys.count > 0};
+                                           requested->configuration_keys.count > 0 ? is_requested
+                                                                                   : NULL};
     result->resource_type = requested->resource_type;
     result->resource_name = requested->resource_name;
     result->error_message = WIRE_STR_NULL;

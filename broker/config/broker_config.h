@@ -163,7 +163,8 @@ struct config_visitor {
     void (*visit)(void *ctx, const struct config_view *view);
     void *ctx;
     struct arena *arena; /* Memory for the normalized copies of config values. */
-    bool has_named_keys; /* Unlisted settings that Kafka lacks are visited too. */
+    /* Selects settings by name, even unlisted ones that Kafka lacks. NULL selects the listed. */
+    bool (*is_named)(void *ctx, const char *name);
 };
 
 /* Returns a topic's or group's override of `name`, or NULL. A NULL callback means no overrides. */

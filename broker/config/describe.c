@@ -155,7 +155,7 @@ static void visit_if_listed(struct config_view *view, const struct config_visito
         view->synonyms[0].value = view->value;
     }
     if (is_set || is_public ||
-        (visitor->has_named_keys && (view->def->flags & SETTING_BARNABAS_ONLY) != 0)) {
+        (visitor->is_named != NULL && (view->def->flags & SETTING_BARNABAS_ONLY) != 0)) {
         visitor->visit(visitor->ctx, view);
     }
 }
@@ -188,6 +188,9 @@ void topic_configs_describe(const struct broker_settings *bs, config_override_of
 {
     for (size_t i = 0; i < settings_table_count(bs->topic_table); i++) {
         const char *name = settings_table_at(bs->topic_table, i)->name;
+        if (visitor->is_named != NULL && !visitor->is_named(visitor->ctx, name)) {
+            continue;
+        }
         struct config_view view =
             view_topic(bs, i, override_of != NULL ? override_of(ctx, name) : NULL);
         const struct topic_synonym *synonyms = topic_synonyms(name);
