@@ -90,6 +90,10 @@ const struct setting_def table_server[] = {
            "DescribeTopicPartitions response."),
     TEXT("metric.reporters", LIST, "org.apache.kafka.common.metrics.JmxReporter", IGNORED, CLUSTER,
          "The Java classes that publish the broker's metrics to monitoring systems."),
+    CHOICE("metrics.detail", STRING, "auto", "auto|full|reduced|minimal", IMPLEMENTED,
+           OURS | UNLISTED | CLUSTER,
+           "What /metrics reports: full is every series, reduced is at most 5 MB, and minimal is "
+           "totals and alerts. auto is full up to 10,000 replicas on the node, and then reduced."),
     TEXT("metrics.listener", STRING, "", IMPLEMENTED, OURS | UNLISTED,
          "The HOST:PORT at which the node serves /metrics, /healthz and /readyz over HTTP. "
          "An empty host means all interfaces, and an empty value disables the "

@@ -38,6 +38,9 @@ const struct metric_def metric_table[METRICS] = {
                              "The longest time for which this scrape held the event loop, as "
                              "elapsed time and as CPU time.",
                              NULL},
+    [METRIC_SCRAPE_OMITTED] = {"barnabas_scrape_omitted_objects", "gauge", "",
+                               "Objects whose series did not fit in this scrape (metrics.detail).",
+                               NULL},
     [METRIC_CPU] = {"process_cpu_seconds_total", "counter", "", "User and system CPU time.", NULL},
     [METRIC_RESIDENT_MEMORY] = {"process_resident_memory_bytes", "gauge", "",
                                 "Resident memory, without the page cache.", NULL},
@@ -276,6 +279,9 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_STABLE_OFFSET_LAG] =
         {"kafka_cluster_partition_laststableoffsetlag", "gauge", "topic, partition",
          "The offsets that open transactions withhold from read_committed consumers.", NULL},
+    [METRIC_HANGING_TRANSACTION] =
+        {"barnabas_partition_hanging_transaction", "gauge", "topic, partition",
+         "1 if a transaction has been open for 20 minutes. Absent at full detail.", NULL},
     [METRIC_FOLLOWER_LAG] =
         {"barnabas_partition_follower_lag", "gauge", "topic, partition",
          "The offsets by which the slowest follower trails the log end, even if it is down. A "
@@ -539,6 +545,9 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_GROUP_LAG_SUM] =
         {"kafka_consumergroup_lag_sum", "gauge", "consumergroup, topic",
          "The group's lag on a topic. Absent if the lag of any partition is unknown.", NULL},
+    [METRIC_GROUP_STALLED] =
+        {"barnabas_consumergroup_stalled_partitions", "gauge", "consumergroup, topic",
+         "Partitions with new records but no progress in 10 minutes. Absent at full detail.", NULL},
     [METRIC_GROUP_MEMBERS] = {"kafka_consumergroup_members", "gauge", "consumergroup",
                               "The group's members.", NULL},
     [METRIC_UNKNOWN_LAGS] = {"barnabas_consumergroup_unknown_lags", "gauge", "",

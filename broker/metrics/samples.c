@@ -9,13 +9,9 @@
 
 enum { BLOCK_SAMPLES = 32, LABEL_BYTES_PER_WORK = 8, NO_PARTITION = -1 };
 
-enum suffix { SUFFIX_NONE, SUFFIX_BUCKET, SUFFIX_SUM, SUFFIX_COUNT };
+#define HASH_FACTOR UINT64_C(0x9e3779b97f4a7c15) /* 2^64 divided by the golden ratio. */
 
-struct labels {
-    const struct labels *parent;
-    const char *name;
-    char escaped_value[];
-};
+enum suffix { SUFFIX_NONE, SUFFIX_BUCKET, SUFFIX_SUM, SUFFIX_COUNT };
 
 struct sample {
     const struct labels *labels;
@@ -62,8 +58,12 @@ const struct labels *samples_label(struct samples *samples, const struct labels 
     struct labels *labels = arena_alloc(&samples->arena, sizeof *labels + size + escapes + 1);
     labels->parent = parent;
     labels->name = name;
+    labels->text_bytes = (parent != NULL ? parent->text_bytes : 0) +
+                         (int64_t)(strlen(name) + strlen("=\"\",") + size + escapes);
+    labels->hash = (parent != NULL ? parent->hash : 1) * HASH_FACTOR;
     char *to = labels->escaped_value;
     for (size_t i = 0; i < size; i++) {
+        labels->hash = (labels->hash ^ (uint8_t)valid[i]) * HASH_FACTOR;
         if (needs_escape(valid[i])) {
             *to++ = '\\';
         }

@@ -12,7 +12,14 @@
 #include "common/base/arena.h"
 #include "common/base/buf.h"
 
-struct labels; /* An immutable list of labels. NULL is the empty list. */
+/* An immutable list of labels. NULL is the empty list. */
+struct labels {
+    const struct labels *parent;
+    const char *name;
+    int64_t text_bytes; /* Of the whole list, as rendered. */
+    uint64_t hash;      /* Of all its values. */
+    char escaped_value[];
+};
 
 /* A zeroed struct is empty. Freeing the arena frees everything. */
 struct samples {
@@ -37,7 +44,7 @@ void samples_add(struct samples *samples, enum metric metric, const struct label
                  int64_t value);
 void samples_add_real(struct samples *samples, enum metric metric, const struct labels *labels,
                       double value);
-/* Adds a sample that has the label `partition` in addition to `labels`. */
+/* Adds a sample that has the label `partition` in addition to `labels`, unless it is -1. */
 void samples_add_partition(struct samples *samples, enum metric metric, const struct labels *labels,
                            int32_t partition, int64_t value);
 /* Adds the buckets, the sum and the count, in seconds. */

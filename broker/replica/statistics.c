@@ -55,6 +55,11 @@ struct change_table *replicas_changes(struct replica_manager *manager)
     return &manager->changes;
 }
 
+int64_t replicas_count(const struct replica_manager *manager)
+{
+    return (int64_t)manager->count;
+}
+
 bool replica_is_deleted(const struct replica *replica)
 {
     return replica->deleting;

@@ -7,6 +7,7 @@
 #include "broker/log/read/batch_cache.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/server/hung_disks.h"
+#include "broker/server/scrape/scrape.h"
 #include "broker/server/server_internal.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/broker_client.h"
@@ -107,6 +108,7 @@ void broker_free(struct broker *broker)
     socket_server_free(&broker->sockets);
     free_client_state(broker);
     stop_cancel_tasks(broker);
+    scrape_history_free(broker->scrape_history);
     broker_client_close(broker->rpc);
     hung_disks_free(broker);
     metadata_publisher_free(broker);

@@ -190,6 +190,7 @@ struct broker {
     struct producer_ids producer_ids;
     struct api_context api;
     struct scrape *scrape; /* The collection of metrics that is in progress, or NULL. */
+    struct scrape_history *scrape_history; /* Of the last scrape; NULL if that had full detail. */
 
     struct env_post step; /* Runs `next_step`, the next stage of startup or shutdown. */
     void (*next_step)(struct broker *broker); /* NULL begins the shutdown. */

@@ -256,6 +256,7 @@ groups:
             and changes(kafka_consumergroup_current_offset[10m]) == 0
             and delta(kafka_consumergroup_lag[10m]) > 0
           )
+          or sum by (job, consumergroup, topic) (barnabas_consumergroup_stalled_partitions)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -268,6 +269,7 @@ groups:
           < kafka_topic_partition_current_offset offset 20m
           and kafka_cluster_partition_laststableoffsetlag > 0
           and kafka_cluster_partition_laststableoffsetlag offset 20m > 0
+          or barnabas_partition_hanging_transaction
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -203,9 +203,201 @@ static void test_share_group_lag(void **state)
     one_broker_free(f.node);
 }
 
+/* With names this long, a few partitions exceed every budget. */
+enum { NAME_LENGTH = 240, WIDE = 450, STALLED_GROUPS = 520, MINUTE_MS = 60000 };
+
+static struct wire_str long_name(struct fixture *f, int number)
+{
+    return wire_str(arena_printf(&f->arena, "%0*d", NAME_LENGTH, number));
+}
+
+static struct fixture start_with_detail(const char *level)
+{
+    struct fixture f = {0};
+    f.node = one_broker_new(
+        1,
+        (const char *[]){"metrics.listener=:9404", "offsets.topic.num.partitions=1",
+                         "transaction.partition.verification.enable=false", "log.retention.ms=-1",
+                         arena_printf(&f.arena, "metrics.detail=%s", level), NULL});
+    f.conn = raw_conn_new(f.node);
+    raw_conn_call(f.conn, WIRE_FIND_COORDINATOR, 1,
+                  &(struct find_coordinator_request){.key = wire_str("a")}, &f.arena);
+    return f;
+}
+
+static void stop_fixture(struct fixture *f, struct samples *samples)
+{
+    raw_conn_free(f->conn);
+    one_broker_free(f->node);
+    arena_free(&samples->arena);
+    arena_free(&f->arena);
+}
+
+static void create_topics(struct fixture *f, int first, int count, int partitions)
+{
+    struct create_topics_request *request = request_new(WIRE_CREATE_TOPICS, &f->arena);
+    ALLOC_ITEMS(&f->arena, request->topics, count);
+    for (int i = 0; i < count; i++) {
+        request->topics.items[i].name = long_name(f, first + i);
+        request->topics.items[i].num_partitions = partitions;
+        request->topics.items[i].replication_factor = 1;
+    }
+    raw_conn_call(f->conn, WIRE_CREATE_TOPICS, 4, request, &f->arena);
+    one_broker_run(f->node, 2000);
+}
+
+/* No coordinator knows the transaction, so it never ends. */
+static void write_record(struct fixture *f, int topic, int partition, size_t size,
+                         bool in_transaction)
+{
+    struct produce_request *r = new_produce_request(&f->arena, -1, size);
+    r->topic_data.items->name = long_name(f, topic);
+    r->topic_data.items->partition_data.items->index = partition;
+    if (in_transaction) {
+        struct wire_records *records = &r->topic_data.items->partition_data.items->records;
+        uint8_t *data = arena_dup(&f->arena, records->data, (size_t)records->size);
+        struct batch batch;
+        assert_int_equal(batch_parse(data, (size_t)records->size, &batch, NULL), ERR_NONE);
+        batch.attributes = BATCH_TRANSACTIONAL;
+        batch.producer_id = batch.base_sequence = batch.producer_epoch = 0;
+        batch_write_header(data, &batch);
+        records->data = data;
+        r->transactional_id = wire_str("x");
+    }
+    const struct produce_response *response = raw_conn_call(f->conn, WIRE_PRODUCE, 9, r, &f->arena);
+    assert_int_equal(response->responses.items->partition_responses.items->error_code, KAFKA_NONE);
+}
+
+static void commit_offset(struct fixture *f, struct wire_str group, int partition, int64_t offset)
+{
+    struct offset_commit_request *request = request_new(WIRE_OFFSET_COMMIT, &f->arena);
+    request->group_id = group;
+    ALLOC_ITEMS(&f->arena, request->topics, 1);
+    request->topics.items->name = long_name(f, 0);
+    ALLOC_ITEMS(&f->arena, request->topics.items->partitions, 1);
+    request->topics.items->partitions.items->partition_index = partition;
+    request->topics.items->partitions.items->committed_offset = offset;
+    const struct offset_commit_response *response =
+        raw_conn_call(f->conn, WIRE_OFFSET_COMMIT, 7, request, &f->arena);
+    assert_int_equal(response->topics.items->partitions.items->error_code, KAFKA_NONE);
+}
+
+/* Replaces the samples, and checks that each slice visits a bounded number of partitions. */
+static void scrape_in_slices(struct fixture *f, struct samples *samples)
+{
+    struct broker *broker = f->node->broker;
+    struct env_post done;
+    arena_free(&samples->arena);
+    *samples = (struct samples){0};
+    env_post_init(&done, on_done);
+    scrape_start(broker, samples, &done);
+    for (struct scrape *scrape = broker->scrape; broker->scrape != NULL;) {
+        int64_t before = scrape->totals[METRIC_PARTITIONS];
+        scrape->resume.run(&scrape->resume);
+        assert_in_range(scrape->totals[METRIC_PARTITIONS] - before, 0, 500);
+    }
+    env_post_cancel(broker->env, &done);
+}
+
+/* Checks the size of the scrape, and returns the sum of a metric's series. */
+static int64_t sum_of(const struct samples *samples, enum metric metric)
+{
+    struct bytes line = {0};
+    size_t size = 0;
+    int64_t sum = 0;
+    for (struct samples_cursor at = {0}; at.metric < METRICS; line.size = 0) {
+        bool is_wanted = at.metric == (int)metric && at.block != NULL;
+        samples_render(samples, &at, &line, 1);
+        size += line.size;
+        bytes_append(&line, "", 1);
+        sum += is_wanted ? strtoll(strrchr((char *)line.data, ' '), NULL, 10) : 0;
+    }
+    assert_in_range(size, 1, 5000000);
+    bytes_free(&line);
+    return sum;
+}
+
+static void test_default_detail_follows_the_replicas(void **state)
+{
+    (void)state;
+    struct fixture f = start_with_detail("auto");
+    struct samples samples = {0};
+    create_topics(&f, 0, 2, 4999); /* The fixture has two more partitions. */
+    scrape_in_slices(&f, &samples);
+    assert_int_equal(count_series(&samples, "kafka_log_log_size{"), 10000);
+    create_topics(&f, 2, 1, 1);
+    scrape_in_slices(&f, &samples);
+    assert_int_equal(count_series(&samples, "kafka_log_log_size{"), 0);
+    assert_int_equal(sum_of(&samples, METRIC_LEADERS), 10001);
+    assert_int_equal(sum_of(&samples, METRIC_TOPIC_PARTITIONS), 10001);
+    assert_in_range(samples.work, 10000, 6 * 10000);
+    stop_fixture(&f, &samples);
+}
+
+static void test_the_heaviest_topics_are_kept(void **state)
+{
+    (void)state;
+    enum { TOPICS = 600 };
+    struct fixture f = start_with_detail("reduced");
+    struct samples samples = {0};
+    create_topics(&f, 0, TOPICS, 1);
+    for (int i = 0; i < TOPICS; i++) {
+        write_record(&f, i, 0, i == TOPICS - 1 ? 1000 : 1, false);
+    }
+    const char *last = arena_printf(&f.arena, "%s{topic=\"%s", metric_table[METRIC_BYTES_IN].name,
+                                    long_name(&f, TOPICS - 1).data);
+    scrape_in_slices(&f, &samples);
+    scrape_in_slices(&f, &samples);
+    assert_int_equal(count_series(&samples, last), 1);
+    assert_in_range(count_series(&samples, metric_table[METRIC_BYTES_IN].name), 400, 500);
+    assert_true(sum_of(&samples, METRIC_SCRAPE_OMITTED) >= 100);
+    stop_fixture(&f, &samples);
+}
+
+/* Every partition has a hanging transaction, and all groups but two are stalled. */
+static void test_alerts_exceed_the_budgets(void **state)
+{
+    struct fixture f = start_with_detail(*state);
+    struct samples samples = {0};
+    create_topics(&f, 0, 1, WIDE);
+    for (int i = 0; i < WIDE; i++) {
+        write_record(&f, 0, i, 1, true);
+    }
+    for (int i = 0; i < STALLED_GROUPS; i++) {
+        commit_offset(&f, long_name(&f, i), 0, 0);
+    }
+    commit_offset(&f, wire_str("no new records"), 1, 0);
+    for (int minute = 0; minute <= 28; minute += 4) {
+        if (minute <= 16) {
+            write_record(&f, 0, 0, 1, false);
+        }
+        commit_offset(&f, wire_str("slow"), 0, minute / 8);
+        commit_offset(&f, long_name(&f, 0), 0, 0); /* The Java client repeats its commits. */
+        scrape_in_slices(&f, &samples);
+        assert_int_equal(sum_of(&samples, METRIC_GROUP_STALLED),
+                         minute >= 10 && minute < 26 ? STALLED_GROUPS : 0);
+        assert_int_equal(sum_of(&samples, METRIC_HANGING_TRANSACTION), minute >= 20 ? WIDE : 0);
+        assert_int_equal(sum_of(&samples, METRIC_GROUP_LAG_SUM) > 0,
+                         strcmp(*state, "reduced") == 0);
+        if (minute == 20) {
+            assert_in_range(count_series(&samples, metric_table[METRIC_GROUP_STALLED].name), 400,
+                            STALLED_GROUPS - 1);
+            assert_in_range(count_series(&samples, metric_table[METRIC_HANGING_TRANSACTION].name),
+                            400, WIDE - 1);
+        }
+        one_broker_run(f.node, 4 * MINUTE_MS);
+    }
+    stop_fixture(&f, &samples);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_changes_between_slices),
-                                       cmocka_unit_test(test_share_group_lag)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_changes_between_slices),
+        cmocka_unit_test(test_share_group_lag),
+        cmocka_unit_test(test_default_detail_follows_the_replicas),
+        cmocka_unit_test(test_the_heaviest_topics_are_kept),
+        cmocka_unit_test_prestate(test_alerts_exceed_the_budgets, (char[]){"reduced"}),
+        cmocka_unit_test_prestate(test_alerts_exceed_the_budgets, (char[]){"minimal"})};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -103,6 +103,14 @@ static void test_sizes_and_an_outage(void **state)
     assert_in_range(metric_of(t, failing), 10, 21);
     assert_int_equal(metric_of(t, "barnabas_tiering_failing_partitions{topic=\"orders\"}"), 1);
     assert_int_equal(metric_of(t, TOPIC_METRIC("remotecopylagsegments")), 1);
+    for (int is_minimal = 0; is_minimal < 2; is_minimal++) {
+        brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "metrics.detail",
+                           is_minimal ? "minimal" : "reduced");
+        brokers_run(t, 100);
+        assert_int_equal(metric_of(t, "barnabas_tiering_failing_partitions{topic=\"orders\"}"), 1);
+        assert_int_equal(metric_of(t, TOPIC_METRIC("remotecopylagsegments{topic=\"orders\"}")),
+                         is_minimal ? -1 : 1);
+    }
 
     tiered_set_outage(t, false);
     brokers_run(t, 20000);

@@ -137,6 +137,8 @@ class OneReplica(DamageTest):
         self.assertEqual(self.fetch_error(90), 0)
         self.assertEqual(self.consume(310), self.values[310:])
 
+        with Conn(broker.address) as conn:  # No level of detail omits the damaged ranges.
+            self.assertEqual(conn.set_broker_config('', 'metrics.detail', 'minimal'), 0)
         health = self.barnabas('cluster', 'check', status=2)
         self.assertIn(PARTITION + ' is damaged at offsets 100-109 on broker 1: no replica has an intact copy', health)
         self.assertIn('barnabas partition skip-damage %s 0 300' % TOPIC, health)

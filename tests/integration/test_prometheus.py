@@ -59,6 +59,12 @@ FAULTS = {
     'AuthenticationFailures': {'kafka_server_socket_server_metrics_failed_authentication_total': ('0+1', '0+60')},
     'CertificateExpiring': {'barnabas_certificate_expiry_timestamp_seconds': ('9000000+0', '90000+0')},
 }
+# Below full detail, these series replace those of FAULTS. broker/test_scrape.c and test_tiered_statistics.c produce them.
+REDUCED_FAULTS = {
+    'GroupStalled': {'barnabas_consumergroup_stalled_partitions{topic="(others)"}': ('_', '9+0')},
+    'HangingTransaction': {'barnabas_partition_hanging_transaction{topic="t",partition="0"}': ('_', '1+0')},
+    'TieringFailing': {'barnabas_tiering_failing_partitions{topic="(others)"}': ('_', '9+0')},
+}
 
 
 def provide_prometheus():
@@ -163,9 +169,28 @@ class Prometheus(unittest.TestCase):
                 self.assertIn('%s{%s}' % (name, ','.join(sorted(labels))), observed)
             served.setdefault(name, set()).update(labels - {'clientid'})  # An alias adds that label.
         # See test_damage.py, interop/client_telemetry.py and broker/test_scrape.c.
-        for name in 'barnabas_damaged_range_bytes', 'barnabas_client_reported', 'barnabas_client_reported_total', 'barnabas_share_group_lag':
+        for name in ('barnabas_damaged_range_bytes', 'barnabas_client_reported', 'barnabas_client_reported_total', 'barnabas_share_group_lag',
+                     'barnabas_consumergroup_stalled_partitions', 'barnabas_partition_hanging_transaction'):
             served[name] = DOCUMENTED[name]
         self.assertEqual({name: served.get(name) for name in DOCUMENTED}, DOCUMENTED)
+
+    def check_levels(self, conn, endpoint):
+        """During a failure, each level keeps the series that the rules read, and `reduced` those of the dashboard."""
+        def series_in(text):
+            names = set(re.findall(r'\w+', text))
+            return {series for series in endpoint.scrape() if series.split('{')[0] in names}
+
+        def names_on_dashboard():
+            return {(series.split('{')[0], 'topic=' in series) for series in series_in(read(DASHBOARD))}
+        rules = re.sub(r'(?s)alert: Barnabas(%s)\n.*?runbook' % '|'.join(REDUCED_FAULTS), '', read(ALERTS))
+        needed, shown = {series for series in series_in(rules) if 'topic=' not in series}, names_on_dashboard()
+        for level, detail in ('reduced', {1}), ('minimal', set()), ('full', {0, 1}):
+            self.assertEqual(conn.set_broker_config('', 'metrics.detail', level), 0)
+            wait_for(level, lambda: detail == {value for series, value in endpoint.scrape().items()
+                                               if series.startswith('kafka_cluster_partition_underreplicated')})
+            self.assertEqual(needed - series_in(rules), set())
+            self.assertEqual({name for name, by_topic in shown - names_on_dashboard() if level != 'minimal' or not by_topic}, set())
+            self.check_exposition(endpoint)
 
     def check_exposition(self, endpoint):
         """Kafka's names break some of the naming conventions. Anything else that promtool reports is a failure."""
@@ -210,6 +235,7 @@ class Prometheus(unittest.TestCase):
         cluster.broker(2).kill9()
         self.expect_alerts(AFTER_A_CRASH)
         wait_for('follower lag', lambda: produce() and self.query('barnabas_partition_follower_lag > 2'))
+        self.check_levels(conn, endpoints[0])
         cluster.broker(2).start()
         self.expect_alerts(set())
         wait_for('ISR expansions', lambda: self.query('kafka_server_replicamanager_isrexpands_total > 0'))
@@ -233,7 +259,7 @@ class Prometheus(unittest.TestCase):
                   'input_series': [{'series': name, 'values': values[faulty] + 'x30'} for name, values in series.items()],
                   'promql_expr_test': [{'expr': 'count by (alertname) (ALERTS{alertstate="firing"})', 'eval_time': '30m',
                                         'exp_samples': [{'labels': '{alertname="Barnabas%s"}' % alert, 'value': 1}] * faulty}]}
-                 for alert, series in FAULTS.items() for faulty in (0, 1)]
+                 for alert, series in [*FAULTS.items(), *REDUCED_FAULTS.items()] for faulty in (0, 1)]
         subprocess.run(['promtool', 'test', 'rules', self.write('tests.yml', json.dumps({'rule_files': [ALERTS], 'tests': tests}))], check=True)
 
     def test_runbook(self):

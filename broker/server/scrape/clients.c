@@ -64,6 +64,10 @@ bool scrape_quotas(struct scrape *scrape)
             }
             const struct labels *labels = samples_label(out, quota, "user", usage->user);
             labels = samples_label(out, labels, "client_id", usage->client_id);
+            if (!scrape_admit(scrape, SECTION_CLIENTS, labels, 4,
+                              2 + usage->amounts.throttled_ms)) {
+                continue;
+            }
             samples_add_real(out, METRIC_QUOTA_LIMIT, labels, usage->limit);
             samples_add_real(out, METRIC_QUOTA_USED, labels, usage->amounts.tokens);
             samples_add(out, METRIC_QUOTA_THROTTLED_REQUESTS, labels,

@@ -2,6 +2,8 @@
  * so that a consumer's progress during the scrape cannot hide lag. */
 #include "broker/server/scrape/scrape_internal.h"
 
+enum { STALLED_MS = 10 * 60 * 1000 }; /* As in the rule BarnabasGroupStalled. */
+
 struct consumed_partition {
     struct consumed_partition *next;
     const struct watermark *end;
@@ -15,6 +17,7 @@ struct consumed_topic {
     const struct labels *labels;
     struct consumed_partition *partitions;
     int64_t lag;
+    int32_t stalled_count;
     bool has_unknown_lag;
 };
 
@@ -65,11 +68,12 @@ bool scrape_share_lag(struct scrape *scrape)
     if (progress == NULL) {
         return false;
     }
-    if (progress->end->offset >= 0) {
-        int64_t span = progress->end->offset - progress->start_offset;
-        samples_add_partition(
-            scrape->samples, METRIC_SHARE_GROUP_LAG, progress->labels, progress->end->partition,
-            span > progress->complete_count ? span - progress->complete_count : 0);
+    int64_t span = progress->end->offset - progress->start_offset;
+    int64_t lag = span > progress->complete_count ? span - progress->complete_count : 0;
+    if (progress->end->offset >= 0 &&
+        scrape_admit(scrape, SECTION_OFFSETS, progress->labels, 1, lag)) {
+        samples_add_partition(scrape->samples, METRIC_SHARE_GROUP_LAG, progress->labels,
+                              progress->end->partition, lag);
     }
     scrape->share_progress = progress->next;
     return true;
@@ -100,7 +104,10 @@ bool scrape_share_state(struct scrape *scrape)
 static void add_group(struct scrape *scrape, const struct group_scan *group)
 {
     scrape->groups.labels = samples_label(scrape->samples, NULL, "consumergroup", group->group_id);
-    samples_add(scrape->samples, METRIC_GROUP_MEMBERS, scrape->groups.labels, group->member_count);
+    if (scrape_admit(scrape, SECTION_GROUPS, scrape->groups.labels, 1, 1 + group->member_count)) {
+        samples_add(scrape->samples, METRIC_GROUP_MEMBERS, scrape->groups.labels,
+                    group->member_count);
+    }
     if (strcmp(group->type, "classic") != 0) {
         scrape->totals[METRIC_CONSUMER_GROUPS] += strcmp(group->type, "consumer") == 0;
         scrape->totals[METRIC_SHARE_GROUPS] += strcmp(group->type, "share") == 0;
@@ -135,7 +142,6 @@ static void add_offset(struct scrape *scrape, const struct group_scan *scan)
     }
     struct consumed_partition partition = {topic->partitions, end, scan->offset};
     topic->partitions = arena_dup(&out->arena, &partition, sizeof partition);
-    samples_add_partition(out, METRIC_GROUP_OFFSET, topic->labels, scan->partition, scan->offset);
     scrape->totals[METRIC_OFFSETS]++;
 }
 
@@ -160,18 +166,28 @@ bool scrape_group_lag(struct scrape *scrape)
     }
     const struct consumed_partition *partition = topic->partitions;
     const struct watermark *end = partition->end;
-    if (end->offset >= 0) {
-        int64_t lag = end->offset > partition->offset ? end->offset - partition->offset : 0;
-        samples_add_partition(scrape->samples, METRIC_GROUP_LAG, topic->labels, end->partition,
-                              lag);
-        topic->lag += lag;
-    } else {
-        scrape->totals[METRIC_UNKNOWN_LAGS]++;
-        topic->has_unknown_lag = true;
+    int64_t lag = end->offset > partition->offset ? end->offset - partition->offset : 0;
+    if (scrape_admit(scrape, SECTION_OFFSETS, topic->labels, 2, lag)) {
+        samples_add_partition(scrape->samples, METRIC_GROUP_OFFSET, topic->labels, end->partition,
+                              partition->offset);
+        if (end->offset >= 0) {
+            samples_add_partition(scrape->samples, METRIC_GROUP_LAG, topic->labels, end->partition,
+                                  lag);
+        }
     }
+    struct stall stall =
+        scrape_track_stall(scrape, topic->labels, end->partition, partition->offset, end->offset);
+    int64_t window_start_ms = env_now_ms(scrape->broker->env) - STALLED_MS;
+    topic->stalled_count += stall.since_ms <= window_start_ms && stall.grown_ms > window_start_ms;
+    topic->lag += lag;
+    topic->has_unknown_lag |= end->offset < 0;
+    scrape->totals[METRIC_UNKNOWN_LAGS] += end->offset < 0;
     topic->partitions = partition->next;
     if (topic->partitions == NULL) {
-        if (!topic->has_unknown_lag) {
+        scrape_add_alert(scrape, SECTION_GROUP_ALERTS, METRIC_GROUP_STALLED, topic->labels, -1,
+                         topic->stalled_count);
+        if (!topic->has_unknown_lag &&
+            scrape_admit(scrape, SECTION_GROUPS, topic->labels, 1, topic->lag | 1)) {
             samples_add(scrape->samples, METRIC_GROUP_LAG_SUM, topic->labels, topic->lag);
         }
         scrape->groups.consumed = topic->next;

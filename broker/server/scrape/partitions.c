@@ -4,10 +4,19 @@
 #include "broker/replica/statistics.h"
 #include "broker/server/scrape/scrape_internal.h"
 
+enum {
+    HANGING_MS = 20 * 60 * 1000, /* As in the rule BarnabasHangingTransaction. */
+    LEADER_SERIES = 12,
+    FOLLOWER_SERIES = 4,
+    MISSING_REPLICA_WEIGHT = 1 << 30 /* As a lag, in offsets. */
+};
+
 static void add_sample(struct scrape *scrape, enum metric metric, int64_t value)
 {
-    samples_add_partition(scrape->samples, metric, scrape->partitions.labels,
-                          scrape->partitions.next_partition, value);
+    if (scrape->partitions.is_admitted) {
+        samples_add_partition(scrape->samples, metric, scrape->partitions.labels,
+                              scrape->partitions.next_partition, value);
+    }
 }
 
 static void add_flag(struct scrape *scrape, enum metric metric, enum metric total, bool is_set)
@@ -23,6 +32,18 @@ static void add_leader(struct scrape *scrape, const struct image_partition *part
     int32_t factor = partition->replicas.count - partition->adding.count;
     int32_t isr = replica_isr_count(replica);
     int64_t high_watermark = replica_high_watermark(replica);
+    const struct log *log = replica_log(replica);
+    int64_t stable =
+        log_last_stable_known(log) ? log_last_stable_offset(log, high_watermark) : high_watermark;
+    struct partition_position *at = &scrape->partitions;
+    int64_t weight = statistics->follower_lag + (high_watermark - stable) +
+                     (isr < factor ? factor - isr : 0) * (int64_t)MISSING_REPLICA_WEIGHT;
+    at->is_admitted = scrape_admit(scrape, SECTION_PARTITIONS, at->labels, LEADER_SERIES, weight);
+    struct stall stall =
+        scrape_track_stall(scrape, at->labels, at->next_partition, stable, high_watermark);
+    scrape_add_alert(scrape, SECTION_TRANSACTION_ALERTS, METRIC_HANGING_TRANSACTION, at->labels,
+                     at->next_partition,
+                     env_now_ms(scrape->broker->env) - stall.since_ms >= HANGING_MS);
     scrape->totals[METRIC_LEADERS]++;
     scrape->totals[METRIC_COMPACTION_WAITING] += statistics->compaction_waits;
     scrape->totals[METRIC_REASSIGNING] += partition->adding.count + partition->removing.count > 0;
@@ -35,9 +56,8 @@ static void add_leader(struct scrape *scrape, const struct image_partition *part
     add_flag(scrape, METRIC_PARTITION_UNDER_MIN_ISR, METRIC_UNDER_MIN_ISR,
              isr < statistics->min_isr);
     add_sample(scrape, METRIC_HIGH_WATERMARK, high_watermark);
-    if (log_last_stable_known(replica_log(replica))) {
-        add_sample(scrape, METRIC_STABLE_OFFSET_LAG,
-                   high_watermark - log_last_stable_offset(replica_log(replica), high_watermark));
+    if (log_last_stable_known(log)) {
+        add_sample(scrape, METRIC_STABLE_OFFSET_LAG, high_watermark - stable);
     }
     if (partition->replicas.count > 1) {
         add_sample(scrape, METRIC_FOLLOWER_LAG, statistics->follower_lag);
@@ -50,11 +70,16 @@ static void add_leader(struct scrape *scrape, const struct image_partition *part
 static void add_follower(struct scrape *scrape, const struct image_partition *partition,
                          int64_t lag)
 {
-    char client_id[48];
-    snprintf(client_id, sizeof client_id, "ReplicaFetcherThread-0-%d", partition->leader);
-    const struct labels *labels =
-        samples_label(scrape->samples, scrape->partitions.labels, "clientId", client_id);
-    samples_add_partition(scrape->samples, METRIC_FETCHER_LAG, labels, partition->partition, lag);
+    struct partition_position *at = &scrape->partitions;
+    at->is_admitted = scrape_admit(scrape, SECTION_PARTITIONS, at->labels, FOLLOWER_SERIES, lag);
+    if (at->is_admitted && partition->leader >= 0) {
+        char client_id[48];
+        snprintf(client_id, sizeof client_id, "ReplicaFetcherThread-0-%d", partition->leader);
+        const struct labels *labels =
+            samples_label(scrape->samples, at->labels, "clientId", client_id);
+        samples_add_partition(scrape->samples, METRIC_FETCHER_LAG, labels, partition->partition,
+                              lag);
+    }
     if (lag > scrape->totals[METRIC_MAX_FETCHER_LAG]) {
         scrape->totals[METRIC_MAX_FETCHER_LAG] = lag;
     }
@@ -64,7 +89,8 @@ static void add_follower(struct scrape *scrape, const struct image_partition *pa
 static void add_partition_count(struct scrape *scrape, int32_t leader)
 {
     struct partition_position *at = &scrape->partitions;
-    if (!at->has_online_partition && leader == scrape->broker->node_id) {
+    if (!at->has_online_partition && leader == scrape->broker->node_id &&
+        scrape_admit(scrape, SECTION_TOPICS, at->labels, 1, 1)) {
         samples_add(scrape->samples, METRIC_TOPIC_PARTITIONS, at->labels,
                     image_topic_by_id(scrape->broker->image, &at->topic_id)->partition_count);
     }
@@ -92,15 +118,15 @@ static void add_partition(struct scrape *scrape, const struct image_partition *p
     if (log == NULL) {
         return;
     }
-    add_sample(scrape, METRIC_LOG_SIZE, log_bytes(log));
-    add_sample(scrape, METRIC_LOG_START, log_start(log));
-    add_sample(scrape, METRIC_LOG_END, log_end(log));
     scrape_add_damaged_ranges(scrape, replica);
     if (statistics.is_leader) {
         add_leader(scrape, partition, replica, &statistics);
-    } else if (partition->leader >= 0) {
-        add_follower(scrape, partition, replica_lag(replica));
+    } else {
+        add_follower(scrape, partition, partition->leader >= 0 ? replica_lag(replica) : 0);
     }
+    add_sample(scrape, METRIC_LOG_SIZE, log_bytes(log));
+    add_sample(scrape, METRIC_LOG_START, log_start(log));
+    add_sample(scrape, METRIC_LOG_END, log_end(log));
 }
 
 static bool take_first(void *ctx, const struct image_topic *topic)
@@ -128,7 +154,10 @@ static bool begin_next_topic(struct scrape *scrape)
     at->has_online_partition = false;
     scrape->totals[METRIC_TOPICS]++;
     const int64_t *traffic = counters_of_topic(scrape->broker->env->counters, &topic->id);
-    if (traffic != NULL) {
+    if (traffic != NULL &&
+        scrape_admit(scrape, SECTION_TOPICS, at->labels, COUNTER_REMOTE_COPY_BYTES,
+                     traffic[COUNTER_BYTES_IN] + traffic[COUNTER_BYTES_OUT] +
+                         traffic[COUNTER_FAILED_PRODUCE_REQUESTS])) {
         scrape_add_traffic(scrape, at->labels, traffic);
     }
     return true;

@@ -3,7 +3,7 @@
 #include "broker/server/scrape/scrape_internal.h"
 #include "common/base/assert.h"
 
-/* In the units of samples.work. A slice covers about 130 partitions. */
+/* In the units of samples.work. A slice covers 130 to 500 partitions. */
 enum { SLICE_WORK = 2000, STEP_WORK = 4 };
 
 static const struct {
@@ -32,6 +32,7 @@ static void run_slice(struct env_post *post)
     int64_t start_cpu_us = env_thread_cpu_us(broker->env);
     int64_t start_us = env_stopwatch_us(broker->env);
     int64_t limit = scrape->samples->work + SLICE_WORK;
+    scrape_choose_detail(scrape);
     while (scrape->stage < STAGES && scrape->samples->work < limit &&
            scrape->watermarks.pending_queries == 0) {
         if ((stages[scrape->stage].needs_coordinators && !has_coordinators) ||
@@ -72,6 +73,15 @@ void scrape_finish(struct broker *broker)
                      (double)scrape->longest_slice_us / 1e6);
     samples_add_real(out, METRIC_SCRAPE_SLICE, samples_label(out, NULL, "clock", "cpu"),
                      (double)scrape->longest_slice_cpu_us / 1e6);
+    scrape_add_totals(scrape, METRIC_SCRAPE_OMITTED, METRIC_SCRAPE_OMITTED);
+    const struct labels *others = samples_label(out, NULL, "topic", "(others)");
+    for (enum metric metric = 0; metric < METRICS; metric++) {
+        if (scrape->unnamed_alerts[metric] > 0) {
+            samples_add(out, metric, others, scrape->unnamed_alerts[metric]);
+        }
+    }
+    scrape_history_free(broker->scrape_history);
+    broker->scrape_history = scrape->history;
     watermarks_free(scrape);
     bytes_free(&scrape->partitions.topic_name);
     bytes_free(&scrape->groups.scan.topic_name);

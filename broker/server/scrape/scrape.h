@@ -11,5 +11,7 @@
 void scrape_start(struct broker *broker, struct samples *samples, struct env_post *done);
 /* Ends the scrape in progress, if there is one, with the samples that it has so far. */
 void scrape_finish(struct broker *broker);
+struct scrape_history;
+void scrape_history_free(struct scrape_history *history); /* Accepts NULL. */
 
 #endif

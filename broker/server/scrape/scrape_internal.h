@@ -34,6 +34,7 @@ struct partition_position {
     struct uuid topic_id;
     const struct labels *labels;
     int32_t next_partition;
+    bool is_admitted; /* The current partition gets its series. */
     bool has_online_partition;
     bool leads_tiered_partition;
     int64_t tiering_gauges[TIERING_GAUGES]; /* The topic's sums, from METRIC_REMOTE_SIZE on. */
@@ -47,6 +48,29 @@ struct group_position {
 
 enum { DAMAGE_STATE_COUNT = LOG_DAMAGE_NO_COPY + 1 };
 
+/* The kinds of series that have a budget. metrics.detail=minimal keeps only the alerts. */
+enum scrape_section {
+    SECTION_TOPICS,
+    SECTION_PARTITIONS,
+    SECTION_GROUPS,
+    SECTION_OFFSETS,
+    SECTION_CLIENTS,
+    SECTION_GROUP_ALERTS,
+    SECTION_TRANSACTION_ALERTS,
+    SECTION_TIERING_ALERTS,
+    SECTIONS
+};
+
+/* A committed or last stable offset that stays below the high watermark. Times are monotonic. */
+struct stall {
+    struct stall *next;
+    uint64_t key;
+    int64_t offset;
+    int64_t end_offset;
+    int64_t since_ms;
+    int64_t grown_ms; /* When end_offset last rose, or -1. */
+};
+
 struct scrape {
     struct broker *broker;
     struct samples *samples;
@@ -57,6 +81,10 @@ struct scrape {
     int64_t longest_slice_cpu_us;
     int64_t totals[METRICS]; /* The running values of gauges that sum up many steps. */
     int64_t damaged_ranges[DAMAGE_STATE_COUNT];
+    struct scrape_history *history; /* NULL at full detail. */
+    bool is_minimal;
+    int64_t used_bytes[SECTIONS];
+    int64_t unnamed_alerts[METRICS];
     int next_quota_kind;
     int next_request_type;
     struct partition_position partitions;
@@ -81,6 +109,20 @@ bool scrape_group_lag(struct scrape *scrape);
 bool scrape_share_lag(struct scrape *scrape);
 bool scrape_telemetry_totals(struct scrape *scrape);
 bool scrape_telemetry(struct scrape *scrape);
+
+/* Applies metrics.detail. It precedes each slice, because a starting broker gains replicas. */
+void scrape_choose_detail(struct scrape *scrape);
+/* Returns true if the caller may add up to `series_count` series of an object. Heavier objects are
+ * preferred, and those of weight 0 are admitted only at full detail. */
+bool scrape_admit(struct scrape *scrape, enum scrape_section section, const struct labels *labels,
+                  int series_count, int64_t weight);
+/* Reports a positive `count` with the labels if they fit, and otherwise as topic="(others)". */
+void scrape_add_alert(struct scrape *scrape, enum scrape_section section, enum metric metric,
+                      const struct labels *labels, int32_t partition, int64_t count);
+/* Compares an offset with the previous scrape. `end_offset` is -1 if unknown. The result begins now
+ * if the offset has moved or is at the end, and at full detail. */
+struct stall scrape_track_stall(struct scrape *scrape, const struct labels *labels,
+                                int32_t partition, int64_t offset, int64_t end_offset);
 
 /* Adds the running totals of the metrics from `first` to `last`. */
 void scrape_add_totals(struct scrape *scrape, enum metric first, enum metric last);

@@ -4,11 +4,12 @@
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/telemetry/telemetry.h"
 
-static void add_point(struct samples *out, const struct labels *labels,
+static void add_point(struct scrape *scrape, const struct labels *labels,
                       const struct telemetry_point *point)
 {
     static const char *const NAMES[TELEMETRY_FIELDS] = {"name", "topic", "partition", "node_id",
                                                         "attributes"};
+    struct samples *out = scrape->samples;
     char key[TELEMETRY_KEY_BYTES];
     char *rest = key;
     memcpy(key, point->key, strlen(point->key) + 1);
@@ -16,8 +17,10 @@ static void add_point(struct samples *out, const struct labels *labels,
         const char *value = strsep(&rest, "\t");
         labels = value[0] != '\0' ? samples_label(out, labels, NAMES[i], value) : labels;
     }
-    samples_add_real(out, point->is_counter ? METRIC_TELEMETRY_COUNTER : METRIC_TELEMETRY_GAUGE,
-                     labels, point->value);
+    if (scrape_admit(scrape, SECTION_CLIENTS, labels, 1, 1)) {
+        samples_add_real(out, point->is_counter ? METRIC_TELEMETRY_COUNTER : METRIC_TELEMETRY_GAUGE,
+                         labels, point->value);
+    }
 }
 
 bool scrape_telemetry_totals(struct scrape *scrape)
@@ -46,7 +49,7 @@ bool scrape_telemetry(struct scrape *scrape)
     labels =
         samples_label(out, labels, "client_instance_id", uuid_format(&values->instance_id, id));
     for (size_t i = 0; i < values->count; i++) {
-        add_point(out, labels, &values->points[i]);
+        add_point(scrape, labels, &values->points[i]);
     }
     return true;
 }

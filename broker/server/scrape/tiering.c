@@ -24,6 +24,9 @@ void scrape_add_remote_traffic(struct scrape *scrape, const struct labels *label
     for (int i = COUNTER_REMOTE_COPY_BYTES; i < TOPIC_COUNTERS; i++) {
         is_used = is_used || values[i] != 0;
     }
+    is_used = is_used && (labels == NULL || scrape_admit(scrape, SECTION_TOPICS, labels,
+                                                         TOPIC_COUNTERS - COUNTER_REMOTE_COPY_BYTES,
+                                                         1 + values[COUNTER_REMOTE_COPY_BYTES]));
     for (int i = COUNTER_REMOTE_COPY_BYTES; is_used && i < TOPIC_COUNTERS; i++) {
         samples_add(scrape->samples, counter_metrics[i], labels, values[i]);
     }
@@ -54,11 +57,17 @@ void scrape_count_tiered_leader(struct scrape *scrape, const struct tiered_parti
 void scrape_end_tiered_topic(struct scrape *scrape)
 {
     struct partition_position *at = &scrape->partitions;
-    for (int i = 0; at->leads_tiered_partition && i < TIERING_GAUGES; i++) {
+    int64_t bytes = at->tiering_gauges[0] +
+                    at->tiering_gauges[METRIC_REMOTE_COPY_LAG_BYTES - METRIC_REMOTE_SIZE];
+    bool is_admitted = at->leads_tiered_partition &&
+                       scrape_admit(scrape, SECTION_TOPICS, at->labels, TIERING_GAUGES, 1 + bytes);
+    for (int i = 0; is_admitted && i < TIERING_GAUGES; i++) {
         samples_add(scrape->samples, (enum metric)(METRIC_REMOTE_SIZE + i), at->labels,
                     at->tiering_gauges[i]);
-        at->tiering_gauges[i] = 0;
     }
+    scrape_add_alert(scrape, SECTION_TIERING_ALERTS, METRIC_REMOTE_FAILING_PARTITIONS, at->labels,
+                     -1, is_admitted ? 0 : at->tiering_gauges[TIERING_GAUGES - 1]);
+    memset(at->tiering_gauges, 0, sizeof at->tiering_gauges);
     at->leads_tiered_partition = false;
 }
 

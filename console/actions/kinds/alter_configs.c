@@ -274,7 +274,7 @@ static bool is_barnabasd_config(const char *key)
     return command_list_contains("client.memory.max.bytes client.memory.max.bytes.per.principal "
                                  "log.scrubber.backoff.ms log.scrubber.io.max.bytes.per.second "
                                  "network.threads.min.load.percent remote.log.reader.cache.bytes "
-                                 "remote.log.scrubber.interval.ms "
+                                 "metrics.detail remote.log.scrubber.interval.ms "
                                  "remote.log.scrubber.read.max.bytes.per.day "
                                  "self.healing.disk.mode self.healing.disk.threshold.percent "
                                  "self.healing.fill.mode self.healing.max.bytes.per.second "

@@ -31,7 +31,7 @@ public class SettingsTable {
         // Kafka takes its default truststore and the limits for certificates from the JVM.
         intend("extra", "javax.net.ssl.trustStore", "javax.net.ssl.trustStorePassword", "ssl.allow.weak.certificates");
         // Kafka publishes its metrics through JMX.
-        intend("extra", "metrics.listener");
+        intend("extra", "metrics.listener", "metrics.detail");
         intend("extra", "metrics.security.protocol");
         // These defaults differ so that Barnabas can start without a configuration file, listening on loopback.
         intend("default", "node.id", "process.roles", "listeners", "log.dir");
