@@ -84,12 +84,13 @@ static int run(struct options *o, char next[APP_NEXT_BYTES])
     return status;
 }
 
-/* Snapshots of a large cluster take megabytes and are freed all at once. A fixed mmap threshold
- * makes glibc return that memory to the system instead of fragmenting the heap (mallopt(3)). */
+/* Each refresh frees one snapshot and allocates another, in blocks of up to 1 MiB. glibc keeps
+ * those for reuse, to avoid page faults, and returns larger buffers to the system (mallopt(3)). */
 static void configure_allocator(void)
 {
 #ifdef __GLIBC__
-    mallopt(M_MMAP_THRESHOLD, 128 << 10);
+    mallopt(M_MMAP_THRESHOLD, (1 << 20) + 4096);
+    mallopt(M_TRIM_THRESHOLD, 256 << 20);
 #endif
 }
 

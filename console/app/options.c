@@ -53,6 +53,7 @@ static bool parse_seconds(const char *value, double min, double max, int64_t *ou
 
 static const char *parse_timeout(struct options *o, const char *value)
 {
+    o->has_timeout = true;
     return parse_seconds(value, 0.1, 3600, &o->timeout_ms) ? NULL
                                                            : "a number of seconds from 0.1 to 3600";
 }

@@ -97,6 +97,7 @@ struct options {
     enum view_id view; /* The command's view, if it has one. */
     enum output_format format;
     int64_t timeout_ms;
+    bool has_timeout; /* --timeout was given. */
     int64_t interval_ms;
     /* Set by --theme and --no-mouse, and completed from console.ini by options_load_display. */
     struct ui_display display;

@@ -266,6 +266,20 @@ static int64_t listing_duration_ms(const struct options *o, const struct model *
     return retries ? MAX(duration_ms, MIN(o->sample_ms, RETRY_MS)) : duration_ms;
 }
 
+/* Returns the time that the four slow stages of a poll may add in a large cluster. */
+static int64_t allowance_ms(const struct once *o)
+{
+    return o->options->has_timeout ? 0 : 4 * poll_allowance_ms(o->session.poll);
+}
+
+static void on_snapshot(void *ctx, const struct model *m)
+{
+    struct once *o = ctx;
+    if (m->loading && allowance_ms(o) > 0) {
+        session_set_deadline(&o->session, o->options->timeout_ms + allowance_ms(o));
+    }
+}
+
 static void continue_or_stop(struct once *o)
 {
     enum { ANNOUNCE_AFTER_MS = 1000 };
@@ -284,7 +298,7 @@ static void continue_or_stop(struct once *o)
             "barnabas: observing the cluster for up to %lld s more (see --sample and --timeout)\n",
             (long long)(left_ms / 1000));
     }
-    session_set_deadline(&o->session, left_ms + POLL_REQUEST_MS);
+    session_set_deadline(&o->session, left_ms + POLL_REQUEST_MS + allowance_ms(o));
     if (o->options->check_broker != MODEL_NO_BROKER) {
         poll_now(o->session.poll);
     }
@@ -319,7 +333,8 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
                        once_duration *duration_ms, const struct model **m,
                        char why[ONCE_ERROR_BYTES])
 {
-    static const struct session_events events = {.poll_ended = on_poll_ended};
+    static const struct session_events events = {.snapshot = on_snapshot,
+                                                 .poll_ended = on_poll_ended};
     struct once o = {.options = options, .duration_ms = duration_ms};
     struct err_text text;
     session_open(&o.session, &events, &o);

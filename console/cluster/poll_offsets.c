@@ -80,7 +80,8 @@ static void select_in_turn(struct poll *p, struct rotation *rotation, size_t cou
     FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
         for (int j = 0; j < t->partition_count; j++, at++) {
             const struct model_partition *part = &t->partitions[j];
-            costs[at] = !model_partition_is_reported(part) && (!only_active || is_active(part));
+            costs[at] = !t->is_idle && !model_partition_is_reported(part) &&
+                        (!only_active || is_active(part));
         }
     }
     rotation_select(rotation, costs, count, poll_budget(p), p->sampling.marks,
@@ -167,7 +168,7 @@ static void select_consumed(struct poll *p, const struct model_group *g)
         const struct model_topic *previous = t;
         const struct model_partition *part = model_consumed_partition(p->draft, o, &t);
         /* The topic's partitions without a commit or a member may hold unread records too. */
-        for (int k = 0; t != previous && t != NULL && k < t->partition_count; k++) {
+        for (int k = 0; t != previous && t != NULL && k < model_active_count(t); k++) {
             if (!model_partition_is_reported(&t->partitions[k])) {
                 *mark_of(p, &t->partitions[k]) |= MARK_WATERMARKS;
             }

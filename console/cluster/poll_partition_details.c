@@ -74,7 +74,7 @@ void poll_request_reassignment_sizes(struct poll *p)
 {
     bool needed = false;
     FOR_EACH(t, p->draft->topics, p->draft->topic_count) {
-        FOR_EACH(part, t->partitions, t->partition_count) {
+        FOR_EACH(part, t->partitions, model_active_count(t)) {
             needed = needed || model_is_reassigning(part);
         }
     }

@@ -185,6 +185,10 @@ static void on_statistics(struct call *c, const void *response)
     set_cursor(&s->cursor, r->cursor.data, r->cursor.size > 0 ? (size_t)r->cursor.size : 0);
     if (!r->has_more) {
         confirm_statistics(p->draft, b->id, request->sections, now_ms);
+        b->confirmed_ms = now_ms;
+        if (!poll_call_is_current(c)) {
+            confirm_partitions(p->draft);
+        }
         s->complete_round = p->round;
     } else if (++s->pages < MAX_PAGES) {
         request_page(p, s, request->sections, c);
@@ -290,6 +294,7 @@ void poll_statistics_confirm(struct poll *p)
 {
     const unsigned log_dirs = 1u << MODEL_LOG_DIRS;
     struct model *m = p->draft;
+    confirm_partitions(m);
     bool any = false;
     bool groups = true;
     unsigned watched = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS | log_dirs;

@@ -112,7 +112,7 @@ static void select_sweep(struct poll *p, struct partition_set *set)
     size_t end = p->scope.everything && p->round == 1 ? SIZE_MAX : state->cursor + SWEEP_PARTITIONS;
     size_t at = 0;
     for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; &m->topics[i] != log && j < m->topics[i].partition_count; j++) {
+        for (int j = 0; &m->topics[i] != log && j < model_active_count(&m->topics[i]); j++) {
             if (!may_have_transaction(&m->topics[i].partitions[j])) {
                 continue;
             }

@@ -289,6 +289,7 @@ static void publish(struct poll *p)
      * not modify p->draft. */
     p->events->updated(p->ctx, done);
     p->draft = model_copy(done);
+    p->draft->has_same_layout = p->stage == STAGE_COUNT;
     model_unref(done);
 }
 
@@ -364,6 +365,9 @@ static void next_stage(struct poll *p)
         return;
     }
     p->failed_rounds = 0;
+    enum { OBJECTS_PER_S = 100000 }; /* The configs of a topic cost as much as two partitions. */
+    p->allowance_ms =
+        (poll_partition_count(p) + 2 * (int64_t)p->draft->topic_count) / OBJECTS_PER_S * 1000;
     /* The user is waiting for data at startup and after a manual refresh, so publish partial
      * results before the poll completes. */
     bool awaited = p->round == 1 || p->is_refresh;
@@ -374,7 +378,7 @@ static void next_stage(struct poll *p)
         p->outstanding = 0;
         poll_stage_begin(p, p->stage);
         if (p->outstanding > 0) {
-            uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
+            poll_extend_stage(p);
             return;
         }
     }
@@ -472,7 +476,7 @@ static void start_round(struct poll *p)
     }
     p->metadata_sent_ms = now;
     poll_stage_begin(p, STAGE_CLUSTER);
-    uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
+    poll_extend_stage(p);
 }
 
 struct call *poll_call_new(struct poll *p, int32_t broker, int16_t api_key, enum model_part_id part,
@@ -542,6 +546,12 @@ static bool has_room(const struct call *c)
     return c->stage == STAGE_CLUSTER || used / 2 < p->draft->max_bytes;
 }
 
+/* The responses of these categories leave model.has_same_layout true. */
+enum {
+    LAYOUT_NEUTRAL_PARTS = 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS |
+                           1u << MODEL_QUORUM | 1u << MODEL_TRANSACTIONS | 1u << MODEL_HEALING
+};
+
 static void on_response(void *ctx, const struct client_result *result)
 {
     struct call *c = ctx;
@@ -565,6 +575,7 @@ static void on_response(void *ctx, const struct client_result *result)
         record_failure(c, ERR_TOO_LARGE, "the cluster's data exceeds the console's memory limit");
     } else if (result->error == ERR_NONE) {
         clear_late(p, c->broker);
+        p->draft->has_same_layout &= (LAYOUT_NEUTRAL_PARTS >> c->part & 1) != 0;
         c->handler(c, result->response);
     } else if (is_awaited && p->stage == STAGE_CLUSTER && result->error == ERR_UNSUPPORTED &&
                admin_client_uses_controllers(p->client, &active)) {
@@ -590,13 +601,13 @@ static void on_response(void *ctx, const struct client_result *result)
 
 void poll_extend_stage(struct poll *p)
 {
-    uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)p->stage_ms, 0);
+    uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)(p->stage_ms + p->allowance_ms), 0);
 }
 
 void poll_call_send(struct call *c, int16_t min_version)
 {
-    struct client_request r =
-        client_request_of(c->api->key, c->request, c->poll->request_ms, on_response, c);
+    struct client_request r = client_request_of(
+        c->api->key, c->request, c->poll->request_ms + c->poll->allowance_ms, on_response, c);
     r.min_version = min_version;
     r.max_version = c->max_version;
     c->awaited = poll_call_is_current(c) && !broker_is_late(c->poll, c->broker);
@@ -769,6 +780,11 @@ void poll_on_demand(struct poll *p)
 bool poll_is_idle(const struct poll *p)
 {
     return p->round > 0 && p->stage == STAGE_IDLE && !p->refresh_requested;
+}
+
+int64_t poll_allowance_ms(const struct poll *p)
+{
+    return p->allowance_ms;
 }
 
 bool poll_auth_failed(const struct poll *p)

@@ -161,5 +161,7 @@ void poll_on_demand(struct poll *p);
 bool poll_is_idle(const struct poll *p);
 /* Returns true if SASL or TLS authentication failed at every broker, so retrying is pointless. */
 bool poll_auth_failed(const struct poll *p);
+/* Returns the time that each stage and request gets in addition, because the cluster is large. */
+int64_t poll_allowance_ms(const struct poll *p);
 
 #endif

@@ -71,6 +71,7 @@ struct poll {
     int64_t interval_ms;
     int64_t stage_ms;
     int64_t request_ms;
+    int64_t allowance_ms; /* See poll_allowance_ms(). */
     bool paused;
     bool on_demand;
     bool refresh_requested; /* poll_now() was called since the last poll began. */

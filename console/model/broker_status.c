@@ -157,7 +157,7 @@ static void measure_followers(struct model *draft, const struct model *previous)
 {
     struct worst_replica *worst = mem_array((size_t)draft->broker_count + 1, sizeof *worst);
     for (int i = 0; i < draft->topic_count; i++) {
-        for (int j = 0; j < draft->topics[i].partition_count; j++) {
+        for (int j = 0; j < model_active_count(&draft->topics[i]); j++) {
             find_worst_replicas(draft, previous, &draft->topics[i].partitions[j], worst);
         }
     }

@@ -322,7 +322,7 @@ static void add_broker_cause(struct diagnosis *d, enum fault fault)
 static void add_broker_causes(struct diagnosis *d)
 {
     for (int i = 0; i < d->m->topic_count; i++) {
-        for (int j = 0; j < d->m->topics[i].partition_count; j++) {
+        for (int j = 0; j < model_active_count(&d->m->topics[i]); j++) {
             attribute_partition(d, &d->m->topics[i].partitions[j]);
         }
     }

@@ -354,7 +354,9 @@ void events_compare(const struct model *before, struct model *draft)
         compare_slowness(&c, &draft->brokers[i]);
         compare_damage(&c, &draft->brokers[i]);
     }
-    compare_topics(&c);
+    if (!draft->has_same_layout) {
+        compare_topics(&c);
+    }
     summarize_unlisted(&c);
     compare_groups(&c);
 }

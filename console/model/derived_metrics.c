@@ -133,14 +133,22 @@ void model_derive(struct model *draft)
     bool any_silent = false;
     for (int i = 0; i < draft->broker_count; i++) {
         any_silent = any_silent || draft->brokers[i].unresponsive_since_ms != 0;
+        draft->has_same_layout &= outage_of(draft, &draft->brokers[i].id, 1).loses_quorum ==
+                                  draft->brokers[i].stop.loses_quorum;
+    }
+    draft->has_same_layout &= !any_silent && draft->unreachable_ms == 0;
+    for (int i = 0; !draft->has_same_layout && i < draft->broker_count; i++) {
         draft->brokers[i].leaders = 0;
         draft->brokers[i].leader_roles = 0;
         draft->brokers[i].replicas = 0;
         draft->brokers[i].out_of_sync = 0;
         draft->brokers[i].leaderless = 0;
     }
-    outage_derive(draft);
-    for (int i = 0; i < draft->topic_count; i++) {
+    if (!draft->has_same_layout) {
+        outage_derive(draft);
+    }
+    for (int i = 0; !draft->has_same_layout && i < draft->topic_count; i++) {
+        draft->topics[i].is_idle = false;
         for (int j = 0; j < draft->topics[i].partition_count; j++) {
             struct model_partition *p = &draft->topics[i].partitions[j];
             derive_partition(draft, p);
@@ -363,7 +371,8 @@ struct model_counts model_count(const struct model *m)
     c.topics = m->topic_count;
     FOR_EACH(t, m->topics, m->topic_count) {
         c.partitions += t->partition_count;
-        for (int j = 0; j < t->partition_count; j++) {
+        c.not_preferred += t->is_idle ? t->idle_not_preferred : 0;
+        for (int j = 0; j < model_active_count(t); j++) {
             enum model_fault fault = model_partition_fault(&t->partitions[j]);
             c.offline += fault >= MODEL_OFFLINE;
             c.under_min_isr += fault >= MODEL_UNDER_MIN_ISR;
@@ -379,7 +388,7 @@ enum model_fault model_worst_fault(const struct model_topic *t, int *faulty)
 {
     enum model_fault worst = MODEL_HEALTHY;
     *faulty = 0;
-    for (int i = 0; i < t->partition_count; i++) {
+    for (int i = 0; i < model_active_count(t); i++) {
         enum model_fault fault = model_partition_fault(&t->partitions[i]);
         worst = fault > worst ? fault : worst;
         *faulty += fault != MODEL_HEALTHY;

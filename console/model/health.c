@@ -147,7 +147,9 @@ static bool is_healthy(const struct model_partition *p)
 static void count_partitions(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
 {
     for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
+        counts[MODEL_REASON_NOT_PREFERRED] +=
+            m->topics[i].is_idle ? m->topics[i].idle_not_preferred : 0;
+        FOR_EACH(p, m->topics[i].partitions, model_active_count(&m->topics[i])) {
             if (is_healthy(p)) {
                 continue;
             }

@@ -216,6 +216,11 @@ void model_sort(struct model *draft)
     for (int i = 0; i < draft->group_count; i++) {
         model_sort_offsets(&draft->groups[i]);
     }
+    model_sort_quorum(draft);
+}
+
+void model_sort_quorum(struct model *draft)
+{
     sort(draft->quorum.nodes, draft->quorum.node_count, sizeof *draft->quorum.nodes, by_node);
 }
 

@@ -195,6 +195,8 @@ struct model_broker {
     bool fenced;      /* Listed as fenced (DescribeCluster v2, KIP-1073). */
     /* The broker responds to DescribeStatistics, so values that Kafka lacks can be known. */
     bool reports_statistics;
+    int64_t
+        confirmed_ms; /* The end of a report that confirm_partitions() has yet to apply, or 0. */
     /* When the broker stopped responding to the console, or 0. This is separate from `alive`
      * because a cluster without a quorum keeps listing dead brokers. */
     int64_t unresponsive_since_ms;
@@ -308,9 +310,19 @@ struct model_topic {
     struct model_settings *overrides;
     /* Derived: the replication factor to which an internal topic should be raised, or 0. */
     int advised_replicas;
+    /* All partitions are reported and in sync, without traffic, lag or a failure. trends_update()
+     * sets this, and a change to a partition clears it. */
+    bool is_idle;
+    int idle_not_preferred; /* If so, the partitions that their preferred replica does not lead. */
     struct model_partition *partitions;
     int partition_count;
 };
+
+/* Returns how many of the topic's partitions a search for traffic, lag or faults must visit. */
+static inline int model_active_count(const struct model_topic *t)
+{
+    return t->is_idle ? 0 : t->partition_count;
+}
 
 struct model_assigned {
     const char *topic;
@@ -562,6 +574,9 @@ struct model {
     uint32_t refs;
     bool frozen;
     bool derived;
+    /* Leaders, replicas, configs and the states of the brokers are those of the last complete poll,
+     * so the brokers' totals and the topics' is_idle still hold. Only the poller sets this. */
+    bool has_same_layout;
     bool is_recorded; /* The snapshot was read from a recording. */
     struct arena arena;
     /* The memory budget, from which the limits on groups, responses and trends are derived. */
@@ -644,6 +659,7 @@ struct model_replica *model_set_replicas(struct model *draft, struct model_parti
 struct model_group *model_set_groups(struct model *draft, int count);
 /* Sorts all arrays. The model_find functions require a sorted model. */
 void model_sort(struct model *draft);
+void model_sort_quorum(struct model *draft);
 void model_sort_settings(struct model_settings *s);
 void model_sort_offsets(struct model_group *g);
 

@@ -413,16 +413,38 @@ static void update_partition(struct trends *h, struct model *m, struct model_par
     }
 }
 
+/* Returns true if update_partition() has no further effect until the partition changes. */
+static bool is_idle(const struct model_partition *p, const struct model_partition *before)
+{
+    bool idle = before != NULL && before->sampled_ms != p->sampled_ms && p->rate_milli == 0 &&
+                p->bytes_in_per_s == 0 && p->bytes_out_per_s == 0 &&
+                tiering_of(p)->failure.since_ms == 0 && model_known(p->stable_offset) &&
+                p->stable_offset == reported_end_of(p);
+    FOR_EACH(r, p->replicas, p->replica_count) {
+        idle = idle && r->reported && r->in_sync && !r->adding && !r->removing &&
+               (r->broker == p->leader || (r->caught_up && r->progress == NULL));
+    }
+    return idle;
+}
+
 static void update_topics(struct trends *h, struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
         struct model_topic *t = &draft->topics[i];
+        if (t->is_idle) {
+            continue;
+        }
         const struct model_topic *was = h->last == NULL ? NULL : model_find_topic(h->last, t->name);
         int count = name_fits_key(t->name) ? t->partition_count : 0;
+        t->is_idle = count > 0;
+        t->idle_not_preferred = 0;
         for (int j = 0; j < count; j++) {
             struct model_partition *p = &t->partitions[j];
-            update_partition(h, draft, p,
-                             was == NULL ? NULL : model_partition_of(was, p->partition));
+            const struct model_partition *before =
+                was == NULL ? NULL : model_partition_of(was, p->partition);
+            update_partition(h, draft, p, before);
+            t->is_idle = t->is_idle && is_idle(p, before);
+            t->idle_not_preferred += !model_leader_is_preferred(p);
         }
     }
     struct model_throughput sum = model_broker_throughput(draft, MODEL_NO_BROKER);

@@ -31,6 +31,9 @@ static struct model_throughput sum_topics(const struct model_topic *topics, int 
                 value_add(&sum.rate_milli, part.rate_milli);
                 value_add(&sum.bytes_in, part.bytes_in);
                 value_add(&sum.bytes_out, part.bytes_out);
+                if (topics[i].is_idle) {
+                    break; /* The other rates are 0 too. */
+                }
             }
         }
     }

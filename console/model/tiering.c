@@ -114,7 +114,7 @@ static int64_t find_failing_partitions(const struct model *m, const struct model
 {
     int64_t count = 0;
     for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
+        FOR_EACH(p, m->topics[i].partitions, model_active_count(&m->topics[i])) {
             const struct model_broker *leader =
                 tiering_partition_is_failing(p) ? model_find_broker(m, p->leader) : NULL;
             if (leader != NULL && !tiering_broker_is_failing(leader) && count++ == 0) {

@@ -369,7 +369,7 @@ static struct model_replica *high_watermark_holder(const struct model_partition 
 void apply_high_watermark_holders(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
-        FOR_EACH(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
+        FOR_EACH(p, draft->topics[i].partitions, model_active_count(&draft->topics[i])) {
             struct model_replica *r =
                 model_partition_is_reported(p) ? NULL : high_watermark_holder(p);
             if (r != NULL) {
@@ -436,6 +436,7 @@ void apply_reachability(struct model *draft, int32_t broker, enum err error, int
     struct model_broker *b = model_find_broker(draft, broker);
     if (b != NULL && (b->unresponsive_since_ms != 0) != silent) {
         b->unresponsive_since_ms = silent ? now_ms : 0;
+        draft->has_same_layout = false;
     }
 }
 
@@ -574,6 +575,7 @@ void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t brok
             const struct list_offsets_response_partition *from = &t->partitions.items[j];
             struct model_partition *p = model_find_partition(draft, name, from->partition_index);
             if (p != NULL) {
+                draft->topics[p->topic - draft->topics].is_idle = false;
                 read_offset(p, kind, broker, offset_or_sentinel(from->error_code, from->offset),
                             sent_ms, now_ms);
             }
@@ -639,7 +641,7 @@ static void read_quorum(struct model *draft, const struct describe_quorum_respon
     for (int i = 0; i < observers; i++) {
         read_node(&q->nodes[voters + i], false, &from->observers.items[i]);
     }
-    model_sort(draft);
+    model_sort_quorum(draft);
 }
 
 static void read_endpoints(struct model *draft, const struct describe_quorum_response_node *from)

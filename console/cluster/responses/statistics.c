@@ -102,11 +102,12 @@ bool apply_partition_statistics(struct model *draft, struct model_broker *broker
     bool complete = true;
     FOR_EACH_ITEM(from, r->topics) {
         const char *name = wire_str_dup(&scratch, from->name);
-        const struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
+        struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
         if (t == NULL || !uuid_equal(&t->id, &from->topic_id)) {
             complete = false;
             continue;
         }
+        t->is_idle = false;
         FOR_EACH_ITEM(p, from->partitions) {
             complete = read_partition(&page, model_partition_of(t, p->partition), p) && complete;
         }
@@ -147,16 +148,26 @@ static void confirm_partition(struct model_partition *p, int64_t now_ms)
     }
 }
 
-void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, int64_t now_ms)
+void confirm_partitions(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
         for (int j = 0; j < draft->topics[i].partition_count; j++) {
             struct model_partition *p = &draft->topics[i].partitions[j];
-            if (p->reporter == broker) {
-                confirm_partition(p, now_ms);
+            const struct model_broker *b = model_find_broker(draft, p->reporter);
+            if (b != NULL && b->confirmed_ms != 0) {
+                confirm_partition(p, b->confirmed_ms);
+            } else {
+                draft->topics[i].is_idle = false;
             }
         }
     }
+    for (int i = 0; i < draft->broker_count; i++) {
+        draft->brokers[i].confirmed_ms = 0;
+    }
+}
+
+void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, int64_t now_ms)
+{
     for (int i = 0; i < draft->group_count; i++) {
         struct model_group *g = &draft->groups[i];
         if (g->reporter == broker && g->offsets_state == MODEL_READ &&

@@ -20,7 +20,10 @@ void apply_group_statistics(struct model *draft, int32_t broker,
 bool apply_log_dir_statistics(struct model_broker *broker,
                               const struct describe_statistics_response_broker *from,
                               int64_t *damage_events);
-/* Ends a pass: all that the broker has reported in `sections` is current at `now_ms`. */
+/* Marks each partition as current at its reporter's confirmed_ms, and resets those times. One call
+ * serves all brokers. */
+void confirm_partitions(struct model *draft);
+/* Ends a pass: all else that the broker has reported in `sections` is current at `now_ms`. */
 void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, int64_t now_ms);
 /* Makes the broker no longer the reporter of anything in `sections`. The values stay. */
 void forget_statistics(struct model *draft, int32_t broker, int32_t sections);

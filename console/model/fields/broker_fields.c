@@ -287,6 +287,7 @@ struct field_table broker_fields = TABLE(
         JSON("event_loop_latency", OBJECT, "The latency of the event loop")},
     {5, AT(alive), FIELD_FLAG},
     {6, AT(fenced), FIELD_FLAG},
+    {0, AT(confirmed_ms), FIELD_LOCAL},
     {7, AT(reports_statistics), FIELD_FLAG},
     {8, AT(unresponsive_since_ms), FIELD_TIME},
     {12, LIST(dirs, dir_count), .of = &dir_fields},

@@ -262,6 +262,7 @@ struct field_table model_fields = TABLE(
     {0, AT(refs), FIELD_LOCAL, 1},
     {0, AT(frozen), FIELD_LOCAL},
     {0, AT(derived), FIELD_LOCAL},
+    {0, AT(has_same_layout), FIELD_LOCAL},
     {0, AT(is_recorded), FIELD_LOCAL},
     {0, AT(arena), FIELD_LOCAL},
     {0, AT(loading), FIELD_LOCAL},

@@ -247,6 +247,8 @@ struct field_table topic_fields = TABLE(
     {10, AT(is_tiered), FIELD_FLAG},
     {0, ARRAY(throttled_replicas), FIELD_TEXT},
     {0, AT(advised_replicas), FIELD_NUMBER},
+    {0, AT(is_idle), FIELD_FLAG},
+    {0, AT(idle_not_preferred), FIELD_NUMBER},
 );
 #undef OWNER
 /* clang-format on */

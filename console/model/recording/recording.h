@@ -21,6 +21,7 @@ enum {
     RECORDING_FILE_MS = 600000,
     RECORDING_FILE_BYTES = 8 << 20,
     RECORDING_KEEP_BYTES = 64 << 20,
+    RECORDING_MS_PER_MIB = 3000, /* The time between uneventful snapshots, by their size. */
     RECORDING_KEYFRAME_INTERVAL = 32,
     RECORDING_MAX_SNAPSHOT_BYTES = 64 << 20
 };
@@ -31,7 +32,7 @@ struct recorder;
  * If `redacted` is true, names are replaced by hashes (redact.h). */
 struct recorder *recorder_new(const char *folder, bool redacted);
 void recorder_free(struct recorder *r); /* Accepts NULL. */
-/* Appends a cluster snapshot, unless it has no cluster id or is not newer than the previous one.
+/* Appends a cluster snapshot, unless it has no cluster id or follows the previous one too soon.
  * The first I/O error is returned with `text` and stops the recording; later calls return
  * ERR_NONE. */
 enum err recorder_add(struct recorder *r, const struct model *m, struct err_text *text);

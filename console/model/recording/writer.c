@@ -38,6 +38,7 @@ struct recorder {
     int64_t file_began_ms;
     int64_t file_bytes;
     int64_t last_ms;
+    int64_t counted[MODEL_REASON_COUNT]; /* The health conditions at last_ms. */
     int since_keyframe;
     struct bytes previous; /* The previous cluster snapshot, used as the compression dictionary. */
     ZSTD_CCtx *compressor;
@@ -255,16 +256,26 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
     r->file_bytes += (int64_t)size;
     r->since_keyframe = keyframe ? 1 : r->since_keyframe + 1;
     r->last_ms = m->taken_ms;
+    memcpy(r->counted, m->counted, sizeof r->counted);
     bytes_free(&r->previous);
     r->previous = plain;
     bytes_free(&out);
     return e;
 }
 
+/* Encoding takes time in proportion to the cluster, so a large snapshot delays the next one, unless
+ * that has an event or other health conditions. */
+static bool is_due(const struct recorder *r, const struct model *m)
+{
+    return m->taken_ms - r->last_ms > (int64_t)(r->previous.size >> 20) * RECORDING_MS_PER_MIB ||
+           (m->event_count > 0 && m->events[0].at_ms > r->last_ms) ||
+           memcmp(r->counted, m->counted, sizeof r->counted) != 0;
+}
+
 enum err recorder_add(struct recorder *r, const struct model *m, struct err_text *text)
 {
     if (r->failed || m->cluster_id == NULL || m->cluster_id[0] == '\0' ||
-        m->taken_ms <= r->last_ms) {
+        m->taken_ms <= r->last_ms || !is_due(r, m)) {
         return ERR_NONE;
     }
     bool new_cluster = r->fd < 0 || strcmp(r->cluster_id, m->cluster_id) != 0;

@@ -13,7 +13,7 @@ static const struct model_partition *find_hot_partition(const struct model *m)
 {
     const struct model_partition *hot = NULL;
     FOR_EACH(t, m->topics, m->topic_count) {
-        for (int j = 0; !t->internal && j < t->partition_count; j++) {
+        for (int j = 0; !t->internal && j < model_active_count(t); j++) {
             if (t->partitions[j].rate_milli > (hot == NULL ? 0 : hot->rate_milli)) {
                 hot = &t->partitions[j];
             }

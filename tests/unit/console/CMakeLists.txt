@@ -76,7 +76,7 @@ endforeach()
 unit_test(test_console_poller
   SOURCES test_console_poller.c fake_cluster.c
   USES console_cluster console_model client wire base
-  LINKS PkgConfig::LIBUV)
+  LINKS PkgConfig::LIBUV -Wl,--wrap=model_find_replica,--wrap=model_find_broker,--wrap=value_add)
 unit_test(test_console_admin_client
   SOURCES test_console_admin_client.c
   USES console_mock console_cluster client wire base

@@ -76,7 +76,7 @@ bool admin_client_uses_controllers(const struct admin_client *a, int32_t *active
 
 static void respond_metadata(const struct sent_request *q)
 {
-    static int32_t replicas[] = {LEADER, FOLLOWER};
+    static int32_t replicas[] = {LEADER, FOLLOWER, LEADER};
     struct metadata_response_broker brokers[] = {
         {.node_id = LEADER, .host = wire_str("a"), .port = 1, .rack = WIRE_STR_NULL},
         {.node_id = FOLLOWER, .host = wire_str("b"), .port = 1, .rack = WIRE_STR_NULL}};
@@ -87,7 +87,9 @@ static void respond_metadata(const struct sent_request *q)
     for (int32_t i = 0; i < count; i++) {
         partitions[i].partition_index = i;
         partitions[i].leader_id = LEADER;
-        partitions[i].replica_nodes.items = replicas;
+        partitions[i].replica_nodes.items = replicas + fake->follower_is_preferred;
+        partitions[i].isr_nodes.items = replicas;
+        partitions[i].isr_nodes.count = fake->isr_count;
         partitions[i].replica_nodes.count = 2;
     }
     topic.partitions.items = partitions;

@@ -25,6 +25,8 @@ struct admin_client {
     int count;
     int partitions;        /* The number of partitions in addition to partition 0. */
     bool follower_is_dead; /* Requests to FOLLOWER get no response. */
+    int isr_count;
+    bool follower_is_preferred;
     bool unreachable;
     bool controllers;  /* The nodes are controllers, and LEADER is the active one. */
     bool quorum;       /* DescribeQuorum succeeds and reports LEADER as the leader. */

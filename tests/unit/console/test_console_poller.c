@@ -13,6 +13,7 @@
 #include "common/wire/statistics.h"
 #include "console/cluster/poller_internal.h"
 #include "console/cluster/poller.h"
+#include "console/model/field_value.h"
 #include "tests/unit/console/fake_cluster.h"
 
 struct run {
@@ -649,6 +650,7 @@ static void report(int32_t broker, const struct describe_statistics_request *req
             .partition = all ? i : reported.changed_partition,
             .is_leader = true,
             .high_watermark = reported.end_offset,
+            .last_stable_offset = reported.end_offset,
             .log_end_offset = reported.end_offset,
             .followers = {&follower, 1}};
     }
@@ -740,6 +742,106 @@ static void test_members_are_read_when_they_change(void **state)
     end(&r);
 }
 
+/* Rates, lags, totals and the prediction of outages all use these functions for each partition. */
+static int64_t work;
+__typeof__(model_find_replica) __real_model_find_replica, __wrap_model_find_replica;
+__typeof__(model_find_broker) __real_model_find_broker, __wrap_model_find_broker;
+__typeof__(value_add) __real_value_add, __wrap_value_add;
+
+struct model_replica *__wrap_model_find_replica(const struct model_partition *p, int32_t broker)
+{
+    work++;
+    return __real_model_find_replica(p, broker);
+}
+
+struct model_broker *__wrap_model_find_broker(const struct model *m, int32_t id)
+{
+    work++;
+    return __real_model_find_broker(m, id);
+}
+
+void __wrap_value_add(struct field_value *total, struct field_value part)
+{
+    work++;
+    __real_value_add(total, part);
+}
+
+enum { IDLE_PARTITIONS = 2000 };
+
+/* Runs polls, and compares each snapshot with one derived anew. Returns the work of the last. */
+static int64_t run_checked_polls(struct run *r, int count)
+{
+    int64_t last_work = 0;
+    while (count-- > 0) {
+        work = 0;
+        run_next_poll(r);
+        last_work = work;
+        struct model *full = model_copy(r->model);
+        model_freeze(full);
+        assert_false(full->topics[0].is_idle);
+        struct model_counts counts[] = {model_count(full), model_count(r->model)};
+        assert_memory_equal(&counts[0], &counts[1], sizeof counts[0]);
+        assert_memory_equal(full->counted, r->model->counted, sizeof full->counted);
+        for (int i = 0; i < full->broker_count; i++) {
+            const struct model_broker *b = &r->model->brokers[i];
+            assert_int_equal(b->replicas, full->brokers[i].replicas);
+            assert_int_equal(b->out_of_sync, full->brokers[i].out_of_sync);
+            assert_int_equal(b->stop.offline, full->brokers[i].stop.offline);
+        }
+        model_unref(full);
+    }
+    return last_work;
+}
+
+/* A poll only finds the reporter of each idle partition, and still notices every change. */
+static void test_idle_topics_are_not_derived_again(void **state)
+{
+    (void)state;
+    enum { WRITE, SHRINK, SILENCE, REFUSAL, SOLE_VOTER, CHANGES };
+    for (int change = 0; change < CHANGES; change++) {
+        struct run r;
+        *fake = (struct admin_client){.statistics = report,
+                                      .partitions = IDLE_PARTITIONS - 1,
+                                      .isr_count = 2,
+                                      .follower_is_preferred = change % 2 == 0};
+        memset(&reported, 0, sizeof reported);
+        reported.end_offset = 60;
+        begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_OFFSETS, 1);
+        assert_in_range(run_checked_polls(&r, 4), 1, IDLE_PARTITIONS + 100);
+        assert_int_equal(r.model->topics[0].partitions[7].sampled_ms, r.model->taken_ms);
+        assert_int_equal(r.model->rate_milli, 0);
+
+        reported.sequence = change == WRITE;
+        reported.end_offset += change == WRITE;
+        reported.topics_version = change == SHRINK;
+        fake->isr_count -= change == SHRINK;
+        fake->follower_is_dead = change == SILENCE;
+        reported.error_code = change == REFUSAL ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : KAFKA_NONE;
+        fake->quorum = true;
+        r.poll->scope.parts |= change == SOLE_VOTER ? 1u << MODEL_QUORUM : 0;
+        run_checked_polls(&r, 1);
+        assert_int_equal(r.model->rate_milli > 0, change == WRITE || change == REFUSAL);
+        run_checked_polls(&r, 2);
+        assert_int_equal(r.model->brokers[0].stop.offline,
+                         change == WRITE || change == REFUSAL ? 0 : IDLE_PARTITIONS);
+        assert_true(change != SHRINK || r.model->event_count > 0);
+        end(&r);
+    }
+}
+
+static void test_timeouts_grow_with_the_cluster(void **state)
+{
+    (void)state;
+    struct run r;
+    int64_t start_ms = simulated_ms;
+    fake->partitions = 100000;
+    fake->quorum_hangs = true;
+    begin(&r, 1u << MODEL_CLUSTER | 1u << MODEL_QUORUM, 1);
+    assert_in_range(simulated_ms - start_ms, 1030, 1100);
+    assert_int_equal(fake->log[fake->count - 1].request.timeout_ms, 2000);
+    end(&r);
+}
+
 static void test_standard_apis(void **state)
 {
     (void)state;
@@ -781,6 +883,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_statistics_error_falls_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_unknown_partition_is_requested_again, setup, teardown),
         cmocka_unit_test_setup_teardown(test_members_are_read_when_they_change, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_idle_topics_are_not_derived_again, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_timeouts_grow_with_the_cluster, setup, teardown),
         cmocka_unit_test_setup_teardown(test_standard_apis, setup, teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -432,6 +432,39 @@ static void test_write_error_is_reported_once(void **state)
     recorder_free(r);
 }
 
+static void test_large_snapshots_are_recorded_less_often(void **state)
+{
+    (void)state;
+    enum { STEP_MS = RECORDING_MS_PER_MIB / 4, EVENT_STEP = 7, FAULT_STEP = 9 };
+    static const int recorded_steps[] = {0, 5, EVENT_STEP, FAULT_STEP};
+    char path[128];
+    struct err_text text;
+    struct recorder *r = recorder_new(folder, false);
+    const struct model *first = fixture_model();
+    struct model_event event = {FIXTURE_NOW_MS + EVENT_STEP * STEP_MS, MODEL_HEALTH_OK, "t",
+                                "deleted"};
+    for (int step = 0; step < 12; step++) {
+        struct model *m = model_copy(first);
+        m->taken_ms = FIXTURE_NOW_MS + step * STEP_MS;
+        m->brokers[0].rack = memset(arena_alloc(&m->arena, (1 << 20) + 1), 'x', 1 << 20);
+        m->events = &event;
+        m->event_count = step >= EVENT_STEP;
+        m->topics[0].throttled = step >= FAULT_STEP;
+        model_freeze(m);
+        assert_int_equal(recorder_add(r, m, &text), ERR_NONE);
+        model_unref(m);
+    }
+    recorder_free(r);
+    model_unref(first);
+    struct recording *t = NULL;
+    assert_int_equal(recording_open(cluster_folder(path), &t, &text), ERR_NONE);
+    assert_int_equal(recording_count(t), 4);
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(recording_taken_ms(t, i), FIXTURE_NOW_MS + recorded_steps[i] * STEP_MS);
+    }
+    recording_close(t);
+}
+
 static void test_find_newest_recording(void **state)
 {
     (void)state;
@@ -503,6 +536,7 @@ int main(void)
         IN_A_FOLDER(test_corruption_error_names_file),
         IN_A_FOLDER(test_write_error_is_reported_once),
         IN_A_FOLDER(test_find_newest_recording),
+        IN_A_FOLDER(test_large_snapshots_are_recorded_less_often),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
