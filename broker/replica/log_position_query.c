@@ -6,6 +6,7 @@
  * Failure modes: a failed request is repeated for as long as a recovery needs it. Apache Kafka
  * ignores the field and returns NOT_LEADER_OR_FOLLOWER, which counts as an empty log. A response is
  * ignored if the leader epoch or the leader's log has changed since the request. */
+#include "broker/log/lifecycle/load_progress.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
@@ -62,6 +63,9 @@ int16_t replica_log_position(const struct replica *replica, int32_t current_lead
         return KAFKA_FENCED_LEADER_EPOCH;
     }
     if (replica->state != REPLICA_ONLINE) {
+        if (replica->log != NULL) {
+            log_prioritize_load(replica->log); /* An election waits for this answer. */
+        }
         return replica->state == REPLICA_OPENING ? KAFKA_REPLICA_NOT_AVAILABLE
                                                  : KAFKA_KAFKA_STORAGE_ERROR;
     }

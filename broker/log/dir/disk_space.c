@@ -113,11 +113,9 @@ static void resume_writes(struct log_dir *dir)
 static int64_t waiting_bytes(const struct log_dir *dir)
 {
     int64_t bytes = 0;
-    for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        if (entry->log != NULL) {
-            LIST_FOREACH(node, &entry->log->activity->writer.batches) {
-                bytes += (int64_t)CONTAINER_OF(node, struct pending_batch, node)->batch.size;
-            }
+    LIST_FOREACH(active, &dir->active.logs) {
+        LIST_FOREACH(node, &active_log_of(active)->activity->writer.batches) {
+            bytes += (int64_t)CONTAINER_OF(node, struct pending_batch, node)->batch.size;
         }
     }
     return bytes;
@@ -126,8 +124,8 @@ static int64_t waiting_bytes(const struct log_dir *dir)
 /* Retries the work that may proceed on a full disk: metadata log writes and segment deletions. */
 static void retry_urgent_work(struct log_dir *dir)
 {
-    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        struct log *log = entry->log;
+    for (size_t i = 0; i < dir->stored_count; i++) {
+        struct log *log = dir->stored[i]->log;
         if (log == NULL ||
             (log->owner.events->full != NULL && log->activity->retention.checkpoint == 0)) {
             continue;
@@ -239,14 +237,11 @@ void log_dir_begin_shutdown(struct log_dir *dir)
 {
     dir->shutting_down = true;
     journal_request_checkpoint(dir);
-    for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        struct log *log = entry->log;
-        if (log != NULL) {
-            log_unblock_delete(log);
-            log_schedule_close_step(log);
-            log_open_step(log);
-        }
+    LIST_FOREACH(node, &dir->active.logs) {
+        log_unblock_delete(active_log_of(node));
+        log_schedule_close_step(active_log_of(node));
     }
+    dir_resume_opening(dir);
 }
 
 void disk_space_stop_polling(struct log_dir *dir)
