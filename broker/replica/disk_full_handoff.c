@@ -14,8 +14,9 @@
 
 enum {
     /* The wait before leadership is handed off, which gives retention a chance to free disk
-     * space. */
-    INITIAL_DELAY_MS = 2000,
+     * space. It must not end at a whole second: the directory then retries its writes, and briefly
+     * does not count as full. */
+    INITIAL_DELAY_MS = 2200,
     DOUBLINGS_MAX = 5,            /* The retry delay doubles up to five times, to about a minute. */
     DESCRIBE_LOG_DIRS_VERSION = 4 /* The first version that reports free space. */
 };
