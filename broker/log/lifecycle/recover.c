@@ -326,11 +326,11 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     struct segment_summary *summary =
         MEM_PUSH(load->segments, load->segment_count, load->segment_capacity);
     *summary = (struct segment_summary){.base_offset = base, .end_offset = base};
-    char *path = segment_path(load->task.path, base, ".log");
     struct env_file *file = NULL;
     int64_t size = 0;
     *intact = true;
-    enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE, &file, &load->task.text);
+    enum err e = segment_open_file(fs, load->task.path, base, ".log", ENV_OPEN_WRITE, &file,
+                                   &load->task.text);
     if (e == ERR_NONE) {
         e = env_fs_size(fs, file, &size, &load->task.text);
     }
@@ -386,7 +386,6 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
         mark_flushed(summary);
     }
     env_file_unref(file);
-    mem_free(path);
     return e;
 }
 
