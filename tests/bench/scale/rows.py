@@ -6,6 +6,7 @@ import os
 import pty
 import re
 import select
+import statistics
 import struct
 import subprocess
 import termios
@@ -18,7 +19,7 @@ from workloads import WORKLOADS
 
 ACTIVE_PERCENT = 1
 CONSOLE_INTERVAL_S, CONSOLE_WARM_UP_REFRESHES, CONSOLE_REFRESHES = 2, 2, 10
-OLD_DATA_TOPICS, OLD_DATA_RECORDS, OLD_DATA_RECORD_BYTES, OLD_DATA_AGE_S = 5, 200_000, 1000, 2.5
+OLD_DATA_TOPICS, OLD_DATA_RECORDS, OLD_DATA_RECORD_BYTES, FRESH_S = 10, 100_000, 1000, 2
 
 
 @contextlib.contextmanager
@@ -167,13 +168,17 @@ def old_data(run, system, values):
     with contextlib.ExitStack() as stack:
         topics = [stack.enter_context(system.topic(1, systems.NEVER)) for _ in range(OLD_DATA_TOPICS)]
         for topic in topics:
+            start = time.monotonic()
             cpu_s_per_gb('produce', topic)
-            fresh.append(cpu_s_per_gb('consume', topic, *consume.settings))
+            cost = cpu_s_per_gb('consume', topic, *consume.settings)
+            if time.monotonic() - start < FRESH_S:
+                fresh.append(cost)
+        assert fresh, 'no topic was consumed while it was fresh; use an idle machine'
         os.sync()
-        time.sleep(OLD_DATA_AGE_S)
+        time.sleep(FRESH_S)
         with run.profile([system.nodes[0].process]):
             old = [cpu_s_per_gb('consume', topic, *consume.settings) for topic in topics]
-    fresh, old = (sorted(costs)[OLD_DATA_TOPICS // 2] for costs in (fresh, old))
+    fresh, old = statistics.median(fresh), statistics.median(old)
     values.update(fresh_s_per_gb=fresh, old_s_per_gb=old, old_to_fresh=old / fresh)
 
 
