@@ -63,6 +63,8 @@ void file_cache_evict(struct segment *segment)
     segment->dir = NULL;
     env_file_unref(segment->file);
     segment->file = NULL;
+    mem_free(segment->read_cursors);
+    segment->read_cursors = NULL;
     wake_waiting_logs(dir);
 }
 

@@ -42,6 +42,7 @@ struct segment {
     struct env_file *file; /* NULL while the file is closed */
     struct list lru;       /* links the segment into the file cache's LRU list of evictable files */
     struct log_dir *dir;   /* the log directory whose open file cache holds `file` */
+    struct read_cursor *read_cursors; /* an array (read.c), or NULL; freed when `file` is closed */
     /* Links the segment into file_cache.pinned while a fetch response may be sending its file. */
     struct list pin_node;
     struct log *log; /* the segment's log; set only while its file is pinned for a fetch */

@@ -36,6 +36,12 @@ void segment_checker_init(struct segment_checker *checker, struct env_fs *fs, st
     checker->scan.exact_timestamps = true;
 }
 
+void segment_checker_set_previous(struct segment_checker *checker, const struct batch *previous)
+{
+    checker->next_offset = batch_next_offset(previous);
+    checker->previous = *previous;
+}
+
 void segment_checker_free(struct segment_checker *checker)
 {
     batch_scanner_free(&checker->scan);
@@ -335,8 +341,7 @@ enum err segment_checker_next_intact(struct segment_checker *c, struct scanned_b
         c->scan.at = position;
         return e;
     }
-    c->next_offset = batch_next_offset(&found->batch);
-    c->previous = found->batch;
+    segment_checker_set_previous(c, &found->batch);
     return ERR_NONE;
 }
 

@@ -75,6 +75,9 @@ struct segment_checker {
  * records. `context` is copied. */
 void segment_checker_init(struct segment_checker *checker, struct env_fs *fs, struct env_file *file,
                           int64_t at, int64_t size, const struct segment_context *context);
+/* Continues an earlier iteration: `previous` is the header of the intact batch that ends at the
+ * current position. It is copied. */
+void segment_checker_set_previous(struct segment_checker *checker, const struct batch *previous);
 void segment_checker_free(struct segment_checker *checker);
 
 /* Advances by one batch or one damaged range.

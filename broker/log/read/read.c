@@ -2,7 +2,8 @@
  *
  * Happy path: the batch position cache covers the offset, and the batches are in the batch cache or
  * have stayed in the page cache, so the read completes immediately. Otherwise a job seeks with the
- * offset index and checks each batch, which also loads the range into the page cache.
+ * offset index and checks each batch, which also loads the range into the page cache. A
+ * job that continues where a recent one ended needs no seek.
  *
  * Failure modes: a read that races with truncation, compaction or deletion starts again. A read
  * ends before a damaged range, and fails if it begins inside one (damage.h). */
@@ -15,6 +16,17 @@
 
 /* The maximum number of concurrent reads per log directory that have to open a segment file. */
 enum { OPENING_MAX = 16 };
+
+/* The number of sequential readers that can take turns in a segment without seeking. */
+enum { READ_CURSORS = 8 };
+
+/* The place at which a job's range ended. A read that starts there need not check the previous
+ * batch again, which would double the cost of a consumer that gets one batch per fetch. */
+struct read_cursor {
+    struct batch previous; /* the checked header of the batch that ends at `position` */
+    int64_t position;      /* 0 if the cursor is not set */
+    uint32_t files_version;
+};
 
 struct read_task {
     struct task task;
@@ -29,6 +41,7 @@ struct read_task {
     /* The file position at which the scan starts. That is an earlier batch than the first one to
      * return, so that it confirms the latter's base offset. */
     int64_t from;
+    struct read_cursor cursor; /* If set, it is tried before `from`. The job advances it. */
     struct segment_reader reader;
     int64_t offset;
     int64_t limit_offset;
@@ -98,8 +111,30 @@ static enum err locate(struct read_task *t)
         t->at = t->size == 0 ? found.position : t->at;
         t->size += (int64_t)found.batch.size;
         t->next_offset = next;
+        t->cursor = (struct read_cursor){found.batch, t->at + t->size, t->task.files_version};
     }
     return ERR_NONE;
+}
+
+static enum err seek_and_locate(struct read_task *t, struct env_fs *fs)
+{
+    if (t->cursor.position > 0) {
+        segment_reader_start(&t->reader, fs, t->file, t->cursor.position);
+        segment_checker_set_previous(&t->reader.checker, &t->cursor.previous);
+        enum err e = locate(t);
+        if (e != ERR_CORRUPT) {
+            return e;
+        }
+        damage_findings_free(&t->reader.findings); /* The damage may begin before the cursor. */
+    }
+    if (t->index_on_disk) {
+        struct index_search search = {fs,      t->task.path,   t->base_offset,
+                                      t->file, t->reader.size, false};
+        t->from = index_file_floor(&search, t->offset - 1);
+        t->index_mismatch = search.found_mismatch;
+    }
+    segment_reader_start(&t->reader, fs, t->file, t->from);
+    return locate(t);
 }
 
 static void read_run(struct task *task, struct env_fs *fs)
@@ -107,15 +142,8 @@ static void read_run(struct task *task, struct env_fs *fs)
     struct read_task *t = CONTAINER_OF(task, struct read_task, task);
     t->opened = t->file == NULL;
     enum err e = segment_reader_open(&t->reader, fs, task->path, &t->file, &task->text);
-    if (e == ERR_NONE && t->index_on_disk) {
-        struct index_search search = {fs,      task->path,     t->base_offset,
-                                      t->file, t->reader.size, false};
-        t->from = index_file_floor(&search, t->offset - 1);
-        t->index_mismatch = search.found_mismatch;
-    }
     if (e == ERR_NONE) {
-        segment_reader_start(&t->reader, fs, t->file, t->from);
-        e = locate(t);
+        e = seek_and_locate(t, fs);
         segment_checker_free(&t->reader.checker);
     }
     bool copies = t->want_bytes || t->view.needs_filter || t->size <= (int64_t)t->copy_max_bytes;
@@ -151,6 +179,37 @@ static struct segment *find_read_segment(const struct read_task *t, struct log *
     size_t at = log_segment_by_base(log, t->base_offset);
     bool unchanged = !task_is_stale(&t->task, ERR_NONE) && at < log->segment_count;
     return unchanged ? log->segments[at] : NULL;
+}
+
+/* Returns NULL unless a read has ended at `offset` since the log's files last changed. */
+static struct read_cursor *find_cursor(const struct log *log, const struct segment *segment,
+                                       int64_t offset)
+{
+    if (segment->read_cursors == NULL || log_is_truncating(log) || log_damage_count(log) > 0) {
+        return NULL;
+    }
+    for (size_t i = 0; i < READ_CURSORS; i++) {
+        struct read_cursor *cursor = &segment->read_cursors[i];
+        if (cursor->position > 0 && cursor->files_version == log->files_version &&
+            batch_next_offset(&cursor->previous) == offset) {
+            return cursor;
+        }
+    }
+    return NULL;
+}
+
+/* Replaces the cursor at which the job began, or else the least recently used one. */
+static void save_cursor(const struct read_task *t, struct segment *segment)
+{
+    if (segment->read_cursors == NULL) {
+        segment->read_cursors = mem_zalloc(READ_CURSORS * sizeof t->cursor);
+    }
+    struct read_cursor *cursors = segment->read_cursors;
+    const struct read_cursor *used = find_cursor(t->task.log, segment, t->offset);
+    for (ptrdiff_t i = used != NULL ? used - cursors : READ_CURSORS - 1; i > 0; i--) {
+        cursors[i] = cursors[i - 1];
+    }
+    cursors[0] = t->cursor;
 }
 
 /* The job also waits while too many other reads are opening files. */
@@ -250,6 +309,11 @@ static void read_finished(struct task *task)
         complete_read(read, task->error);
         return;
     }
+    /* A reader that has caught up continues through the batch position cache. */
+    if (t->size > 0 && segment != NULL && segment->file != NULL &&
+        t->cursor.position < segment->written) {
+        save_cursor(t, segment);
+    }
     read->at = t->at;
     read->size = (uint32_t)t->size;
     read->next_offset = t->next_offset;
@@ -276,6 +340,10 @@ static struct read_task *read_task_new(struct log *log, struct log_read *read,
     task->index_on_disk = segment->flushed;
     if (!segment->flushed) {
         task->from = index_floor(&segment->index, segment->base_offset, read->offset - 1);
+    }
+    const struct read_cursor *cursor = find_cursor(log, segment, read->offset);
+    if (cursor != NULL && !read->recheck) {
+        task->cursor = *cursor;
     }
     task->offset = read->offset;
     task->max_bytes = read->max_bytes;

@@ -215,6 +215,73 @@ static void test_range_is_rechecked_before_it_is_sent(void **state)
     fixture_free(fx);
 }
 
+enum { LARGE_VALUE_BYTES = 70000, ONE_LARGE_BATCH_BYTES = 100000, LARGE_BATCHES = 12 };
+
+static void append_old_batches(struct log_fixture *fx, size_t value_bytes)
+{
+    for (size_t i = fx->model.count; i < LARGE_BATCHES; i++) {
+        assert_int_equal(fixture_append(fx, 1, value_bytes, -1), 0);
+    }
+    assert_true(fixture_wait_durable(fx));
+    fixture_run(fx, ENV_CACHE_TRUST_MS);
+}
+
+static uint64_t count_disk_reads_of_next(struct log_fixture *fx, int64_t *offset)
+{
+    uint64_t before = sim_disk_ops_of(fx->node, SIM_READ);
+    assert_int_equal(read_next(fx, offset, ONE_LARGE_BATCH_BYTES), FROM_JOB);
+    return sim_disk_ops_of(fx->node, SIM_READ) - before;
+}
+
+static void test_sequential_readers_of_old_data_check_each_batch_once(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log();
+    append_old_batches(fx, LARGE_VALUE_BYTES);
+    int64_t behind = 0;
+    int64_t ahead = LARGE_BATCHES / 2;
+    uint64_t one_batch = count_disk_reads_of_next(fx, &behind);
+    assert_true(count_disk_reads_of_next(fx, &ahead) > one_batch);
+    while (ahead < LARGE_BATCHES) {
+        assert_in_range(count_disk_reads_of_next(fx, &behind), 1, one_batch);
+        assert_in_range(count_disk_reads_of_next(fx, &ahead), 1, one_batch);
+    }
+    fixture_free(fx);
+}
+
+static void test_sequential_reader_seeks_after_a_truncation(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_log();
+    append_old_batches(fx, LARGE_VALUE_BYTES);
+    int64_t offset = 5;
+    assert_int_equal(read_next(fx, &offset, ONE_LARGE_BATCH_BYTES), FROM_JOB);
+    fixture_truncate(fx, 2);
+    append_old_batches(fx, 100);
+    assert_int_equal(read_next(fx, &offset, ONE_LARGE_BATCH_BYTES), FROM_JOB);
+    fixture_free(fx);
+}
+
+/* Damages each byte of the next batch's header, and the first byte of its records. */
+static void test_sequential_reader_finds_damage(void **state)
+{
+    (void)state;
+    for (int64_t i = 0; i <= BATCH_HEADER_BYTES; i++) {
+        struct log_fixture *fx = open_log();
+        append_old_batches(fx, 100);
+        uint32_t first_bytes = (uint32_t)fx->model.items[0].bytes->size;
+        struct log_read read = {
+            .limit_offset = INT64_MAX, .max_bytes = READ_BYTES, .done = on_read, .ctx = fx};
+        assert_int_equal(read_next(fx, &read.offset, first_bytes), FROM_JOB);
+        assert_true(sim_disk_flip(fx->node, FIRST_SEGMENT, first_bytes + i, 1));
+        fx->completed = false;
+        assert_true(log_read(fx->log, &read) || fixture_wait(fx));
+        assert_int_not_equal(read.error, ERR_NONE);
+        assert_int_equal(read.size, 0);
+        fixture_free(fx);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +291,9 @@ int main(void)
         cmocka_unit_test(test_positions_expire),
         cmocka_unit_test(test_only_pages_that_stayed_in_memory_are_trusted),
         cmocka_unit_test(test_range_is_rechecked_before_it_is_sent),
+        cmocka_unit_test(test_sequential_readers_of_old_data_check_each_batch_once),
+        cmocka_unit_test(test_sequential_reader_seeks_after_a_truncation),
+        cmocka_unit_test(test_sequential_reader_finds_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

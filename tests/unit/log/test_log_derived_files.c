@@ -107,7 +107,8 @@ static void describe(struct log_fixture *fx, struct bytes *out)
                  (long long)log_start(log), (long long)log_end(log),
                  (long long)log_recovered_high_watermark(log),
                  (long long)log_last_stable_offset(log, BATCHES));
-    for (int64_t offset = log_start(log); offset < log_end(log); offset++) {
+    /* Reads in ascending order would not use the offset index. */
+    for (int64_t offset = log_end(log) - 1; offset >= log_start(log); offset--) {
         int64_t next = 0;
         struct aborted_query query = {10 + offset % 2, offset, false};
         struct buf *batch = fixture_read(fx, offset, 1, &next);
