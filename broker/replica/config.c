@@ -70,6 +70,7 @@ void replication_set_defaults(struct replication_settings *settings)
     }
     set_default(&settings->fetch_wait_max_ms, 500);
     set_default(&settings->fetch_slice_items, 500);
+    set_default(&settings->slice_items, 500);
     set_default(&settings->fetch_min_bytes, 1);
     set_default(&settings->fetch_max_bytes, 1 << 20);
     set_default(&settings->fetch_response_max_bytes, 10 << 20);

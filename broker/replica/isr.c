@@ -241,17 +241,26 @@ void isr_maybe_shrink(struct replica *replica, int *logged)
     propose_change(replica, ISR_SHRINKING, ids, count);
 }
 
+static void shrink_if_leading(struct replica *replica)
+{
+    if (replica->leading && replica->state == REPLICA_ONLINE) {
+        isr_maybe_shrink(replica, &replica->manager->isr_sender.shrinks_logged);
+    }
+}
+
+static void schedule_shrink(struct replica_manager *manager)
+{
+    env_timer_after(manager->env, &manager->isr_sender.shrink,
+                    manager->config.replication.lag_time_max_ms / 2);
+}
+
 static void on_shrink(struct env_timer *timer)
 {
     struct replica_manager *manager =
         CONTAINER_OF(timer, struct replica_manager, isr_sender.shrink);
-    int logged = 0;
-    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        if (replica->leading && replica->state == REPLICA_ONLINE) {
-            isr_maybe_shrink(replica, &logged);
-        }
-    }
-    env_timer_after(manager->env, timer, manager->config.replication.lag_time_max_ms / 2);
+    manager->isr_sender.shrinks_logged = 0;
+    replica_scan_start(&manager->isr_sender.shrink_scan, manager, shrink_if_leading,
+                       schedule_shrink);
 }
 
 static void requeue_change(struct replica *replica)
@@ -466,8 +475,7 @@ void isr_sender_init(struct replica_manager *manager)
     sender->retry.fire = on_retry;
     sender->shrink.fire = on_shrink;
     if (manager->config.rpc != NULL) {
-        env_timer_after(manager->env, &sender->shrink,
-                        manager->config.replication.lag_time_max_ms / 2);
+        schedule_shrink(manager);
     }
 }
 
@@ -476,6 +484,7 @@ void isr_sender_stop(struct replica_manager *manager)
     struct isr_sender *sender = &manager->isr_sender;
     env_timer_cancel(manager->env, &sender->retry);
     env_timer_cancel(manager->env, &sender->shrink);
+    replica_scan_cancel(&sender->shrink_scan);
     env_post_cancel(manager->env, &sender->send_post);
     if (sender->sent) {
         sender->sent = false;

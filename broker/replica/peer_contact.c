@@ -77,6 +77,7 @@ struct peer {
     struct replica_manager *manager;
     struct outbound_link out;
     struct inbound_link in;
+    int32_t tick_ms; /* What the next tick adds to the silence; see peer_contact_note_removal(). */
     UT_hash_handle hh;
 };
 
@@ -104,6 +105,7 @@ static struct peer *find_or_add_peer(struct replica_manager *manager, int32_t id
     }
     peer = mem_zalloc(sizeof *peer);
     peer->id = id;
+    peer->tick_ms = TICK_MS;
     peer->manager = manager;
     peer->out.peer_epoch = EPOCH_UNSEEN;
     peer->out.probe_sent_ms = INT64_MIN / 2;
@@ -223,7 +225,7 @@ static void check_outbound(struct peer *peer, const struct image_broker *broker)
     if (heard_ms > out->heard_ms) {
         note_heard(peer, heard_ms);
     }
-    out->silent_ms = broker->fenced || !out->accepts_probes ? 0 : out->silent_ms + TICK_MS;
+    out->silent_ms = broker->fenced || !out->accepts_probes ? 0 : out->silent_ms + peer->tick_ms;
     if (!out->is_lost && out->silent_ms > contact_timeout_ms(peer->manager) - REPORT_LEAD_MS) {
         set_outbound_lost(peer, true);
         logger_warn(env_logger(peer->manager->env),
@@ -244,7 +246,7 @@ static void check_inbound(struct peer *peer, const struct image_broker *broker)
     int64_t now_ms = env_now_ms(manager->env);
     int64_t lag_ms = manager->config.replication.lag_time_max_ms;
     bool must_probe = in->timeout_ms > 0 && in->prober_epoch == broker->epoch && !broker->fenced;
-    in->silent_ms = must_probe ? in->silent_ms + TICK_MS : 0;
+    in->silent_ms = must_probe ? in->silent_ms + peer->tick_ms : 0;
     bool is_lost = in->silent_ms > in->timeout_ms;
     if (is_lost && !in->is_lost) {
         in->is_unstable = in->was_lost && (now_ms - in->lost_ms) / UNSTABLE_LAG_TIMES < lag_ms;
@@ -302,30 +304,30 @@ static bool needs_another_leader(const struct replica *replica)
     return reachable < replica_min_isr(replica) && replica->isr.count >= replica_min_isr(replica);
 }
 
-static void review_partitions(struct replica_manager *manager)
+static void review_partition(struct replica *replica)
+{
+    struct peer_contacts *contacts = &replica->manager->contacts;
+    bool is_affected = false;
+    for (int32_t i = 0; i < replica_follower_count(replica); i++) {
+        is_affected = update_follower(replica, &replica->followers.items[i]) || is_affected;
+    }
+    if (!is_affected) {
+        return;
+    }
+    contacts->must_review = true;
+    isr_maybe_shrink(replica, &contacts->shrinks_logged);
+    if (contacts->may_move && replica->isr.change == ISR_STEADY && needs_another_leader(replica) &&
+        replica->acks_one_exposure == 0) {
+        isr_propose_leader_move(replica);
+        contacts->moving_until_ms = env_now_ms(replica->manager->env) + MOVE_WAIT_MS;
+    }
+}
+
+static void end_review(struct replica_manager *manager)
 {
     struct peer_contacts *contacts = &manager->contacts;
     int64_t now_ms = env_now_ms(manager->env);
-    bool may_move = now_ms >= contacts->next_move_ms;
-    int logged = 0;
-    contacts->must_review = false;
-    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        bool is_affected = false;
-        for (int32_t i = 0; i < replica_follower_count(replica); i++) {
-            is_affected = update_follower(replica, &replica->followers.items[i]) || is_affected;
-        }
-        if (!is_affected) {
-            continue;
-        }
-        contacts->must_review = true;
-        isr_maybe_shrink(replica, &logged);
-        if (may_move && replica->isr.change == ISR_STEADY && needs_another_leader(replica) &&
-            replica->acks_one_exposure == 0) {
-            isr_propose_leader_move(replica);
-            contacts->moving_until_ms = now_ms + MOVE_WAIT_MS;
-        }
-    }
-    if (may_move) {
+    if (contacts->may_move) {
         bool is_recent = now_ms - contacts->last_lost_ms < QUICK_MOVE_RETRIES_MS;
         contacts->next_move_ms = now_ms + (is_recent ? MOVE_RETRY_MS : SLOW_MOVE_RETRY_MS);
     }
@@ -347,9 +349,13 @@ static void on_tick(struct env_timer *timer)
             check_outbound(peer, broker);
         }
         check_inbound(peer, broker);
+        peer->tick_ms = TICK_MS;
     }
-    if (manager->contacts.must_review) {
-        review_partitions(manager);
+    if (manager->contacts.must_review && manager->contacts.review.manager == NULL) {
+        manager->contacts.must_review = false;
+        manager->contacts.may_move = env_now_ms(manager->env) >= manager->contacts.next_move_ms;
+        manager->contacts.shrinks_logged = 0;
+        replica_scan_start(&manager->contacts.review, manager, review_partition, end_review);
     }
     if (manager->contacts.by_id != NULL) {
         env_timer_after(manager->env, timer, TICK_MS);
@@ -361,6 +367,14 @@ void peer_contact_keep(struct replica_manager *manager, int32_t id)
     struct peer *peer = find_or_add_peer(manager, id);
     if (peer != NULL) {
         peer->out.is_used = true;
+    }
+}
+
+void peer_contact_note_removal(struct replica_manager *manager, int32_t id)
+{
+    struct peer *peer = find_peer(manager, id);
+    if (peer != NULL) {
+        peer->tick_ms = 0;
     }
 }
 
@@ -399,6 +413,7 @@ void replicas_each_link(const struct replica_manager *manager,
 void peer_contacts_stop(struct replica_manager *manager)
 {
     env_timer_cancel(manager->env, &manager->contacts.timer);
+    replica_scan_cancel(&manager->contacts.review);
     struct peer *peer;
     struct peer *next;
     HASH_ITER(hh, manager->contacts.by_id, peer, next)

@@ -61,6 +61,7 @@ struct replication_settings {
     int32_t socket_timeout_ms; /* replica.socket.timeout.ms (default 30000) */
     /* metadata.slice.max.items (default 500); see replicas_fetch_slice(). */
     int32_t fetch_slice_items;
+    int32_t slice_items; /* metadata.slice.max.items (default 500) */
     /* leader.recovery.timeout.ms. It has no default here: 0 disables leader recovery. */
     int32_t leader_recovery_timeout_ms;
     /* replica.contact.timeout.ms. It has no default here: 0 disables peer_contact.c. */

@@ -214,6 +214,9 @@ struct replica_manager {
     void (*closed)(void *ctx);
     void *closed_ctx;
     struct env_timer maintenance;
+    struct replica_scan scan; /* Maintains the replicas, or closes them. */
+    bool is_retention_due;
+    bool is_producer_check_due;
     int64_t retention_checked_ms; /* Time of the last retention check, or 0. */
     int64_t producers_checked_ms; /* Time of the last check for idle producers, or 0. */
     struct list misplaced;

@@ -26,7 +26,8 @@ static void on_advance_post(struct env_post *post)
 {
     struct replica *replica = CONTAINER_OF(post, struct replica, advance_post);
     const struct replicas_config *config = &replica->manager->config;
-    bool announce = replica->announce_leader && replica->leading;
+    bool announce =
+        replica->announce_leader && replica->leading && replica->manager->closed == NULL;
     if (announce) {
         replica->announce_leader = false;
     }
@@ -156,25 +157,28 @@ static void retry_open(struct replica *replica)
     }
 }
 
+static void maintain_replica(struct replica *replica)
+{
+    const struct replica_manager *manager = replica->manager;
+    if (manager->is_retention_due && replica->state == REPLICA_ONLINE) {
+        apply_retention(replica);
+    } else if (manager->is_producer_check_due && replica->state == REPLICA_ONLINE) {
+        log_expire_producers(replica->log);
+    } else if (replica->state == REPLICA_FAILED && replica->failure == FAILURE_NO_RESOURCES &&
+               replica->log == NULL && manager->closed == NULL) {
+        retry_open(replica);
+    }
+}
+
 static void on_maintenance(struct env_timer *timer)
 {
     struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, maintenance);
     int64_t now_ms = env_now_ms(manager->env);
-    bool retention =
+    manager->is_retention_due =
         begin_check(&manager->retention_checked_ms, manager->config.retention_check_ms, now_ms);
-    bool producers =
+    manager->is_producer_check_due =
         begin_check(&manager->producers_checked_ms, manager->config.producer_check_ms, now_ms);
-    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        if (retention && replica->state == REPLICA_ONLINE) {
-            apply_retention(replica);
-        } else if (producers && replica->state == REPLICA_ONLINE) {
-            log_expire_producers(replica->log);
-        } else if (replica->state == REPLICA_FAILED && replica->failure == FAILURE_NO_RESOURCES &&
-                   replica->log == NULL && manager->closed == NULL) {
-            retry_open(replica);
-        }
-    }
-    schedule_maintenance(manager);
+    replica_scan_start(&manager->scan, manager, maintain_replica, schedule_maintenance);
 }
 
 static const struct log_events log_callbacks = {.written = on_log_progress,
@@ -545,6 +549,7 @@ void replica_prioritize(struct replica *replica)
 static void stop_background_work(struct replica_manager *manager)
 {
     env_timer_cancel(manager->env, &manager->maintenance);
+    replica_scan_cancel(&manager->scan);
     env_timer_cancel(manager->env, &manager->isolation.timer);
     isr_sender_stop(manager);
     leader_recoveries_stop(manager);
@@ -552,6 +557,28 @@ static void stop_background_work(struct replica_manager *manager)
     full_followers_stop(manager);
     peer_contacts_stop(manager);
     dir_moves_stop(manager);
+}
+
+static void shut_down_replica(struct replica *replica)
+{
+    replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    if (replica->leading) {
+        replica_notify_lost_leadership(replica);
+    }
+    bool failed_open = replica->state == REPLICA_FAILED && replica->log != NULL;
+    if (replica->state == REPLICA_ONLINE || failed_open) {
+        replica_close(replica);
+    } else {
+        replica_end_role(replica);
+    }
+}
+
+static void end_shutdown_scan(struct replica_manager *manager)
+{
+    stop_background_work(manager); /* The replicas that were still open may have started more. */
+    fetchers_stop(manager);        /* Cancels the in-flight fetches. */
+    manager->closing--;
+    check_closed(manager);
 }
 
 void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), void *ctx)
@@ -563,20 +590,8 @@ void replicas_close(struct replica_manager *manager, void (*done)(void *ctx), vo
     for (int i = 0; i < manager->dir_count; i++) {
         log_dir_begin_shutdown(manager->dirs[i]);
     }
-    for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
-        replica_fail_appends(replica, KAFKA_NOT_LEADER_OR_FOLLOWER);
-        if (replica->leading) {
-            replica_notify_lost_leadership(replica);
-        }
-        bool failed_open = replica->state == REPLICA_FAILED && replica->log != NULL;
-        if (replica->state == REPLICA_ONLINE || failed_open) {
-            replica_close(replica);
-        } else {
-            replica_end_role(replica);
-        }
-    }
-    fetchers_stop(manager); /* Cancels the in-flight fetches. */
-    check_closed(manager);
+    manager->closing++;
+    replica_scan_start(&manager->scan, manager, shut_down_replica, end_shutdown_scan);
 }
 
 /* Frees the replica and its log without disk I/O. */

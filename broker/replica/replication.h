@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "broker/env/env.h"
 #include "broker/metadata/image.h"
+#include "broker/replica/scan.h"
 #include "common/base/arena.h"
 #include "common/base/list.h"
 #include "common/wire/messages.h"
@@ -113,6 +113,8 @@ struct isr_sender {
     struct arena arena;
     struct env_timer retry;
     struct env_timer shrink;
+    struct replica_scan shrink_scan;
+    int shrinks_logged;
     struct env_post send_post;
 };
 

@@ -219,6 +219,7 @@ static void apply_assignment(struct replica *replica, const struct image_partiti
         struct follower *follower = &replica->followers.items[i];
         if (isr_has(replica, follower->id) && !ids_contain(partition->isr, follower->id)) {
             follower_forget_progress(follower);
+            peer_contact_note_removal(replica->manager, follower->id);
         }
     }
     isr_set(replica, partition->isr.ids, partition->isr.count);
@@ -237,6 +238,9 @@ void replica_apply_role(struct replica *replica, const struct image_partition *p
     replica_log_role_change(replica, partition);
     if (new_epoch) {
         replica_end_role(replica);
+    }
+    if (!ids_contain(partition->isr, replica->leader_id)) {
+        peer_contact_note_removal(replica->manager, replica->leader_id);
     }
     replica->leader_id = partition->leader;
     replica->leader_epoch = partition->leader_epoch;

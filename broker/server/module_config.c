@@ -222,6 +222,7 @@ struct replication_settings module_config_replication(const struct broker *broke
         .fetch_slice_items = settings_int(values, "metadata.slice.max.items"),
         .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),
         .leader_recovery_timeout_ms = settings_int(values, "leader.recovery.timeout.ms"),
+        .slice_items = settings_int(values, "metadata.slice.max.items"),
         .contact_timeout_ms = contact_timeout_ms(values),
         .is_socket_timeout_fixed = settings_is_set(values, "replica.socket.timeout.ms"),
     };
