@@ -20,6 +20,7 @@
 #include "broker/controller/broker_failover.h"
 
 enum { ELECTION_BUSY_RETRY_MS = 10 };
+enum { LOGGED_MAX = 1000 /* Further lines would be formatted only to be suppressed. */ };
 enum { SKIPS_PER_ITEM = 16 /* Passing over a partition is much cheaper than changing it. */ };
 
 /* No partition is in two passes, because the image lacks the records of the current slice. */
@@ -76,8 +77,10 @@ static void update_partition(struct failover *failover, const struct image_topic
     enum failover_kind kind = failover->request.kind;
     int32_t id = failover->request.broker_id;
     struct arena arena = {0};
-    struct partition_change change =
-        partition_change_of(failover->controller, topic, partition, &arena, failover->reason.text);
+    const struct logger *logger = controller_logger(failover->controller);
+    bool is_logged = failover->changed < LOGGED_MAX || (logger && logger->level == LOGGER_DEBUG);
+    struct partition_change change = partition_change_of(
+        failover->controller, topic, partition, &arena, is_logged ? failover->reason.text : NULL);
     change.returning = kind == FAILOVER_ELECT ? id : NO_BROKER;
     change.unclean = kind == FAILOVER_RETIRE_UNCLEAN ? id : NO_BROKER;
     if (kind != FAILOVER_UNHEALTHY) {

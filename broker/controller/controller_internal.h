@@ -302,7 +302,7 @@ struct partition_change {
     struct controller *controller;
     const struct image_topic *topic;
     const struct image_partition *partition; /* the partition's state before the change */
-    const char *reason;                      /* the cause of the change, for the log */
+    const char *reason;                      /* the cause, for the log; NULL omits the line */
     enum election election;
     /* a broker that is going offline and must not be elected, although the metadata image still
      * shows it as active */

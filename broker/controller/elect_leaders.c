@@ -74,18 +74,12 @@ struct election_request {
     int64_t wait_until_ms;
     struct name_set moved; /* partitions for which this request has already elected a leader */
     const char *reason;    /* the error message of the latest failed election */
-    /* The position in the request, or in `candidates`. */
+    /* The position in the request. */
     int32_t topic_index;
     int32_t partition_index;
-    /* In a request for all partitions, those that need an election. */
-    struct candidate {
-        const struct image_topic *topic;
-        int32_t partition;
-    } * candidates;
-    struct image *image; /* Keeps the topics of the candidates alive. */
-    size_t candidate_count;
-    size_t candidate_capacity;
-    size_t topic_count;
+    /* A request for all partitions finds its candidates in the image at which it began. */
+    struct image *image;
+    struct image_cursor cursor;
     const struct image_topic *last; /* The topic of the last result. */
 };
 
@@ -93,7 +87,6 @@ static void release_election(void *state)
 {
     struct election_request *election = state;
     name_set_free(&election->moved);
-    mem_free(election->candidates);
     controller_discard_image(election->controller, election->image);
 }
 
@@ -175,37 +168,27 @@ static void elect_named(struct election_request *election)
     }
 }
 
-static bool add_candidate(void *ctx, const struct image_topic *topic,
-                          const struct image_partition *partition)
-{
-    struct election_request *election = ctx;
-    size_t count = election->candidate_count;
-    election->topic_count += count == 0 || election->candidates[count - 1].topic != topic;
-    *MEM_PUSH(election->candidates, election->candidate_count, election->candidate_capacity) =
-        (struct candidate){topic, partition->partition};
-    return true;
-}
-
 /* Handles a request for all partitions. Only the partitions that need an election are visited and
  * listed in the response, which keeps the request cheap in a large cluster. */
-static void elect_all(struct election_request *election)
+static bool elect_candidate(void *ctx, const struct image_topic *topic,
+                            const struct image_partition *partition)
 {
-    while ((size_t)election->partition_index < election->candidate_count &&
-           task_may_continue(election->controller, 0)) {
-        struct candidate candidate = election->candidates[election->partition_index++];
-        const struct image_topic *topic =
-            image_topic_by_id(election->controller->image, &candidate.topic->id);
-        int16_t error = elect(election, topic, candidate.partition);
-        if (error == KAFKA_ELECTION_NOT_NEEDED) {
-            continue;
-        }
-        if (election->last != candidate.topic) {
-            const char *name = arena_strdup(election->call->arena, candidate.topic->name);
-            add_topic(election->call, wire_str(name), candidate.topic->partition_count);
-            election->last = candidate.topic;
-        }
-        add_result(last_topic(election->call), candidate.partition, error, election->reason);
+    struct election_request *election = ctx;
+    if (!task_may_continue(election->controller, 0)) {
+        return false;
     }
+    const struct image_topic *current = image_topic_by_id(election->controller->image, &topic->id);
+    int16_t error = elect(election, current, partition->partition);
+    if (error == KAFKA_ELECTION_NOT_NEEDED) {
+        return true;
+    }
+    if (election->last != topic) {
+        const char *name = arena_strdup(election->call->arena, topic->name);
+        add_topic(election->call, wire_str(name), topic->partition_count);
+        election->last = topic;
+    }
+    add_result(last_topic(election->call), partition->partition, error, election->reason);
+    return true;
 }
 
 struct wait_search {
@@ -268,16 +251,13 @@ void elect_leaders_handle(struct controller *controller, struct api_call *call,
                                               .records = records,
                                               .image = image_clone(controller->image),
                                               .unclean = request->election_type == TYPE_UNCLEAN};
-        if (all && election->unclean) {
-            image_each_leaderless(controller->image, add_candidate, election);
-        } else if (all) {
-            image_each_imbalanced(controller->image, add_candidate, election);
-        }
-        allocate_results(call,
-                         all ? election->topic_count : (size_t)request->topic_partitions.count);
+        allocate_results(call, all ? image_topic_count(election->image)
+                                   : (size_t)request->topic_partitions.count);
     }
     if (all) {
-        elect_all(election);
+        (void)image_scan_partitions(election->image,
+                                    election->unclean ? IMAGE_LEADERLESS : IMAGE_IMBALANCED,
+                                    NO_BROKER, &election->cursor, elect_candidate, election);
     } else {
         elect_named(election);
     }

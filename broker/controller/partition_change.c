@@ -388,6 +388,9 @@ static void log_change(const struct partition_change *change, const struct image
                          adds ? "all added replicas are in the ISR"
                               : "the new replicas were dropped from the assignment");
     }
+    if (change->reason == NULL) {
+        return;
+    }
     struct bytes text = {0};
     describe_ids("leader", (struct image_ids){&before->leader, before->leader != NO_BROKER},
                  (struct image_ids){&after->leader, after->leader != NO_BROKER}, &text);

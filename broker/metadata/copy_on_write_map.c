@@ -263,11 +263,7 @@ void pmap_put(struct pmap *map, struct pmap_key key, struct pmap_value *value)
 
 struct pmap_value **pmap_unshare(struct pmap *map, struct pmap_key key)
 {
-    if (pmap_get(map, key) == NULL) {
-        return NULL;
-    }
-    struct pmap_node **at = &map->root;
-    for (;;) {
+    for (struct pmap_node **at = &map->root; *at != NULL;) {
         *at = node_unshare(*at);
         int order = key_compare(key, *at);
         if (order == 0) {
@@ -275,6 +271,7 @@ struct pmap_value **pmap_unshare(struct pmap *map, struct pmap_key key)
         }
         at = order < 0 ? &(*at)->left : &(*at)->right;
     }
+    return NULL;
 }
 
 bool pmap_remove(struct pmap *map, struct pmap_key key)

@@ -219,8 +219,6 @@ void image_each_leaderless(const struct image *image, image_partition_fn *each, 
 bool image_leads_any(const struct image *image, int32_t broker_id);
 /* Visits the partitions with a reassignment in progress (KIP-455). */
 void image_each_reassigning(const struct image *image, image_partition_fn *each, void *ctx);
-/* Visits the partitions that are not led by their preferred replica, including leaderless ones. */
-void image_each_imbalanced(const struct image *image, image_partition_fn *each, void *ctx);
 
 struct image_delta_topic {
     struct uuid id;

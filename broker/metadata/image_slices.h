@@ -38,6 +38,7 @@ enum err image_apply_slice(struct image *image, struct image_delta *delta,
                            struct err_text *text);
 bool image_batch_reader_at_end(const struct image_batch_reader *reader);
 
+/* A partition is imbalanced unless its preferred replica leads it. */
 enum image_partition_set { IMAGE_IN_ISR, IMAGE_IN_ELR, IMAGE_LEADERLESS, IMAGE_IMBALANCED };
 /* A position in such a set, which stays valid when the image changes. Zero is the start. */
 struct image_cursor {

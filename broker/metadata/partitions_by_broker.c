@@ -285,11 +285,6 @@ void image_each_reassigning(const struct image *image, image_partition_fn *each,
     iterate_set(image, REASSIGNING, each, ctx);
 }
 
-void image_each_imbalanced(const struct image *image, image_partition_fn *each, void *ctx)
-{
-    iterate_set(image, IMBALANCED, each, ctx);
-}
-
 void image_each_with_elr(const struct image *image, image_partition_fn *each, void *ctx)
 {
     iterate_set(image, WITH_ELR, each, ctx);

@@ -3,7 +3,7 @@
 #ifndef BROKER_REPLICA_PEER_CONTACT_H
 #define BROKER_REPLICA_PEER_CONTACT_H
 
-#include "broker/replica/scan.h"
+#include "broker/replica/replication.h"
 
 struct peer_contacts {
     struct peer *by_id;      /* A hash table of registered brokers. */

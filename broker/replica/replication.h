@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "broker/env/env.h"
 #include "broker/metadata/image.h"
-#include "broker/replica/scan.h"
 #include "common/base/arena.h"
 #include "common/base/list.h"
 #include "common/wire/messages.h"
@@ -18,6 +18,22 @@
 struct replica;
 struct replica_manager;
 struct fetcher;
+
+/* A pass over the replicas in slices of metadata.slice.max.items (scan.c). Zero-initialise it. */
+struct replica_scan {
+    struct replica_manager *manager; /* NULL unless the scan is running. */
+    void (*visit)(struct replica *replica);
+    void (*done)(struct replica_manager *manager);
+    int32_t next_slot;
+    struct env_post resume;
+};
+
+/* Calls `visit` once for each replica that exists throughout the scan, and then `done`. The first
+ * slice runs at once. The scan must not be running. */
+void replica_scan_start(struct replica_scan *scan, struct replica_manager *manager,
+                        void (*visit)(struct replica *replica),
+                        void (*done)(struct replica_manager *manager));
+void replica_scan_cancel(struct replica_scan *scan);
 
 /* The placeholder broker epoch of a follower that has not fetched yet. It differs from -1, which
  * means that the follower's Fetch request carried no broker epoch. */

@@ -28,7 +28,6 @@ enum source { FROM_LOG, FROM_SNAPSHOT, FROM_STARTUP };
 struct publication {
     enum source source;
     struct broker *broker;
-    const struct image_delta *delta;
     struct image *next_image; /* NULL once it has become the broker's image. */
     bool is_published;        /* The coordinators and the replicas take part. */
     size_t step;
@@ -102,10 +101,10 @@ static enum outcome apply_records(struct publication *p)
 
 static enum outcome check_overrides(struct publication *p)
 {
-    const struct image *image = p->next_image != NULL ? p->next_image : p->broker->image;
-    for (; p->position < p->delta->configs_count && p->items_left > 0; p->position++) {
-        const struct image_delta_configs *changed = p->delta->configs[p->position];
-        const struct image_configs *configs = image_configs(image, changed->type, changed->name);
+    for (; p->position < p->changes.configs_count && p->items_left > 0; p->position++) {
+        const struct image_delta_configs *changed = p->changes.configs[p->position];
+        const struct image_configs *configs =
+            image_configs(p->next_image, changed->type, changed->name);
         if (configs != NULL && changed->type != IMAGE_RESOURCE_BROKER) {
             dynamic_config_check_overrides(p->broker, configs);
             for (int32_t i = 0; i < configs->count; i++) {
@@ -113,15 +112,15 @@ static enum outcome check_overrides(struct publication *p)
             }
         }
     }
-    return p->position < p->delta->configs_count ? PAUSED : DONE;
+    return p->position < p->changes.configs_count ? PAUSED : DONE;
 }
 
 static enum outcome apply_acls(struct publication *p)
 {
     struct authorizer *authorizer = p->broker->api.authorizer;
-    size_t count = authorizer != NULL ? p->delta->entry_count : 0;
+    size_t count = authorizer != NULL ? p->changes.entry_count : 0;
     for (; p->position < count && p->items_left > 0; p->position++, p->items_left--) {
-        authorizer_apply(authorizer, &p->delta->entries[p->position]);
+        authorizer_apply(authorizer, &p->changes.entries[p->position]);
     }
     return p->position < count ? PAUSED : DONE;
 }
@@ -129,12 +128,10 @@ static enum outcome apply_acls(struct publication *p)
 static enum outcome switch_image(struct publication *p)
 {
     struct broker *broker = p->broker;
-    if (p->next_image != NULL) {
-        image_replace(broker->image, p->next_image);
-        p->next_image = NULL;
-    }
-    client_quotas_apply(broker->api.quotas, p->delta);
-    api_statistics_apply(&broker->api, p->delta);
+    image_replace(broker->image, p->next_image);
+    p->next_image = NULL;
+    client_quotas_apply(broker->api.quotas, &p->changes);
+    api_statistics_apply(&broker->api, &p->changes);
     broker->has_caught_up |= quorum_caught_up(broker->quorum);
     broker->api.acls_loaded |= broker->has_caught_up;
     /* Check the feature levels only once the node has caught up with the metadata log, because a
@@ -144,10 +141,10 @@ static enum outcome switch_image(struct publication *p)
         return FAILED;
     }
     retire_startup_credentials(broker);
-    dynamic_config_apply(broker, p->delta);
+    dynamic_config_apply(broker, &p->changes);
     p->is_published = broker->publishing && broker->phase < BROKER_STOPPING;
     if (p->is_published) {
-        publish_image(broker, p->delta);
+        publish_image(broker, &p->changes);
     }
     return DONE;
 }
@@ -155,13 +152,13 @@ static enum outcome switch_image(struct publication *p)
 static enum outcome delete_offsets(struct publication *p)
 {
     enum { ITEMS_PER_TOPIC = 4 }; /* Every partition of __consumer_offsets notes the name. */
-    size_t end = p->is_published && p->broker->phase < BROKER_STOPPING ? p->delta->topic_count : 0;
+    size_t end = p->is_published && p->broker->phase < BROKER_STOPPING ? p->changes.topic_count : 0;
     const char **deleted = NULL;
     size_t count = 0;
     size_t capacity = 0;
     for (; p->position < end && p->items_left > 0; p->position++) {
-        if (p->delta->topics[p->position]->deleted) {
-            *MEM_PUSH(deleted, count, capacity) = p->delta->topics[p->position]->name;
+        if (p->changes.topics[p->position]->deleted) {
+            *MEM_PUSH(deleted, count, capacity) = p->changes.topics[p->position]->name;
             p->items_left -= ITEMS_PER_TOPIC;
         }
     }
@@ -192,17 +189,6 @@ static enum outcome run_steps(struct publication *p)
         }
     }
     return DONE;
-}
-
-static void update_registration(struct broker *broker, const struct image_delta *delta)
-{
-    if (broker->phase < BROKER_STOPPING) {
-        endpoint_reachability_update(broker, delta);
-        failure_detector_update(broker);
-        log_position_report_on_metadata(broker, delta);
-        broker_lifecycle_image_changed(broker);
-        controller_registration_update(broker);
-    }
 }
 
 int64_t metadata_publisher_offset(const struct broker *broker)
@@ -247,8 +233,12 @@ static void finish_publication(struct publication *p, enum outcome outcome)
     } else if (p->next_image == NULL) {
         controller_committed(broker->controller, broker->image, p->last_offset);
     }
-    if (outcome == DONE) {
-        update_registration(broker, p->delta);
+    if (outcome == DONE && broker->phase < BROKER_STOPPING) {
+        endpoint_reachability_update(broker, &p->changes);
+        failure_detector_update(broker);
+        log_position_report_on_metadata(broker, &p->changes);
+        broker_lifecycle_image_changed(broker);
+        controller_registration_update(broker);
     }
     image_delta_clear(&p->changes);
 }
@@ -285,7 +275,7 @@ static struct publication *begin_publication(struct broker *broker, enum source 
     struct publication *p = mem_alloc(sizeof *p);
     *p = (struct publication){.source = source,
                               .broker = broker,
-                              .delta = &p->changes,
+
                               .next_image = next_image,
                               .old_image = image_clone(broker->image),
                               .published_offset = image_offset(broker->image)};
@@ -323,7 +313,7 @@ void metadata_publisher_start(struct broker *broker)
     broker->publishing_since_ms = env_now_ms(broker->env);
     broker->api.acls_loaded = true; /* The image includes this process's registration. */
     image_delta_all(&p->changes, broker->image);
-    publish_image(broker, p->delta);
+    publish_image(broker, &p->changes);
     p->is_published = true;
     p->step = sizeof steps / sizeof steps[0] - 1; /* Only the replicas remain. */
     run_slice(&p->resume);

@@ -12,6 +12,9 @@ bool printable_allows(uint32_t code)
 
 void printable_replace(char *text)
 {
+    while (*text >= ' ' && *text <= '~') {
+        text++;
+    }
     char *out = text;
     size_t size = strlen(text);
     for (size_t at = 0; at < size;) {

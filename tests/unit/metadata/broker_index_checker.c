@@ -77,7 +77,8 @@ static void iterate_index(const struct image *image, struct tally *tally)
         image_each_reassigning(image, visit_indexed, tally);
         break;
     case IMBALANCED:
-        image_each_imbalanced(image, visit_indexed, tally);
+        (void)image_scan_partitions(image, IMAGE_IMBALANCED, -1, &(struct image_cursor){0},
+                                    visit_indexed, tally);
         break;
     case WITH_ELR:
         image_each_with_elr(image, visit_indexed, tally);
