@@ -463,7 +463,7 @@ static void test_truncate_at_divergence(void **state)
 {
     (void)state;
     struct sim_node *one = server(1)->node;
-    run(50);
+    run(200); /* The fetches of a new partition wait only briefly. */
     /* Broker 2 still receives the response to its pending fetch, but cannot send another. */
     sim_block(server(2)->node, one, true);
     struct raw_conn *first = send_record("t", 0, 100);
