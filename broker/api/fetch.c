@@ -38,7 +38,7 @@ struct fetch {
     int32_t quota_bytes; /* The record bytes that the client's quota allows; may be 0. */
     /* The state of the current pass over the partitions. */
     struct list todo;   /* Partitions that have not been checked yet. */
-    struct list served; /* Partitions that have records to send. */
+    struct list served; /* Partitions that have records or an error to send. */
     struct fetch_part *current;
     int64_t entries_left; /* How many more changed partitions this pass may find. */
     int64_t bytes;
@@ -351,7 +351,7 @@ static void apply_read_result(struct fetch *fetch)
     }
 }
 
-/* Decides what happens next to the partition that was just read. If it returned records, it is
+/* Decides what happens next to the partition that was just read. With records or an error, it is
  * queued for the response. Otherwise it is queued to be read again, unless it is idle. */
 static void requeue_current(struct fetch *fetch, bool more)
 {
@@ -359,7 +359,8 @@ static void requeue_current(struct fetch *fetch, bool more)
     fetch->current = NULL;
     fetch->entries_left -= fetch_part_changed(part);
     list_remove(&part->due);
-    if (part->result->range.size > 0) {
+    /* An error recurs, so it could otherwise use up the entries of every response. */
+    if (part->result->range.size > 0 || part->result->out.error_code != KAFKA_NONE) {
         list_push(&fetch->served, &part->due);
     } else if (more || part->needs_recheck || part->changed) {
         list_push(&part->set->due, &part->due);

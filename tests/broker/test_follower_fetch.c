@@ -659,7 +659,7 @@ static void test_fenced_follower_is_rechecked_once_unfenced(void **state)
     fixture_free(p);
 }
 
-static void test_incremental_response_is_bounded(void **state)
+static void test_incremental_response_is_bounded_and_fair(void **state)
 {
     (void)state;
     struct fixture *p = fixture_new(4);
@@ -674,6 +674,17 @@ static void test_incremental_response_is_bounded(void **state)
     r->topics.items[0].partitions.count = slice + 1;
     const struct fetch_response *out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
     assert_int_equal(out->responses.items[0].partitions.count, slice);
+    /* The failing partitions stay in the session, and must not displace the others for ever. */
+    produce(p);
+    r->topics.count = 0;
+    bool has_records = false;
+    for (r->session_epoch = 2; r->session_epoch <= 3; r->session_epoch++) {
+        out = raw_conn_call(p->follower, WIRE_FETCH, 17, r, &p->arena);
+        for (int32_t i = 0; i < out->responses.items[0].partitions.count; i++) {
+            has_records |= out->responses.items[0].partitions.items[i].records.size > 0;
+        }
+    }
+    assert_true(has_records);
     fixture_free(p);
 }
 
@@ -710,7 +721,7 @@ int main(void)
         cmocka_unit_test(test_leader_throttle),
         cmocka_unit_test(test_superseded_fetch_loses_no_high_watermark),
         cmocka_unit_test(test_fenced_follower_is_rechecked_once_unfenced),
-        cmocka_unit_test(test_incremental_response_is_bounded),
+        cmocka_unit_test(test_incremental_response_is_bounded_and_fair),
         cmocka_unit_test(test_cancelled_full_fetch_leaves_no_session),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
