@@ -8,7 +8,7 @@
 
 #include "broker/controller/controller_internal.h"
 
-enum { MOVES_MAX = 1000, NEXT_BATCH_DELAY_MS = 10 };
+enum { SLICES_PER_BATCH = 2, NEXT_BATCH_DELAY_MS = 10 };
 
 struct balance {
     struct controller *controller;
@@ -37,7 +37,8 @@ static bool elect_preferred(void *ctx, const struct image_topic *topic,
                             const struct image_partition *partition)
 {
     struct balance *balance = ctx;
-    if (balance->moved + balance->waiting == MOVES_MAX) {
+    if (balance->moved + balance->waiting ==
+        SLICES_PER_BATCH * controller_slice_items(balance->controller)) {
         return false;
     }
     bool moved = leader_rebalance_elect(balance->controller, topic, partition, balance->records);

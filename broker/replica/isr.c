@@ -22,9 +22,9 @@
 #include "common/wire/kafka_error.h"
 
 enum { ALTER_VERSION = 3 /* AlterPartition v3 adds broker epochs (KIP-903). */ };
-/* Heartbeats wait behind a request, and the metadata can still supersede a change that is queued.
- */
-enum { CHANGES_PER_REQUEST_MAX = 2000 };
+/* Limits a request, in units of metadata.slice.max.items. Heartbeats wait behind a request, and the
+ * metadata can still supersede a change that is queued. */
+enum { SLICES_PER_REQUEST = 4 };
 
 bool isr_has(const struct replica *replica, int32_t id)
 {
@@ -420,7 +420,7 @@ static void maybe_send_request(struct env_post *post)
     }
     int32_t count = 0;
     LIST_FOREACH(node, &sender->waiting) {
-        if (++count == CHANGES_PER_REQUEST_MAX) {
+        if (++count / SLICES_PER_REQUEST == manager->config.replication.slice_items) {
             break;
         }
     }

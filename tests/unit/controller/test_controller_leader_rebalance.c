@@ -1,4 +1,5 @@
 /* Tests automatic preferred leader election (auto.leader.rebalance.enable). */
+#include "broker/controller/controller_internal.h"
 #include "tests/unit/controller/fixture.h"
 
 enum { INTERVAL_MS = 60000, BROKERS = 3 };
@@ -192,6 +193,7 @@ static void large_rebalance_is_split_into_batches(void **state)
     fixture_call_free(&call);
     mem_free(topic.partitions.items);
     assert_int_equal(leader(&cluster, "a", 1499), 1);
+    cluster.fixture.controller->config.slice_items = 500;
     size_t before = cluster.fixture.count;
     advance_time(&cluster, INTERVAL_MS);
     assert_int_equal(cluster.fixture.batches[before].records, 1000);
