@@ -469,6 +469,20 @@ def check_log_import(apache, topic, partitions, count):
     assert found == count, '%d records of %d' % (found, count)
 
 
+def check_new_topics(apache, ours, prefix):
+    """Creates topics of which each broker leads one partition, and checks that an acks=all write reaches the other."""
+    for topic in ('%s-%d' % (prefix, i) for i in range(8)):
+        time.sleep(0.7)  # Idle followers return to long polls.
+        assert create(ours, topic, 2, 2) == 0
+        end = time.monotonic() + 60
+        while 'Created log for partition %s-' % topic not in apache.log():  # kcat fails on outdated metadata.
+            assert time.monotonic() < end, 'Apache Kafka did not create ' + topic
+            time.sleep(0.05)
+        for partition in range(2):
+            subprocess.run(['kcat', '-b', ours.address, '-P', '-t', topic, '-p', str(partition)], input=b'x', timeout=25, check=True)
+            check_same([apache.segment(topic, partition), first_segment(ours.data, topic, partition)])
+
+
 def test_barnabas_joins_kafka():
     """Adds a Barnabas broker to a cluster with an Apache Kafka controller."""
     tools = Tools()
@@ -487,8 +501,10 @@ def test_barnabas_joins_kafka():
     tools.until(isr % (1, 2), *describe)
     rows = replicas_of_quorum(tools('Leader', 'MetadataQuorumCommand', *at, 'describe', '--replication'))
     assert rows[2]['status'] == 'Observer' and int(rows[2]['lag']) in range(50), rows
+    check_new_topics(apache, ours, 'idle')
+    assert 'Possible duplicate request' in apache.log(), 'the follower has superseded no delayed fetch'
     load = Load(apache.address + ',' + ours.address, 'mixed')
-    time.sleep(2)
+    check_new_topics(apache, ours, 'busy')
     assert ours.stop() == 0
     tools.until(r'(?s)Partition: 0\s+Leader: 1\s.*Isr: 1\s.*Partition: 1\s+Leader: 1\s.*Isr: 1\s', *describe)
     ours.start()

@@ -241,6 +241,22 @@ static void test_unclean_registration_survives_a_controller_failover(void **stat
     assert_int_equal(count_with_broker_1("led") + count_with_broker_1("followed"), 0);
 }
 
+static void test_unclean_registration_during_another_failover(void **state)
+{
+    (void)state;
+    controller_broker_disconnected(fixture.controller, 2, epochs[2]);
+    assert_true(controller_broker_died(fixture.controller, 2, epochs[2], INT64_MAX, "test"));
+    crash();
+    register_after_crash();
+    settle();
+    assert_int_equal(call.response.registration.broker_epoch, fixture.next_offset - 1);
+    assert_int_equal(count_with_broker_1("led") + count_with_broker_1("followed"), 0);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        assert_int_equal(topic("followed")->partitions[i]->leader, 3);
+        assert_int_equal(topic("led")->partitions[i]->leader, 3);
+    }
+}
+
 static void test_broker_that_returns_midway_leads_again(void **state)
 {
     (void)state;
@@ -326,6 +342,7 @@ int main(void)
         TEST(test_broker_cannot_rejoin_an_isr_while_it_is_being_fenced),
         TEST(test_new_topic_waits_for_fencing),
         TEST(test_unclean_registration_survives_a_controller_failover),
+        TEST(test_unclean_registration_during_another_failover),
         TEST(test_broker_that_returns_midway_leads_again),
         TEST(test_controlled_shutdown_gets_responses_and_survives_a_failover),
         TEST(test_directory_failure_includes_a_late_assignment),
