@@ -90,6 +90,9 @@ static void update_partition(struct failover *failover, const struct image_topic
     if (kind != FAILOVER_UNHEALTHY || partition_change_drop_unhealthy(&change)) {
         failover->changed += partition_change_add(&change, failover->records, &after);
     }
+    if (failover->request.is_clean_restart) {
+        failover->controller->failures.offline_count = 0;
+    }
     if (kind == FAILOVER_ELECT && failover->follows_unfencing) {
         failover->blocked += partition_change_blocked_by_directory(&change, &after);
         failover->empty += partition_change_leader_is_empty(&change, &after);
@@ -274,13 +277,10 @@ bool failover_start_now(struct controller *controller, struct failover_request r
     return append_and_free(controller, &records);
 }
 
-bool failover_retire(struct controller *controller, int32_t broker_id, bool is_unclean,
-                     const char *event, struct record_list *records)
+bool failover_retire(struct controller *controller, struct failover_request request,
+                     struct record_list *records)
 {
-    struct failover_request request = {.kind =
-                                           is_unclean ? FAILOVER_RETIRE_UNCLEAN : FAILOVER_RETIRE,
-                                       .broker_id = broker_id,
-                                       .event = event};
+    int32_t broker_id = request.broker_id;
     const struct failover *finished = controller->failovers.finished;
     bool is_done = finished != NULL && finished->request.kind == request.kind &&
                    finished->request.broker_id == broker_id &&

@@ -22,6 +22,8 @@ struct failover_request {
     const char *event; /* Follows "broker N" in the log. Copied. */
     const struct uuid *directories; /* The failed log directories. Copied. */
     int32_t directory_count;
+    /* The broker is about to lead again, so its offline partitions need no warning. */
+    bool is_clean_restart;
     struct record_list last; /* At most one record, which follows all changes. Taken over. */
 };
 
@@ -35,8 +37,8 @@ bool failover_start(struct controller *controller, struct failover_request reque
 bool failover_start_now(struct controller *controller, struct failover_request request);
 /* Prepares for the record that ends a broker's registration. Returns false after deferring the
  * request, whose handler must return and will run again. */
-bool failover_retire(struct controller *controller, int32_t broker_id, bool is_unclean,
-                     const char *event, struct record_list *records);
+bool failover_retire(struct controller *controller, struct failover_request request,
+                     struct record_list *records);
 /* Returns true if a failover of the kind `from`, or of a later kind, is pending for the broker. */
 bool failover_is_pending(const struct controller *controller, int32_t broker_id,
                          enum failover_kind from);

@@ -267,14 +267,12 @@ void broker_registration_handle(struct controller *controller, struct api_call *
         controller->follows_outage |= existing != NULL && !existing->fenced &&
                                       session_if_heard(controller, existing->id) == NULL;
         unclean = elr_enabled(controller->image) && !restarted_cleanly(call, existing);
-        bool is_retired =
-            failover_retire(controller, request->broker_id, unclean,
-                            unclean ? "restarted and may have lost records" : "restarted", records);
-        if (!unclean) {
-            /* The broker is about to lead these partitions again, so they need no warning. */
-            controller->failures.offline_count = 0;
-        }
-        if (!is_retired) {
+        struct failover_request retirement = {
+            .kind = unclean ? FAILOVER_RETIRE_UNCLEAN : FAILOVER_RETIRE,
+            .broker_id = request->broker_id,
+            .event = unclean ? "restarted and may have lost records" : "restarted",
+            .is_clean_restart = !unclean};
+        if (!failover_retire(controller, retirement, records)) {
             return;
         }
         record.fenced = true;
@@ -315,8 +313,11 @@ void unregister_broker_handle(struct controller *controller, struct api_call *ca
             arena_printf(call->arena, "broker %" PRId32 " is not registered", request->broker_id));
         return;
     }
-    if (!failover_retire(controller, broker->id, elr_enabled(controller->image), "was unregistered",
-                         records)) {
+    struct failover_request retirement = {
+        .kind = elr_enabled(controller->image) ? FAILOVER_RETIRE_UNCLEAN : FAILOVER_RETIRE,
+        .broker_id = broker->id,
+        .event = "was unregistered"};
+    if (!failover_retire(controller, retirement, records)) {
         return;
     }
     struct unregister_broker_record record;

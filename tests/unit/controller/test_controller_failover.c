@@ -141,7 +141,7 @@ static void assign_to_first_dir(int32_t first, int32_t count)
     settle();
 }
 
-static void register_after_crash(void)
+static void register_again(bool is_clean)
 {
     NEW_REQUEST(broker_registration);
     request->broker_id = 1;
@@ -156,6 +156,7 @@ static void register_after_crash(void)
     request->features.items[1].max_supported_version = 1;
     request->log_dirs.items = dirs;
     request->log_dirs.count = 2;
+    request->previous_broker_epoch = is_clean ? epochs[1] : -1;
     submit(WIRE_BROKER_REGISTRATION, 4, request);
 }
 
@@ -228,14 +229,14 @@ static void test_unclean_registration_survives_a_controller_failover(void **stat
     (void)state;
     fixture_configure(&fixture, IMAGE_RESOURCE_TOPIC, "led", "min.insync.replicas", "3");
     crash();
-    register_after_crash();
+    register_again(false);
     while (count_with_broker_1("led") > PARTITIONS / 2) {
         fixture_commit(&fixture);
     }
     replace_controller();
     assert_int_equal(call.call.error_code, KAFKA_NOT_CONTROLLER);
     assert_int_equal(image_broker(image(), 1)->epoch, epochs[1]);
-    register_after_crash();
+    register_again(false);
     settle();
     assert_int_equal(call.response.registration.broker_epoch, fixture.next_offset - 1);
     assert_int_equal(count_with_broker_1("led") + count_with_broker_1("followed"), 0);
@@ -247,7 +248,7 @@ static void test_unclean_registration_during_another_failover(void **state)
     controller_broker_disconnected(fixture.controller, 2, epochs[2]);
     assert_true(controller_broker_died(fixture.controller, 2, epochs[2], INT64_MAX, "test"));
     crash();
-    register_after_crash();
+    register_again(false);
     settle();
     assert_int_equal(call.response.registration.broker_epoch, fixture.next_offset - 1);
     assert_int_equal(count_with_broker_1("led") + count_with_broker_1("followed"), 0);
@@ -255,6 +256,25 @@ static void test_unclean_registration_during_another_failover(void **state)
         assert_int_equal(topic("followed")->partitions[i]->leader, 3);
         assert_int_equal(topic("led")->partitions[i]->leader, 3);
     }
+}
+
+static void fail_on_line(void *ctx, const struct logger_record *record)
+{
+    (void)ctx;
+    fail_msg("%s", record->message);
+}
+
+static void test_clean_restart_causes_no_warning(void **state)
+{
+    (void)state;
+    create("alone", PARTITIONS, (int32_t[]){1}, 1);
+    replace_controller();
+    settle();
+    *(struct logger *)(uintptr_t)env_logger(fixture.env) =
+        (struct logger){LOGGER_WARN, fail_on_line, NULL};
+    register_again(true);
+    settle();
+    assert_int_equal(topic("alone")->partitions[PARTITIONS - 1]->leader, -1);
 }
 
 static void test_broker_that_returns_midway_leads_again(void **state)
@@ -343,6 +363,7 @@ int main(void)
         TEST(test_new_topic_waits_for_fencing),
         TEST(test_unclean_registration_survives_a_controller_failover),
         TEST(test_unclean_registration_during_another_failover),
+        TEST(test_clean_restart_causes_no_warning),
         TEST(test_broker_that_returns_midway_leads_again),
         TEST(test_controlled_shutdown_gets_responses_and_survives_a_failover),
         TEST(test_directory_failure_includes_a_late_assignment),
