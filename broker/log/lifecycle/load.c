@@ -187,18 +187,18 @@ static bool has_other_damaged_id(struct load *load, struct env_fs *fs)
     return balance < -2 && !uuid_is_zero(&load->topic_id);
 }
 
-/* Returns true if two files differ in exactly one byte, which two random topic ids never do. */
-static bool differs_in_one_byte(const struct bytes *a, const struct bytes *b)
+/* Returns true if two files differ in only a few bytes, which two random topic ids never do. */
+static bool differs_slightly(const struct bytes *a, const struct bytes *b)
 {
+    enum { WRONG_BYTES_MAX = 6 }; /* The other 16 characters of an id have over 80 random bits. */
     size_t count = 0;
     for (size_t i = 0; a->size == b->size && i < a->size; i++) {
         count += a->data[i] != b->data[i];
     }
-    return count == 1;
+    return count > 0 && count <= WRONG_BYTES_MAX;
 }
 
-/* Corrects a partition.metadata that has no copy, by the commit point or else by the expected id.
- */
+/* Corrects a partition.metadata that has no copy, from the commit point or the expected id. */
 static void verify_without_copy(struct load *load, struct bytes *content, enum checked_state *state)
 {
     bool has_point = !uuid_is_zero(&load->commit.topic_id);
@@ -208,7 +208,7 @@ static void verify_without_copy(struct load *load, struct bytes *content, enum c
     partition_metadata_format(has_point ? &load->commit.topic_id : &load->topic_id, &right);
     if (content->size == right.size && memcmp(content->data, right.data, right.size) == 0) {
         *state = has_point ? CHECKED_INTACT : *state;
-    } else if (has_point || (is_random && differs_in_one_byte(content, &right))) {
+    } else if (has_point || (is_random && differs_slightly(content, &right))) {
         *state = *state == CHECKED_ABSENT ? CHECKED_MISSING : CHECKED_DAMAGED;
         content->size = 0;
         bytes_append(content, right.data, right.size);

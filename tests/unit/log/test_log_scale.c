@@ -194,6 +194,21 @@ static void test_new_log_keeps_its_topic_id(void **state)
     }
 }
 
+static void test_topic_id_with_several_wrong_characters(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = crash_new_log();
+    for (int at = 28; at < 32; at++) {
+        int stored = sim_disk_stored_byte(fx->node, PARTITION PARTITION_METADATA_FILE, at);
+        assert_true(sim_disk_flip(fx->node, PARTITION PARTITION_METADATA_FILE, at,
+                                  (uint8_t)(stored ^ (stored == 'A' ? 'B' : 'A'))));
+    }
+    sim_disk_remove(fx->node, "/data/logs/" COMMIT_POINTS_FILE);
+    fixture_restart(fx);
+    assert_true(fixture_open(fx) && fixture_check_exact(fx));
+    fixture_free(fx);
+}
+
 static void test_new_log_keeps_its_epoch(void **state)
 {
     (void)state;
@@ -232,6 +247,7 @@ int main(void)
         cmocka_unit_test(test_new_logs_have_three_files_and_share_syncs),
         cmocka_unit_test(test_recovery_loads_needed_logs_first),
         cmocka_unit_test(test_new_log_keeps_its_topic_id),
+        cmocka_unit_test(test_topic_id_with_several_wrong_characters),
         cmocka_unit_test(test_new_log_keeps_its_epoch),
         cmocka_unit_test(test_log_without_commit_point_defers_nothing),
     };
