@@ -22,6 +22,10 @@ enum {
     REPLICA_DEBUG = -2
 };
 
+/* A monitoring tool asks for every partition. If all those logs were loaded first, the logs that
+ * other clients need would wait behind them. */
+enum { PRIORITIZED_LOGS_MAX = 64 };
+
 struct list_offsets;
 
 struct lookup_part {
@@ -45,6 +49,7 @@ struct list_offsets {
     struct lookup_part *parts;
     int32_t part_count; /* The number of lookups started. */
     int32_t waiting;
+    int32_t unloaded_count; /* The requested replicas whose log is not open. */
     /* The progress of the handler's steps, which first list the queries and then answer them. */
     bool is_starting;
     int32_t next_topic;
@@ -261,6 +266,9 @@ static void handle_partition(struct list_offsets *operation, const struct image_
         api_replica(request, topic, false, requested->partition_index, &out->error_code);
     if (replica == NULL) {
         return;
+    }
+    if (replica_log(replica) == NULL && operation->unloaded_count++ < PRIORITIZED_LOGS_MAX) {
+        replica_prioritize(replica);
     }
     out->error_code =
         replica_check(replica, requested->current_leader_epoch, body->replica_id != REPLICA_DEBUG);

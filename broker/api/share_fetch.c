@@ -284,6 +284,7 @@ static struct replica *find_leader(struct request *request, const struct share_p
         replica = api_replica(request, topic, true, key->partition, error);
     }
     if (replica != NULL) {
+        replica_prioritize(replica);
         *error = replica_check(replica, -1, true);
     }
     return *error == KAFKA_NONE ? replica : NULL;

@@ -105,6 +105,7 @@ static int16_t append_marker(struct marker_writes *writes,
     struct replica *replica =
         topic != NULL ? replicas_find(service->config.replicas, &topic->id, out->partition_index)
                       : NULL;
+    replica_prioritize(replica);
     int16_t error =
         replica != NULL ? replica_check(replica, -1, true) : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (error == KAFKA_NONE) {

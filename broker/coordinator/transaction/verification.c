@@ -17,6 +17,7 @@ static struct replica *find_producer(const struct txn_verification *v,
 {
     struct replica *replica =
         replicas_find(v->service->config.replicas, &partition->topic_id, partition->partition);
+    replica_prioritize(replica);
     *error = replica != NULL ? replica_check(replica, -1, true) : KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (*error != KAFKA_NONE) {
         return NULL;
