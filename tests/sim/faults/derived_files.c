@@ -92,6 +92,9 @@ static bool choose_of_pair(const struct server *server, const struct file_kind *
     } else {
         snprintf(other, sizeof other, "%.*ssum", (int)(length - strlen("index")), path);
     }
+    if (strcmp(kind->suffix, "/partition.metadata") == 0 && !sim_disk_exists(server->node, other)) {
+        return true; /* A new log has no copy yet. */
+    }
     if (partner == HAS_COPY ? !equals_copy(server, path, other)
                             : !sim_disk_exists(server->node, other)) {
         return false;
