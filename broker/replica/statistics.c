@@ -64,3 +64,9 @@ bool replica_is_deleted(const struct replica *replica)
 {
     return replica->deleting;
 }
+
+int32_t replicas_count_unclosed(const struct replica_manager *manager)
+{
+    int32_t unvisited = manager->changes.count - manager->scan.next_slot;
+    return manager->opening + manager->closing + (manager->scan.manager != NULL ? unvisited : 0);
+}

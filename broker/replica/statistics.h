@@ -57,5 +57,7 @@ extern const char replica_tiering_disabled_message[];
 /* Returns true if the replica is a leader that serves nothing, because its log is empty and a
  * stopped broker may have records. */
 bool replica_awaits_stopped_broker(const struct replica *replica);
+/* Returns about how many logs replicas_close() has yet to close, in constant time. */
+int32_t replicas_count_unclosed(const struct replica_manager *manager);
 
 #endif

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 
 #include "broker/log/lifecycle/load_progress.h"
+#include "broker/replica/statistics.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 
@@ -58,11 +59,8 @@ static struct broker_status describe_shutdown(const struct broker *broker)
     if (broker->phase == BROKER_CONTROLLED_SHUTDOWN) {
         return in_progress("stopping: moving partition leadership to other brokers");
     }
-    size_t open_logs = 0;
-    for (int i = 0; i < broker->all_dir_count; i++) {
-        open_logs += log_dir_count_open_logs(broker->dirs[i]);
-    }
-    return open_logs > 0 ? in_progress("stopping: closing logs, %zu left", open_logs)
+    int32_t open_logs = broker->replicas != NULL ? replicas_count_unclosed(broker->replicas) : 0;
+    return open_logs > 0 ? in_progress("stopping: closing logs, %d left", open_logs)
                          : in_progress("stopping: syncing the log directories");
 }
 

@@ -9,12 +9,3 @@ void log_dir_add_load_progress(const struct log_dir *dir, struct log_load_progre
     sum->failed += dir->loads.failed;
     sum->recovered_bytes += dir->loads.recovered_bytes;
 }
-
-size_t log_dir_count_open_logs(const struct log_dir *dir)
-{
-    size_t count = 0;
-    for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        count += entry->log != NULL;
-    }
-    return count;
-}

@@ -17,8 +17,6 @@ struct log_load_progress {
 
 /* Adds the directory's counts since it was opened to *sum. */
 void log_dir_add_load_progress(const struct log_dir *dir, struct log_load_progress *sum);
-/* Returns the number of logs that have not finished closing. Visits every partition. */
-size_t log_dir_count_open_logs(const struct log_dir *dir);
 /* Returns the number of logs that are still opening, and that are loaded last because they were
  * idle at the time of the crash. */
 int log_dir_count_idle_loads(const struct log_dir *dir);
