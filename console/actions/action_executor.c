@@ -36,7 +36,7 @@ static void on_response(void *ctx, const struct action_response *response)
     executor->callback(executor->ctx, response);
 }
 
-static void send(struct executor *executor)
+static void send_step(struct executor *executor)
 {
     struct action *a = executor->action;
     if (a->throttle.updating) {
@@ -64,7 +64,7 @@ static void on_cluster_id(void *ctx, const struct client_result *from)
     if ((from->not_sent && from->error == ERR_UNSUPPORTED) ||
         (from->error == ERR_NONE && !has_id) ||
         (has_id && (wanted[0] == '\0' || wire_str_is(r->cluster_id, wanted)))) {
-        send(executor);
+        send_step(executor);
         return;
     }
     if (has_id) {

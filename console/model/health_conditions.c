@@ -165,6 +165,7 @@ static int64_t count_expiring(const struct model *m)
 static void describe_certificates(const struct model *m, struct model_cause *out)
 {
     const struct model_certificate *first = security_first_expiry(m);
+    ASSERT(first != NULL);
     int64_t others = count_expiring(m) - 1;
     security_describe_expiry(m, first, out->what);
     text_add(out->symptoms, "issued to %s", first->subject);

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/records/record_decoder.h"
 
@@ -208,6 +209,7 @@ static bool count_records(struct scanner *s, struct scan_partition *p, struct ba
 bool scanner_process_partition(struct scanner *s, struct batch_reader *reader, uint64_t deadline_ns)
 {
     struct scan_partition *p = scanner_partition(s, reader->partition);
+    ASSERT(p != NULL);
     if (!p->has_range) {
         return count_records(s, p, reader, deadline_ns);
     }

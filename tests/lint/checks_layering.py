@@ -111,6 +111,8 @@ def check_file_cycles(tree):
         if module.name not in MODULES_WITHOUT_FILE_CYCLES or not os.path.exists(module.archive):
             continue
         defined, undefined = symbols(module.archive)
+        if any(member.startswith("unity_") for member in defined.values()):
+            continue  # A unity build hides the files. tests/run.sh checks an ordinary build.
         order = graphlib.TopologicalSorter()
         for symbol in sorted(undefined.keys() & defined.keys()):
             order.add(defined[symbol], *undefined[symbol])

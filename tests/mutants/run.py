@@ -112,7 +112,7 @@ def main():
     with tempfile.TemporaryDirectory(prefix='barnabas-mutants.') as work:
         tree = pathlib.Path(work) / 'tree'
         shutil.copytree(ROOT, tree, ignore=shutil.ignore_patterns('.git', 'build'))
-        subprocess.run(['cmake', '--preset', 'release', '-DBARNABAS_TESTS=ON'], cwd=tree, check=True,
+        subprocess.run(['cmake', '--preset', 'release', '-DBARNABAS_TESTS=ON', '-DBARNABAS_UNITY=OFF'], cwd=tree, check=True,
                        stdout=subprocess.DEVNULL)
         return count_failures(try_mutant, tree, mutants)
 

@@ -30,12 +30,13 @@ void group_remove_member(struct classic_group *group, struct member *member, con
  * after each one could form a generation with members that are about to leave. */
 static void finish_leave(struct classic_group *group, bool any_left)
 {
+    if (group == NULL) {
+        return;
+    }
     if (any_left && group->state != GROUP_EMPTY) {
         group_rebalance(group, "a member left");
     }
-    if (group != NULL) {
-        classic_group_free_if_unused(group);
-    }
+    classic_group_free_if_unused(group);
 }
 
 static int16_t leave_one(struct classic_group *group, struct wire_str member_id,

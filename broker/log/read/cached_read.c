@@ -4,6 +4,7 @@
 #include "broker/log/read/batch_cache.h"
 #include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/log_internal.h"
+#include "common/base/assert.h"
 
 /* After each small read of recent batches, a log adds this many bytes to the batch cache. A log
  * without such readers therefore soon stops copying its batches. */
@@ -44,8 +45,9 @@ static struct buf *copy_from_batch_cache(struct log *log, size_t first, size_t e
     int64_t oldest = INT64_MAX;
     log->cache_credit_bytes = CACHE_CREDIT_BYTES;
     for (size_t slot = first; slot < end; slot++) {
-        int64_t address = position_cache_at(&log->positions, slot)->cache_address;
-        oldest = address < oldest ? address : oldest;
+        const struct batch_position *batch = position_cache_at(&log->positions, slot);
+        ASSERT(batch != NULL);
+        oldest = batch->cache_address < oldest ? batch->cache_address : oldest;
     }
     if (!batch_cache_lookup(cache, oldest)) {
         return NULL;
@@ -53,6 +55,7 @@ static struct buf *copy_from_batch_cache(struct log *log, size_t first, size_t e
     struct buf *bytes = buf_new(size);
     for (size_t slot = first; slot < end; slot++) {
         const struct batch_position *batch = position_cache_at(&log->positions, slot);
+        ASSERT(batch != NULL);
         batch_cache_copy(cache, batch->cache_address, batch->size, bytes->data + bytes->size);
         bytes->size += batch->size;
     }

@@ -3,6 +3,7 @@
 #include "broker/coordinator/group/consumer/migration.h"
 
 #include "broker/coordinator/group/classic_group.h"
+#include "common/base/assert.h"
 
 struct converted_member {
     const char *id;
@@ -229,6 +230,8 @@ static bool fill_classic_members(const struct modern_group *group,
         if (value->protocol.size < 0) {
             return false;
         }
+        const struct wire_bytes *subscription = embedded_subscription_for(m, value->protocol);
+        ASSERT(subscription != NULL);
         value->members.items[value->members.count++] = (struct group_metadata_value_member){
             .member_id = wire_str(m->id),
             .group_instance_id = consumer_metadata(m)->instance_id,
@@ -236,7 +239,7 @@ static bool fill_classic_members(const struct modern_group *group,
             .client_host = consumer_metadata(m)->client_host,
             .rebalance_timeout = consumer_metadata(m)->rebalance_timeout_ms,
             .session_timeout = consumer_metadata(m)->classic_member_metadata->session_timeout_ms,
-            .subscription = *embedded_subscription_for(m, value->protocol),
+            .subscription = *subscription,
             .assignment = embedded_assignment_encode(m, arena)};
     }
     return value->members.count > 0;
