@@ -200,6 +200,7 @@ struct log_config {
     bool remote_copy_disabled;     /* remote.log.copy.disable */
     bool remote_delete_on_disable; /* remote.log.delete.on.disable */
     int32_t epoch_limit; /* On open, every leader epoch is below this one. 0 if unknown. */
+    bool needs_topic_id; /* On open, records without a trace of their topic id give ERR_STALE. */
     bool verify;         /* check every batch on open, even after a clean shutdown */
 };
 

@@ -158,15 +158,18 @@ static bool is_unassigned(const struct uuid *assigned)
            is_reserved_id(assigned, DIRECTORY_MIGRATING);
 }
 
-/* Returns true if the controller relies on this replica's data: it is in the ISR or the ELR
- * (KIP-966), or in the last known ELR of a leaderless partition. */
-static bool is_relied_upon(const struct replica *replica, const struct image_partition *partition)
+bool replica_is_candidate(const struct replica *replica, const struct image_partition *partition)
 {
     int32_t local_id = replica->manager->config.broker_id;
+    return ids_contain(partition->isr, local_id) || ids_contain(partition->elr, local_id) ||
+           (partition->leader < 0 && ids_contain(partition->last_known_elr, local_id));
+}
+
+/* Returns true if the controller relies on this replica's data. */
+static bool is_relied_upon(const struct replica *replica, const struct image_partition *partition)
+{
     bool new = partition->leader_epoch == 0 && partition->partition_epoch == 0;
-    return !new &&
-           (ids_contain(partition->isr, local_id) || ids_contain(partition->elr, local_id) ||
-            (partition->leader < 0 && ids_contain(partition->last_known_elr, local_id)));
+    return !new &&replica_is_candidate(replica, partition);
 }
 
 /* Chooses the log directory. Returns NULL and sets *reason if the replica must stay offline. */

@@ -318,6 +318,9 @@ void replica_replace_log(struct replica *replica);
 bool replicas_any_dir_offline(const struct replica_manager *manager);
 /* Returns true if the metadata names the online replica's log directory. */
 bool dir_assignment_is_committed(const struct replica *replica);
+/* Returns true if the replica is in the ISR or the ELR (KIP-966), or in the last known ELR of a
+ * leaderless partition. */
+bool replica_is_candidate(const struct replica *replica, const struct image_partition *partition);
 
 /* Attaches the replica to the tier, detaches it or wakes the tier. Call this after each change of
  * the replica's state, role or settings, and before its log is closed. */

@@ -369,8 +369,9 @@ static void on_opened(void *ctx, struct log *log, const struct log_open_result *
     if (opened->error == ERR_STALE && !replica->stray_removed && manager->closed == NULL) {
         /* Rename the old directory to "-stray" only once, to avoid an endless loop. */
         replica->stray_removed = true;
-        replica_rename_to_stray(replica,
-                                "the replica belongs to a deleted topic with the same name");
+        replica_rename_to_stray(
+            replica,
+            "the replica belongs to a deleted topic with the same name, or has lost its topic id");
         return;
     }
     if (opened->error != ERR_NONE) {
@@ -414,6 +415,10 @@ void replica_open_log(struct replica *replica)
     config.verify = replica->verify_log;
     int32_t epoch = replica->leader_epoch >= 0 ? replica->leader_epoch : replica->initial_epoch;
     config.epoch_limit = epoch < INT32_MAX ? epoch + 1 : 0;
+    /* The topic may have been created again while this broker was down, and leader epochs do not
+     * tell the two logs apart. A candidate for leader has had the current topic. */
+    const struct image_partition *partition = replica_metadata(replica);
+    config.needs_topic_id = partition != NULL && !replica_is_candidate(replica, partition);
     replica->log =
         log_open(replica->dir, replica->topic, replica->key.partition, &replica->key.topic_id,
                  &config, ENV_WORKER_APPEND, ENV_WORKER_COMMIT, &log_callbacks, on_opened, replica);

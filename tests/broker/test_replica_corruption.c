@@ -925,6 +925,33 @@ static void test_recovering_leader_meets_damaged_source(void **state)
     }
 }
 
+/* Both topics have their records in leader epoch 0, so the logs would not seem to diverge. */
+static void a_log_without_a_topic_id_does_not_join_a_recreated_topic(void **state)
+{
+    (void)state;
+    struct three_brokers *t =
+        three_brokers_new_with(1, THREE_BROKERS, (const char *[]){"log.dirs=/data/a", NULL});
+    char path[256];
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", 3);
+    assert_true(brokers_segment(t, 3, "t", path, sizeof path));
+    brokers_stop(t, 3);
+    struct sim_node *node = brokers_get(t, 3)->node;
+    char *name = strrchr(path, '/');
+    snprintf(name, sizeof path - (size_t)(name - path), "/partition.metadata.tmp");
+    sim_disk_remove(node, path);
+    *strrchr(path, '.') = '\0';
+    sim_disk_remove(node, path);
+    brokers_run(t, 3000);
+    brokers_delete_topic(t, "t");
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", 5);
+    brokers_start(t, 3);
+    brokers_await_isr(t, 1, "t", THREE_BROKERS);
+    assert_true(brokers_stray_files(t, 3, "t") > 0);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -955,6 +982,7 @@ int main(void)
         cmocka_unit_test(test_missing_segment_is_not_deleted_elsewhere),
         cmocka_unit_test(test_follower_restarts_during_copy),
         cmocka_unit_test(test_recovering_leader_meets_damaged_source),
+        cmocka_unit_test(a_log_without_a_topic_id_does_not_join_a_recreated_topic),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

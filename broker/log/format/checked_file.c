@@ -119,7 +119,7 @@ const char *checked_state_damage(enum checked_state state)
     case CHECKED_COPY_DAMAGED:
         return "has a damaged " CHECKED_COPY_SUFFIX " copy";
     case CHECKED_DAMAGED:
-        return "differs from its checksummed " CHECKED_COPY_SUFFIX " copy";
+        return "differs from its checksummed copy";
     case CHECKED_MISSING:
         return "is missing";
     case CHECKED_LOST:

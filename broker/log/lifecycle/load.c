@@ -177,14 +177,14 @@ static int compare_damaged_id(struct load *load, struct env_fs *fs, const char *
     return balance;
 }
 
-/* Topic ids are random, so a part of one shows that the records are those of a deleted topic. */
-static bool has_other_damaged_id(struct load *load, struct env_fs *fs)
+/* Topic ids are random, so a part of one shows whether the records are those of a deleted topic. */
+static bool may_have_other_id(struct load *load, struct env_fs *fs)
 {
     char id[UUID_TEXT_BYTES];
     (void)uuid_format(&load->topic_id, id);
     int balance = compare_damaged_id(load, fs, PARTITION_METADATA_FILE, id);
     balance += compare_damaged_id(load, fs, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX, id);
-    return balance < -2 && !uuid_is_zero(&load->topic_id);
+    return balance < (load->needs_topic_id ? 3 : -2) && !uuid_is_zero(&load->topic_id);
 }
 
 /* Returns true if two files differ in only a few bytes, which two random topic ids never do. */
@@ -217,7 +217,7 @@ static void verify_without_copy(struct load *load, struct bytes *content, enum c
     bytes_free(&right);
 }
 
-/* A partition without any trace of a topic id adopts the expected one, as in Kafka. */
+/* A partition without any trace of a topic id adopts the expected one, if its owner allows that. */
 static enum err check_metadata(struct load *load, struct env_fs *fs)
 {
     bool used = load->base_count > 0 || load->snapshot_count > 0;
@@ -240,8 +240,8 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
         err_set(&load->task.text, "%s belongs to topic id %s, not to %s", load->task.path,
                 uuid_format(&found, actual), uuid_format(&load->topic_id, expected));
         e = ERR_STALE;
-    } else if (e == ERR_NONE && !valid && used && has_other_damaged_id(load, fs)) {
-        err_set(&load->task.text, "the damaged %s of %s names another topic id",
+    } else if (e == ERR_NONE && !valid && used && may_have_other_id(load, fs)) {
+        err_set(&load->task.text, "the damaged %s of %s does not name this topic's id",
                 PARTITION_METADATA_FILE, load->task.path);
         e = ERR_STALE;
     } else if (valid && used) {

@@ -16,6 +16,7 @@ struct load {
     /* An earlier run had an I/O error, so data may be in the page cache but not on disk. */
     bool had_write_failure;
     bool is_metadata_log;
+    bool needs_topic_id;
     bool verify; /* check the CRC of every batch in the log */
     bool compacted;
     bool tiered;

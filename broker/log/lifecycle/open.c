@@ -266,6 +266,7 @@ static struct load *load_new(struct log *log)
     load->tiered = log->config->tiered;
     load->may_lack_start = log->config->tiered || log->config->remote_delete_on_disable;
     load->verify = log->config->verify;
+    load->needs_topic_id = log->config->needs_topic_id;
     load->epoch_limit = log->config->epoch_limit;
     load->keeps_damage = log->owner.events->damaged != NULL;
     load->index_interval_bytes = log->config->index_interval_bytes;
