@@ -40,7 +40,13 @@ static bool describe_log(const struct replica *replica,
     if (error != KAFKA_NONE) {
         return error == KAFKA_KAFKA_STORAGE_ERROR;
     }
-    return log_end(log) == log_assigned_end(log) || log_dir_full(replica_dir(replica));
+    if (log_end(log) == log_assigned_end(log)) {
+        return true;
+    }
+    /* A position is reported once, so it includes the batches that wait for disk space. */
+    out->end_offset = log_assigned_end(log);
+    out->last_epoch = log_epoch_at(log, out->end_offset - 1);
+    return log_dir_full(replica_dir(replica));
 }
 
 void log_position_report_on_metadata(struct broker *broker, const struct image_delta *delta)

@@ -137,6 +137,32 @@ static void test_removed_replica_is_not_the_last_known_leader(void **state)
     three_brokers_free(t);
 }
 
+/* The longest log reports its position while its last batch waits for disk space. */
+static void test_unclean_election_counts_delayed_writes(void **state)
+{
+    (void)state;
+    struct three_brokers *t = start_cluster(THREE_BROKERS);
+    struct image_ids replicas = brokers_partition(t, 1, "t")->replicas;
+    int32_t lost = replicas.ids[0];
+    int32_t behind = replicas.ids[1];
+    int32_t longest = replicas.ids[2];
+    struct sim_node *node = brokers_get(t, longest)->node;
+    sim_block_port(brokers_get(t, behind)->node, brokers_get(t, lost)->node, 9092);
+    sim_disk_fail(node, 1U << SIM_WRITE, "t-0/0", 1, ERR_NO_SPACE, true);
+    assert_int_equal(brokers_produce_acks(t, lost, "t", 1), KAFKA_NONE);
+    brokers_run(t, 60000);
+    brokers_await_isr(t, lost, "t", 1);
+    brokers_kill(t, lost);
+    brokers_run(t, 10000);
+    assert_int_equal(log_end(replica_log(brokers_replica(t, longest, "t"))), RECORDS);
+    sim_disk_heal(node);
+    brokers_run(t, 5000);
+    assert_int_equal(brokers_elect_unclean(t, behind, "t"), KAFKA_NONE);
+    brokers_run(t, 2000);
+    assert_int_equal(brokers_leader(t, "t"), longest);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -145,6 +171,7 @@ int main(void)
         cmocka_unit_test(test_paused_single_node_keeps_leading),
         cmocka_unit_test(test_last_known_leader_during_reassignment),
         cmocka_unit_test(test_removed_replica_is_not_the_last_known_leader),
+        cmocka_unit_test(test_unclean_election_counts_delayed_writes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

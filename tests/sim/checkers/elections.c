@@ -84,8 +84,9 @@ static void check_winner(struct election_checker *self, const char *topic,
     for (int32_t i = 0; winner != NULL && i < after->replicas.count; i++) {
         const struct log *other = candidate_log(self, topic, before, after->replicas.ids[i]);
         int64_t end = other != NULL ? intact_end(other, log_end(other)) : 0;
-        if (end > log_end(winner) && (end > log_start(other) ? log_epoch_at(other, end - 1) : -1) >=
-                                         log_position_last_epoch(winner)) {
+        if (end > log_assigned_end(winner) &&
+            (end > log_start(other) ? log_epoch_at(other, end - 1) : -1) >=
+                log_position_last_epoch(winner)) {
             report_violation(&self->status,
                              "server %d won the unclean election of %s-%d with the end offset "
                              "%lld, but server %d has %lld",
