@@ -36,12 +36,26 @@ static bool has_candidate(const struct image *image, const struct image_partitio
     return false;
 }
 
+/* The loss of a log's only segment and of its leader epochs amounts to that of its directory. */
+static bool has_destroyed_logs(const struct simulation *run, struct image_ids ids, int tracked)
+{
+    for (int32_t i = 0; i < ids.count; i++) {
+        if (!faults_has_lost_segment(&run->servers[ids.ids[i] - 1], tracked)) {
+            return false;
+        }
+    }
+    return ids.count > 0 && (run->fault_kinds & (1U << FAULT_DERIVED_FILE)) != 0;
+}
+
 static bool elect_if_stuck(void *ctx, const struct image_topic *topic,
                            const struct image_partition *partition)
 {
     struct operator_workload *self = ctx;
     struct simulation *run = self->actor.simulation;
     int tracked = checker_find_log(run->checker, topic->name, partition->partition);
+    run->may_have_lost_records |=
+        !has_candidate(checker_committed_image(run->checker), partition) &&
+        has_destroyed_logs(run, partition->elr, tracked);
     /* Without a loss, only a new replica can seem lost; see the README. */
     bool is_explained = run->may_have_lost_records || tracked < 0 ||
                         checker_high_watermark(run->checker, tracked) == 0;
