@@ -94,13 +94,25 @@ struct disk *planner_disk_of(const struct planner *p, const struct item *it, int
     return dir < 0 || dir >= n->broker->dir_count || r->lost ? NULL : &n->disks[dir];
 }
 
-static void expect_departure(struct planner *p, const struct item *it, int at)
+static void expect_departure(struct planner *p, const struct item *it, int at, bool frees_space)
 {
     struct disk *disk = planner_disk_of(p, it, at);
     planner_count_replica(p, it, it->original[at], -1);
-    if (disk != NULL) {
+    if (disk != NULL && frees_space) {
         disk->excess_bytes -= (double)MAX(it->partition->size_bytes, 0);
     }
+}
+
+/* Returns true if the reassignment may wait for a broker that never returns. */
+static bool is_stalled(const struct planner *p, const struct placement_partition *partition)
+{
+    bool stalled = partition->leader < 0;
+    for (int i = 0; i < partition->replica_count; i++) {
+        const struct placement_replica *r = &partition->replicas[i];
+        int broker = index_of(p, r->broker);
+        stalled |= r->adding && (r->lost || broker == NONE || !p->nodes[broker].broker->alive);
+    }
+    return stalled;
 }
 
 static void load_partition(struct planner *p, struct item *it)
@@ -134,7 +146,7 @@ static void load_partition(struct planner *p, struct item *it)
             p->nodes[broker].started_bytes += it->space_bytes;
             p->nodes[broker].incoming_bytes += it->space_bytes;
         } else if (r->removing) {
-            expect_departure(p, it, it->count - 1);
+            expect_departure(p, it, it->count - 1, !is_stalled(p, from));
         }
     }
     bool invalid = it->count == 0 || it->count < from->replica_count;
@@ -172,7 +184,7 @@ static void load_earlier_change(struct planner *p, const struct placement_change
     for (int i = 0; i < it->count; i++) {
         if (position(change->replicas, change->replica_count, it->partition->replicas[i].broker) ==
             NONE) {
-            expect_departure(p, it, i);
+            expect_departure(p, it, i, true);
         }
     }
     for (int i = 0; i < change->replica_count; i++) {

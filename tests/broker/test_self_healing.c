@@ -1097,6 +1097,19 @@ static void test_reports_space_that_a_stalled_reassignment_reserves(void **state
     AWAIT(is_blocked(HEALING_DRAIN, 2, "space"));
 }
 
+static void test_relief_does_not_count_on_stalled_reassignments(void **state)
+{
+    (void)state;
+    start("aaa", "1 1 1 1 1 1 1 1 1 1 1 1",
+          "self.healing.disk.mode=auto\nself.healing.fill.mode=off");
+    kill_broker(3);
+    for (int32_t i = 0; i < PARTITIONS_MAX / 2; i++) {
+        reassign(i, "3");
+    }
+    fill_disk(1, 81);
+    AWAIT(replicas_on(2) > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1149,6 +1162,7 @@ int main(void)
         cmocka_unit_test_teardown(test_reports_a_replica_in_a_directory_that_has_just_failed, stop),
         cmocka_unit_test_teardown(test_a_rebalance_does_not_follow_changing_sizes, stop),
         cmocka_unit_test_teardown(test_reports_space_that_a_stalled_reassignment_reserves, stop),
+        cmocka_unit_test_teardown(test_relief_does_not_count_on_stalled_reassignments, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
