@@ -208,6 +208,7 @@ struct producers_damage {
     bool found;
     bool lacks_snapshot;  /* The state of the remote records before first_offset is missing. */
     int64_t first_offset; /* where the first damaged range begins */
+    int64_t last_offset;  /* where the last one begins */
     int64_t stable_limit; /* The outcome of transactions is certain only below this offset. */
 };
 

@@ -175,6 +175,7 @@ void producers_mark_damage(struct producers *p, int64_t offset, bool may_hold_ma
             .found = true, .first_offset = offset, .stable_limit = INT64_MAX};
     }
     p->damage.first_offset = offset < p->damage.first_offset ? offset : p->damage.first_offset;
+    p->damage.last_offset = offset > p->damage.last_offset ? offset : p->damage.last_offset;
     if (may_hold_marker) {
         producers_limit_stable_offset(p, first_open(p, INT64_MAX));
     }

@@ -172,6 +172,19 @@ void damage_list_on_patch(struct log *log, int64_t first_offset, int64_t next_of
     list->producers_outdated = true;
 }
 
+void damage_list_on_replay(struct log *log)
+{
+    const struct producers_damage *damage = &log->producers->damage;
+    /* The truncation has just checked the active segment. */
+    for (size_t i = log_segment_index(log, damage->first_offset);
+         damage->found && i + 1 < log->segment_count &&
+         log->segments[i]->base_offset <= damage->last_offset;
+         i++) {
+        log_check_segment(log, log->segments[i]->base_offset);
+        damage_list_of(log)->awaits_checks = true;
+    }
+}
+
 int64_t log_reported_stable_offset(const struct log *log, int64_t high_watermark)
 {
     int64_t current = log_last_stable_offset(log, high_watermark);
@@ -216,6 +229,7 @@ static void on_timer(struct env_timer *timer)
     bool waits = repair_step(log);
     if (log->state == LOG_OPEN && !log->failed) {
         waits = segment_check_step(log) || waits;
+        list->awaits_checks &= list->check != NULL || list->check_count > 0;
         waits = rebuild_producers_step(log) || waits;
     }
     if (waits) {
@@ -490,7 +504,11 @@ enum err damage_read_error(const struct log *log, const struct log_damage *range
 enum err damage_list_check_read(const struct log *log, const struct segment *segment,
                                 struct log_read *read, int64_t *limit_offset)
 {
-    if (segment->access == ACCESS_REWRITE) {
+    const struct producers_damage *replayed = &log->producers->damage;
+    bool is_unchecked = log->damage != NULL && log->damage->awaits_checks && read->for_consumer &&
+                        segment->end_offset > replayed->first_offset &&
+                        segment->base_offset <= replayed->last_offset;
+    if (segment->access == ACCESS_REWRITE || is_unchecked) {
         err_set(&read->text, "segment %" PRId64 " of %s is being repaired", segment->base_offset,
                 log->name);
         return ERR_BUSY;

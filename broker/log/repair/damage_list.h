@@ -46,6 +46,7 @@ struct damage_list {
     int64_t repaired_to;
     int64_t rebuild_after_ms; /* The producer state is not rebuilt again before this time. */
     int64_t stable_offset;    /* The last stable offset before damage lowered it. */
+    bool awaits_checks;       /* The checks of damage_list_on_replay() have not all ended. */
     bool is_restoring_start;  /* log_restore_first_segments() is in progress. */
     struct list delayed_tasks;
     struct env_timer timer; /* armed while any of the above waits */
@@ -101,6 +102,10 @@ int64_t log_replay_start(const struct log *log);
 bool damage_hides_sequences(const struct log *log, int64_t producer_id, bool is_in_order);
 /* Saves the last stable offset for log_reported_stable_offset(), before damage lowers it. */
 void damage_save_stable_offset(struct log *log);
+/* Lists the damage that a replay of the producer state has passed. Until then, consumers get none
+ * of those batches, which a cache or an open file may still hold, because their transactions are
+ * unknown. */
+void damage_list_on_replay(struct log *log);
 /* Starts whatever is due: a repair, a check, or rebuilding the producer state. */
 void damage_schedule(struct log *log);
 

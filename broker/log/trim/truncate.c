@@ -465,6 +465,7 @@ static void truncate_finished(struct task *task)
         log_edit_truncation(log)->stable_offset = 0;
         replay_deferred(log);
         producer_memory_recount(log);
+        damage_list_on_replay(log);
     }
     damage_list_remove(log, segment->base_offset, INT64_MAX); /* The scan has found them again. */
     damage_list_adopt(log, &t->reader.findings);

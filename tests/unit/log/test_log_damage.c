@@ -1347,6 +1347,26 @@ static void test_random_flips_in_neighbours(void **state)
     }
 }
 
+/* The removed segment may stay readable through its open file, but its transactions are unknown. */
+static void test_replay_lists_the_damage_that_it_passes(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    for (int i = 0; i < 6; i++) {
+        append(fx, 20, 1);
+    }
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(read_batch(fx, PER_SEGMENT * RECORDS), ERR_NONE);
+    sim_disk_remove(fx->node, segment_of_batch(PER_SEGMENT).text);
+    sim_disk_remove(fx->node, segment_of_batch(0).text);
+    fixture_truncate(fx, (BATCHES - 1) * RECORDS);
+    assert_true(fixture_run(fx, 1000));
+    assert_int_equal(log_damage_count(fx->log), 2);
+    assert_int_equal(read_batch(fx, PER_SEGMENT * RECORDS), ERR_BUSY);
+    repair_all(fx);
+    check_restored(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -1398,6 +1418,7 @@ int main(void)
         cmocka_unit_test(test_retry_waits_after_failed_repair_of_header),
         cmocka_unit_test(test_any_base_offset_flip_after_any_damage),
         cmocka_unit_test(test_random_flips_in_neighbours),
+        cmocka_unit_test(test_replay_lists_the_damage_that_it_passes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
