@@ -106,6 +106,14 @@ bool fetch_check_consumer(struct fetch_part *part, struct replica *replica)
         fetch_error(part, KAFKA_OFFSET_NOT_AVAILABLE);
         return false;
     }
+    /* A consumer without leader epochs (KIP-320) may have read from this leader's successor. */
+    enum { LEADER_EPOCH_VERSION = 9 };
+    if (offset > log_end(log) &&
+        fetch_part_request(part)->header.api_version < LEADER_EPOCH_VERSION &&
+        replica_awaits_followers(replica)) {
+        fetch_error(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
+        return false;
+    }
     if (offset >= log_start(log) && diverges(part, log)) {
         return false;
     }

@@ -212,6 +212,17 @@ int64_t followers_min_end(const struct replica *replica)
     return end;
 }
 
+bool replica_awaits_followers(const struct replica *replica)
+{
+    for (int32_t i = 0; i < replica->followers.count; i++) {
+        if (replica->followers.items[i].end < 0 &&
+            isr_has(replica, replica->followers.items[i].id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool reject_fetch(struct replica_fetch *fetch, int16_t error)
 {
     fetch->error = error;

@@ -402,6 +402,9 @@ struct read_replica {
     int64_t caught_up_ms; /* When the follower was last caught up (env_now_ms clock). */
 };
 
+/* Returns true if an in-sync follower has not fetched in this leader epoch, which may then be over.
+ */
+bool replica_awaits_followers(const struct replica *replica);
 /* Fills `readers`, which must have replica_count() elements, with the in-sync followers whose logs
  * span `offset`. Returns their number, or 0 if this broker is not the leader. */
 int32_t replica_list_read_replicas(const struct replica *replica, int64_t offset,

@@ -369,6 +369,30 @@ static void test_new_leader_expects_retries(void **state)
     fixture_free(s);
 }
 
+static void an_unconfirmed_leader_does_not_reset_an_old_consumer(void **state)
+{
+    (void)state;
+    struct fixture *s = fixture_new(1);
+    int32_t successor = brokers_partition(s->cluster, s->leader, "t")->replicas.ids[1];
+    struct sim_node *follower = brokers_get(s->cluster, 1 + 2 + 3 - s->leader - successor)->node;
+    struct one_broker *broker = brokers_get(s->cluster, successor);
+    sim_block_port(follower, broker->node, 9092);
+    brokers_stop(s->cluster, s->leader);
+    raw_conn_free(s->conn);
+    s->conn = raw_conn_new(broker);
+    assert_int_equal(replica_check(brokers_replica(s->cluster, successor, "t"), -1, true),
+                     KAFKA_NONE);
+    for (int is_confirmed = 0; is_confirmed < 2; is_confirmed++) {
+        const struct fetch_response *out =
+            raw_conn_call(s->conn, WIRE_FETCH, 8, new_fetch_request(&s->arena, 9, 0, 0), &s->arena);
+        assert_int_equal(out->responses.items->partitions.items->error_code,
+                         is_confirmed ? KAFKA_OFFSET_OUT_OF_RANGE : KAFKA_NOT_LEADER_OR_FOLLOWER);
+        sim_block_port(follower, broker->node, 0);
+        brokers_run(s->cluster, 10000);
+    }
+    fixture_free(s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -379,6 +403,7 @@ int main(void)
         cmocka_unit_test(test_offset_not_available),
         cmocka_unit_test(test_connection_closes_inside_handler),
         cmocka_unit_test(test_new_leader_expects_retries),
+        cmocka_unit_test(an_unconfirmed_leader_does_not_reset_an_old_consumer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
