@@ -417,7 +417,8 @@ void replica_open_log(struct replica *replica)
     config.epoch_limit = epoch < INT32_MAX ? epoch + 1 : 0;
     /* The topic may have been created again while this broker was down, and leader epochs do not
      * tell the two logs apart. A candidate for leader has had the current topic. */
-    const struct image_partition *partition = replica_metadata(replica);
+    const struct image_partition *partition =
+        replica->manager->image != NULL ? replica_metadata(replica) : NULL;
     config.needs_topic_id = partition != NULL && !replica_is_candidate(replica, partition);
     replica->log =
         log_open(replica->dir, replica->topic, replica->key.partition, &replica->key.topic_id,
