@@ -18,7 +18,7 @@ add_custom_command(
 file(GLOB protobuf_sources CONFIGURE_DEPENDS ${protobuf}/*.c)
 
 # Each module depends only on those listed before it.
-module(console_model FOLDERS model model/fields USES acl placement sasl wire base)
+module(console_model FOLDERS model model/fields USES acl placement sasl wire base LINKS PkgConfig::JANSSON)
 module(console_recording FOLDERS model/recording USES console_model LINKS PkgConfig::ZSTD PkgConfig::OPENSSL)
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
 module(console_config FOLDERS cluster/config USES oauth_client sasl_client client net_layers net providers secrets
@@ -42,8 +42,8 @@ module(console_ui FOLDERS ui USES console_journal console_views)
 module(console_app FOLDERS app USES console_ui console_manifest console_actions console_recording console_migration console_restart
   LINKS PkgConfig::LIBUV PkgConfig::JANSSON)
 
-# Tests replace the clock at link time, which needs an object file of its own.
-set_source_files_properties(model/clock.c PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# Tests replace the clock and the admin client at link time, so each needs an object file of its own.
+set_source_files_properties(model/clock.c cluster/admin_client.c PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 if(BARNABAS_UNITY) # Most files of these modules use the same static names, so they cannot be compiled together.
   target_precompile_headers(console_kinds PRIVATE <string.h> actions/engine/action_ops.h)
   target_precompile_headers(console_views PRIVATE <string.h> ui/views/view.h)

@@ -85,34 +85,41 @@ unit_test(test_console_connection
   SOURCES test_console_connection.c
   USES console_config client net base
   LINKS PkgConfig::LIBUV)
-# These tests replace the admin client with the fake in action_fixture.c. The command table links the real
-# client too, so a test that uses the table must let the first definition win.
+# These tests replace the admin client with the fake in action_fixture.c. The command table and a unity build link
+# the real client too, so the first definition must win.
 set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_test(test_console_action
   SOURCES test_console_action.c action_fixture.c
-  USES console_kinds console_actions console_ui console_model client wire base)
+  USES console_kinds console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_action_engine
   SOURCES test_console_action_engine.c action_fixture.c bulk_action_fixture.c
-  USES console_kinds console_ui console_model client wire base)
+  USES console_kinds console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_elect_bulk
   SOURCES test_console_elect_bulk.c action_fixture.c
-  USES console_kinds console_actions console_ui console_model client wire base)
+  USES console_kinds console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_reassign
   SOURCES test_console_reassign.c action_fixture.c
-  USES console_kinds console_actions console_ui console_responses console_model client wire base)
+  USES console_kinds console_actions console_ui console_responses console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_admin_actions
   SOURCES test_console_admin_actions.c action_fixture.c command_fixture.c
   USES console_app console_kinds console_actions console_ui console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_rebalance
   SOURCES test_console_rebalance.c action_fixture.c bulk_action_fixture.c
-  USES console_kinds console_actions console_ui console_model client wire base)
+  USES console_kinds console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_reassignment_run
   SOURCES test_console_reassignment_run.c action_fixture.c bulk_action_fixture.c
-  USES console_kinds console_actions console_ui console_model client wire base)
+  USES console_kinds console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_advice
   SOURCES test_console_advice.c action_fixture.c bulk_action_fixture.c
-  USES console_kinds console_actions console_ui console_model client wire base)
+  USES console_kinds console_actions console_ui console_model client wire base
+  LINKS ${FAKE_ADMIN_CLIENT})
 unit_test(test_console_placement
   SOURCES test_console_placement.c
   USES console_model placement base)
