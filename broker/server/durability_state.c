@@ -57,7 +57,10 @@ void durability_write_markers(struct broker *broker)
 {
     struct durability_state *self = &broker->durability;
     ASSERT(broker->registration.broker_epoch >= 0);
-    if (self->allows_unsynced) {
+    /* With such a default, the first topic removes the marker, but an earlier backup would keep it.
+     */
+    if (self->allows_unsynced ||
+        settings_long(broker->settings->values, "log.flush.interval.messages") != 1) {
         return;
     }
     self->marked = true;

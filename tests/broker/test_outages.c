@@ -163,6 +163,21 @@ static void test_unclean_election_counts_delayed_writes(void **state)
     three_brokers_free(t);
 }
 
+/* A backup from before the first topic must not stay eligible when the others lose unsynced writes.
+ */
+static void test_unsynced_default_writes_no_marker(void **state)
+{
+    (void)state;
+    for (int syncs = 0; syncs < 2; syncs++) {
+        const char *settings[] = {syncs ? NULL : "log.flush.interval.messages=1000", NULL};
+        struct three_brokers *t = three_brokers_new_with(1, ONE_BROKER, settings);
+        brokers_run(t, 1000);
+        assert_int_equal(sim_disk_exists(brokers_get(t, 1)->node, "/data/a/.barnabas-synced"),
+                         syncs);
+        three_brokers_free(t);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -172,6 +187,7 @@ int main(void)
         cmocka_unit_test(test_last_known_leader_during_reassignment),
         cmocka_unit_test(test_removed_replica_is_not_the_last_known_leader),
         cmocka_unit_test(test_unclean_election_counts_delayed_writes),
+        cmocka_unit_test(test_unsynced_default_writes_no_marker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
