@@ -118,7 +118,7 @@ struct log_epoch_file {
     bool is_urgent; /* the next write is attempted even if the disk is full */
     /* Neither the file nor the copy of partition.metadata has been written yet. */
     bool is_new;
-    bool is_deferred;   /* The commit point may replace both for now. */
+    bool is_deferred;   /* Writing them can wait, because the commit point has their content. */
     uint32_t writes;    /* the number of writes that were started */
     int64_t end_offset; /* the file contains every leader epoch that starts below this offset */
 };

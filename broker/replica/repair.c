@@ -341,7 +341,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
                     "one of the two replicas has missed a compaction, so its batches could restore "
                     "deleted records");
     } else if (part->error_code == KAFKA_NONE && part->records.size > 0) {
-        /* The batches may lack tombstones, which a follower of this log must be able to learn. */
+        /* The source may have removed tombstones. The removed offset tells followers so. */
         bool is_saved =
             log_adopt_removal(repair->replica->log, repair->offset, part->removed_offset);
         repair->unanswered |= !is_saved;

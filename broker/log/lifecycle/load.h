@@ -41,7 +41,7 @@ struct load {
     struct epochs epochs;
     bool epoch_file_current; /* leader-epoch-checkpoint already matches `epochs` */
     bool lacks_id_copy;      /* The commit point has replaced the copy of partition.metadata. */
-    bool lacks_epoch_file;   /* It has also replaced leader-epoch-checkpoint. */
+    bool lacks_epoch_file;   /* The commit point has replaced leader-epoch-checkpoint. */
     struct producers producers;
     struct rebuilt_files rebuilt;
     struct removal_record removal;

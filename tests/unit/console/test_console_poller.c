@@ -768,7 +768,7 @@ void __wrap_value_add(struct field_value *total, struct field_value part)
 
 enum { IDLE_PARTITIONS = 2000 };
 
-/* Runs polls, and compares each snapshot with one derived anew. Returns the work of the last. */
+/* Compares each poll's snapshot with a fully recomputed one. Returns the last poll's work. */
 static int64_t run_checked_polls(struct run *r, int count)
 {
     int64_t last_work = 0;
