@@ -251,7 +251,7 @@ void election_checker_step(struct simulation *run)
     for (int i = 0; i < run->server_count; i++) {
         check_controller(self, &run->servers[i]);
         /* A stopping broker closes its logs before it exits, and so does one whose disk fails. */
-        uint64_t failures = run->is_unsynced ? sim_disk_failed(run->servers[i].node) : 0;
+        uint64_t failures = sim_disk_failed(run->servers[i].node);
         if (failures != self->disk_failures[i]) {
             self->disk_failures[i] = failures;
             self->watch_until_us = sim_now_us(run->sim) + POLL_US;
