@@ -73,7 +73,10 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
         struct image_ids elr = topic->partitions[logs[i].partition]->elr;
         for (int32_t k = 0; k < elr.count; k++) {
             int at = elr.ids[k] - 1;
-            lacks[at] = lacks[at] || s->durable[at][i] < logs[i].high;
+            bool lack = s->durable[at][i] < logs[i].high;
+            lacks[at] = lacks[at] || lack;
+            s->lost_segment[at][i] =
+                lack && (s->lost_segment[at][i] || faults_has_lost_segment(&run->servers[at], i));
         }
         struct image_ids isr = topic->partitions[logs[i].partition]->isr;
         for (int32_t k = 0; k < isr.count; k++) {
