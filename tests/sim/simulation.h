@@ -38,6 +38,7 @@ struct disk_faults {
     uint64_t failed_at_start; /* Number of I/O errors when the process started. */
     int64_t repair_us;        /* When the simulated operator repairs the disk, or 0. */
     bool has_lost_dir;        /* SERVER_SECOND_DIR fails every operation, and is not repaired. */
+    uint64_t damaged_epochs;  /* A bit for each tracked log whose leader epochs were damaged. */
     int64_t capacity_bytes;   /* The size of a disk that other data has nearly filled, or 0. */
 };
 
@@ -247,6 +248,7 @@ struct simulation {
     bool wipes_often;
     bool is_unsynced;           /* flush.messages is above 1. */
     bool may_have_lost_records; /* A broker has lost its disks or unsynced writes. */
+    uint64_t destroyed_logs;    /* A bit for each tracked log that all its candidates have lost. */
     struct server *wiped_voter; /* A controller that lacks metadata after a wipe, or NULL. */
     int64_t wiped_voter_goal;   /* The metadata offset that it must reach. */
     char bootstrap[160];
@@ -420,6 +422,11 @@ bool faults_has_unlisted_damage(const struct server *server, int tracked, const 
 bool faults_is_corrupted(const struct simulation *run, const struct server *server, int tracked);
 /* Returns true until a cut or removed segment of the server's replica has been repaired. */
 bool faults_has_lost_segment(const struct server *server, int tracked);
+/* Returns true if the faults can explain an unclean election for the tracked log. */
+static inline bool faults_explain_loss(const struct simulation *run, int tracked)
+{
+    return run->may_have_lost_records || (run->destroyed_logs >> tracked & 1) != 0;
+}
 /* Returns true if faults must spare this server, because a broker whose disks were wiped still has
  * to replicate its data. Pass NULL for a fault that affects several servers. */
 bool faults_is_protected(struct simulation *run, const struct server *server);

@@ -22,6 +22,8 @@
 
 enum { POLL_US = 20000, RECOVERY_TIMEOUT_MS = 180000 };
 
+_Static_assert(TRACKED_LOGS_MAX <= 64, "simulation.destroyed_logs has a bit for each log");
+
 struct committed_log {
     int32_t *epochs; /* By offset; -1 if the record was deleted before it was seen. */
     size_t count;
@@ -174,7 +176,8 @@ static void check_leader(void *ctx, struct replica *replica)
     struct election_checker *self = ctx;
     struct committed_log *committed = committed_log_of(self, replica);
     if (committed == NULL || !replica->leading || replica_log(replica) == NULL ||
-        replica->leader_epoch < committed->leader_epoch) {
+        replica->leader_epoch < committed->leader_epoch ||
+        !faults_explain_loss(self->run, (int)(committed - self->logs))) {
         return;
     }
     int64_t end = held_end(committed, replica->log);
@@ -227,9 +230,7 @@ static void visit_replicas(struct election_checker *self,
 
 static void check_logs(struct election_checker *self)
 {
-    if (self->run->may_have_lost_records) {
-        visit_replicas(self, check_leader);
-    }
+    visit_replicas(self, check_leader);
     for (int i = 0; i < TRACKED_LOGS_MAX; i++) {
         memset(self->logs[i].held, 0, sizeof self->logs[i].held);
     }

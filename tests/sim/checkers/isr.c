@@ -84,7 +84,7 @@ void isr_check_durability(struct isr_checker *s, struct simulation *run, const s
             bool lack = s->durable[at][i] < logs[i].high;
             lacks[at] = lacks[at] || lack;
             /* elections.c checks the winner of an unclean election. */
-            s->lost_data[at] |= lack && run->may_have_lost_records &&
+            s->lost_data[at] |= lack && faults_explain_loss(run, i) &&
                                 topic->partitions[logs[i].partition]->recovery == IMAGE_RECOVERING;
             /* The last commits to a removed file leave no trace after a power loss. The other
              * checkers demand that the server copies them before it leads. */

@@ -1,9 +1,10 @@
 /* Damages the files that hold no records: flips a bit of one, truncates it or deletes it, on
  * running and on stopped servers.
  *
- * Such damage must have no visible effect, so no checker allows for it, and no server is protected
- * from it. */
+ * Such damage must have no visible effect, unless the log has also lost its segment. No server is
+ * protected from it. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "broker/log/format/journal_file.h"
@@ -112,6 +113,25 @@ static bool choose_of_pair(const struct server *server, const struct file_kind *
     return true;
 }
 
+static void note_damaged_epochs(struct server *server, const char *path)
+{
+    const char *file = strrchr(path, '/');
+    if (strcmp(file, "/leader-epoch-checkpoint") != 0) {
+        return;
+    }
+    char directory[PATH_BYTES];
+    snprintf(directory, sizeof directory, "%.*s", (int)(file - path), path);
+    char *dash = strrchr(directory, '-');
+    char *end = NULL;
+    int32_t partition = (int32_t)strtol(dash + 1, &end, 10);
+    *dash = '\0';
+    int tracked =
+        checker_find_log(server->simulation->checker, strrchr(directory, '/') + 1, partition);
+    if (*end == '\0' && tracked >= 0) {
+        server->disk.damaged_epochs |= UINT64_C(1) << tracked;
+    }
+}
+
 static void damage_file(struct server *server, const char *path)
 {
     struct simulation *run = server->simulation;
@@ -135,6 +155,7 @@ static void damage_file(struct server *server, const char *path)
                  path);
     }
     bytes_free(&content);
+    note_damaged_epochs(server, path);
     count_fault(run, FAULT_DERIVED_FILE);
 }
 

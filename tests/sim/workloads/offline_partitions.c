@@ -40,11 +40,13 @@ static bool has_candidate(const struct image *image, const struct image_partitio
 static bool has_destroyed_logs(const struct simulation *run, struct image_ids ids, int tracked)
 {
     for (int32_t i = 0; i < ids.count; i++) {
-        if (!faults_has_lost_segment(&run->servers[ids.ids[i] - 1], tracked)) {
+        const struct server *server = &run->servers[ids.ids[i] - 1];
+        if (!faults_has_lost_segment(server, tracked) ||
+            (server->disk.damaged_epochs >> tracked & 1) == 0) {
             return false;
         }
     }
-    return ids.count > 0 && (run->fault_kinds & (1U << FAULT_DERIVED_FILE)) != 0;
+    return ids.count > 0;
 }
 
 static bool elect_if_stuck(void *ctx, const struct image_topic *topic,
@@ -53,11 +55,12 @@ static bool elect_if_stuck(void *ctx, const struct image_topic *topic,
     struct operator_workload *self = ctx;
     struct simulation *run = self->actor.simulation;
     int tracked = checker_find_log(run->checker, topic->name, partition->partition);
-    run->may_have_lost_records |=
-        !has_candidate(checker_committed_image(run->checker), partition) &&
-        has_destroyed_logs(run, partition->elr, tracked);
+    if (tracked >= 0 && !has_candidate(checker_committed_image(run->checker), partition) &&
+        has_destroyed_logs(run, partition->elr, tracked)) {
+        run->destroyed_logs |= UINT64_C(1) << tracked;
+    }
     /* Without a loss, only a new replica can seem lost; see the README. */
-    bool is_explained = run->may_have_lost_records || tracked < 0 ||
+    bool is_explained = tracked < 0 || faults_explain_loss(run, tracked) ||
                         checker_high_watermark(run->checker, tracked) == 0;
     if (!is_explained || healing_has_lost_replica(run, partition) ||
         has_candidate(checker_committed_image(run->checker), partition)) {
