@@ -229,6 +229,7 @@ static int16_t alter_isr(struct isr_update *isr_update,
                                                          isr_update->call->arena, reason);
     change.isr = isr;
     change.is_from_leader = true;
+    change.unclean = requested->discarding_replica;
     change.successor = ids_contain(isr, current->leader) ? NO_BROKER : isr.ids[0];
     change.recovery = (enum image_recovery)requested->leader_recovery_state;
     if (requested->is_leader_unreachable && reachability_choose_leader(&change)) {

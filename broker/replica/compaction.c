@@ -13,18 +13,24 @@
  *   the tombstones of the damaged range. If it leads, it hands leadership over. As a follower it
  *   asks for a new copy. The leader takes it out of the ISR once min.insync.replicas permits that,
  *   and then answers INELIGIBLE_REPLICA, which shows that it cannot be elected while it is empty.
+ *   If that setting needs every replica, all the others must be in sync, and writes with acks=all
+ *   fail during the copy. An older or Apache Kafka controller then puts the follower in the ELR
+ *   (KIP-966), so it keeps its log and rejoins the ISR.
  * - An Apache Kafka follower reports nothing. Its fetch offset takes the place of its clean offset,
  *   because it has the tombstones and markers below that offset.
  * - An Apache Kafka leader returns nothing, so its followers wait for their timeout. */
 #include "broker/replica/compaction.h"
 
 #include "broker/log/repair/damage.h"
+#include "broker/metadata/min_isr.h"
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
 /* In-sync replicas often compact a little later than the leader, which deserves no warning. */
 enum { WARN_AFTER_MS = 3600 * 1000, WARN_INTERVAL_MS = 10000 };
+/* Limits the ISR changes that interrupt writes, in case the controller does not permit the copy. */
+enum { REMOVAL_INTERVAL_MS = 60000 };
 
 /* A partition directory that is kept until the copy that replaces it is in sync. */
 struct outdated_copy {
@@ -43,25 +49,44 @@ static int64_t follower_clean_offset(const struct follower *follower)
     return offset > 1 ? offset : 1;
 }
 
-/* Returns true if the partition can do without a follower that has asked for a new copy. With
- * enough other replicas in the ISR, the controller keeps no eligible leader replicas (KIP-966). */
+/* Returns true if the partition can do without a follower that has asked for a new copy. */
 static bool can_spare(const struct replica *replica, const struct follower *follower)
 {
     return follower->needs_copy && replica->isr.change == ISR_STEADY &&
            log_damage_count(replica->log) == 0 &&
-           replica->isr.count - isr_has(replica, follower->id) >= replica_min_isr(replica);
+           replica->isr.count - isr_has(replica, follower->id) >=
+               min_isr_required(replica_min_isr(replica), replica->replica_count - 1);
 }
 
 bool compaction_allows_copy(const struct replica *replica, const struct follower *follower)
 {
-    return can_spare(replica, follower) && !isr_has(replica, follower->id);
+    return can_spare(replica, follower) && !isr_has(replica, follower->id) &&
+           !ids_contain(replica_metadata(replica)->elr, follower->id);
+}
+
+int32_t compaction_discarding_follower(const struct replica *replica)
+{
+    const struct isr *isr = &replica->isr;
+    for (int32_t i = 0; i < replica->followers.count; i++) {
+        const struct follower *follower = &replica->followers.items[i];
+        if (follower->needs_copy && isr->change == ISR_SHRINKING &&
+            isr->proposed_count == replica->replica_count - 1 &&
+            !ids_contain((struct image_ids){isr->proposed, isr->proposed_count}, follower->id)) {
+            return follower->id;
+        }
+    }
+    return -1;
 }
 
 static void remove_follower_for_copy(struct replica *replica)
 {
     for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
-        if (can_spare(replica, follower) && isr_has(replica, follower->id)) {
+        struct follower *follower = &replica->followers.items[i];
+        int64_t now_ms = env_now_ms(replica->manager->env);
+        if (can_spare(replica, follower) && isr_has(replica, follower->id) &&
+            (replica->isr.count > replica_min_isr(replica) ||
+             now_ms >= follower->next_removal_ms)) {
+            follower->next_removal_ms = now_ms + REMOVAL_INTERVAL_MS;
             replica_log_line(replica, LOGGER_WARN,
                              "%s-%d: shrinking the ISR: broker %d must copy its damaged log again",
                              replica->topic, replica->key.partition, follower->id);

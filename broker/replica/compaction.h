@@ -35,6 +35,8 @@ int64_t compaction_reported_offset(const struct replica *replica);
 void compaction_request_copy(struct replica *replica, int32_t source_id);
 /* Returns true if this leader lets the follower discard its log and copy the partition again. */
 bool compaction_allows_copy(const struct replica *replica, const struct follower *follower);
+/* Returns the follower that the pending ISR change removes for such a copy, or -1. */
+int32_t compaction_discarding_follower(const struct replica *replica);
 /* Handles that permission in a follower. Returns true if the replica has stopped following. */
 bool compaction_on_copy_allowed(struct replica *replica);
 

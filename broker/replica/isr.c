@@ -398,6 +398,7 @@ static void fill_partition(struct replica *replica, struct arena *arena,
     part->leader_epoch = replica->leader_epoch;
     part->partition_epoch = replica->partition_epoch;
     part->is_leader_unreachable = isr->change == ISR_MOVING_LEADER;
+    part->discarding_replica = compaction_discarding_follower(replica);
     part->new_isr_with_epochs.count = isr->proposed_count;
     part->new_isr_with_epochs.items =
         arena_array(arena, (size_t)isr->proposed_count, sizeof *part->new_isr_with_epochs.items);

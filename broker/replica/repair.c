@@ -137,8 +137,8 @@ static void log_state(const struct repair *repair, const struct log_damage *rang
                        "\"barnabas partition skip-damage\"";
     } else if (repair->compacted_source >= 0) {
         problem = "only a new copy of the partition can replace them";
-        remedy = "The copy starts once min.insync.replicas other replicas are in sync; if there "
-                 "are not that many, add a replica or lower the setting";
+        remedy = "The copy starts once min.insync.replicas other replicas, or all of them, are in "
+                 "sync; if it does not, add a replica or lower the setting";
     } else if (repair->has_outdated_source) {
         problem = "the replica that has them may also have deleted records";
         remedy = "That replica keeps its log. Save the records that you need from it, and then run "

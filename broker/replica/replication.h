@@ -49,13 +49,14 @@ enum follower_fault {
 /* The leader's view of a follower in the current leader epoch (Kafka's ReplicaState). */
 struct follower {
     int32_t id;
-    int64_t end;           /* The follower's last fetch offset, or -1 if unknown. */
-    int64_t log_start;     /* The follower's log start offset, or -1 if unknown. */
-    int64_t clean_offset;  /* As last reported (compaction.c), or 0. */
-    bool needs_copy;       /* As last reported (compaction.c). */
-    bool is_damaged;       /* As last reported. */
-    bool is_below_removed; /* The last fetch offset was below the leader's removed offset. */
-    int64_t served_offset; /* The last fetch offset at which it was sent records, or -1. */
+    int64_t end;             /* The follower's last fetch offset, or -1 if unknown. */
+    int64_t log_start;       /* The follower's log start offset, or -1 if unknown. */
+    int64_t clean_offset;    /* As last reported (compaction.c), or 0. */
+    bool needs_copy;         /* As last reported (compaction.c). */
+    bool is_damaged;         /* As last reported. */
+    bool is_below_removed;   /* The last fetch offset was below the leader's removed offset. */
+    int64_t served_offset;   /* The last fetch offset at which it was sent records, or -1. */
+    int64_t next_removal_ms; /* The earliest time of the next removal for a copy. */
     int64_t last_fetch_ms;
     int64_t last_fetch_leader_end;
     int64_t last_caught_up_ms;

@@ -952,6 +952,25 @@ static void a_log_without_a_topic_id_does_not_join_a_recreated_topic(void **stat
     three_brokers_free(t);
 }
 
+/* If min.insync.replicas needs every replica, waiting for a spare one would never end. */
+static void test_copy_without_spare_replica(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(2, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", RECORDS);
+    int32_t leader = brokers_leader(t, "t");
+    int32_t damaged = other_than(leader, 0);
+    brokers_set_min_isr(t, "t", "3");
+    pretend_compaction(t, leader);
+    pretend_compaction(t, other_than(leader, damaged));
+    damage_batches(t, damaged, 4, 5);
+    brokers_run(t, 10000);
+    check_fully_replicated(t, "t", RECORDS);
+    brokers_produce(t, "t", 1);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -983,6 +1002,7 @@ int main(void)
         cmocka_unit_test(test_follower_restarts_during_copy),
         cmocka_unit_test(test_recovering_leader_meets_damaged_source),
         cmocka_unit_test(a_log_without_a_topic_id_does_not_join_a_recreated_topic),
+        cmocka_unit_test(test_copy_without_spare_replica),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,6 +13,7 @@ request alter_partition_request versions 2-3 flexible 0- key 56
       leader_recovery_state int8 1- default 0
       partition_epoch int32 0-
       is_leader_unreachable bool 3- tag 10020 3- ignorable  # the leader asks for a successor that the followers can reach
+      discarding_replica int32 3- default -1 tag 10021 3- ignorable  # leaves the ISR to copy its log again, so it must not enter the ELR
 response alter_partition_response versions 2-3 flexible 0- key 56
   throttle_time_ms int32 0-
   error_code int16 0-
