@@ -116,13 +116,17 @@ class LargeCluster(contextlib.AbstractContextManager):
         return max(int(read('/proc/%d/statm' % node.process.pid).split()[1]) for node in self.live) * os.sysconf('SC_PAGESIZE') / 1e6
 
     def wait_until_quiet(self):
-        """Waits for the work that follows an event. The limits allow for heartbeats, the scrubber and a light producer."""
+        """Waits for the work that follows an event. The limits allow for heartbeats, the scrubber and a light producer.
+
+        That producer alone can keep Kafka above the limit, so Kafka also counts as quiet once its load has stopped falling."""
+        loads = []
         window_s, max_cores = (1, 0.6) if self.is_kafka else (0.4, 0.15 + 0.02 * len(self.nodes))
 
         def is_quiet():
             before = self.cpu_s()
             time.sleep(window_s)
-            return self.cpu_s() - before < max_cores * window_s
+            loads.append((self.cpu_s() - before) / window_s)
+            return loads[-1] < max_cores or self.is_kafka and len(loads) > 2 and min(loads[-2:]) > 0.9 * min(loads[:-2])
         self.wait_for('the nodes to become quiet', is_quiet)
 
     def scrape(self, node):
