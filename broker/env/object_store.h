@@ -23,6 +23,7 @@
 #define BROKER_ENV_OBJECT_STORE_H
 
 #include "broker/env/env.h"
+#include "common/base/arena.h"
 
 enum { OBJECT_KEY_MAX_BYTES = 1024, OBJECT_NAME_MAX_BYTES = 255 };
 
@@ -143,6 +144,32 @@ enum err object_store_abort_uploads(const struct object_call *call, const char *
  * reading and deleting the small object `key`. Each node needs a key of its own. */
 enum err object_store_check(const struct object_call *call, const char *key, struct err_text *text);
 
+struct object_entry {
+    const char *name; /* Relative to the listed folder. A folder's name ends in a slash. */
+    int64_t size;     /* 0 for a folder. */
+};
+
+struct object_listing {
+    struct object_entry *entries; /* Sorted bytewise, without duplicates. */
+    size_t count;
+    size_t capacity;
+    struct arena names;
+};
+
+enum { OBJECT_LISTING_MAX_BYTES = 64 << 20 };
+
+/* Lists the objects and folders directly in `folder`, which is a key followed by a slash, with one
+ * request for 1,000 entries. A folder that does not exist is empty, and a listed folder may be
+ * empty. If the folder changes meanwhile, some stores omit even unchanged entries. On S3 this needs
+ * s3:ListBucket. Returns ERR_TOO_LARGE above OBJECT_LISTING_MAX_BYTES. Overwrites *listing, which
+ * the caller frees, and which is empty after an error. */
+enum err object_store_list(const struct object_call *call, const char *folder,
+                           struct object_listing *listing, struct err_text *text);
+/* Returns the entry with this name, or NULL. */
+const struct object_entry *object_listing_find(const struct object_listing *listing,
+                                               const char *name);
+void object_listing_free(struct object_listing *listing);
+
 /* The rest of this header is for implementations of the interface. */
 
 /* The functions above validate the key, and put the operation, the location and the
@@ -157,8 +184,15 @@ struct object_store_ops {
     enum err (*remove)(const struct object_call *call, const char *key, struct err_text *text);
     enum err (*abort_uploads)(const struct object_call *call, const char *key,
                               struct err_text *text);
+    enum err (*list)(const struct object_call *call, const char *folder,
+                     struct object_listing *listing, struct err_text *text);
     void (*close)(struct object_store *store);
 };
+
+/* Adds a copy of an entry, in any order and possibly again. Only the first part of `name` counts.
+ * Returns ERR_TOO_LARGE if the listing is full. */
+enum err object_listing_add(struct object_listing *listing, const char *name, int64_t size,
+                            struct err_text *text);
 
 /* Creates a store that keeps each object in the file ROOT/KEY, as the file system backend of
  * Aiven's plug-in does. It uses only env_fs. */

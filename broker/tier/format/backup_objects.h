@@ -1,0 +1,110 @@
+/* Writes and reads the descriptions from which a cluster can be restored. README.md describes the
+ * keys, and common/wire/schema/backup_description.msg the content.
+ *
+ * The functions that take a call block, so only jobs may call them. They return the errors of
+ * broker/env/object_store.h, and `text` names the object. Results are allocated from `arena`. */
+#ifndef BROKER_TIER_FORMAT_BACKUP_OBJECTS_H
+#define BROKER_TIER_FORMAT_BACKUP_OBJECTS_H
+
+#include "broker/tier/format/remote_objects.h"
+#include "common/wire/backup.h"
+#include "common/wire/messages.h"
+
+#define BACKUP_FOLDER "barnabas.backup/"
+
+enum { BACKUP_OBJECT_MAX_BYTES = 64 << 20 };
+
+/* Identifies a description, and borrows its strings. With a zero topic id and partition, the
+ * description is a struct backup_cluster, and otherwise a struct backup_partition. */
+struct backup_location {
+    const char *key_prefix;
+    const char *cluster_id;
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+enum backup_level { BACKUP_OF_PREFIX, BACKUP_OF_CLUSTER, BACKUP_OF_TOPIC, BACKUP_OF_DESCRIPTION };
+
+/* Returns the folder with the description's versions, or one above it, with a final slash. */
+char *backup_folder(const struct backup_location *location, enum backup_level level,
+                    struct arena *arena);
+
+/* The state that a writer keeps between its puts of one description, also failed ones. A new
+ * writer sets `epoch` and zeroes the rest. */
+struct backup_cursor {
+    /* At least 0, and above that of any other broker which wrote the description before: the leader
+     * epoch, or for example the metadata offset at which this broker became the writer. */
+    int64_t epoch;
+    int64_t sequence;
+    int32_t slot;
+    bool is_settled; /* The last put succeeded, and the versions of earlier writers are deleted. */
+};
+
+/* Encodes and stores a new version with one put, and never overwrites the newest one. The first
+ * call, and the one after a failure, also lists the folder and deletes older versions, unless
+ * listing is denied. That call returns ERR_IN_USE if it finds a higher epoch.
+ * Returns ERR_TOO_LARGE above BACKUP_OBJECT_MAX_BYTES, and ERR_INVALID for a description that
+ * backup_read() would reject. */
+enum err backup_write(const struct object_call *call, const struct backup_location *location,
+                      struct backup_cursor *cursor, const void *description, struct err_text *text);
+/* Deletes the versions up to `max_epoch`, oldest first. Returns ERR_ACCESS if listing is denied. */
+enum err backup_delete(const struct object_call *call, const struct backup_location *location,
+                       int64_t max_epoch, struct err_text *text);
+
+/* Start with a zeroed struct. The strings are in the arena, and end in a NUL. */
+struct backup_problems {
+    struct describe_backup_response_problem items[BACKUP_MAX_PROBLEMS];
+    int32_t count;
+    int32_t total_count; /* Including those that did not fit. */
+};
+
+/* Reads the newest intact version, usually with one listing and two gets. Its names, counts and
+ * offsets are validated. Adds the damaged and foreign versions that may be newer to `problems`.
+ * Returns ERR_NOT_FOUND if there is no version, and ERR_CORRUPT if none is intact. */
+enum err backup_read(const struct object_call *call, const struct backup_location *location,
+                     void *description, struct backup_problems *problems, struct arena *arena,
+                     struct err_text *text);
+/* Describes location->topic_id from `cluster` (which may be NULL) and from the description of its
+ * last described partition, whichever is newer. Returns ERR_NOT_FOUND if neither has the topic. */
+enum err backup_read_topic(const struct object_call *call, const struct backup_location *location,
+                           const struct backup_cluster *cluster,
+                           struct describe_backup_response_topic *topic,
+                           struct backup_problems *problems, struct arena *arena,
+                           struct err_text *text);
+
+/* The result borrows from the arguments. Use it with settings that have location->key_prefix. */
+struct remote_location backup_locate_segment(const struct backup_location *location,
+                                             const char *topic,
+                                             const struct backup_partition_segment *segment);
+
+/* The offsets [log start, prefix_end) and [suffix_start, end) of a partition have no problem. */
+struct backup_extent {
+    int64_t prefix_end;
+    int64_t suffix_start;
+    int32_t borrowed_segment_count;
+};
+
+/* Adds the gaps and the missing or truncated objects of a partition to `problems`, by offset. It
+ * lists the segments' folders, with one request for 333 segments. With `verify` it also checks
+ * every manifest and size. An error means that the store failed. The call's key prefix is unused.
+ */
+enum err backup_check_segments(const struct remote_call *call,
+                               const struct backup_location *location,
+                               const struct backup_partition *description, bool verify,
+                               struct backup_extent *extent, struct backup_problems *problems,
+                               struct arena *arena, struct err_text *text);
+
+/* The ownership marker of a prefix takes one request and no listing. The read returns
+ * ERR_NOT_FOUND if there is none (ERR_ACCESS on Amazon S3 without s3:ListBucket), ERR_CORRUPT if it
+ * is damaged, and ERR_UNSUPPORTED if it is foreign. */
+enum err backup_read_owner(const struct object_call *call, const char *key_prefix,
+                           struct backup_owner *owner, struct arena *arena, struct err_text *text);
+enum err backup_write_owner(const struct object_call *call, const char *key_prefix,
+                            const struct backup_owner *owner, struct err_text *text);
+
+/* Decodes and validates an object that should hold a `type`. The results also point into `object`.
+ * Returns ERR_CORRUPT or ERR_UNSUPPORTED. */
+enum err backup_decode(struct slice object, const struct wire_message *type,
+                       struct backup_header *header, void *description, struct arena *arena);
+
+#endif

@@ -1,0 +1,26 @@
+/* The constants of schema/describe_backup.msg and schema/backup_description.msg. */
+#ifndef COMMON_WIRE_BACKUP_H
+#define COMMON_WIRE_BACKUP_H
+
+enum backup_section {
+    BACKUP_CLUSTERS,
+    BACKUP_TOPICS,
+    BACKUP_PARTITIONS,
+    BACKUP_GROUPS,
+    BACKUP_ACLS,
+    BACKUP_QUOTAS,
+    BACKUP_SECTIONS
+};
+
+enum backup_problem_kind {
+    BACKUP_GAP, /* The description has no segment for some offsets. */
+    BACKUP_MISSING,
+    BACKUP_DAMAGED,
+    BACKUP_FOREIGN /* The object belongs elsewhere, or has an unknown format. */
+};
+
+enum backup_outcome { BACKUP_OUTCOME_UNKNOWN, BACKUP_OUTCOME_COMMIT, BACKUP_OUTCOME_ABORT };
+
+enum { BACKUP_MAX_PROBLEMS = 20 };
+
+#endif

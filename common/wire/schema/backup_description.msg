@@ -1,0 +1,86 @@
+# The objects from which a cluster can be restored. See broker/tier/format/backup_objects.h.
+# Times are Unix times. An offset named "end" is exclusive unless its comment says otherwise.
+
+# Precedes each of the other messages, and repeats the object's key.
+data backup_header versions 0 flexible 0- key 20000
+  cluster_id string 0-
+  topic_id uuid 0-
+  partition int32 0-
+  epoch int64 0-
+  slot int32 0-
+  sequence int64 0-
+
+data backup_partition versions 0 flexible 0- key 20001
+  time_ms int64 0-
+  topic string 0-
+  partition_count int32 0-
+  replication_factor int16 0-
+  configs []config 0-  # The topic's own, without sensitive ones.
+    name string 0-
+    value string 0-
+  is_tiered bool 0-  # Otherwise the segments are copies, which a restore downloads.
+  leader_epoch int32 0-
+  log_start_offset int64 0-
+  end_offset int64 0-  # The backed-up end.
+  max_producer_id int64 0- default -1
+  open_transactions []transaction 0-  # At end_offset.
+    producer_id int64 0-
+    producer_epoch int16 0-
+    first_offset int64 0-
+    outcome int8 0-  # enum backup_outcome
+  # The valid chain, by ascending valid_end. A segment supplies the offsets from the previous valid_end
+  # (or the log start offset) to its own. If it starts later than that, the chain has a gap.
+  segments []segment 0-
+    id uuid 0-
+    start_offset int64 0-
+    end_offset int64 0-  # Inclusive, as in the segment's metadata.
+    valid_end int64 0-  # At most end_offset + 1.
+    max_timestamp_ms int64 0-
+    size_bytes int32 0-
+    txn_index_is_empty bool 0-
+    custom_metadata bytes 0- null 0- default null  # Has the key if the segment is borrowed.
+    epochs []epoch 0-  # At least one, ascending.
+      leader_epoch int32 0-
+      offset int64 0-
+
+data backup_cluster versions 0 flexible 0- key 20002
+  time_ms int64 0-
+  next_producer_id int64 0-
+  topics []topic 0-
+    name string 0-
+    topic_id uuid 0-
+    partition_count int32 0-
+    replication_factor int16 0-
+    is_tiered bool 0-
+    is_backed_up bool 0-  # Tiered, or with a backup target. Otherwise the store has none of its records.
+    max_leader_epoch int32 0-
+    deleted_ms int64 0-  # 0 unless the topic is deleted and its data is held.
+    configs []config 0-
+      name string 0-
+      value string 0-
+  groups []group 0-
+    group_id string 0-
+    offsets []offset 0-
+      topic_id uuid 0-
+      partition int32 0-
+      offset int64 0-
+      metadata string 0-
+  acls []acl 0-
+    resource_type int8 0-
+    resource_name string 0-
+    pattern_type int8 0-
+    principal string 0-
+    host string 0-
+    operation int8 0-
+    permission_type int8 0-
+  quotas []quota 0-
+    entity []entity 0-
+      entity_type string 0-
+      entity_name string 0- null 0-
+    key string 0-
+    value float64 0-
+
+data backup_owner versions 0 flexible 0- key 20003
+  cluster_id string 0-
+  generation int64 0-
+  time_ms int64 0-

@@ -1,0 +1,79 @@
+# A private API: what a key prefix of the object store can restore. Any broker with a store answers it.
+# It needs ALTER on the cluster, as a restore does, because it reveals other clusters' topics and ACLs.
+# The enums are in common/wire/backup.h. Times are Unix times, and end offsets are exclusive.
+# Errors: INVALID_REQUEST, RESOURCE_NOT_FOUND, KAFKA_STORAGE_ERROR, and THROTTLING_QUOTA_EXCEEDED while
+# the broker is busy with other such requests.
+request describe_backup_request versions 0 flexible 0- key 20005
+  key_prefix string 0- null 0- default null  # Null selects this cluster's.
+  section int8 0-  # enum backup_section: the array of the response to fill.
+  cluster_id string 0-  # Required, except for BACKUP_CLUSTERS.
+  topic_id uuid 0-  # Required for BACKUP_PARTITIONS.
+  verify bool 0-  # BACKUP_PARTITIONS: also check each segment's manifest and sizes, with three requests.
+  cursor int32 0-  # 0, or the previous next_cursor. Pages can shift while the source cluster is running.
+response describe_backup_response versions 0 flexible 0- key 20005
+  throttle_time_ms int32 0-
+  error_code int16 0-
+  error_message string 0- null 0- default null
+  key_prefix string 0-
+  next_cursor int32 0- default -1  # -1 on the last page. Any page can be empty.
+  problems []problem 0-  # Of this page. At most BACKUP_MAX_PROBLEMS for each entry.
+    kind int8 0-  # enum backup_problem_kind
+    partition int32 0-  # -1 if it is not about a partition.
+    start_offset int64 0-  # The offsets that cannot be restored. Both are -1 for a description.
+    end_offset int64 0-
+    key string 0-  # The object. For a gap, the folder of the description.
+    message string 0-  # Complete: it names the object.
+
+  clusters []cluster 0-  # All that have written under the prefix, possibly including this one.
+    cluster_id string 0-
+    time_ms int64 0-  # Of its description, or -1 if none is intact. The counts are then 0.
+    is_owner bool 0-
+    topic_count int32 0-
+    group_count int32 0-
+    acl_count int32 0-
+    quota_count int32 0-
+  # Includes the topics that are newer than the cluster's description. A name can occur with several ids.
+  topics []topic 0-
+    name string 0-
+    topic_id uuid 0-
+    time_ms int64 0-  # Of the description that this entry comes from.
+    partition_count int32 0-  # BACKUP_PARTITIONS has more if some were added after that time.
+    replication_factor int16 0-
+    is_tiered bool 0-
+    is_backed_up bool 0-  # If false, a restore creates an empty topic.
+    deleted_ms int64 0-  # 0 unless the topic is deleted and its data is held.
+    configs []config 0-
+      name string 0-
+      value string 0-
+  partitions []partition 0-
+    partition int32 0-
+    time_ms int64 0-  # Of its description, or -1 if none is intact. The other fields are then 0.
+    log_start_offset int64 0-
+    end_offset int64 0-
+    max_timestamp_ms int64 0-
+    size_bytes int64 0-
+    segment_count int32 0-
+    borrowed_segment_count int32 0-  # Those that the source itself borrows from another topic.
+    open_transaction_count int32 0-  # Those without an outcome, which a restore aborts.
+    problem_count int32 0-  # Including those that are not listed.
+  groups []group 0-
+    group_id string 0-
+    offsets []offset 0-
+      topic_id uuid 0-
+      partition int32 0-
+      offset int64 0-  # As committed. It can be beyond the backed-up end.
+      metadata string 0-
+  acls []acl 0-
+    resource_type int8 0-
+    resource_name string 0-
+    pattern_type int8 0-
+    principal string 0-
+    host string 0-
+    operation int8 0-
+    permission_type int8 0-
+  quotas []quota 0-
+    entity []entity 0-
+      entity_type string 0-
+      entity_name string 0- null 0-
+    key string 0-
+    value float64 0-
