@@ -234,6 +234,7 @@ struct topic_settings {
     bool remote_storage_enable;
     bool remote_log_copy_disable;
     bool remote_log_delete_on_disable;
+    int64_t backup_target_ms;      /* -1: none */
     int64_t remote_copy_lag_bytes; /* -1: the local retention */
     int64_t remote_copy_lag_ms;    /* -1: the local retention */
     int64_t local_retention_bytes; /* -1: no limit; -2: retention_bytes */

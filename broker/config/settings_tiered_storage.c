@@ -23,6 +23,13 @@ const struct setting_def table_remote[] = {
     NUMBER("log.remote.copy.lag.ms", LONG, "0", -1, INT64_MAX, "ms", IMPLEMENTED, CLUSTER,
            "A segment is copied to remote storage when it reaches this age, or the lag in bytes. "
            "A value of -1 means the local retention time."),
+    NUMBER("remote.backup.interval.ms", INT, "60000", 100, INT32_MAX, "ms", IMPLEMENTED,
+           CLUSTER | OURS | UNLISTED,
+           "Specifies how often the list of topics, the committed offsets, the ACLs and the quotas "
+           "are saved in remote storage, and how often each broker reads the ownership marker."),
+    NUMBER("remote.backup.target.min.ms", INT, "300000", 1, INT32_MAX, "ms", IMPLEMENTED,
+           OURS | HIDDEN,
+           "The lowest remote.backup.target.ms of a topic. This setting is intended for tests."),
     NUMBER("remote.fetch.max.wait.ms", INT, "500", 1, INT32_MAX, "ms", IMPLEMENTED, CLUSTER,
            "Specifies how long the broker waits for a read from remote storage before it responds "
            "to a Fetch request."),

@@ -69,13 +69,24 @@ static bool is_system_enabled(const struct broker_settings *bs)
 enum err tiered_topic_config_check(const struct broker_settings *bs,
                                    const struct topic_settings *topic, struct err_text *text)
 {
+    bool has_target = topic->backup_target_ms >= 0;
+    if ((topic->remote_storage_enable || has_target) && !is_system_enabled(bs)) {
+        err_set(text,
+                "%s needs tiered storage: set "
+                "remote.log.storage.system.enable=true on every broker and controller",
+                has_target ? "remote.backup.target.ms" : "remote.storage.enable");
+        return ERR_INVALID;
+    }
+    int32_t min_ms = settings_int(bs->values, "remote.backup.target.min.ms");
+    if (has_target && (topic->backup_target_ms < min_ms || topic->remote_log_copy_disable)) {
+        err_set(text,
+                "remote.backup.target.ms must be at least %d, and needs "
+                "remote.log.copy.disable=false; -1 sets no target",
+                min_ms);
+        return ERR_INVALID;
+    }
     if (!topic->remote_storage_enable) {
         return ERR_NONE;
-    }
-    if (!is_system_enabled(bs)) {
-        err_set(text, "remote.storage.enable needs tiered storage: set "
-                      "remote.log.storage.system.enable=true on every broker and controller");
-        return ERR_INVALID;
     }
     if (topic->cleanup_compact) {
         err_set(text, "a compacted topic cannot be tiered: remove compact from cleanup.policy, or "

@@ -8,7 +8,7 @@
 
 /* Each function returns ERR_NONE, or ERR_INVALID with a message in `text`. */
 
-/* Accepts any topic that is not tiered. */
+/* Accepts any topic that is neither tiered nor backed up. */
 enum err tiered_topic_config_check(const struct broker_settings *bs,
                                    const struct topic_settings *topic, struct err_text *text);
 /* Rejects a change that turns tiering off without consent to the deletion of remote segments. */

@@ -218,6 +218,7 @@ struct topic_settings topic_settings_resolve(const struct broker_settings *bs,
         .remote_log_copy_disable = resolve(&r, "remote.log.copy.disable", SETTING_BOOL).flag,
         .remote_log_delete_on_disable =
             resolve(&r, "remote.log.delete.on.disable", SETTING_BOOL).flag,
+        .backup_target_ms = long_of(&r, "remote.backup.target.ms"),
         .remote_copy_lag_bytes = long_of(&r, "remote.copy.lag.bytes"),
         .remote_copy_lag_ms = long_of(&r, "remote.copy.lag.ms"),
         .local_retention_bytes = long_of(&r, "local.retention.bytes"),

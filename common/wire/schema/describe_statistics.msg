@@ -75,6 +75,8 @@ response describe_statistics_response versions 0 flexible 0- key 20001
       error_message string 0- null 0-  # The cause of that failure.
       # A new replica on this broker copies only local_only_bytes, and not the leader's local log.
       skips_tiered_segments bool 0-
+      # The cluster whose ownership marker stops this broker's writes and deletions, or null.
+      foreign_owner string 0- null 0- tag 0 0- default null
     # The loop's pauses of 100 ms or more that ended in the last 30 s, oldest first.
     pauses []pause 0- tag 1 0-
       ended_ms int64 0-  # A value of uptime_ms.
@@ -123,6 +125,15 @@ response describe_statistics_response versions 0 flexible 0- key 20001
         # The uptime_ms since which copies or deletions of this partition have failed, or -1.
         failing_since_ms int64 0-
         error_message string 0- null 0-  # The cause. Null without DESCRIBE on the cluster.
+      # Null unless is_leader, and the topic is tiered or has remote.backup.target.ms.
+      backup backup 0- null 0- tag 1 0- default null
+        target_ms int64 0-  # -1 without a target.
+        end_offset int64 0-  # A restore reaches this offset. -1 until this leader has confirmed one.
+        is_exposed bool 0-  # A restore would lack acknowledged records.
+        # If so, the oldest of them arrived at or after this uptime_ms, which may be negative. The
+        # exposure is the latest uptime_ms minus this.
+        exposed_since_ms int64 0-
+        error_message string 0- null 0-  # Why the backup fails. Null without DESCRIBE on the cluster.
 
   # Section 4: the groups of the __consumer_offsets partitions that this broker has loaded. The
   # section is reset when that list changes, so a group that moves is not reported as deleted.
