@@ -55,4 +55,7 @@ void err_set(struct err_text *t, const char *fmt, ...) __attribute__((format(pri
 /* Prepends the formatted context and ": " to the message. Does nothing if `t` is NULL. */
 void err_wrap(struct err_text *t, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
+/* Sets the message as err_set() does, and evaluates to `code`. */
+#define ERR_FAIL(t, code, ...) (err_set(t, __VA_ARGS__), (code))
+
 #endif

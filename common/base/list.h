@@ -69,4 +69,20 @@ static inline void list_splice(struct list *to, struct list *from)
     for (struct list *node = (head)->next, *node##_next = node->next; node != (head);              \
          node = node##_next, node##_next = node->next)
 
+/* Declares `item` as a pointer to each `type` that is linked into the list through `member`. The
+ * loop body may remove the current item. */
+#define LIST_FOREACH_ENTRY(item, head, type, member)                                               \
+    for (type *item = LIST_ENTRY_OR_NULL((head)->next, head, type, member), *item##_next = NULL;   \
+         item != NULL &&                                                                           \
+         (item##_next = LIST_ENTRY_OR_NULL(item->member.next, head, type, member), true);          \
+         item = item##_next)
+#define LIST_ENTRY_OR_NULL(node, head, type, member)                                               \
+    ((node) != (head) ? CONTAINER_OF(node, type, member) : NULL)
+
+/* Removes the first item and runs the loop body for it, until the list is empty. The body may add
+ * and remove any items. */
+#define LIST_DRAIN(item, head, type, member)                                                       \
+    for (type *item = NULL;                                                                        \
+         !list_empty(head) && (item = CONTAINER_OF(list_pop(head), type, member), true);)
+
 #endif

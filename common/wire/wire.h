@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "common/base/arena.h"
+#include "common/base/arrays.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/base/uuid.h"

@@ -18,8 +18,8 @@
 #include <stdint.h>
 
 #include "common/base/arena.h"
+#include "common/base/arrays.h"
 #include "common/base/uuid.h"
-#include "console/model/arrays.h"
 
 #define MODEL_UNKNOWN INT64_MIN       /* Not read yet, or the request failed. */
 #define MODEL_DENIED  (INT64_MIN + 1) /* The console is not authorized to read the value. */

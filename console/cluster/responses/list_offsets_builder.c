@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
-#include "console/model/arrays.h"
+#include "common/base/arrays.h"
 
 static struct list_offsets_batch *request_for(struct list_offsets_builder *b, int32_t broker)
 {
