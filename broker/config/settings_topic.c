@@ -21,6 +21,10 @@ const struct setting_def table_topic[] = {
     NUMBER("delete.retention.ms", LONG, "86400000", 0, INT64_MAX, "ms", IMPLEMENTED, 0,
            "Specifies how long a compacted topic keeps tombstones (records with a null value) "
            "before the log cleaner removes them."),
+    NUMBER("deleted.topic.retention.ms", LONG, NULL, 0, INT64_MAX / 2, "ms", IMPLEMENTED,
+           OURS | UNLISTED,
+           "Specifies how long the topic's data is held after the topic is deleted. The cluster's "
+           "setting of the same name is the default and the maximum."),
     TEXT("errors.deadletterqueue.group.enable", BOOL, "false", IMPLEMENTED, 0,
          "Controls whether share groups may use this topic as their dead-letter queue (KIP-1191)."),
     NUMBER("file.delete.delay.ms", LONG, "60000", 0, INT64_MAX, "ms", IMPLEMENTED, 0,

@@ -24,6 +24,7 @@ static const struct {
     {"compression.type", {{"compression.type", 1}}},
     {"compression.zstd.level", {{"compression.zstd.level", 1}}},
     {"delete.retention.ms", {{"log.cleaner.delete.retention.ms", 1}}},
+    {"deleted.topic.retention.ms", {{"deleted.topic.retention.ms", 1}}},
     {"file.delete.delay.ms", {{"log.segment.delete.delay.ms", 1}}},
     {"flush.messages", {{"log.flush.interval.messages", 1}}},
     {"flush.ms", {{"log.flush.interval.ms", 1}, {"log.flush.scheduler.interval.ms", 1}}},

@@ -28,6 +28,10 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
     if (stored_table_of_resource(record->resource_type, record->resource_name, &table)) {
         stored_table_apply(ctx->image, table, wire_str_dup(ctx->arena, record->name),
                            wire_str_dup(ctx->arena, record->value));
+        if (ctx->delta != NULL) {
+            ctx->delta->held_topics |= table == STORED_HELD_TOPICS;
+            ctx->delta->undeleted |= table == STORED_UNDELETED && record->value.size >= 0;
+        }
         return ERR_NONE;
     }
     enum image_resource type = (enum image_resource)record->resource_type;

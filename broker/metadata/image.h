@@ -253,6 +253,8 @@ struct image_delta {
     size_t entry_count;
     bool features;
     bool producer_ids;
+    bool held_topics;                /* The set of held topics (held_topics.h) may have changed. */
+    bool undeleted;                  /* A topic was undeleted. */
     struct image_delta_state *state; /* private to the metadata module */
 };
 

@@ -3,7 +3,7 @@
  * A row is a ConfigRecord of a broker whose id is negative and identifies the table. Apache Kafka
  * and Barnabas 0.9.0 keep such records without acting on them, and no config API accepts such an
  * id. The image holds rows apart from configs, so a change costs O(log rows), and appears in no
- * config listing and in no image_delta.
+ * config listing. An image_delta names no rows.
  *
  * Other software may have run the cluster since a row was written. A reader must check the row
  * against the image, and tolerate any text. Threading and lifetimes are as in image.h. */
@@ -20,6 +20,9 @@ enum stored_table {
     STORED_INTENTS,
     STORED_MAINTENANCE,
     STORED_CANCELLED_MOVES,
+    STORED_HELD_TOPICS, /* see held_topics.h for these three */
+    STORED_HELD_PARTS,
+    STORED_UNDELETED,
     STORED_TABLE_COUNT
 };
 

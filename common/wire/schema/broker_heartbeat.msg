@@ -33,6 +33,9 @@ request broker_heartbeat_request versions 0-2 flexible 0- key 63
     is_moving bool 0-  # listed because self-healing moves the partition, and not as part of a slice
   sizes_cursor int32 0- tag 10122 0- default -1 ignorable  # the slice of all replicas that replica_sizes includes
   next_sizes_cursor int32 0- tag 10123 0- default -1 ignorable  # -1 after the last slice
+  lost_topics []lost_topic 0- tag 10140 0- ignorable  # replicas of deleted topics that the broker should hold, and does not
+    topic_id uuid 0-
+    partitions []int32 0-
 response broker_heartbeat_response versions 0-2 flexible 0- key 63
   throttle_time_ms int32 0-
   error_code int16 0-

@@ -64,6 +64,8 @@ public class SettingsTable {
         intend("extra", "self.healing.rack.mode");
         intend("extra", "self.healing.rebuild.delay.ms");
         intend("extra", "self.healing.rebuild.mode");
+        // Kafka cannot undo the deletion of a topic.
+        intend("extra", "deleted.topic.retention.ms");
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");

@@ -1,0 +1,36 @@
+/* Deleted topics whose data is held, so that the deletion can be undone.
+ *
+ * STORED_HELD_TOPICS has a struct held_topic for each topic id, and STORED_HELD_PARTS has its
+ * struct held_topic_state in rows "ID/NUMBER". Both are in base64. STORED_UNDELETED has the first
+ * leader epoch of each live topic that was undeleted. Threading is as in image.h. */
+#ifndef BROKER_METADATA_HELD_TOPICS_H
+#define BROKER_METADATA_HELD_TOPICS_H
+
+#include "broker/metadata/stored_tables.h"
+#include "common/wire/messages.h"
+
+/* A reserved log directory id (see DIRECTORY_LOST): the topic was undeleted, and the broker has not
+ * confirmed that it still has the replica. It counts as offline. */
+enum { DIRECTORY_HELD = 99 };
+bool held_directory_is_unconfirmed(const struct uuid *directory);
+
+/* Returns true if the topic is deleted but may return with the same id and name. */
+bool held_topic_exists(const struct image *image, const struct uuid *id);
+
+/* These decode into `arena`, and return false if a row is missing or malformed. */
+bool held_topic_parse(const struct stored_row *row, struct arena *arena, struct held_topic *topic);
+bool held_topic_get(const struct image *image, const struct uuid *id, struct arena *arena,
+                    struct held_topic *topic);
+bool held_topic_get_state(const struct image *image, const struct held_topic *topic,
+                          struct arena *arena, struct held_topic_state *state);
+
+/* Adds the records that store the topic. topic->part_count is the number of existing parts on
+ * entry, and is updated. Returns false and adds nothing if that would exceed `parts_max`. */
+bool held_topic_put(struct record_list *records, struct held_topic *topic,
+                    const struct held_topic_state *state, size_t parts_max);
+void held_topic_remove(struct record_list *records, const struct held_topic *topic);
+
+/* Returns the leader epoch in which a live topic was last undeleted, or -1. */
+int32_t held_topic_undelete_epoch(const struct image *image, const struct uuid *id);
+
+#endif

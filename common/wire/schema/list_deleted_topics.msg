@@ -1,0 +1,22 @@
+# A private API: lists the deleted topics whose data is held (deleted.topic.retention.ms), newest
+# first. Any broker forwards it to the active controller. It needs DESCRIBE on the cluster.
+# A topic is listed as soon as DeleteTopics has succeeded, or never. At most 8192 topics are held.
+request list_deleted_topics_request versions 0 flexible 0- key 20010
+  name string 0- null 0- default null  # Null lists all. Several held topics may have one name.
+response list_deleted_topics_response versions 0 flexible 0- key 20010
+  throttle_time_ms int32 0-
+  error_code int16 0-
+  error_message string 0- null 0- default null
+  # How long a deletion would be held now: that of the live topic `name`, or else the cluster's
+  # default. It is 0 in a mixed cluster.
+  retention_ms int64 0-
+  topics []topic 0-
+    name string 0-
+    topic_id uuid 0-
+    partition_count int32 0-
+    # The partitions of which no complete replica is left, because the disk space was needed or the
+    # disk was lost. If this is not 0, an undelete needs allow_lost.
+    lost_partition_count int32 0-
+    deleted_by string 0-  # a principal
+    deleted_ms int64 0-  # Unix time
+    expires_ms int64 0-  # Unix time
