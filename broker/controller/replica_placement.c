@@ -149,7 +149,6 @@ static void count_existing(const struct placer *placer, const struct image_topic
     }
 }
 
-/* Three-way comparison: negative if a < b, zero if they are equal, positive if a > b. */
 static int compare_leaders(const struct candidate *a, const struct candidate *b)
 {
     int order = COMPARE(a->leader_count, b->leader_count);

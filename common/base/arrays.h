@@ -26,7 +26,7 @@
 #define ITEMS_NEW(arena, array, size)                                                              \
     ((array).count = (int32_t)(size), ITEMS_RESERVE(arena, array, size))
 
-/* A three-way comparison of numbers, for qsort(). */
+/* A three-way comparison of numbers, for qsort(): -1 if a < b, 0 if equal, 1 if a > b. */
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 
 /* Like qsort() and bsearch(), but `items` may be NULL if `count` is not positive. */
@@ -34,5 +34,37 @@
     ((count) > 0 ? qsort(items, (size_t)(count), sizeof *(items), compare) : (void)0)
 #define ARRAY_SEARCH(key, items, count, compare)                                                   \
     ((count) > 0 ? bsearch(key, items, (size_t)(count), sizeof *(items), compare) : NULL)
+
+/* Evaluates to a pointer to the first element for which `condition` holds, or to NULL. The
+ * condition refers to the element through the pointer `item`. */
+#define ARRAY_FIND(item, items, count, condition)                                                  \
+    ({                                                                                             \
+        __typeof__(*(items)) *item##_found = NULL;                                                 \
+        FOR_EACH_MUTABLE(item, items, count) {                                                     \
+            if (condition) {                                                                       \
+                item##_found = item;                                                               \
+                break;                                                                             \
+            }                                                                                      \
+        }                                                                                          \
+        item##_found;                                                                              \
+    })
+#define ARRAY_ANY(item, items, count, condition) (ARRAY_FIND(item, items, count, condition) != NULL)
+#define ARRAY_CONTAINS(items, count, value)      ARRAY_ANY(element_, items, count, *element_ == (value))
+
+/* Finds by binary search the first index in [0, count) for which `condition` is false, or `count`
+ * if there is none. The condition refers to `index`, and must stay false for all later indexes. */
+#define BISECT(index, count, condition)                                                            \
+    ({                                                                                             \
+        __typeof__((count) + 0) low_ = 0;                                                          \
+        for (__typeof__(low_) high_ = (count); low_ < high_;) {                                    \
+            __typeof__(low_) index = low_ + (high_ - low_) / 2;                                    \
+            if (condition) {                                                                       \
+                low_ = index + 1;                                                                  \
+            } else {                                                                               \
+                high_ = index;                                                                     \
+            }                                                                                      \
+        }                                                                                          \
+        low_;                                                                                      \
+    })
 
 #endif
