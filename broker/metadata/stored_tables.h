@@ -23,6 +23,8 @@ enum stored_table {
     STORED_HELD_TOPICS, /* see held_topics.h for these three */
     STORED_HELD_PARTS,
     STORED_UNDELETED,
+    STORED_RESTORES, /* see restores.h for these two */
+    STORED_RESTORED_PARTITIONS,
     STORED_TABLE_COUNT
 };
 
