@@ -7,6 +7,7 @@
  * Failure modes: the root is never created, so that a missing volume is an error and does not look
  * like missing objects. A deletion, also by another broker, may remove an empty directory that a
  * put is about to use; the put then creates it again. */
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/env/object_store.h"
@@ -249,6 +250,44 @@ static enum err abort_uploads(const struct object_call *call, const char *key,
     return delete_file(call, key, UPLOAD_SUFFIX, text);
 }
 
+struct folder_walk {
+    const struct object_call *call;
+    const char *folder;
+    struct object_listing *listing;
+    struct err_text *text;
+    enum err error;
+};
+
+static void add_file(void *ctx, const char *name, bool is_dir)
+{
+    struct folder_walk *walk = ctx;
+    const char *suffix = strrchr(name, '.');
+    if (walk->error != ERR_NONE ||
+        (!is_dir && suffix != NULL && strcmp(suffix, UPLOAD_SUFFIX) == 0)) {
+        return;
+    }
+    char key[OBJECT_KEY_MAX_BYTES + OBJECT_NAME_MAX_BYTES + 2];
+    snprintf(key, sizeof key, "%s%s%s", walk->folder, name, is_dir ? "/" : "");
+    struct object_stat stat = {0};
+    enum err e = object_call_is_cancelled(walk->call) ? ERR_CANCELLED : ERR_NONE;
+    e = e == ERR_NONE && !is_dir ? stat_object(walk->call, key, &stat, walk->text) : e;
+    if (e == ERR_NONE) {
+        e = object_listing_add(walk->listing, key + strlen(walk->folder), stat.size, walk->text);
+    }
+    walk->error = e == ERR_NOT_FOUND ? ERR_NONE : e; /* The file was deleted meanwhile. */
+}
+
+static enum err list_folder(const struct object_call *call, const char *folder,
+                            struct object_listing *listing, struct err_text *text)
+{
+    struct folder_walk walk = {call, folder, listing, text, ERR_NONE};
+    char *path = make_path(call, folder, "");
+    path[strlen(path) - 1] = '\0';
+    enum err e = explain_error(call, env_fs_list(call->fs, path, add_file, &walk, text), text);
+    mem_free(path);
+    return e == ERR_NONE || e == ERR_NOT_FOUND ? walk.error : e;
+}
+
 static void close_store(struct object_store *store)
 {
     struct directory_store *self = CONTAINER_OF(store, struct directory_store, store);
@@ -264,6 +303,7 @@ struct object_store *directory_store_open(const char *root)
                                                 .stat = stat_object,
                                                 .remove = delete_object,
                                                 .abort_uploads = abort_uploads,
+                                                .list = list_folder,
                                                 .close = close_store};
     struct directory_store *self = mem_zalloc(sizeof *self);
     self->root = mem_strdup(root);

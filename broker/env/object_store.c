@@ -2,10 +2,12 @@
 #include "broker/env/object_store.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/mem.h"
 #include "common/base/printable.h"
 
 struct object_store *object_store_open(struct env *env, const struct object_store_config *config)
@@ -161,6 +163,14 @@ enum err object_store_put_bytes(const struct object_call *call, const char *key,
     return object_store_put(call, key, &source, text);
 }
 
+enum err object_store_put_version(const struct object_call *call, const char *key, const void *data,
+                                  size_t size, struct err_text *text)
+{
+    const uint8_t *next = data;
+    struct object_source source = {(int64_t)size, read_memory, &next, .is_version = true};
+    return object_store_put(call, key, &source, text);
+}
+
 enum err object_store_get(const struct object_call *call, const char *key, int64_t at, size_t size,
                           struct bytes *out, struct err_text *text)
 {
@@ -208,6 +218,76 @@ enum err object_store_abort_uploads(const struct object_call *call, const char *
         e = call->store->ops->abort_uploads(call, key, text);
     }
     return end_call(call, e, "abort the unfinished uploads of", key, text);
+}
+
+enum err object_listing_add(struct object_listing *listing, const char *name, int64_t size,
+                            struct err_text *text)
+{
+    size_t length = strcspn(name, "/");
+    bool is_folder = name[length] == '/';
+    if (listing->names.used_bytes + listing->count * sizeof *listing->entries >
+        OBJECT_LISTING_MAX_BYTES) {
+        err_set(text, "the folder has more than %zu entries; remove foreign objects",
+                listing->count);
+        return ERR_TOO_LARGE;
+    }
+    if (length > 0) {
+        *MEM_PUSH(listing->entries, listing->count, listing->capacity) = (struct object_entry){
+            arena_printf(&listing->names, "%.*s", (int)length + is_folder, name),
+            is_folder ? 0 : size};
+    }
+    return ERR_NONE;
+}
+
+static int compare_object_entries(const void *a, const void *b)
+{
+    return strcmp(((const struct object_entry *)a)->name, ((const struct object_entry *)b)->name);
+}
+
+const struct object_entry *object_listing_find(const struct object_listing *listing,
+                                               const char *name)
+{
+    struct object_entry wanted = {.name = name};
+    return listing->count == 0 ? NULL
+                               : bsearch(&wanted, listing->entries, listing->count, sizeof wanted,
+                                         compare_object_entries);
+}
+
+void object_listing_free(struct object_listing *listing)
+{
+    mem_free(listing->entries);
+    arena_free(&listing->names);
+    *listing = (struct object_listing){0};
+}
+
+enum err object_store_list(const struct object_call *call, const char *folder,
+                           struct object_listing *listing, struct err_text *text)
+{
+    ASSERT(folder[0] != '\0' && folder[strlen(folder) - 1] == '/');
+    *listing = (struct object_listing){0};
+    /* A folder is validated and shortened like a key in it. */
+    const char *key = arena_printf(&listing->names, "%sx", folder);
+    struct short_key short_key;
+    enum err e = begin_call(call, &key, &short_key, text);
+    if (e == ERR_NONE) {
+        key = arena_printf(&listing->names, "%.*s", (int)strlen(key) - 1, key);
+        e = call->store->ops->list(call, key, listing, text);
+    }
+    if (e != ERR_NONE || listing->count == 0) {
+        object_listing_free(listing);
+        return end_call(call, e, "list", folder, text);
+    }
+    /* rclone lists by modification time, and repeats entries if one is deleted meanwhile. */
+    struct object_entry *entries = listing->entries;
+    qsort(entries, listing->count, sizeof *entries, compare_object_entries);
+    size_t kept = 1;
+    for (size_t i = 1; i < listing->count; i++) {
+        if (strcmp(entries[i].name, entries[kept - 1].name) != 0) {
+            entries[kept++] = entries[i];
+        }
+    }
+    listing->count = kept;
+    return ERR_NONE;
 }
 
 static enum err check_round_trip(const struct object_call *call, const char *key,

@@ -104,6 +104,7 @@ struct object_source {
      */
     enum err (*read)(void *ctx, uint8_t *to, size_t size, struct err_text *text);
     void *ctx;
+    bool is_version; /* See object_store_put_version(). */
 };
 
 enum { OBJECT_READ_MAX_BYTES = 1 << 20 };
@@ -116,6 +117,11 @@ enum err object_store_put(const struct object_call *call, const char *key,
                           const struct object_source *source, struct err_text *text);
 enum err object_store_put_bytes(const struct object_call *call, const char *key, const void *data,
                                 size_t size, struct err_text *text);
+/* The same for a key that will be overwritten. An attempt with an unknown outcome is not repeated,
+ * so nothing takes effect late after a success. An object of one part takes one request, because
+ * only its checksum is confirmed. */
+enum err object_store_put_version(const struct object_call *call, const char *key, const void *data,
+                                  size_t size, struct err_text *text);
 /* Appends the object's bytes [at, at + size) to `out`, with one request; `size` must be positive.
  * Appends fewer bytes, or none, only if the object ends earlier. `out` grows only by what arrives,
  * and is not reallocated if it has the capacity. After an error its size is unchanged. */

@@ -339,6 +339,7 @@ enum err s3_request_send(const struct object_call *call, const struct s3_request
     int64_t elapsed_ms = 0;
     for (int attempt = 1;; attempt++) {
         e = attempt_request(&x, choose_timeout_ms(config, elapsed_ms), text);
+        x.may_retry &= !request->must_not_overlap || e == ERR_BUSY || e == ERR_ACCESS;
         int64_t now_ms = call->fs->ops->http->wall_ms(call->fs);
         int64_t delay_ms = (int64_t)FIRST_BACKOFF_MS << (2 * (attempt - 1));
         delay_ms += now_ms % delay_ms / 2; /* Jobs that failed together do not retry together. */

@@ -24,6 +24,7 @@ struct s3_request {
     const char *permission; /* The IAM action that the request needs: "s3:GetObject". */
     const char *range;      /* The value of a Range header, or NULL. */
     bool creates_object;    /* The request carries the storage class and the encryption. */
+    bool must_not_overlap;  /* It is sent again only if the store has refused it. */
     const void *body;       /* It is sent with a checksum, which the server verifies. */
     size_t body_size;
     /* Receives up to max_bytes of the response. If NULL, the response is parsed into `xml`. */

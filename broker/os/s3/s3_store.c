@@ -18,7 +18,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 
-enum { PARTS_MAX = 10000, UPLOAD_ID_MAX_BYTES = 2048, LISTINGS_MAX = 100 };
+enum { PARTS_MAX = 10000, UPLOAD_ID_MAX_BYTES = 2048, LISTINGS_MAX = 100, PAGES_MAX = 2000 };
 
 struct content_range {
     int64_t first;
@@ -190,6 +190,64 @@ static enum err abort_uploads(const struct object_call *call, const char *key,
     return ERR_IO;
 }
 
+static enum err add_page(const struct xml_document *page, const char *folder,
+                         struct object_listing *listing, struct err_text *text)
+{
+    size_t length = strlen(folder);
+    const char *key = NULL;
+    const char *size = NULL;
+    enum err e = ERR_NONE;
+    for (const struct xml_value *value = page->values; value != NULL && e == ERR_NONE;
+         value = value->next) {
+        bool is_prefix = strcmp(value->name, "Prefix") == 0;
+        key = is_prefix || strcmp(value->name, "Key") == 0 ? value->text : key;
+        size = is_prefix ? "0" : strcmp(value->name, "Size") == 0 ? value->text : size;
+        if (key != NULL && size != NULL) {
+            if (strncmp(key, folder, length) == 0) {
+                e = object_listing_add(listing, key + length, strtoll(size, NULL, 10), text);
+            }
+            key = size = NULL;
+        }
+    }
+    return e;
+}
+
+/* Uses neither start-after nor encoding-type, on which the servers disagree. */
+static enum err list_folder(const struct object_call *call, const char *folder,
+                            struct object_listing *listing, struct err_text *text)
+{
+    struct bytes token = {0};
+    bool has_more = true;
+    enum err e = ERR_NONE;
+    for (int page = 1; e == ERR_NONE && has_more; page++) {
+        struct arena arena = {0};
+        struct s3_response response;
+        struct s3_request request = {
+            .method = "GET",
+            .query = arena_printf(&arena, "%sdelimiter=%%2F&list-type=2&max-keys=1000&prefix=%s",
+                                  page > 1 ? (char *)token.data : "",
+                                  signature_encode(folder, "", &arena)),
+            .permission = "s3:ListBucket",
+            .expected_root = "ListBucket"};
+        e = s3_request_send(call, &request, &response, &arena, text);
+        e = e == ERR_NONE ? add_page(&response.xml, folder, listing, text) : e;
+        has_more = strcmp(xml_find(&response.xml, "IsTruncated"), "true") == 0;
+        const char *next = xml_find(&response.xml, "NextContinuationToken");
+        if (e == ERR_NONE && has_more && (next[0] == '\0' || page == PAGES_MAX)) {
+            err_set(text,
+                    "the listing is incomplete after page %d; the store must support ListObjectsV2",
+                    page);
+            e = ERR_IO;
+        }
+        token.size = 0;
+        bytes_printf(&token, "continuation-token=%s&", signature_encode(next, "", &arena));
+        arena_free(&arena);
+    }
+    bytes_free(&token);
+    /* MinIO, Garage and SeaweedFS list a key without its leading slash. */
+    return e == ERR_NONE && folder[0] == '/' ? list_folder(call, folder + 1, listing, text) : e;
+}
+
 struct upload {
     const struct object_call *call;
     const char *key;
@@ -237,6 +295,7 @@ static enum err send_part(struct upload *upload, int number, size_t size, struct
             number > 0 ? arena_printf(&arena, "partNumber=%d&%s", number, upload->query) : NULL,
         .permission = "s3:PutObject",
         .creates_object = number == 0,
+        .must_not_overlap = number == 0 && upload->source->is_version,
         .body = upload->part,
         .body_size = size};
     enum err e = read_part(upload, size, text);
@@ -345,7 +404,7 @@ static enum err put_object(const struct object_call *call, const char *key,
     mem_free(upload.part);
     bytes_free(&upload.part_list);
     arena_free(&upload.arena);
-    return e == ERR_NONE ? verify_size(&upload, text) : e;
+    return e == ERR_NONE && (is_multipart || !source->is_version) ? verify_size(&upload, text) : e;
 }
 
 static void close_store(struct object_store *store)
@@ -400,6 +459,7 @@ struct object_store *s3_store_open(const struct s3_config *config)
                                                 .stat = stat_object,
                                                 .remove = delete_object,
                                                 .abort_uploads = abort_uploads,
+                                                .list = list_folder,
                                                 .close = close_store};
     struct s3_store *self = mem_zalloc(sizeof *self);
     self->store.ops = &ops;

@@ -9,8 +9,8 @@
 
 enum { LATENCY_MIN_US = 200, LATENCY_MAX_US = 10000, CANCEL_POLL_US = 100000 };
 
-static const char *const op_names[SIM_STORE_OPS] = {"store-put", "store-get", "store-size",
-                                                    "store-del", "store-abort"};
+static const char *const op_names[SIM_STORE_OPS] = {"store-put", "store-get",   "store-size",
+                                                    "store-del", "store-abort", "store-list"};
 
 struct sim_object {
     char *key;
@@ -392,6 +392,28 @@ static enum err abort_uploads(const struct object_call *call, const char *key,
     return error;
 }
 
+/* Like some real servers, this lists in another order than that of the keys, and repeats folders.
+ */
+static enum err list_folder(const struct object_call *call, const char *folder,
+                            struct object_listing *listing, struct err_text *text)
+{
+    const struct sim_bucket *bucket = sim_of(call)->bucket;
+    bool takes_effect = false;
+    enum err error = begin_call(call, SIM_STORE_LIST, folder, &takes_effect, text);
+    size_t length = strlen(folder);
+    size_t first = lower_bound(bucket, folder);
+    size_t end = first;
+    while (end < bucket->object_count && strncmp(bucket->objects[end].key, folder, length) == 0) {
+        end++;
+    }
+    while (error == ERR_NONE && end > first) {
+        const struct sim_object *object = &bucket->objects[--end];
+        error =
+            object_listing_add(listing, object->key + length, (int64_t)object->content.size, text);
+    }
+    return error;
+}
+
 static void close_store(struct object_store *store)
 {
     mem_free(store);
@@ -404,6 +426,7 @@ struct object_store *sim_store_open(struct env *env, const struct object_store_c
                                                 .stat = stat_object,
                                                 .remove = remove_object,
                                                 .abort_uploads = abort_uploads,
+                                                .list = list_folder,
                                                 .close = close_store};
     (void)env;
     (void)config;

@@ -15,6 +15,7 @@ enum sim_store_op {
     SIM_STORE_SIZE,
     SIM_STORE_DELETE,
     SIM_STORE_ABORT,
+    SIM_STORE_LIST,
     SIM_STORE_OPS
 };
 #define SIM_STORE_ANY_OP ((1U << SIM_STORE_OPS) - 1)
