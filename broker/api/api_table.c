@@ -198,6 +198,7 @@ static const struct api_row rows[] = {
      {CLUSTER(DESCRIBE)}},
     {WIRE_ALTER_SELF_HEALING, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(ALTER, .audit = true)}},
+    {WIRE_DESCRIBE_BACKUP, API_BROKER, API_SERIAL, api_describe_backup, {CLUSTER(ALTER)}},
 };
 /* clang-format on */
 

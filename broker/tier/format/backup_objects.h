@@ -10,7 +10,8 @@
 #include "common/wire/backup.h"
 #include "common/wire/messages.h"
 
-#define BACKUP_FOLDER "barnabas.backup/"
+#define BACKUP_FOLDER    "barnabas.backup/"
+#define BACKUP_OWNER_KEY BACKUP_FOLDER "owner.marker"
 
 enum { BACKUP_OBJECT_MAX_BYTES = 64 << 20 };
 
@@ -42,9 +43,10 @@ struct backup_cursor {
 
 /* Encodes and stores a new version with one put, and never overwrites the newest one. The first
  * call, and the one after a failure, also lists the folder and deletes older versions, unless
- * listing is denied. That call returns ERR_IN_USE if it finds a higher epoch.
- * Returns ERR_TOO_LARGE above BACKUP_OBJECT_MAX_BYTES, and ERR_INVALID for a description that
- * backup_read() would reject. */
+ * listing is denied; the next call then tries again, and until one succeeds a version from an
+ * earlier cursor of the same epoch can hide the new one. Returns ERR_IN_USE if it lists a higher
+ * epoch. Returns ERR_TOO_LARGE above BACKUP_OBJECT_MAX_BYTES, and ERR_INVALID for a description
+ * that backup_read() would reject. */
 enum err backup_write(const struct object_call *call, const struct backup_location *location,
                       struct backup_cursor *cursor, const void *description, struct err_text *text);
 /* Deletes the versions up to `max_epoch`, oldest first. Returns ERR_ACCESS if listing is denied. */
@@ -57,6 +59,13 @@ struct backup_problems {
     int32_t count;
     int32_t total_count; /* Including those that did not fit. */
 };
+
+/* Returns true if the error is about an object and not the store. *kind is then its problem. */
+bool backup_classify_error(enum err e, int8_t *kind);
+/* Adds a problem, with copies of the strings. It is about a description if the offsets are -1. */
+void backup_add_problem(struct backup_problems *problems,
+                        struct describe_backup_response_problem problem, const char *key,
+                        const char *message, struct arena *arena);
 
 /* Reads the newest intact version, usually with one listing and two gets. Its names, counts and
  * offsets are validated. Adds the damaged and foreign versions that may be newer to `problems`.
@@ -93,6 +102,11 @@ enum err backup_check_segments(const struct remote_call *call,
                                const struct backup_partition *description, bool verify,
                                struct backup_extent *extent, struct backup_problems *problems,
                                struct arena *arena, struct err_text *text);
+
+/* Answers a DescribeBackup request, and sets all of *response. A page takes about 200 requests or
+ * 4 MiB, but has at least one entry. */
+void backup_describe(const struct remote_call *call, const struct describe_backup_request *request,
+                     struct describe_backup_response *response, struct arena *arena);
 
 /* The ownership marker of a prefix takes one request and no listing. The read returns
  * ERR_NOT_FOUND if there is none (ERR_ACCESS on Amazon S3 without s3:ListBucket), ERR_CORRUPT if it

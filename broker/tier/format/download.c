@@ -233,33 +233,46 @@ enum err remote_objects_read_index(const struct remote_call *call,
     return name_object(e, key, text);
 }
 
-enum err remote_objects_check(const struct remote_call *call,
-                              const struct remote_location *location,
-                              const struct remote_manifest *manifest, bool *was_rewritten,
-                              bool *lacks_checksum, struct err_text *text)
+static int64_t object_bytes(const struct remote_manifest *manifest, enum remote_object object)
 {
     int64_t sizes[REMOTE_OBJECT_MANIFEST] = {
         [REMOTE_OBJECT_LOG] = manifest_chunk_position(manifest, manifest_chunk_count(manifest))};
     for (enum remote_index i = 0; i < REMOTE_INDEXES; i++) {
         sizes[REMOTE_OBJECT_INDEXES] += manifest->indexes[i].size;
     }
+    return sizes[object];
+}
+
+enum err remote_manifest_check_size(const struct remote_manifest *manifest,
+                                    enum remote_object object, const char *key, int64_t size,
+                                    struct err_text *text)
+{
+    if (size != object_bytes(manifest, object)) {
+        err_set(text, "it has %" PRId64 " bytes, but its manifest requires %" PRId64, size,
+                object_bytes(manifest, object));
+        return name_object(ERR_CORRUPT, key, text);
+    }
+    return ERR_NONE;
+}
+
+enum err remote_objects_check(const struct remote_call *call,
+                              const struct remote_location *location,
+                              const struct remote_manifest *manifest, bool *was_rewritten,
+                              bool *lacks_checksum, struct err_text *text)
+{
     *was_rewritten = false;
     *lacks_checksum = false;
     for (enum remote_object i = 0; i < REMOTE_OBJECT_MANIFEST; i++) {
-        if (sizes[i] == 0) {
+        if (object_bytes(manifest, i) == 0) {
             continue; /* Reads never ask for an empty object. */
         }
         char key[OBJECT_KEY_MAX_BYTES + 1];
         struct object_stat stat;
         enum err e = remote_objects_key(call->config, location, i, key, text);
         e = e == ERR_NONE ? object_store_stat(&call->objects, key, &stat, text) : e;
+        e = e == ERR_NONE ? remote_manifest_check_size(manifest, i, key, stat.size, text) : e;
         if (e != ERR_NONE) {
             return e;
-        }
-        if (stat.size != sizes[i]) {
-            err_set(text, "it has %" PRId64 " bytes, but its manifest requires %" PRId64, stat.size,
-                    sizes[i]);
-            return name_object(ERR_CORRUPT, key, text);
         }
         uint32_t expected = manifest->store_checksums[i];
         *was_rewritten |= expected != 0 && stat.checksum != 0 && stat.checksum != expected;

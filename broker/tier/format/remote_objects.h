@@ -111,6 +111,10 @@ int32_t remote_manifest_alignment(const struct remote_manifest *manifest);
 /* Returns the size of an index in bytes, which is 0 if the segment does not have it. */
 int32_t remote_manifest_index_bytes(const struct remote_manifest *manifest,
                                     enum remote_index index);
+/* Returns ERR_CORRUPT unless the log or indexes object, which has this key, must have this size. */
+enum err remote_manifest_check_size(const struct remote_manifest *manifest,
+                                    enum remote_object object, const char *key, int64_t size,
+                                    struct err_text *text);
 
 /* Appends exactly the bytes [at, at + size) of the original segment file to `out`, with one
  * request. The range must be within the segment and not empty. The caller must check the batches'

@@ -8,7 +8,7 @@ request describe_backup_request versions 0 flexible 0- key 20005
   section int8 0-  # enum backup_section: the array of the response to fill.
   cluster_id string 0-  # Required, except for BACKUP_CLUSTERS.
   topic_id uuid 0-  # Required for BACKUP_PARTITIONS.
-  verify bool 0-  # BACKUP_PARTITIONS: also check each segment's manifest and sizes, with three requests.
+  verify bool 0-  # BACKUP_PARTITIONS: also check each segment's manifest and sizes, with one request.
   cursor int32 0-  # 0, or the previous next_cursor. Pages can shift while the source cluster is running.
 response describe_backup_response versions 0 flexible 0- key 20005
   throttle_time_ms int32 0-

@@ -1,0 +1,427 @@
+/* Happy path: a writer alternates between the two slots of a pair. The reader takes the highest
+ * epoch, then the highest pair, and then the higher sequence.
+ *
+ * Failure modes: a put that fails may destroy its slot, as on rclone, or take effect much later.
+ * The writer therefore moves on to the next pair, and deletes the earlier ones after a success.
+ * Nothing relies on conditional writes, which several servers ignore. */
+#include "broker/tier/format/backup_objects.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "common/base/crc32c.h"
+
+#define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
+
+enum {
+    BACKUP_MAGIC = 0x42424b50, /* "BBKP" */
+    BACKUP_VERSION = 0,
+    BACKUP_CRC_BYTES = 4,
+    BACKUP_DECODED_MAX_BYTES = 4 * BACKUP_OBJECT_MAX_BYTES,
+    BACKUP_PARTITIONS_MAX = 1 << 20,
+    BACKUP_TOPIC_MAX_BYTES = 249,
+    EPOCH_DIGITS = 19,
+    SLOT_DIGITS = 9,
+    VERSIONS_READ_MAX = 16,
+    LISTING_ATTEMPTS = 3
+};
+
+char *backup_folder(const struct backup_location *location, enum backup_level level,
+                    struct arena *arena)
+{
+    struct bytes key = {0};
+    char id[UUID_TEXT_BYTES];
+    bool is_cluster = uuid_is_zero(&location->topic_id);
+    bytes_printf(&key, "%s" BACKUP_FOLDER, location->key_prefix);
+    if (level >= BACKUP_OF_CLUSTER) {
+        /* Kafka accepts any string as a cluster id. */
+        for (const char *c = location->cluster_id; *c != '\0'; c++) {
+            bytes_printf(&key, strchr(NAME_CHARACTERS, *c) != NULL ? "%c" : "=%02x", (uint8_t)*c);
+        }
+        bytes_printf(&key, "/");
+    }
+    if (level >= BACKUP_OF_TOPIC) {
+        bytes_printf(&key, "%s/", is_cluster ? "cluster" : uuid_format(&location->topic_id, id));
+    }
+    if (level >= BACKUP_OF_DESCRIPTION && !is_cluster) {
+        bytes_printf(&key, "%" PRId32 "/", location->partition);
+    }
+    char *folder = arena_strdup(arena, (char *)key.data);
+    bytes_free(&key);
+    return folder;
+}
+
+/* Returns false for a name that no writer uses. Such objects are neither read nor deleted. */
+static bool parse_version(const char *name, struct backup_cursor *version)
+{
+    if (strspn(name, "0123456789") != EPOCH_DIGITS || name[EPOCH_DIGITS] != '-') {
+        return false;
+    }
+    const char *slot = name + EPOCH_DIGITS + 1;
+    *version = (struct backup_cursor){.epoch = strtoll(name, NULL, 10),
+                                      .slot = (int32_t)strtol(slot, NULL, 10)};
+    return strspn(slot, "0123456789") == SLOT_DIGITS && slot[SLOT_DIGITS] == '\0';
+}
+
+static bool is_earlier_pair(const struct backup_cursor *a, const struct backup_cursor *b)
+{
+    return a->epoch != b->epoch ? a->epoch < b->epoch : a->slot / 2 < b->slot / 2;
+}
+
+static const struct wire_message *description_type(const struct backup_location *location)
+{
+    return uuid_is_zero(&location->topic_id) ? &wire_backup_cluster : &wire_backup_partition;
+}
+
+static bool is_within(int64_t value, int64_t min, int64_t max)
+{
+    return value >= min && value <= max;
+}
+
+static bool is_valid_topic(struct wire_str name, int32_t partition_count)
+{
+    bool is_valid = is_within(name.size, 1, BACKUP_TOPIC_MAX_BYTES);
+    for (int32_t i = 0; is_valid && i < name.size; i++) {
+        is_valid = strchr(NAME_CHARACTERS ".", name.data[i]) != NULL;
+    }
+    return is_valid && is_within(partition_count, 1, BACKUP_PARTITIONS_MAX);
+}
+
+static bool is_valid_segment(const struct backup_partition_segment *segment)
+{
+    const struct backup_partition_epoch *epochs = segment->epochs.items;
+    bool is_valid =
+        segment->epochs.count > 0 && segment->size_bytes >= 0 && segment->start_offset >= 0 &&
+        is_within(segment->end_offset, segment->start_offset, INT64_MAX - 1) &&
+        is_within(segment->valid_end, segment->start_offset + 1, segment->end_offset + 1);
+    for (int32_t i = 1; is_valid && i < segment->epochs.count; i++) {
+        is_valid = epochs[i].leader_epoch > epochs[i - 1].leader_epoch &&
+                   epochs[i].offset >= epochs[i - 1].offset;
+    }
+    return is_valid;
+}
+
+/* Clients choose the producer ids in their batches, so those can have any value. */
+static bool is_valid_partition(const struct backup_partition *partition, int32_t index)
+{
+    const struct backup_partition_segment *segments = partition->segments.items;
+    bool is_valid = is_valid_topic(partition->topic, partition->partition_count) &&
+                    is_within(index, 0, partition->partition_count - 1) &&
+                    partition->time_ms >= 0 &&
+                    is_within(partition->leader_epoch, 0, INT32_MAX - 1) &&
+                    is_within(partition->log_start_offset, 0, partition->end_offset);
+    for (int32_t i = 0; is_valid && i < partition->segments.count; i++) {
+        is_valid = is_valid_segment(&segments[i]) &&
+                   segments[i].valid_end <= partition->end_offset &&
+                   (i == 0 || segments[i].valid_end > segments[i - 1].valid_end);
+    }
+    return is_valid;
+}
+
+static bool is_valid_description(const struct wire_message *type, const void *description,
+                                 int32_t partition)
+{
+    if (type == &wire_backup_partition) {
+        return is_valid_partition(description, partition);
+    }
+    if (type == &wire_backup_owner) {
+        return is_within(((const struct backup_owner *)description)->generation, 0, INT64_MAX - 1);
+    }
+    const struct backup_cluster *cluster = description;
+    bool is_valid = cluster->time_ms >= 0;
+    for (int32_t i = 0; is_valid && i < cluster->topics.count; i++) {
+        const struct backup_cluster_topic *topic = &cluster->topics.items[i];
+        is_valid = is_valid_topic(topic->name, topic->partition_count) &&
+                   !uuid_is_zero(&topic->topic_id) && topic->max_leader_epoch < INT32_MAX;
+    }
+    return is_valid;
+}
+
+enum err backup_decode(struct slice object, const struct wire_message *type,
+                       struct backup_header *header, void *description, struct arena *arena)
+{
+    if (object.size < BACKUP_CRC_BYTES + sizeof(int32_t)) {
+        return ERR_CORRUPT;
+    }
+    size_t size = object.size - BACKUP_CRC_BYTES;
+    struct wire_in in = wire_in_of(object.data, size);
+    if (wire_get_i32(&in) != BACKUP_MAGIC) {
+        return ERR_UNSUPPORTED;
+    }
+    if (crc32c(object.data, size) != wire_load_be(object.data + size, BACKUP_CRC_BYTES)) {
+        return ERR_CORRUPT;
+    }
+    if (wire_get_i16(&in) != BACKUP_VERSION) {
+        return ERR_UNSUPPORTED;
+    }
+    bool is_intact =
+        wire_decode(&wire_backup_header, BACKUP_VERSION, &in, header, arena) == ERR_NONE &&
+        wire_decode_within(type, BACKUP_VERSION, &in, description, arena,
+                           BACKUP_DECODED_MAX_BYTES) == ERR_NONE &&
+        wire_in_left(&in) == 0 && is_valid_description(type, description, header->partition);
+    return is_intact ? ERR_NONE : ERR_CORRUPT;
+}
+
+static enum err put_description(const struct object_call *call, const char *key,
+                                const struct wire_message *type, const struct backup_header *header,
+                                const void *description, struct err_text *text)
+{
+    struct wire_out out = {0};
+    wire_put_i32(&out, BACKUP_MAGIC);
+    wire_put_i16(&out, BACKUP_VERSION);
+    bool is_valid = is_valid_description(type, description, header->partition) &&
+                    wire_encode(&wire_backup_header, BACKUP_VERSION, header, &out) == ERR_NONE &&
+                    wire_encode(type, BACKUP_VERSION, description, &out) == ERR_NONE;
+    wire_put_i32(&out, (int32_t)crc32c(out.bytes.data, out.bytes.size));
+    enum err e = ERR_INVALID;
+    if (!is_valid) {
+        err_set(text, "cannot write %s: its content is inconsistent; report this as a bug", key);
+    } else if (out.bytes.size > BACKUP_OBJECT_MAX_BYTES) {
+        err_set(text, "cannot write %s: it exceeds %d bytes; keep fewer segments or group offsets",
+                key, BACKUP_OBJECT_MAX_BYTES);
+        e = ERR_TOO_LARGE;
+    } else {
+        e = object_store_put_version(call, key, out.bytes.data, out.bytes.size, text);
+    }
+    wire_out_free(&out);
+    return e;
+}
+
+static enum err get_description(const struct object_call *call, const char *key,
+                                const struct wire_message *type, struct backup_header *header,
+                                void *description, struct arena *arena, struct err_text *text)
+{
+    struct bytes object = {0};
+    enum err e = object_store_get(call, key, 0, BACKUP_OBJECT_MAX_BYTES, &object, text);
+    if (e == ERR_NONE) {
+        struct slice copy = {.data = arena_dup(arena, object.data, object.size),
+                             .size = object.size};
+        e = backup_decode(copy, type, header, description, arena);
+        if (e != ERR_NONE) {
+            err_set(text, "%s in %s %s", key, call->store->location,
+                    e == ERR_CORRUPT
+                        ? "is damaged; replace it with an intact copy"
+                        : "has an unknown format; use the release that wrote it, or remove it");
+        }
+    } else if (e == ERR_CORRUPT) {
+        e = ERR_IO; /* A bad response says nothing about the object. */
+    }
+    bytes_free(&object);
+    return e;
+}
+
+static enum err delete_versions(const struct object_call *call, const char *folder,
+                                struct object_listing *listing,
+                                const struct backup_cursor *first_kept, struct err_text *text)
+{
+    enum err e = ERR_NONE;
+    for (size_t i = 0; e == ERR_NONE && i < listing->count; i++) {
+        const char *name = listing->entries[i].name;
+        struct backup_cursor version;
+        if (parse_version(name, &version) && is_earlier_pair(&version, first_kept)) {
+            e = object_store_delete(call, arena_printf(&listing->names, "%s%s", folder, name),
+                                    text);
+        }
+    }
+    return e;
+}
+
+/* Moves the cursor past the pairs that earlier cursors of its epoch have used. */
+static enum err skip_used_pairs(const char *folder, const struct object_listing *listing,
+                                struct backup_cursor *cursor, struct err_text *text)
+{
+    for (size_t i = 0; i < listing->count; i++) {
+        struct backup_cursor version;
+        if (!parse_version(listing->entries[i].name, &version) ||
+            is_earlier_pair(&version, cursor)) {
+            continue;
+        }
+        if (version.epoch > cursor->epoch) {
+            err_set(text,
+                    "%s%s is newer than this broker's epoch %" PRId64
+                    "; if no other broker has taken over, delete that object",
+                    folder, listing->entries[i].name, cursor->epoch);
+            return ERR_IN_USE;
+        }
+        if (cursor->sequence == 0 || is_earlier_pair(cursor, &version)) {
+            cursor->slot = (version.slot | 1) + 1;
+        }
+    }
+    return ERR_NONE;
+}
+
+enum err backup_write(const struct object_call *call, const struct backup_location *location,
+                      struct backup_cursor *cursor, const void *description, struct err_text *text)
+{
+    struct arena arena = {0};
+    struct object_listing listing = {0};
+    const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
+    enum err listed =
+        cursor->is_settled ? ERR_NONE : object_store_list(call, folder, &listing, text);
+    enum err e = listed == ERR_NONE || listed == ERR_ACCESS
+                     ? skip_used_pairs(folder, &listing, cursor, text)
+                     : listed;
+    if (e == ERR_NONE) {
+        struct backup_header header = {.cluster_id = wire_str(location->cluster_id),
+                                       .topic_id = location->topic_id,
+                                       .partition = location->partition,
+                                       .epoch = cursor->epoch,
+                                       .slot = cursor->slot,
+                                       .sequence = ++cursor->sequence};
+        const char *key = arena_printf(&arena, "%s%0*" PRId64 "-%0*" PRId32, folder, EPOCH_DIGITS,
+                                       cursor->epoch, SLOT_DIGITS, cursor->slot);
+        e = put_description(call, key, description_type(location), &header, description, text);
+        cursor->slot = e == ERR_NONE ? cursor->slot ^ 1 : (cursor->slot | 1) + 1;
+        /* Old versions are harmless, and the next call repeats a deletion that has failed. */
+        cursor->is_settled = e == ERR_NONE && listed == ERR_NONE &&
+                             delete_versions(call, folder, &listing, cursor, NULL) == ERR_NONE;
+    }
+    object_listing_free(&listing);
+    arena_free(&arena);
+    return e;
+}
+
+enum err backup_delete(const struct object_call *call, const struct backup_location *location,
+                       int64_t max_epoch, struct err_text *text)
+{
+    struct arena arena = {0};
+    struct object_listing listing;
+    struct backup_cursor end = {.epoch = max_epoch, .slot = INT32_MAX};
+    const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
+    enum err e = object_store_list(call, folder, &listing, text);
+    e = e == ERR_NONE ? delete_versions(call, folder, &listing, &end, text) : e;
+    object_listing_free(&listing);
+    arena_free(&arena);
+    return e;
+}
+
+void backup_add_problem(struct backup_problems *problems,
+                        struct describe_backup_response_problem problem, const char *key,
+                        const char *message, struct arena *arena)
+{
+    problems->total_count++;
+    if (problems->count < BACKUP_MAX_PROBLEMS) {
+        problem.key = wire_str(arena_strdup(arena, key));
+        problem.message = wire_str(arena_strdup(arena, message));
+        problems->items[problems->count++] = problem;
+    }
+}
+
+struct version_search {
+    const struct object_call *call;
+    const struct backup_location *location;
+    void *description;
+    struct backup_problems problems;
+    struct arena *arena;
+    struct backup_cursor newest; /* Its epoch is -1 until an intact version is found. */
+    bool has_missing_version;
+    struct err_text text;
+};
+
+/* Returns an error only if the store has failed. */
+static enum err read_version(struct version_search *search, const char *key,
+                             struct backup_cursor version)
+{
+    const struct backup_location *location = search->location;
+    const struct wire_message *type = description_type(location);
+    void *description = arena_alloc(search->arena, wire_message_size(type));
+    struct backup_header header = {0};
+    enum err e = get_description(search->call, key, type, &header, description, search->arena,
+                                 &search->text);
+    if (e == ERR_NONE && (!wire_str_is(header.cluster_id, location->cluster_id) ||
+                          !uuid_equal(&header.topic_id, &location->topic_id) ||
+                          header.partition != location->partition ||
+                          header.epoch != version.epoch || header.slot != version.slot)) {
+        err_set(&search->text, "%s was written under another key; remove it", key);
+        e = ERR_UNSUPPORTED;
+    }
+    if (e == ERR_NONE && (search->newest.epoch < 0 || header.sequence > search->newest.sequence)) {
+        search->newest = version;
+        search->newest.sequence = header.sequence;
+        memcpy(search->description, description, wire_message_size(type));
+    }
+    struct describe_backup_response_problem problem = {
+        .partition = type == &wire_backup_cluster ? -1 : location->partition,
+        .start_offset = -1,
+        .end_offset = -1};
+    if (!backup_classify_error(e, &problem.kind)) {
+        return e;
+    }
+    search->has_missing_version |= e == ERR_NOT_FOUND;
+    backup_add_problem(&search->problems, problem, key, search->text.text, search->arena);
+    return ERR_NONE;
+}
+
+bool backup_classify_error(enum err e, int8_t *kind)
+{
+    *kind = e == ERR_NOT_FOUND ? BACKUP_MISSING
+            : e == ERR_CORRUPT ? BACKUP_DAMAGED
+                               : BACKUP_FOREIGN;
+    return e == ERR_NOT_FOUND || e == ERR_CORRUPT || e == ERR_UNSUPPORTED;
+}
+
+static enum err search_versions(struct version_search *search)
+{
+    struct object_listing listing;
+    const char *folder = backup_folder(search->location, BACKUP_OF_DESCRIPTION, search->arena);
+    enum err e = object_store_list(search->call, folder, &listing, &search->text);
+    int read_count = 0;
+    size_t max_bytes = search->arena->used_bytes + BACKUP_DECODED_MAX_BYTES;
+    for (size_t i = listing.count; e == ERR_NONE && i-- > 0;) {
+        const char *name = listing.entries[i].name;
+        struct backup_cursor version;
+        bool may_read = search->newest.epoch >= 0 ||
+                        (read_count < VERSIONS_READ_MAX && search->arena->used_bytes < max_bytes);
+        if (may_read && parse_version(name, &version) &&
+            !is_earlier_pair(&version, &search->newest)) {
+            read_count++;
+            e = read_version(search, arena_printf(search->arena, "%s%s", folder, name), version);
+        }
+    }
+    object_listing_free(&listing);
+    if (e == ERR_NONE && read_count == 0) {
+        err_set(&search->text,
+                "%s in %s has no description: none was written yet, or it was deleted", folder,
+                search->call->store->location);
+        return ERR_NOT_FOUND;
+    }
+    return e == ERR_NONE && search->newest.epoch < 0 ? ERR_CORRUPT : e == ERR_CORRUPT ? ERR_IO : e;
+}
+
+enum err backup_read(const struct object_call *call, const struct backup_location *location,
+                     void *description, struct backup_problems *problems, struct arena *arena,
+                     struct err_text *text)
+{
+    struct version_search search = {.has_missing_version = true};
+    enum err e = ERR_NONE;
+    /* A new writer may delete the listed versions before they are read. */
+    for (int i = 0; i < LISTING_ATTEMPTS && search.has_missing_version; i++) {
+        search = (struct version_search){call,      location, description,
+                                         *problems, arena,    .newest.epoch = -1};
+        e = search_versions(&search);
+    }
+    *problems = search.problems;
+    if (e != ERR_NONE) {
+        err_set(text, "%s", search.text.text);
+    }
+    return e;
+}
+
+enum err backup_read_owner(const struct object_call *call, const char *key_prefix,
+                           struct backup_owner *owner, struct arena *arena, struct err_text *text)
+{
+    struct backup_header header;
+    const char *key = arena_printf(arena, "%s" BACKUP_OWNER_KEY, key_prefix);
+    return get_description(call, key, &wire_backup_owner, &header, owner, arena, text);
+}
+
+enum err backup_write_owner(const struct object_call *call, const char *key_prefix,
+                            const struct backup_owner *owner, struct err_text *text)
+{
+    struct arena arena = {0};
+    struct backup_header header = {.cluster_id = owner->cluster_id};
+    const char *key = arena_printf(&arena, "%s" BACKUP_OWNER_KEY, key_prefix);
+    enum err e = put_description(call, key, &wire_backup_owner, &header, owner, text);
+    arena_free(&arena);
+    return e;
+}
