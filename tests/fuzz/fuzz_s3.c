@@ -73,6 +73,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)object_store_put_bytes(&call, "k", "abcdef", 6, &text);
     (void)object_store_get(&call, "k", 2, 4, &out, &text);
     (void)object_store_abort_uploads(&call, "k", &text);
+    struct object_listing listing;
+    (void)object_store_list(&call, "f/", &listing, &text);
+    for (size_t i = 0; i < listing.count; i++) {
+        ASSERT(object_listing_find(&listing, listing.entries[i].name) == &listing.entries[i]);
+    }
+    object_listing_free(&listing);
     object_store_close(call.store);
     bytes_free(&out);
     bytes_free(&input);

@@ -1,7 +1,7 @@
 /* The contract of broker/env/object_store.h. Without arguments, this tests a temporary directory.
  * tests/interop/s3_contract.py passes the object_key=VALUE settings of an S3 server instead. With
- * --check before them, the program only prints the result of object_store_check(). The variable
- * SKIPPED_TESTS may hold a pattern of test names. */
+ * --check before them, the program only prints the result of object_store_check(), and with --list
+ * FOLDER the names in that folder. The variable SKIPPED_TESTS may hold a pattern of test names. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -49,8 +49,8 @@ static enum err generate(void *ctx, uint8_t *to, size_t size, struct err_text *w
 
 static enum err put(int64_t size, struct generator generator)
 {
-    return object_store_put(&call, object_key, &(struct object_source){size, generate, &generator},
-                            &text);
+    return object_store_put(&call, object_key,
+                            &(struct object_source){size, generate, &generator, false}, &text);
 }
 
 static void expect_success(enum err e)
@@ -217,9 +217,60 @@ static void a_missing_directory_is_not_a_missing_object(void **state)
     assert_int_equal(object_store_stat(&unmounted, object_key, &stat, &text), ERR_INVALID);
     assert_int_equal(object_store_delete(&unmounted, object_key, &text), ERR_INVALID);
     assert_int_equal(object_store_put_bytes(&unmounted, object_key, "x", 1, &text), ERR_INVALID);
+    assert_int_equal(object_store_list(&unmounted, "a/", &(struct object_listing){0}, &text),
+                     ERR_INVALID);
     assert_int_equal(object_store_check(&unmounted, object_key, &text), ERR_INVALID);
     assert_non_null(strstr(text.text, "rsm.config.storage.root"));
     object_store_close(unmounted.store);
+}
+
+static enum err expect_empty_folder(void)
+{
+    struct object_listing listing;
+    expect_success(object_store_list(&call, "a b=c+d/orders-AbC_-9/3/", &listing, &text));
+    assert_int_equal(listing.count, 0);
+    return ERR_NONE;
+}
+
+static void a_listing_has_only_finished_objects(void **state)
+{
+    (void)state;
+    struct object_listing listing;
+    expect_success(expect_empty_folder());
+    expect_success(put(10, (struct generator){0, 10, expect_empty_folder}));
+    expect_success(object_store_put_version(&call, "a b=c+d/z", "abc", 3, &text));
+    expect_success(object_store_list(&call, "a b=c+d/", &listing, &text));
+    assert_int_equal(listing.count, 2);
+    assert_string_equal(listing.entries[0].name, "orders-AbC_-9/");
+    assert_int_equal(object_listing_find(&listing, "z")->size, 3);
+    object_listing_free(&listing);
+    expect_success(object_store_delete(&call, "a b=c+d/z", &text));
+    expect_success(object_store_delete(&call, object_key, &text));
+    assert_int_equal(object_store_list(&call, "../", &listing, &text), ERR_INVALID);
+}
+
+static void a_listed_folder_may_be_longer_than_a_file_name(void **state)
+{
+    (void)state;
+    struct arena arena = {0};
+    struct object_listing listing;
+    const char *key = arena_printf(&arena, "%0270d/a", 1);
+    expect_success(object_store_put_bytes(&call, key, "x", 1, &text));
+    expect_success(object_store_list(&call, arena_printf(&arena, "%0270d/", 1), &listing, &text));
+    assert_non_null(object_listing_find(&listing, "a"));
+    expect_success(object_store_delete(&call, key, &text));
+    object_listing_free(&listing);
+    arena_free(&arena);
+}
+
+static void print_listing(const char *folder)
+{
+    struct object_listing listing;
+    expect_success(object_store_list(&call, folder, &listing, &text));
+    for (size_t i = 0; i < listing.count; i++) {
+        puts(listing.entries[i].name);
+    }
+    object_listing_free(&listing);
 }
 
 static struct object_store *open_store(struct os *os, char **assignments)
@@ -242,6 +293,8 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_key_may_begin_with_a_slash),
         cmocka_unit_test(the_check_passes),
+        cmocka_unit_test(a_listing_has_only_finished_objects),
+        cmocka_unit_test(a_listed_folder_may_be_longer_than_a_file_name),
         cmocka_unit_test(objects_of_every_size_are_stored),
         cmocka_unit_test(a_failed_source_creates_nothing),
         cmocka_unit_test(an_aborted_put_fails),
@@ -254,11 +307,15 @@ int main(int argc, char **argv)
     char setting[] = "rsm.config.storage.root=/tmp/barnabas-store-XXXXXX";
     const char *root = argc == 1 ? mkdtemp(strchr(setting, '/')) : NULL;
     bool only_checks = argc > 1 && strcmp(argv[1], "--check") == 0;
+    bool only_lists = argc > 2 && strcmp(argv[1], "--list") == 0;
     struct os *os = os_open(NULL, &text);
-    char **settings = argc == 1 ? (char *[]){setting, NULL} : argv + 1 + only_checks;
+    char **settings =
+        argc == 1 ? (char *[]){setting, NULL} : argv + (only_lists ? 3 : 1 + only_checks);
     call = (struct object_call){open_store(os, settings), os_fs(os), &cancelled};
     int failures = 0;
-    if (only_checks) {
+    if (only_lists) {
+        print_listing(argv[2]);
+    } else if (only_checks) {
         puts(object_store_check(&call, "check", &text) == ERR_NONE ? "ok" : text.text);
     } else {
         cmocka_set_skip_filter(getenv("SKIPPED_TESTS"));

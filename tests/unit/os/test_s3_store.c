@@ -416,6 +416,43 @@ static void requests_are_signed_with_the_time_of_the_store(void **state)
     expect(delete_key(), ERR_ACCESS, "synchronize the clocks");
 }
 
+#define PAGE(content) "<ListBucketResult><Prefix>f/</Prefix>" content "</ListBucketResult>"
+#define MORE(token)                                                                                \
+    "<IsTruncated>true</IsTruncated><NextContinuationToken>" token "</NextContinuationToken>"
+#define OBJECT(key) "<Contents><Key>" key "</Key><Size>7</Size></Contents>"
+
+/* rclone 1.73.3 lists by time, and starts again if a page's last key is deleted. Any page can be
+ * empty. */
+static void a_listing_is_sorted_and_complete(void **state)
+{
+    (void)state;
+    struct object_listing listing;
+    SCRIPT({"GET " URL "?delimiter=%2F&list-type=2&max-keys=1000&prefix=f%2F *", 200,
+            PAGE(OBJECT("f/b") OBJECT("f2/c") MORE("1 +")), NULL},
+           {"*?continuation-token=1%20%2B&delimiter*", 200, PAGE(MORE("2")), NULL},
+           {"*token=2&*", 200, PAGE(OBJECT("f/b") OBJECT("f/") OBJECT("f/a/x") MORE("3")), NULL},
+           {"*token=3&*", 200, PAGE(""), NULL});
+    expect(object_store_list(&call, "f/", &listing, &text), ERR_NONE, "");
+    assert_int_equal(listing.count, 2);
+    assert_string_equal(listing.entries[0].name, "a/");
+    assert_int_equal(listing.entries[1].size, 7);
+    object_listing_free(&listing);
+    SCRIPT({"*", 200, PAGE(OBJECT("f/b") MORE("")), NULL});
+    expect(object_store_list(&call, "f/", &listing, &text), ERR_IO, "incomplete");
+    assert_int_equal(listing.count, 0);
+    SCRIPT({"*", 403, ERROR("AccessDenied"), NULL});
+    expect(object_store_list(&call, "f/", &listing, &text), ERR_ACCESS, "s3:ListBucket");
+}
+
+static void a_version_is_sent_again_only_after_a_refusal(void **state)
+{
+    (void)state;
+    SCRIPT({"PUT *", 503, ERROR("SlowDown"), NULL}, {"PUT *content-md5*", 200, NULL, NULL});
+    expect(object_store_put_version(&call, "k", "x", 1, &text), ERR_NONE, "");
+    SCRIPT({"PUT *", 0, NULL, NULL});
+    expect(object_store_put_version(&call, "k", "x", 1, &text), ERR_IO, "connection reset");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -423,6 +460,8 @@ int main(void)
         TEST(a_put_sends_its_checksum_and_options),
         TEST(a_multipart_upload_survives_lost_responses),
         TEST(an_error_in_a_200_response_fails_the_upload),
+        TEST(a_listing_is_sorted_and_complete),
+        TEST(a_version_is_sent_again_only_after_a_refusal),
         TEST(a_wrong_range_is_rejected),
         TEST(errors_have_a_remedy_and_no_secret),
         TEST(a_key_is_shortened_only_if_the_server_refuses_it),
