@@ -86,8 +86,8 @@ const struct setting_def table_topic[] = {
         "Controls whether the broker preallocates the file of a new log segment at its full size."),
     NUMBER("remote.backup.target.ms", LONG, "-1", -1, INT32_MAX, "ms", IMPLEMENTED, OURS | UNLISTED,
            "The time within which an acknowledged record should be restorable from remote storage, "
-           "at least 300000. The topic need not be tiered. A value of -1 sets no target, and "
-           "deletes the backup of a topic that is not tiered."),
+           "at least 300000. The topic need not be tiered. A value of -1 sets no target. Internal "
+           "topics are never backed up."),
     NUMBER("remote.copy.lag.bytes", LONG, "-1", -1, INT64_MAX, "bytes", IMPLEMENTED, 0,
            "A segment is copied to remote storage when the local log has this many newer bytes, or "
            "when it reaches the lag in time. A value of -1 means the local retention size."),

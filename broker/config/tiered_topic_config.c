@@ -102,6 +102,12 @@ enum err tiered_topic_config_check(const struct broker_settings *bs,
 enum err tiered_topic_config_check_change(const struct topic_settings *before,
                                           const struct topic_settings *after, struct err_text *text)
 {
+    if (before->backup_target_ms > 0 && after->backup_target_ms < 0 &&
+        !after->remote_storage_enable && !after->remote_log_delete_on_disable) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "removing remote.backup.target.ms deletes the topic's backup: confirm that "
+                        "with remote.log.delete.on.disable=true");
+    }
     if (before->remote_storage_enable && !after->remote_storage_enable &&
         !after->remote_log_delete_on_disable) {
         err_set(text, "turning off remote.storage.enable deletes the topic's remote records: "

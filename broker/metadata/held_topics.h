@@ -1,8 +1,8 @@
 /* Deleted topics whose data is held, so that the deletion can be undone.
  *
  * STORED_HELD_TOPICS has a struct held_topic for each topic id, and STORED_HELD_PARTS has its
- * struct held_topic_state in rows "ID/NUMBER". Both are in base64. STORED_UNDELETED has the first
- * leader epoch of each live topic that was undeleted. Threading is as in image.h. */
+ * struct held_topic_state in rows "ID/NUMBER". Both are in hexadecimal. STORED_UNDELETED has the
+ * first leader epoch of each live topic that was undeleted. Threading is as in image.h. */
 #ifndef BROKER_METADATA_HELD_TOPICS_H
 #define BROKER_METADATA_HELD_TOPICS_H
 
@@ -14,7 +14,11 @@
 enum { DIRECTORY_HELD = 99 };
 bool held_directory_is_unconfirmed(const struct uuid *directory);
 
-/* Returns true if the topic is deleted but may return with the same id and name. */
+/* The most parts of one topic, and the number after which a heartbeat checks no further topic. */
+enum { HELD_PARTS_MAX = 2048, HELD_REPORT_PARTS = 256 };
+
+/* Returns true if the topic is deleted but may return with the same id and name. `image` may be
+ * NULL. */
 bool held_topic_exists(const struct image *image, const struct uuid *id);
 
 /* These decode into `arena`, and return false if a row is missing or malformed. */
@@ -24,10 +28,10 @@ bool held_topic_get(const struct image *image, const struct uuid *id, struct are
 bool held_topic_get_state(const struct image *image, const struct held_topic *topic,
                           struct arena *arena, struct held_topic_state *state);
 
-/* Adds the records that store the topic. topic->part_count is the number of existing parts on
- * entry, and is updated. Returns false and adds nothing if that would exceed `parts_max`. */
+/* Adds the records that store the topic, and sets topic->part_count.
+ * Returns false and adds nothing if that would exceed `parts_max`. */
 bool held_topic_put(struct record_list *records, struct held_topic *topic,
-                    const struct held_topic_state *state, size_t parts_max);
+                    const struct held_topic_state *state, int64_t parts_max);
 void held_topic_remove(struct record_list *records, const struct held_topic *topic);
 
 /* Returns the leader epoch in which a live topic was last undeleted, or -1. */

@@ -408,9 +408,18 @@ const struct metric_def metric_table[METRICS] = {
     [METRIC_REMOTE_FAILING_PARTITIONS] =
         {"barnabas_tiering_failing_partitions", "gauge", "topic",
          "Led partitions whose last copy or deletion failed, or whose copies are overdue.", NULL},
-    [METRIC_REMOTE_FAILING] =
-        {"barnabas_remote_storage_failing_seconds", "gauge", "component",
-         "The time for which the object_store or the metadata topic has been failing, or 0.", NULL},
+    [METRIC_REMOTE_FAILING] = {"barnabas_remote_storage_failing_seconds", "gauge", "component",
+                               "The time for which the object_store, the metadata topic or the "
+                               "cluster_description has been failing, or 0.",
+                               NULL},
+    [METRIC_BACKUP_EXPOSURE] =
+        {"barnabas_backup_exposure_seconds", "gauge", "topic",
+         "The age of the oldest record of the led partitions that a restore would lack, or 0.",
+         NULL},
+    [METRIC_BACKUP_OVERDUE] =
+        {"barnabas_backup_overdue_partitions", "gauge", "topic",
+         "Led partitions whose exposure exceeds remote.backup.target.ms. Absent if there are none.",
+         NULL},
     [METRIC_REMOTE_CACHE_BYTES] = {"barnabas_remote_cache_bytes", "gauge", "cache",
                                    "The memory that holds remote batches and indexes.", NULL},
     [METRIC_REMOTE_CACHE_HITS] = {"barnabas_remote_cache_hits_total", "counter", "",

@@ -108,6 +108,7 @@ struct replica {
     struct dir_move *move; /* NULL unless the replica is moving to another log directory. */
     struct repair *repair; /* NULL unless the log has damaged ranges. */
     struct tiered_partition *tiered; /* NULL unless the replica is online and tiered. */
+    struct tiered_partition *backup; /* The same, but also if it only has a backup target. */
     /* True once a directory left by a deleted topic of the same name has been renamed to
      * "-stray". */
     bool stray_removed;

@@ -51,6 +51,16 @@ struct change_table *replicas_changes(struct replica_manager *manager);
 /* Returns true if the replica remains in that table only until its log is deleted. */
 bool replica_is_deleted(const struct replica *replica);
 
+struct replica_backup {
+    bool is_enabled;   /* The topic is tiered, or has a target. */
+    int64_t target_ms; /* -1 without one. */
+    struct backup_status status;
+    struct tier_failure failure;
+};
+
+/* Describes the backup of an online leader. */
+struct replica_backup replica_backup(const struct replica *replica);
+
 /* Explains to an operator why a replica of a tiered topic has no replica_tiered(). */
 extern const char replica_tiering_disabled_message[];
 

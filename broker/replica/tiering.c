@@ -38,22 +38,41 @@ void tiering_update(struct replica *replica)
     static const struct tiered_replica_ops ops = {get_state, advance_start, mark_changed};
     struct tier *tier = replica->manager->config.tier;
     bool is_tiered = replica->state == REPLICA_ONLINE && replica->settings->log.tiered;
+    bool has_backup = is_tiered || (replica->state == REPLICA_ONLINE &&
+                                    replica->settings->tiered.backup_target_ms > 0);
+    if (replica->backup != NULL && (!has_backup || is_tiered != (replica->tiered != NULL))) {
+        tiered_partition_detach(replica->backup);
+        replica->backup = NULL;
+        replica_mark_changed(replica);
+    }
     if (tier == NULL) {
         if (is_tiered) {
             replica_log_line(replica, LOGGER_WARN, "%s-%d: %s", replica->topic,
                              replica->key.partition, replica_tiering_disabled_message);
         }
-    } else if (is_tiered && replica->tiered != NULL) {
-        tiered_partition_wake(replica->tiered);
-    } else if (is_tiered) {
-        replica->tiered =
+    } else if (replica->backup != NULL) {
+        tiered_partition_wake(replica->backup);
+        replica_mark_changed(replica);
+    } else if (has_backup) {
+        replica->backup =
             tiered_partition_attach(tier, replica->topic, &replica->key.topic_id,
                                     replica->key.partition, replica->log, &ops, replica);
-    } else if (replica->tiered != NULL) {
-        tiered_partition_detach(replica->tiered);
-        replica->tiered = NULL;
-        replica_mark_changed(replica);
     }
+    replica->tiered = is_tiered ? replica->backup : NULL;
+}
+
+struct replica_backup replica_backup(const struct replica *replica)
+{
+    int64_t target_ms = replica->settings->tiered.backup_target_ms;
+    if (replica->backup == NULL) {
+        return (struct replica_backup){
+            replica->settings->log.tiered || target_ms > 0,
+            target_ms,
+            {-1, true, 0},
+            {0, "this broker lacks remote.log.storage.system.enable=true, so it makes no backup"}};
+    }
+    return (struct replica_backup){true, target_ms, tiered_partition_backup(replica->backup),
+                                   tiered_partition_status(replica->backup).failure};
 }
 
 struct tiered_partition *replica_tiered(const struct replica *replica)

@@ -52,9 +52,11 @@ static void set_tiering(const char *name, const struct topic_settings *topic, bo
                         struct replica_settings *out)
 {
     struct log_config *log = &out->log;
-    log->tiered = topic->remote_storage_enable && !(topic->cleanup_compact && has_own_policy) &&
-                  internal_topic_by_name(name) == NULL &&
-                  strcmp(name, REMOTE_LOG_METADATA_TOPIC) != 0;
+    bool is_internal =
+        internal_topic_by_name(name) != NULL || strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0;
+    log->tiered =
+        topic->remote_storage_enable && !(topic->cleanup_compact && has_own_policy) && !is_internal;
+    out->tiered.backup_target_ms = is_internal ? -1 : topic->backup_target_ms;
     log->remote_copy_disabled = topic->remote_log_copy_disable;
     log->remote_delete_on_disable = topic->remote_log_delete_on_disable;
     log->local_retention_ms =

@@ -16,7 +16,7 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/memory/account.h"
-#include "broker/tier/tier_internal.h"
+#include "broker/tier/backup.h"
 
 enum { REBUILD_PAUSE_MS = 10000 };
 
@@ -48,6 +48,7 @@ struct upload_task {
     struct remote_call call;
     struct remote_upload upload;
     struct object_scan source;
+    struct open_transactions open;
     bool file_failed;
     enum err error;
     struct err_text text;
@@ -119,7 +120,7 @@ bool copy_is_running(const struct tiered_partition *partition, const struct uuid
 
 static void release_task(void *ctx)
 {
-    (void)ctx;
+    mem_free(((struct upload_task *)ctx)->open.items);
 }
 
 static struct upload_task *new_task(struct segment_copy *copy, const struct env_task_ops *ops)
@@ -198,6 +199,8 @@ static void upload_run(void *ctx, struct env_fs *fs)
     task->call.objects.cancelled = &task->copy->cancelled;
     task->error = remote_objects_copy(&task->call, &task->upload, &task->file_failed, &task->text);
     object_scan_free(&task->source);
+    description_parse_snapshot(&task->copy->files.producer_snapshot, task->upload.end_offset + 1,
+                               &task->open);
 }
 
 static enum err read_source(void *ctx, struct slice *batches, struct err_text *text)
@@ -222,6 +225,7 @@ static void upload_finished(void *ctx)
         fail_copy(copy, task->text.text);
     } else {
         tier_reset_backoff(&tier->copier.backoff);
+        description_note_upload(copy->partition, &copy->segment.id, &copy->files, &task->open);
         copy->step = COPY_FINISHING;
         copy->request.done = on_finish_written;
         remote_log_write(copy->partition->remote, &copy->segment, REMOTE_COPY_FINISHED,
@@ -420,7 +424,10 @@ static bool find_due_segment(const struct tiered_partition *partition,
     }
     int64_t from_offset = remote_log_covered_end(partition->remote, tier_lineage(partition),
                                                  log_local_start(partition->log));
-    if (!tiered_partition_leads(partition) ||
+    if (!log_configuration(partition->log)->tiered) {
+        from_offset = description_of(partition) != NULL ? partition->description->copy_offset : -1;
+    }
+    if (!tiered_partition_leads(partition) || from_offset < 0 ||
         !log_describe_segment(partition->log, from_offset, segment)) {
         return false;
     }
@@ -429,7 +436,7 @@ static bool find_due_segment(const struct tiered_partition *partition,
         log_roll(partition->log);
     }
     return segment->is_closed && segment->end_offset <= stable_offset &&
-           (replaces ||
+           (replaces || state.settings->backup_target_ms > 0 ||
             has_reached_lag(state.settings, segment, env_wall_ms(partition->tier->env)));
 }
 
@@ -489,7 +496,8 @@ void copy_review(struct tiered_partition *partition)
     }
     if (partition->copy_backoff.due_ms > now_ms) {
         tiered_partition_wake_at(partition, partition->copy_backoff.due_ms);
-    } else if (start_recovery_is_pending(partition) && !log_disk_is_full(partition->log)) {
+    } else if (log_configuration(partition->log)->tiered && start_recovery_is_pending(partition) &&
+               !log_disk_is_full(partition->log)) {
         /* A copy beyond lost segments would let the replicas skip or delete what their repair
          * needs. */
         tiered_partition_wake_at(partition, now_ms + START_RECOVERY_POLL_MS);
@@ -556,7 +564,8 @@ void copy_dispatch(struct tier *tier)
     /* Every attempt reads a whole segment and adds records to the metadata topic, so hundreds of
      * partitions must not each find out that the store is down. */
     int32_t limit = copier->backoff.message != NULL ? 1 : copier->slots.limit;
-    while (copier->slots.running_count < limit && !list_empty(&copier->slots.waiting)) {
+    while (copier->slots.running_count < limit && !list_empty(&copier->slots.waiting) &&
+           ownership_permits(tier)) {
         settle_debt(copier, now_ms);
         int64_t due_ms =
             now_ms + (int64_t)(copier->debt_bytes * 1000 / (double)copier->bytes_per_second);

@@ -11,7 +11,7 @@
  * Source: KIP-405, KIP-950; Kafka's RemoteLogManager.deleteRemoteLogSegment. */
 #include <sys/param.h>
 
-#include "broker/tier/tier_internal.h"
+#include "broker/tier/backup.h"
 
 enum deletion_step {
     DELETION_WAITING,
@@ -33,6 +33,7 @@ struct segment_deletion {
     struct tiered_partition *partition;
     enum deletion_step step;
     bool is_for_orphan;
+    int32_t leader_epoch; /* In which the segments were chosen. */
     struct image_wait image_wait;
     struct deleted_segment *items;
     size_t count;
@@ -130,6 +131,14 @@ static void delete_run(void *ctx, struct env_fs *fs)
     struct segment_deletion *deletion = task->deletion;
     bool is_store_failing = false;
     task->call.objects.fs = fs;
+    struct err_text cause = {""};
+    if (deletion->is_for_orphan &&
+        description_delete(deletion->partition->tier, fs, deletion->partition->key, &cause) !=
+            ERR_NONE) {
+        skip_segment(&deletion->items[0], cause.text);
+        is_store_failing = true;
+        task->errors++;
+    }
     for (size_t i = 0; i < deletion->count; i++) {
         struct deleted_segment *item = &deletion->items[i];
         item->is_skipped |= is_store_failing;
@@ -223,7 +232,11 @@ static void start_writing(struct segment_deletion *deletion)
 static void on_image_synced(struct image_wait *wait)
 {
     struct segment_deletion *deletion = CONTAINER_OF(wait, struct segment_deletion, image_wait);
-    if (retention_owns_orphan(deletion->partition)) {
+    const struct tiered_partition *partition = deletion->partition;
+    const struct image_partition *state = image_partition_of(
+        partition->tier->config.image, &partition->key.topic_id, partition->key.partition);
+    if (deletion->is_for_orphan ? retention_owns_orphan(partition)
+                                : state != NULL && state->leader_epoch == deletion->leader_epoch) {
         start_writing(deletion);
     } else {
         end_deletion(deletion);
@@ -263,6 +276,19 @@ static bool saw_topic_deleted(const struct tiered_partition *partition)
            image_topic_by_id(partition->tier->config.image, &partition->key.topic_id) == NULL;
 }
 
+/* To a replaced leader of an untiered log, its successor's copies look outdated. */
+static bool may_have_successors_copy(const struct segment_deletion *deletion)
+{
+    const struct tiered_partition *partition = deletion->partition;
+    FOR_EACH_ITEM(item, *deletion) {
+        if (item->segment->broker_id != partition->tier->config.settings->node_id &&
+            item->segment->end_offset >= log_start(partition->log)) {
+            return !log_configuration(partition->log)->tiered;
+        }
+    }
+    return false;
+}
+
 static void start_deletion(struct segment_deletion *deletion)
 {
     struct tiered_partition *partition = deletion->partition;
@@ -276,7 +302,9 @@ static void start_deletion(struct segment_deletion *deletion)
     }
     if (deletion->count == 0) {
         end_deletion(deletion);
-    } else if (deletion->is_for_orphan && !saw_topic_deleted(partition)) {
+    } else if (deletion->is_for_orphan ? !saw_topic_deleted(partition)
+                                       : may_have_successors_copy(deletion)) {
+        deletion->leader_epoch = partition->synced_epoch;
         deletion->image_wait.done = on_image_synced;
         image_sync_wait(tier, &deletion->image_wait);
     } else {
@@ -287,7 +315,8 @@ static void start_deletion(struct segment_deletion *deletion)
 void deletion_dispatch(struct tier *tier)
 {
     struct job_slots *slots = &tier->deletions;
-    while (slots->running_count < slots->limit && !list_empty(&slots->waiting)) {
+    while (slots->running_count < slots->limit && !list_empty(&slots->waiting) &&
+           ownership_permits(tier)) {
         start_deletion(CONTAINER_OF(list_pop(&slots->waiting), struct segment_deletion, node));
     }
 }

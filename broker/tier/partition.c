@@ -9,7 +9,8 @@
  * a failure, a crash or a leader change has interrupted is simply found again. */
 #include <string.h>
 
-#include "broker/tier/tier_internal.h"
+#include "broker/log/cleaner/removal.h"
+#include "broker/tier/backup.h"
 #include "common/base/assert.h"
 
 enum { BACKLOG_WARNING_MS = 600000 };
@@ -54,6 +55,7 @@ void tiered_partition_free(struct tiered_partition *partition)
     copy_free(partition);
     deletion_free(partition);
     verification_free(partition);
+    description_free(partition);
     HASH_DEL(tier->by_key, partition);
     list_remove(&partition->review_node);
     env_timer_cancel(tier->env, &partition->timer);
@@ -102,11 +104,16 @@ void tiered_partition_detach(struct tiered_partition *partition)
     verification_cancel(partition);
     remote_request_cancel(&partition->sync);
     tier_reset_backoff(&partition->copy_backoff);
+    log_delay_compaction(partition->log, 0);
     partition->log = NULL;
     partition->replica = NULL;
     remote_damage_review(partition);
     partition->saw_removal = !partition->tier->was_image_replaced &&
                              retention_is_orphan(partition->tier, partition->remote);
+    if (partition->description != NULL) {
+        partition->description->is_retired = true;
+        partition->description->is_to_be_deleted = partition->saw_removal;
+    }
     tiered_partition_wake(partition);
 }
 
@@ -200,13 +207,16 @@ static void start_sync(struct tiered_partition *partition, int32_t leader_epoch)
 static void review_leader(struct tiered_partition *partition)
 {
     bool may_delete = tiered_partition_may_delete(partition);
-    int64_t start_offset = may_delete ? retention_start_offset(partition) : -1;
+    int64_t start_offset = may_delete && log_configuration(partition->log)->tiered
+                               ? retention_start_offset(partition)
+                               : -1;
     if (start_offset > log_start(partition->log)) {
         partition->ops->advance_start(partition->replica, start_offset);
         retention_summarize(partition);
     }
     remote_log_rewrite_lost_records(partition->remote, log_start(partition->log),
                                     log_local_start(partition->log));
+    description_review(partition);
     copy_review(partition);
     if (may_delete) {
         deletion_review(partition);
@@ -232,17 +242,23 @@ static void review_replica(struct tiered_partition *partition)
         review_follower(partition);
     }
     partition->was_leader = state.is_leader;
+    backup_target_review(partition);
+    bool is_tiered = log_configuration(partition->log)->tiered;
     if (!partition->is_synced ||
         (state.is_leader && state.leader_epoch != partition->synced_epoch)) {
         start_sync(partition, state.leader_epoch);
     }
-    if (partition->is_synced) {
+    if (partition->is_synced && is_tiered) {
         tier_recover_epochs(partition);
         start_recovery_review(partition);
     }
     retention_summarize(partition);
     if (tiered_partition_leads(partition)) {
         review_leader(partition);
+    }
+    if (!is_tiered) { /* The log keeps all records, and the leader replaces damaged copies. */
+        verification_review(partition, 0);
+        return;
     }
     remote_damage_review(partition);
     if (!state.is_leader && partition->is_synced) {
@@ -256,12 +272,15 @@ static void review_replica(struct tiered_partition *partition)
 
 void tiered_partition_review(struct tiered_partition *partition)
 {
+    description_update_role(partition);
     if (partition->log != NULL) {
         review_replica(partition);
         struct tiered_partition_status status = tiered_partition_status(partition);
+        struct backup_status backup = tiered_partition_backup(partition);
         int64_t reported[] = {status.is_known,         status.remote_end_offset,
                               status.remote_bytes,     status.copy_lag_bytes,
-                              status.delete_lag_bytes, status.failure.since_ms};
+                              status.delete_lag_bytes, status.failure.since_ms,
+                              backup.end_offset,       backup.is_exposed};
         _Static_assert(sizeof reported == sizeof partition->reported, "one copy of each value");
         if (memcmp(reported, partition->reported, sizeof reported) != 0) {
             memcpy(partition->reported, reported, sizeof reported);
@@ -270,7 +289,8 @@ void tiered_partition_review(struct tiered_partition *partition)
     } else if (retention_owns_orphan(partition)) {
         deletion_review(partition);
     } else if (partition->copy == NULL && partition->deletion == NULL &&
-               partition->verification == NULL && !partition->start.is_running) {
+               partition->description == NULL && partition->verification == NULL &&
+               !partition->start.is_running) {
         tiered_partition_free(partition);
     }
 }
@@ -282,6 +302,9 @@ static struct tier_failure failure_of(const struct tiered_partition *partition)
     }
     if (partition->copy_backoff.message != NULL) {
         return tier_failure_of(&partition->copy_backoff);
+    }
+    if (partition->description != NULL && partition->description->backoff.message != NULL) {
+        return tier_failure_of(&partition->description->backoff);
     }
     if (partition->backlog_since_ms != -1 &&
         env_now_ms(partition->tier->env) - partition->backlog_since_ms >= BACKLOG_WARNING_MS) {

@@ -17,8 +17,9 @@
  * Source: KIP-405, KIP-950; Kafka's RLMExpirationTask. */
 #include <sys/param.h>
 
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
-#include "broker/tier/tier_internal.h"
+#include "broker/tier/backup.h"
 
 /* How long a fenced broker is assumed to be paused, and able to continue an upload. */
 enum { PAUSE_MAX_MS = 600000, RECOVERY_WARNING_INTERVAL_MS = 3600000 };
@@ -178,23 +179,39 @@ int64_t retention_start_offset(const struct tiered_partition *partition)
     return unexpired;
 }
 
-/* Returns true if the topic's config has exactly this value. Both configs default to false. */
-static bool config_equals(const struct tier *tier, const struct image_topic *topic,
-                          const char *name, bool wanted)
+bool retention_config_equals(const struct tier *tier, const char *name, const char *text,
+                             bool wanted)
 {
-    const char *text =
-        image_config_value(tier->config.image, IMAGE_RESOURCE_TOPIC, topic->name, name);
     const struct setting_def *def = settings_table_find(tier->config.settings->topic_table, name);
     struct setting_value value;
     return setting_parse(def, text != NULL ? text : "false", &value, NULL) == ERR_NONE &&
            value.flag == wanted;
 }
 
+bool retention_is_backed_up(const struct tier *tier, const struct image_configs *configs)
+{
+    const char *name = "remote.storage.enable";
+    const char *target = image_configs_value(configs, "remote.backup.target.ms");
+    return (target != NULL && strtoll(target, NULL, 10) > 0) ||
+           !retention_config_equals(tier, name, image_configs_value(configs, name), false);
+}
+
+bool retention_is_orphan_in(const struct tier *tier, const struct image *image,
+                            const struct uuid *topic_id)
+{
+    const struct image_topic *topic = image_topic_by_id(image, topic_id);
+    if (topic == NULL) {
+        return !held_topic_exists(image, topic_id);
+    }
+    const char *name = "remote.log.delete.on.disable";
+    const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
+    return !retention_is_backed_up(tier, configs) &&
+           retention_config_equals(tier, name, image_configs_value(configs, name), true);
+}
+
 bool retention_is_orphan(const struct tier *tier, const struct remote_log *log)
 {
-    const struct image_topic *topic = image_topic_by_id(tier->config.image, &log->topic_id);
-    return topic == NULL || (config_equals(tier, topic, "remote.storage.enable", false) &&
-                             config_equals(tier, topic, "remote.log.delete.on.disable", true));
+    return retention_is_orphan_in(tier, tier->config.image, &log->topic_id);
 }
 
 bool retention_owns_orphan(const struct tiered_partition *partition)
@@ -308,8 +325,11 @@ bool retention_is_obsolete(const struct tiered_partition *partition,
         return false;
     }
     int64_t start = log_start(partition->log);
+    if (segment->state == REMOTE_COPY_FINISHED && chain_protects(partition, segment)) {
+        return false;
+    }
     if (segment->state == REMOTE_COPY_FINISHED) {
-        return segment->end_offset < start ||
+        return segment->end_offset < start || chain_is_outdated_copy(partition, segment) ||
                (has_expired(partition, segment) && useful_end(partition, segment) < 0);
     }
     /* The local log counts if no other copy is going to be made, or if this one cannot finish

@@ -6,13 +6,16 @@
  * Failure modes: the object store is checked at startup and after any failed call, until a check
  * passes. The broker keeps running meanwhile, and reports the failure in its status. */
 #include <stdio.h>
+#include <sys/param.h>
 
-#include "broker/tier/tier_internal.h"
+#include "broker/rpc/batch.h"
+#include "broker/tier/backup.h"
 
 enum {
     /* A slice's budget. Each remote segment costs 1. */
     SLICE_COST = 10000,
     PARTITION_COST = 40,
+    BACKUP_REVIEW_MS = 1000,
     STOP_POLL_MS = 5,
     STOP_WAIT_MS = 10000,
     /* A larger step between two images is what `barnabasd recover-quorum` leaves. */
@@ -178,6 +181,7 @@ static void run_slice(struct env_post *post)
     }
     copy_dispatch(tier);
     deletion_dispatch(tier);
+    description_dispatch(tier);
     verification_dispatch(tier);
     if (tier->sweep_next != NULL || !list_empty(&tier->reviews)) {
         env_post(tier->env, post);
@@ -200,6 +204,14 @@ static void start_sweep(struct env_timer *timer)
     }
     env_timer_after(tier->env, timer,
                     settings_long(settings_of(tier), "remote.log.manager.task.interval.ms"));
+}
+
+static void review_backup(struct env_timer *timer)
+{
+    struct tier *tier = CONTAINER_OF(timer, struct tier, backup_timer);
+    ownership_review(tier);
+    cluster_description_review(tier);
+    env_timer_after(tier->env, timer, MIN(tier_backup_interval_ms(tier), BACKUP_REVIEW_MS));
 }
 
 static void on_remote_log_changed(void *ctx, const struct remote_log *log)
@@ -253,6 +265,8 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     tier->metadata = remote_metadata_new(env, &metadata);
     list_init(&tier->tasks);
     list_init(&tier->reviews);
+    list_init(&tier->descriptions.waiting);
+    list_init(&tier->group_requests);
     list_init(&tier->copier.slots.waiting);
     list_init(&tier->copier.slots.running);
     list_init(&tier->deletions.waiting);
@@ -266,6 +280,7 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     tier->metadata_problem_ms = -1;
     env_post_init(&tier->review_post, run_slice);
     tier->sweep_timer.fire = start_sweep;
+    tier->backup_timer.fire = review_backup;
     tier->check.timer.fire = start_check;
     tier_reads_start(tier);
     apply_dynamic_settings(tier);
@@ -295,6 +310,7 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
     image_sync_advance(tier);
     if (!env_timer_armed(&tier->sweep_timer)) {
         start_sweep(&tier->sweep_timer);
+        review_backup(&tier->backup_timer);
     }
 }
 
@@ -333,6 +349,8 @@ bool tier_stop(struct tier *tier, void (*done)(void *ctx), void *ctx)
         controller_request_cancel(&tier->image_sync.request, tier->env);
         env_post_cancel(tier->env, &tier->review_post);
         env_timer_cancel(tier->env, &tier->sweep_timer);
+        env_timer_cancel(tier->env, &tier->backup_timer);
+        rpc_cancel_entries(&tier->group_requests);
         env_timer_cancel(tier->env, &tier->check.timer);
         env_timer_cancel(tier->env, &tier->copier.timer);
         for (int i = 0; i < TIER_SCRUBBERS; i++) {
@@ -372,13 +390,22 @@ void tier_free(struct tier *tier)
     object_store_close(tier->store);
     tier_reset_backoff(&tier->check.backoff);
     tier_reset_backoff(&tier->copier.backoff);
+    cluster_description_free(tier);
+    tier_reset_backoff(&tier->ownership.backoff);
+    mem_free(tier->ownership.foreign_owner);
     mem_free(tier);
 }
 
 struct tier_status tier_status(const struct tier *tier)
 {
-    struct tier_status status = {
-        tier_failure_of(&tier->check.backoff), {.since_ms = -1}, tier->damage_events};
+    struct tier_status status = {tier_failure_of(&tier->check.backoff),
+                                 {.since_ms = -1},
+                                 tier->damage_events,
+                                 tier_failure_of(&tier->cluster_backoff),
+                                 tier->ownership.foreign_owner};
+    if (status.store.message == NULL) {
+        status.store = tier_failure_of(&tier->ownership.backoff);
+    }
     if (status.store.message == NULL) {
         status.store = verification_failure(tier);
     }

@@ -57,19 +57,22 @@ struct tier_failure {
 };
 
 struct tier_status {
-    struct tier_failure store;    /* The object store. */
-    struct tier_failure metadata; /* The topic __remote_log_metadata. */
-    int64_t damage_events;        /* Grows whenever a partition's damaged ranges change. */
+    struct tier_failure store;       /* The object store. */
+    struct tier_failure metadata;    /* The topic __remote_log_metadata. */
+    int64_t damage_events;           /* Grows whenever a partition's damaged ranges change. */
+    struct tier_failure description; /* The cluster's description, if this broker writes it. */
+    const char *foreign_owner; /* The other cluster that has claimed the key prefix, or NULL. */
 };
 
 struct tier_status tier_status(const struct tier *tier);
 
-/* A topic's copy lag. Its other settings are in its struct log_config. */
+/* A topic's copy lag and backup target. Its other settings are in its struct log_config. */
 struct tiered_settings {
     /* remote.copy.lag.ms and remote.copy.lag.bytes, with the local retention in place of -1. A
      * segment is copied when it reaches either limit. -1 is never reached. */
     int64_t copy_lag_ms;
     int64_t copy_lag_bytes;
+    int64_t backup_target_ms; /* remote.backup.target.ms, or -1. It overrides the copy lag. */
 };
 
 /* The current state of a replica. */
@@ -89,8 +92,8 @@ struct tiered_replica_ops {
     void (*status_changed)(void *replica); /* See tiered_partition_status(). */
 };
 
-/* Starts tiering the open `log` of a replica. `topic` is copied, and `ops` must be static. The log
- * must stay open until tiered_partition_detach(). */
+/* Starts tiering the open `log` of a replica, or backing it up if it is not tiered. `topic` is
+ * copied, and `ops` must be static. The log must stay open until tiered_partition_detach(). */
 struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *topic,
                                                  const struct uuid *topic_id, int32_t partition,
                                                  struct log *log,
@@ -126,6 +129,15 @@ struct tiered_partition_status {
 
 /* Takes time linear in the number of local segments that have not been copied. */
 struct tiered_partition_status tiered_partition_status(const struct tiered_partition *partition);
+
+struct backup_status {
+    int64_t end_offset; /* A restore reaches this offset. -1 until this leader has confirmed one. */
+    bool is_exposed;    /* The log has later records. */
+    int64_t exposed_since_ms; /* They arrived after this monotonic time, which may be negative. */
+};
+
+/* Only a leader's result is meaningful. */
+struct backup_status tiered_partition_backup(const struct tiered_partition *partition);
 
 /* Sets *ranges to the offsets that lack an intact remote copy, in order, and returns the number of
  * ranges. They are valid until control returns to the event loop, and have a segment_base_offset of

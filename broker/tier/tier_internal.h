@@ -125,6 +125,8 @@ struct tiered_partition {
     struct segment_copy *copy; /* NULL unless a copy is running or waiting for a slot. */
     struct segment_deletion *deletion;
     struct verification *verification;
+    struct description *description; /* NULL unless the replica leads, or just did. */
+    int64_t roll_ms;                 /* When the log was last rolled for its backup target, or 0. */
     /* An unbroken series of checks has passed the local records below verified_end, at verified_ms.
      */
     int64_t verified_end;
@@ -146,7 +148,7 @@ struct tiered_partition {
     struct list review_node;
     struct env_timer timer;
     int64_t timer_due_ms;
-    int64_t reported[6]; /* The values of the status at the last review. */
+    int64_t reported[8]; /* The values of the status at the last review. */
     UT_hash_handle hh;
 };
 
@@ -191,6 +193,16 @@ struct remote_scrubber {
     struct env_timer timer;
 };
 
+struct ownership {
+    bool is_running;
+    int64_t read_ms; /* When the last read of the marker began. */
+    int64_t permitted_until_ms;
+    int64_t generation;  /* Of this cluster's marker, or 0. */
+    char *foreign_owner; /* The id of the cluster that has claimed the prefix instead, or NULL. */
+    struct backoff backoff;
+    struct logger_limit warning;
+};
+
 struct tier {
     struct env *env;
     struct tier_config config;
@@ -207,6 +219,12 @@ struct tier {
     struct copier copier;
     struct job_slots deletions;
     struct job_slots verifications;
+    struct job_slots descriptions;
+    struct cluster_description *cluster; /* NULL unless this broker writes it. */
+    struct backoff cluster_backoff;
+    struct list group_requests;
+    struct ownership ownership;
+    struct env_timer backup_timer;
     struct list failed_verifications;
     struct remote_scrubber scrubbers[TIER_SCRUBBERS];
     double read_back_debt_bytes; /* What the daily budget has not paid for, as of read_back_ms. */
@@ -294,6 +312,14 @@ int64_t retention_start_offset(const struct tiered_partition *partition);
 /* Returns true if the partition's topic was deleted or is no longer tiered, according to an image
  * that may be stale. */
 bool retention_is_orphan(const struct tier *tier, const struct remote_log *log);
+/* The next three functions may run on any thread. `configs` and `text` are NULL if not set. */
+bool retention_is_orphan_in(const struct tier *tier, const struct image *image,
+                            const struct uuid *topic_id);
+/* Returns true if a topic with these configs is tiered or has a backup target. */
+bool retention_is_backed_up(const struct tier *tier, const struct image_configs *configs);
+/* Returns true if a boolean topic config, whose default is false, has exactly this value. */
+bool retention_config_equals(const struct tier *tier, const char *name, const char *text,
+                             bool wanted);
 /* Returns true if the partition has no replica here, and this broker should delete its segments. */
 bool retention_owns_orphan(const struct tiered_partition *partition);
 /* Updates partition->unfinished. Call it at each review of a broker that may delete segments. */

@@ -195,6 +195,14 @@ groups:
           summary: "{{ $labels.instance }} cannot copy or delete the segments of {{ $value }} partition(s) of {{ $labels.topic }}."
           runbook: /usr/share/doc/barnabasd/monitoring.md#barnabastieringfailing
 
+      - alert: BarnabasBackupOverdue
+        expr: barnabas_backup_overdue_partitions > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partition(s) of {{ $labels.topic }} on {{ $labels.instance }} miss their backup target."
+          runbook: /usr/share/doc/barnabasd/monitoring.md#barnabasbackupoverdue
+
       - alert: BarnabasRemoteReadsFailing
         expr: |
           increase(kafka_server_brokertopicmetrics_remotefetcherrors_total{topic=""}[10m]) > 0

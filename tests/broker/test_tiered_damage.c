@@ -90,7 +90,7 @@ static void a_damaged_object_is_replaced_before_the_local_copy_goes(void **state
             NULL);
         damage_object(t, suffixes[i % OBJECTS], fault);
         delete_local_segments(t, 1);
-        assert_int_equal(sim_store_totals(t->sim).objects, 4 * OBJECTS - (fault == REMOVE));
+        assert_int_equal(tiered_object_count(t), 4 * OBJECTS - (fault == REMOVE));
         brokers_kill(t, 1);
         brokers_start(t, 1);
         brokers_run(t, 2000);
@@ -108,7 +108,7 @@ static void a_changed_checksum_alone_is_no_damage(void **state)
     damage_object(t, ".log", FLIP);
     brokers_run(t, 10000);
     delete_local_segments(t, 1);
-    assert_int_equal(sim_store_totals(t->sim).objects, 3 * OBJECTS);
+    assert_int_equal(tiered_object_count(t), 3 * OBJECTS);
     three_brokers_free(t);
 }
 
@@ -175,7 +175,7 @@ static void a_follower_replaces_a_segment_however_long_that_takes(void **state)
     brokers_start(t, follower);
     brokers_run(t, 3 * TIER_TRANSIT_MS);
     assert_string_equal(reported(t, follower), "5-10:0 ");
-    assert_int_equal(sim_store_totals(t->sim).objects, 4 * OBJECTS - 1);
+    assert_int_equal(tiered_object_count(t), 4 * OBJECTS - 1);
     tiered_set_outage(t, false);
     tiered_await_local_start(t, follower, "t", 3 * SEGMENT);
     brokers_run(t, 1000);
@@ -261,7 +261,7 @@ static void ordinary_retention_reads_nothing_back(void **state)
     sim_store_walk(t->sim, remove_store_checksums, NULL);
     damage_object(t, ".log", FLIP);
     delete_local_segments(t, 1);
-    assert_int_equal(sim_store_totals(t->sim).objects, 3 * OBJECTS);
+    assert_int_equal(tiered_object_count(t), 3 * OBJECTS);
     three_brokers_free(t);
 }
 
@@ -281,7 +281,7 @@ static void a_damaged_follower_replaces_what_it_can_export(void **state)
         brokers_start(t, follower);
         tiered_await_local_start(t, follower, "t", 5 * SEGMENT);
         brokers_run(t, 1000);
-        assert_int_equal(sim_store_totals(t->sim).objects, 7 * OBJECTS);
+        assert_int_equal(tiered_object_count(t), 7 * OBJECTS);
         assert_int_equal(brokers_read(t, leader, "t", 2 * SEGMENT), RECORDS);
         three_brokers_free(t);
     }

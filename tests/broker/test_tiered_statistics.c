@@ -11,6 +11,7 @@ struct report {
     struct describe_statistics_response_remote_storage storage;
     struct describe_statistics_response_remote_log log; /* Zeroed if it was not listed. */
     int64_t local_bytes;
+    struct describe_statistics_response_backup backup;
     struct wire_bytes cursor;
 };
 
@@ -32,6 +33,7 @@ static void read_changes(struct three_brokers *t, struct report *report)
         assert_int_equal(p->remote_log != NULL, wire_str_is(r->topics.items[i].name, "orders"));
         if (p->remote_log != NULL) {
             report->log = *p->remote_log;
+            report->backup = *p->backup;
             report->local_bytes = p->size_bytes;
         }
     }
@@ -74,6 +76,7 @@ static void test_sizes_and_an_outage(void **state)
     tiered_create_topic(t, "orders");
     brokers_produce(t, "orders", 2 * TIERED_SEGMENT_RECORDS + 1);
     tiered_await_local_start(t, 1, "orders", 2 * TIERED_SEGMENT_RECORDS);
+    brokers_run(t, 300); /* The size counts a segment until its file is deleted. */
     read_changes(t, &r);
     int64_t segment_bytes = r.local_bytes * TIERED_SEGMENT_RECORDS;
     assert_int_equal(r.log.local_log_start_offset, 2 * TIERED_SEGMENT_RECORDS);
@@ -122,8 +125,40 @@ static void test_sizes_and_an_outage(void **state)
     arena_free(&arena);
 }
 
+static void test_exposure(void **state)
+{
+    (void)state;
+    static const char *const exposure = "barnabas_backup_exposure_seconds{topic=\"orders\"}";
+    static const char *const overdue = "barnabas_backup_overdue_partitions{topic=\"orders\"}";
+    struct three_brokers *t = tiered_brokers_new(
+        1, ONE_BROKER,
+        (const char *[]){"metrics.listener=:9404", "remote.backup.target.min.ms=1", NULL});
+    struct report r = {0};
+    tiered_create_topic(t, "orders");
+    brokers_set_topic_config(t, "orders", "remote.backup.target.ms", "2000");
+    brokers_run(t, 3000);
+    tiered_set_outage(t, true);
+    brokers_produce(t, "orders", 1);
+    assert_int_equal(metric_of(t, overdue), -1);
+    brokers_run(t, 5000);
+    read_changes(t, &r);
+    assert_true(r.backup.is_exposed && r.backup.end_offset == 0 && r.backup.target_ms == 2000);
+    assert_true(r.backup.error_message.size > 0);
+    assert_int_equal(metric_of(t, exposure), 5);
+    assert_int_equal(metric_of(t, overdue), 1);
+    tiered_set_outage(t, false);
+    brokers_run(t, 5000);
+    read_changes(t, &r);
+    assert_true(!r.backup.is_exposed && r.backup.end_offset == 1);
+    assert_int_equal(metric_of(t, exposure), 0);
+    assert_int_equal(metric_of(t, overdue), -1);
+    three_brokers_free(t);
+    arena_free(&arena);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_sizes_and_an_outage)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_exposure),
+                                       cmocka_unit_test(test_sizes_and_an_outage)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,7 +40,7 @@ static struct tier *tier_of(struct three_brokers *t, int32_t id)
 
 static size_t object_count(struct three_brokers *t)
 {
-    return sim_store_totals(t->sim).objects;
+    return tiered_object_count(t);
 }
 
 static int64_t segment_count(struct three_brokers *t, int32_t id)

@@ -1,5 +1,7 @@
 #include "tests/broker/tiered_fixture.h"
 
+#include "broker/tier/format/backup_objects.h"
+
 enum { SETTINGS_MAX = 32, POLL_MS = 100 };
 
 struct three_brokers *tiered_brokers_new(uint64_t seed, int count, const char *const *overrides)
@@ -51,11 +53,24 @@ void tiered_await_local_start(struct three_brokers *t, int32_t id, const char *t
              (long long)offset);
 }
 
+static void count_object(void *ctx, const char *key, struct bytes *content)
+{
+    *(size_t *)ctx += content != NULL && strstr(key, BACKUP_FOLDER) == NULL;
+}
+
+size_t tiered_object_count(struct three_brokers *t)
+{
+    size_t count = 0;
+    sim_store_walk(t->sim, count_object, &count);
+    return count;
+}
+
 void tiered_await_objects(struct three_brokers *t, size_t count)
 {
     struct sim_store_totals totals = {0};
     for (int64_t waited_ms = 0; waited_ms < 120000; waited_ms += POLL_MS) {
         totals = sim_store_totals(t->sim);
+        totals.objects = tiered_object_count(t);
         if (totals.objects == count && totals.unfinished_uploads == 0) {
             return;
         }

@@ -19,7 +19,9 @@ struct uuid tiered_create_topic(struct three_brokers *t, const char *name);
 /* Runs until broker `id`'s local log starts at `offset` or later. Fails after a minute. */
 void tiered_await_local_start(struct three_brokers *t, int32_t id, const char *topic,
                               int64_t offset);
-/* Runs until the store has exactly `count` objects and no unfinished upload. Fails after two
+/* Counts the objects of segments, and not the descriptions. */
+size_t tiered_object_count(struct three_brokers *t);
+/* Runs until the store has exactly `count` such objects and no unfinished upload. Fails after two
  * minutes. */
 void tiered_await_objects(struct three_brokers *t, size_t count);
 /* Makes every call to the store fail, or ends the outage. */

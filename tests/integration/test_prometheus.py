@@ -45,6 +45,7 @@ FAULTS = {
     'ScrubStalled': {'barnabas_scrub_running': ('1+0', '1+0'), 'barnabas_scrub_checked_bytes': ('0+5', '5+0')},
     'RemoteStorageFailing': {'barnabas_remote_storage_failing_seconds{component="object_store"}': ('9+0', '0+60')},
     'TieringFailing': {'barnabas_tiering_failing_partitions{topic="t"}': ('0+0', '1+0'), 'barnabas_remote_storage_failing_seconds': ('0+0', '0+0')},
+    'BackupOverdue': {'barnabas_backup_overdue_partitions{topic="t"}': ('_', '1+0')},
     'RemoteReadsFailing': {'kafka_server_brokertopicmetrics_remotefetcherrors_total': ('5+0', '5+1')},
     'DiskHung': {'barnabas_log_dir_hung': ('0+0', '1+0')},
     'DiskSpaceLow': {'barnabas_log_dir_free_bytes': ('20+0', '5+0'), 'barnabas_log_dir_size_bytes': ('100+0', '100+0')},

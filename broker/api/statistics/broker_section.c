@@ -170,9 +170,12 @@ describe_remote_storage(struct statistics_call *call)
     const struct api_context *api = call->request->api;
     struct tier_status status = tier_status(api->tier);
     struct tier_failure failure = status.store.since_ms >= 0 ? status.store : status.metadata;
+    failure = failure.since_ms >= 0 ? failure : status.description;
     struct describe_statistics_response_remote_storage out = {
         .failing_since_ms = statistics_failing_since_ms(api, failure),
         .error_message = statistics_failure_message(call, failure),
+        .foreign_owner =
+            statistics_failure_message(call, (struct tier_failure){0, status.foreign_owner}),
         .skips_tiered_segments =
             settings_bool(api->settings->values, "follower.fetch.last.tiered.offset.enable")};
     return arena_dup(&call->request->arena, &out, sizeof out);

@@ -70,6 +70,21 @@ describe_remote_log(struct statistics_call *call, const struct replica *replica)
     return arena_dup(&request->arena, &out, sizeof out);
 }
 
+static struct describe_statistics_response_backup *
+describe_leader_backup(struct statistics_call *call, const struct replica *replica)
+{
+    struct replica_backup backup = replica_backup(replica);
+    struct describe_statistics_response_backup out = {
+        .target_ms = backup.target_ms,
+        .end_offset = backup.status.end_offset,
+        .is_exposed = backup.status.is_exposed,
+        .exposed_since_ms =
+            backup.status.exposed_since_ms - call->request->api->statistics.started_ms,
+        .error_message =
+            backup.is_enabled ? statistics_failure_message(call, backup.failure) : WIRE_STR_NULL};
+    return backup.is_enabled ? arena_dup(&call->request->arena, &out, sizeof out) : NULL;
+}
+
 static void fill_log(struct statistics_call *call, const struct replica *replica,
                      struct describe_statistics_response_partition *out)
 {
@@ -84,6 +99,7 @@ static void fill_log(struct statistics_call *call, const struct replica *replica
         out->last_stable_offset = log_last_stable_offset(log, out->high_watermark);
     }
     fill_followers(call->request, replica, out);
+    out->backup = statistics.is_leader ? describe_leader_backup(call, replica) : NULL;
     if (statistics.is_leader && log_configuration(log)->tiered) {
         out->remote_log = describe_remote_log(call, replica);
     }

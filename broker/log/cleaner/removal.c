@@ -220,6 +220,19 @@ int64_t log_highest_clean_offset(const struct log *log)
     return max_i64(log_clean_offset(log), max_i64(record->cleaned_offset, record->removed_offset));
 }
 
+int64_t log_mapped_offset(const struct log *log)
+{
+    int64_t offset = max_i64(state_of(log)->record.mapped_offset, log_highest_clean_offset(log));
+    return offset > 1 ? min_i64(offset, log->assigned) : 0;
+}
+
+void log_delay_compaction(struct log *log, int64_t delay_ms)
+{
+    if (delay_ms == 0 || log->removal.delayed_until_ms == 0) {
+        log->removal.delayed_until_ms = delay_ms > 0 ? env_now_ms(log->env) + delay_ms : 0;
+    }
+}
+
 bool log_has_missed_removal(const struct log *log, int64_t offset, int64_t removed_offset)
 {
     return offset < removed_offset && log_highest_clean_offset(log) < removed_offset;

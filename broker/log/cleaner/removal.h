@@ -19,6 +19,12 @@
 int64_t log_clean_offset(const struct log *log);
 int64_t log_removed_offset(const struct log *log); /* 0 if nothing was ever removed */
 
+/* Compaction may have removed records because of later ones below this offset, or is about to. */
+int64_t log_mapped_offset(const struct log *log);
+/* Starts no compaction for `delay_ms`. Further calls are ignored until one with 0 ends the delay.
+ */
+void log_delay_compaction(struct log *log, int64_t delay_ms);
+
 /* Like log_clean_offset, but a repair does not lower it. A repair only brings back records whose
  * tombstones and markers every replica still has. */
 int64_t log_highest_clean_offset(const struct log *log);

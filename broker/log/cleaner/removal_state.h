@@ -40,6 +40,7 @@ struct log_removal {
     /* The clean offset of the logs that this log was copied from. It is not saved, because a crash
      * could lose a decrease. */
     int64_t copied_clean_offset;
+    int64_t delayed_until_ms; /* See log_delay_compaction(). */
 };
 
 /* What one compaction pass may remove. */

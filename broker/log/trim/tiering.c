@@ -69,7 +69,7 @@ static bool is_closed(const struct log *log, size_t i)
     return i + 1 < log->segment_count && log->segments[i]->flushed;
 }
 
-bool log_describe_segment(const struct log *log, int64_t offset, struct log_segment_info *info)
+bool log_find_segment(const struct log *log, int64_t offset, struct log_segment_info *info)
 {
     size_t i = find_segment(log, offset > log->local_start ? offset : log->local_start);
     if (i == log->segment_count || log->truncation->state == TRUNCATION_FULL) {
@@ -83,10 +83,18 @@ bool log_describe_segment(const struct log *log, int64_t offset, struct log_segm
                                       .is_closed = is_closed(log, i) && !log_is_truncating(log),
                                       .later_segments = (int64_t)(log->segment_count - i - 1),
                                       .active_bytes = log_active_segment(log)->size};
-    while (++i < log->segment_count) {
-        info->later_bytes += log->segments[i]->size;
-    }
+    info->first_timestamp_ms =
+        segment->first_timestamp >= 0 ? segment->first_timestamp : info->largest_timestamp_ms;
     return true;
+}
+
+bool log_describe_segment(const struct log *log, int64_t offset, struct log_segment_info *info)
+{
+    bool exists = log_find_segment(log, offset, info);
+    for (size_t i = 1; exists && i <= (size_t)info->later_segments; i++) {
+        info->later_bytes += log->segments[log->segment_count - i]->size;
+    }
+    return exists;
 }
 
 void log_export_free(struct log_export *segment)

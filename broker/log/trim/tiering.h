@@ -23,6 +23,7 @@ struct log_segment_info {
     int64_t end_offset;           /* exclusive; for a rolled segment, the next base offset */
     int64_t bytes;                /* Compaction can leave a rolled segment empty. */
     int64_t largest_timestamp_ms; /* or the time of the last write, if no record has a timestamp */
+    int64_t first_timestamp_ms;   /* or the largest one, if that of the first batch is unknown */
     bool is_closed;               /* The segment is rolled and synced, so it can be exported. */
     /* The later segments, of which the last is the active one. */
     int64_t later_segments;
@@ -33,6 +34,8 @@ struct log_segment_info {
 /* Describes the first local segment that ends above `offset` and above the local log start offset.
  * Returns false if there is none. Takes time linear in the number of later segments. */
 bool log_describe_segment(const struct log *log, int64_t offset, struct log_segment_info *info);
+/* The same in logarithmic time, without later_bytes. */
+bool log_find_segment(const struct log *log, int64_t offset, struct log_segment_info *info);
 
 /* A closed segment, with the files that accompany it in remote storage, in Kafka's formats. */
 struct log_export {

@@ -1,5 +1,6 @@
 /* The metrics of tiered storage. As in Kafka, a broker's gauges cover the partitions that it leads,
  * so their sum over all brokers counts each remote segment once. */
+#include "broker/replica/statistics.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/tier/reads.h"
 #include "broker/tier/tier.h"
@@ -54,6 +55,18 @@ void scrape_count_tiered_leader(struct scrape *scrape, const struct tiered_parti
     }
 }
 
+void scrape_count_backup(struct scrape *scrape, const struct replica *leader)
+{
+    struct replica_backup backup = replica_backup(leader);
+    struct topic_backup *topic = &scrape->partitions.backup;
+    int64_t exposure_ms = backup.status.is_exposed
+                              ? env_now_ms(scrape->broker->env) - backup.status.exposed_since_ms
+                              : 0;
+    topic->is_enabled |= backup.is_enabled;
+    topic->exposure_ms = exposure_ms > topic->exposure_ms ? exposure_ms : topic->exposure_ms;
+    topic->overdue_partitions += backup.target_ms > 0 && exposure_ms > backup.target_ms;
+}
+
 void scrape_end_tiered_topic(struct scrape *scrape)
 {
     struct partition_position *at = &scrape->partitions;
@@ -69,6 +82,14 @@ void scrape_end_tiered_topic(struct scrape *scrape)
                      -1, is_admitted ? 0 : at->tiering_gauges[TIERING_GAUGES - 1]);
     memset(at->tiering_gauges, 0, sizeof at->tiering_gauges);
     at->leads_tiered_partition = false;
+    if (at->backup.is_enabled &&
+        scrape_admit(scrape, SECTION_TOPICS, at->labels, 1, 1 + at->backup.exposure_ms)) {
+        samples_add_real(scrape->samples, METRIC_BACKUP_EXPOSURE, at->labels,
+                         (double)at->backup.exposure_ms / 1000);
+    }
+    scrape_add_alert(scrape, SECTION_TIERING_ALERTS, METRIC_BACKUP_OVERDUE, at->labels, -1,
+                     at->backup.overdue_partitions);
+    at->backup = (struct topic_backup){0};
 }
 
 static void add_failure(struct scrape *scrape, const char *component, struct tier_failure failure)
@@ -101,5 +122,6 @@ void scrape_add_tiering_totals(struct scrape *scrape)
     scrape_add_totals(scrape, METRIC_REMOTE_SIZE, METRIC_REMOTE_FAILING_PARTITIONS);
     add_failure(scrape, "object_store", status.store);
     add_failure(scrape, "metadata", status.metadata);
+    add_failure(scrape, "cluster_description", status.description);
     add_reader(scrape->samples, remote_reader_statistics(tier_reads(tier)->reader));
 }

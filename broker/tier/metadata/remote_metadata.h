@@ -139,6 +139,8 @@ int64_t remote_log_deleted_end(const struct remote_log *log, struct remote_linea
 /* Returns the segment with this id, or NULL. Takes linear time. */
 const struct remote_segment *remote_log_segment(const struct remote_log *log,
                                                 const struct uuid *id);
+/* Returns the number of segments that start at or below `offset`. Takes logarithmic time. */
+size_t remote_log_count_up_to(const struct remote_log *log, int64_t offset);
 /* Returns the lowest start offset above `offset` of any segment, or INT64_MAX. */
 int64_t remote_log_next_start(const struct remote_log *log, int64_t offset);
 /* Notes what this broker has found in the object store. Does nothing if the segment is unknown. */

@@ -175,8 +175,7 @@ static void set_custom_metadata(struct stored_segment *entry, struct wire_bytes 
     entry->segment.custom_metadata = (struct wire_bytes){entry->custom_metadata, value.size};
 }
 
-/* Returns the number of segments that start at or below `offset`. */
-static size_t count_up_to(const struct remote_log *log, int64_t offset)
+size_t remote_log_count_up_to(const struct remote_log *log, int64_t offset)
 {
     size_t low = 0;
     size_t high = log->segment_count;
@@ -218,7 +217,7 @@ const struct remote_segment *remote_log_segment(const struct remote_log *log, co
 
 int64_t remote_log_next_start(const struct remote_log *log, int64_t offset)
 {
-    size_t index = count_up_to(log, offset);
+    size_t index = remote_log_count_up_to(log, offset);
     return index < log->segment_count ? log->segments[index]->start_offset : INT64_MAX;
 }
 
@@ -321,7 +320,7 @@ void remote_segments_add(struct metadata_partition *source, const struct remote_
         return;
     }
     int64_t start_offset = record->segment.start_offset;
-    size_t index = count_up_to(&log->log, start_offset);
+    size_t index = remote_log_count_up_to(&log->log, start_offset);
     struct stored_segment *entry = NULL;
     for (size_t i = index; i > 0 && log->segments[i - 1]->start_offset == start_offset; i--) {
         if (uuid_equal(&log->segments[i - 1]->id, &record->segment.id)) {
@@ -496,7 +495,7 @@ static const struct remote_segment *find_furthest(const struct remote_log *log,
 {
     const struct remote_segment *best = NULL;
     *end = offset;
-    for (size_t i = count_up_to(log, offset);
+    for (size_t i = remote_log_count_up_to(log, offset);
          i > 0 && offset - log->segments[i - 1]->start_offset <= stored(log)->longest_span; i--) {
         const struct remote_segment *segment = log->segments[i - 1];
         if (segment->state != REMOTE_COPY_FINISHED || segment->end_offset < offset ||

@@ -22,6 +22,10 @@ data backup_partition versions 0 flexible 0- key 20001
   leader_epoch int32 0-
   log_start_offset int64 0-
   end_offset int64 0-  # The backed-up end.
+  # For the next leader of a compacted log. The segments may lack records that others below
+  # mapped_offset have replaced. The log had this clean offset when they were last all current.
+  mapped_offset int64 0-
+  clean_offset int64 0-
   max_producer_id int64 0- default -1
   open_transactions []transaction 0-  # At end_offset.
     producer_id int64 0-
@@ -46,6 +50,9 @@ data backup_partition versions 0 flexible 0- key 20001
 data backup_cluster versions 0 flexible 0- key 20002
   time_ms int64 0-
   next_producer_id int64 0-
+  metadata_offset int64 0-  # Of the writer's image.
+  metadata_topic_id uuid 0-  # That of __remote_log_metadata, which tells clusters with one id apart.
+  generation int64 0-  # Of the cluster's ownership marker, or 0.
   topics []topic 0-
     name string 0-
     topic_id uuid 0-

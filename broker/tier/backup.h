@@ -1,0 +1,132 @@
+/* Private declarations of the part of the tier module that keeps the store restorable. The objects
+ * are described in format/backup_objects.h. */
+#ifndef BROKER_TIER_BACKUP_H
+#define BROKER_TIER_BACKUP_H
+
+#include "broker/tier/format/backup_objects.h"
+#include "broker/tier/tier_internal.h"
+
+struct chain_link {
+    struct uuid id;
+    int64_t start_offset;
+    int64_t valid_end;
+};
+
+/* The remote segments that supply the offsets [start_offset, end_offset) to a restore. */
+struct chain {
+    struct chain_link *items;
+    size_t count;
+    size_t capacity;
+    int64_t start_offset;
+    int64_t end_offset;
+    /* See these fields in schema/backup_description.msg. */
+    int64_t mapped_offset;
+    int64_t clean_offset;
+};
+
+/* The transactions that are open at an offset, by ascending producer id. */
+struct open_transactions {
+    struct backup_partition_transaction *items;
+    size_t count;
+    size_t capacity;
+    int64_t offset;
+    int64_t max_producer_id;
+};
+
+/* The records from `offset` on arrived after the monotonic time `ms`. */
+struct arrival {
+    int64_t offset;
+    int64_t ms;
+};
+
+enum { ARRIVALS_MAX = 8 };
+
+/* A leader's knowledge of its partition's description, for one leader epoch. */
+struct description {
+    struct list node; /* In tier->descriptions.waiting. */
+    struct tiered_partition *partition;
+    struct backup_cursor cursor;
+    bool is_running;       /* A job uses the struct. */
+    bool is_retired;       /* The epoch has ended, or the replica was detached. */
+    bool is_to_be_deleted; /* The topic was deleted, or is no longer backed up. */
+    bool is_loaded;        /* `stored` has what an earlier leader wrote. Only for untiered logs. */
+    bool is_written;       /* This leader has written `stored`. */
+    bool is_in_doubt;      /* The store may have a later version than `stored`. */
+    struct chain stored;
+    int64_t min_end_offset; /* No shorter chain may replace the stored one of an untiered log. */
+    int64_t written_ms;
+    int64_t current_ms; /* When `stored` last had the log start offset, or the epoch began. */
+    struct open_transactions at_end;   /* At the end of the chain. */
+    struct open_transactions uploaded; /* At the end of the last uploaded segment. */
+    bool has_new_outcome;
+    /* The last copy that omitted damage below the log start offset, and its local segment's size.
+     */
+    struct uuid partial_copy_id;
+    int64_t partial_copy_bytes;
+    int64_t copy_offset; /* In the next segment of an untiered log to copy, or -1. */
+    struct arrival arrivals[ARRIVALS_MAX];
+    size_t arrival_count;
+    struct backoff backoff;
+};
+
+/* backup_chain.c */
+/* Builds the chain that a synced leader should describe, and sets copy_offset. Returns false if no
+ * chain may replace the stored one yet. The caller frees chain->items in either case. */
+bool chain_plan(struct description *description, struct chain *chain);
+/* Returns the link's segment, or NULL. */
+const struct remote_segment *chain_segment(const struct remote_log *remote,
+                                           const struct chain_link *link);
+/* Returns true if a description in the store may name the finished segment. */
+bool chain_protects(const struct tiered_partition *partition, const struct remote_segment *segment);
+/* Returns true if the log is not tiered, and has no local segment of which `segment` is a copy. */
+bool chain_is_outdated_copy(const struct tiered_partition *partition,
+                            const struct remote_segment *segment);
+
+/* backup_description.c */
+/* Creates or ends partition->description, as the replica's role requires. */
+void description_update_role(struct tiered_partition *partition);
+/* Queues a write if the stored description is outdated. */
+void description_review(struct tiered_partition *partition);
+void description_dispatch(struct tier *tier);
+/* Frees the partition's description, if any, which no job may be using. */
+void description_free(struct tiered_partition *partition);
+/* Returns the description if the replica leads in its epoch, and otherwise NULL. */
+struct description *description_of(const struct tiered_partition *partition);
+/* Fills the zeroed `out` from the producer snapshot at `offset`. Any thread. */
+void description_parse_snapshot(const struct bytes *snapshot, int64_t offset,
+                                struct open_transactions *out);
+/* Reports an upload, and takes over the content of `open`, so that a write needs no download. */
+void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
+                             const struct log_export *files, struct open_transactions *open);
+/* Deletes a partition's description, unless the store denies that. Jobs only. */
+enum err description_delete(const struct tier *tier, struct env_fs *fs, struct tiered_key key,
+                            struct err_text *text);
+
+/* backup_target.c */
+/* Rolls the replica's log in time for its target, and notes when a leader's records arrive. */
+void backup_target_review(struct tiered_partition *partition);
+
+/* backup_cluster.c */
+/* Starts writing the cluster's description, if that is due and up to this broker. */
+void cluster_description_review(struct tier *tier);
+void cluster_description_free(struct tier *tier);
+
+/* backup_ownership.c */
+/* Starts reading the ownership marker, if that is due. */
+void ownership_review(struct tier *tier);
+/* Returns true if this broker may write and delete objects. */
+bool ownership_permits(const struct tier *tier);
+
+static inline int64_t tier_backup_interval_ms(const struct tier *tier)
+{
+    return settings_int(tier->config.settings->values, "remote.backup.interval.ms");
+}
+
+static inline struct backup_location tier_locate_description(const struct tier *tier,
+                                                             struct tiered_key key)
+{
+    return (struct backup_location){tier->storage.key_prefix, tier->config.cluster_id, key.topic_id,
+                                    key.partition};
+}
+
+#endif

@@ -1,0 +1,198 @@
+/* Chooses the remote segments that a partition's description names.
+ *
+ * Happy path: the chain of a tiered log has the segments that reads use. The chain of an untiered
+ * log grows by copies of its closed segments. After a compaction the leader copies the segments
+ * that have changed, and then replaces the whole chain at once.
+ *
+ * Failure modes: copies from before and after a compaction do not always fit together.
+ * - An old copy may have a record whose tombstone or marker a new copy lacks. A chain that ends
+ *   below the log's removed offset is therefore replaced, and not extended.
+ * - A new copy lacks the records that later ones have replaced. A chain is therefore described only
+ *   if it reaches the offset up to which compaction has read the keys. */
+#include <sys/param.h>
+
+#include "broker/log/cleaner/removal.h"
+#include "broker/tier/backup.h"
+
+enum {
+    /* A full store accepts no description until something is deleted. */
+    PROTECTION_MAX_MS = 600000,
+    COMPACTION_DELAY_MAX_MS = 3600000
+};
+
+static void add_link(struct chain *chain, const struct remote_segment *segment, int64_t valid_end)
+{
+    *MEM_PUSH(chain->items, chain->count, chain->capacity) =
+        (struct chain_link){segment->id, segment->start_offset, valid_end};
+    chain->end_offset = valid_end;
+}
+
+const struct remote_segment *chain_segment(const struct remote_log *remote,
+                                           const struct chain_link *link)
+{
+    for (size_t i = remote_log_count_up_to(remote, link->start_offset);
+         i > 0 && remote->segments[i - 1]->start_offset == link->start_offset; i--) {
+        if (uuid_equal(&remote->segments[i - 1]->id, &link->id)) {
+            return remote->segments[i - 1];
+        }
+    }
+    return NULL;
+}
+
+/* Returns the end of the segment's records that a backup can rely on, or -1. Accepts NULL. */
+static int64_t reliable_end(const struct tiered_partition *partition,
+                            const struct remote_segment *segment)
+{
+    return segment != NULL && segment->is_recorded && !remote_segment_is_damaged(segment)
+               ? remote_segment_valid_end(segment, tier_lineage(partition))
+               : -1;
+}
+
+/* Returns a copy of the local segment as it is now, or NULL. Compaction changes the size. */
+static const struct remote_segment *find_copy(const struct description *description,
+                                              const struct log_segment_info *local)
+{
+    const struct remote_log *remote = description->partition->remote;
+    for (size_t i = remote_log_count_up_to(remote, local->base_offset - 1);
+         i < remote->segment_count && remote->segments[i]->start_offset < local->end_offset; i++) {
+        const struct remote_segment *segment = remote->segments[i];
+        bool is_same = uuid_equal(&segment->id, &description->partial_copy_id)
+                           ? local->bytes == description->partial_copy_bytes
+                           : segment->start_offset == local->base_offset &&
+                                 segment->size_bytes == local->bytes;
+        if (is_same && segment->end_offset + 1 == local->end_offset &&
+            reliable_end(description->partition, segment) == local->end_offset) {
+            return segment;
+        }
+    }
+    return NULL;
+}
+
+/* Appends the copies of the next local segments. Returns true if a closed one lacks a copy. */
+static bool extend_chain(const struct description *description, struct chain *chain)
+{
+    const struct log *log = description->partition->log;
+    struct log_segment_info local;
+    while (log_find_segment(log, chain->end_offset, &local) && local.is_closed) {
+        const struct remote_segment *segment = find_copy(description, &local);
+        if (segment == NULL) {
+            return true;
+        }
+        if (chain->count == 0) {
+            chain->start_offset = MAX(chain->start_offset, segment->start_offset);
+        }
+        add_link(chain, segment, local.end_offset);
+        chain->mapped_offset = MAX(chain->mapped_offset, log_mapped_offset(log));
+    }
+    return false;
+}
+
+/* Appends the stored links up to the first one that is lost, or is no longer in the log. */
+static void keep_stored_links(const struct description *description, struct chain *chain)
+{
+    FOR_EACH_ITEM(link, description->stored) {
+        if (link->valid_end <= chain->end_offset) {
+            continue;
+        }
+        const struct remote_segment *segment = chain_segment(description->partition->remote, link);
+        int64_t end = MIN(link->valid_end, reliable_end(description->partition, segment));
+        if (end <= chain->end_offset || link->start_offset > chain->end_offset) {
+            break;
+        }
+        add_link(chain, segment, end);
+        chain->mapped_offset = description->stored.mapped_offset;
+        chain->clean_offset = description->stored.clean_offset;
+    }
+}
+
+static bool plan_untiered(struct description *description, struct chain *chain)
+{
+    struct log *log = description->partition->log;
+    int64_t clean_offset = log_highest_clean_offset(log);
+    chain->clean_offset = clean_offset > MAX(log_start(log), 1) ? clean_offset : 0;
+    struct chain fresh = *chain;
+    keep_stored_links(description, chain);
+    struct chain kept = *chain;
+    bool may_extend = kept.end_offset >= MAX(kept.mapped_offset, log_removed_offset(log));
+    if (may_extend && extend_chain(description, chain)) {
+        description->copy_offset = chain->end_offset;
+    }
+    if (chain->end_offset < chain->mapped_offset) {
+        kept.items = chain->items;
+        *chain = kept;
+    }
+    if (!may_extend || fresh.clean_offset > kept.clean_offset) {
+        if (extend_chain(description, &fresh) && description->copy_offset < 0) {
+            description->copy_offset = fresh.end_offset;
+        }
+        if (fresh.end_offset >= MAX(fresh.mapped_offset, chain->end_offset)) {
+            mem_free(chain->items);
+            *chain = fresh;
+        } else {
+            mem_free(fresh.items);
+        }
+    }
+    /* The next compaction would outdate the copies before they form a chain. */
+    bool is_copying = description->copy_offset >= 0 &&
+                      description->copy_offset < log_mapped_offset(log) &&
+                      ownership_permits(description->partition->tier);
+    log_delay_compaction(log, is_copying ? COMPACTION_DELAY_MAX_MS : 0);
+    return chain->end_offset >= MAX(chain->mapped_offset, description->min_end_offset);
+}
+
+bool chain_plan(struct description *description, struct chain *chain)
+{
+    const struct tiered_partition *partition = description->partition;
+    int64_t offset = log_start(partition->log);
+    *chain = (struct chain){.start_offset = offset, .end_offset = offset};
+    if (!log_configuration(partition->log)->tiered) {
+        return plan_untiered(description, chain);
+    }
+    /* A gap that the next copy will fill ends the chain. A restore reports any other. */
+    const struct remote_segment *segment;
+    while ((segment = tier_next_segment(partition, &offset)) != NULL &&
+           segment->start_offset <= MAX(chain->end_offset, log_local_start(partition->log))) {
+        add_link(chain, segment, offset);
+    }
+    return true;
+}
+
+static bool chain_contains(const struct chain *chain, const struct remote_segment *segment)
+{
+    size_t low = 0;
+    for (size_t high = chain->count; low < high;) {
+        size_t middle = (low + high) / 2;
+        if (chain->items[middle].valid_end <= segment->start_offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    for (; low < chain->count && chain->items[low].valid_end - 1 <= segment->end_offset; low++) {
+        if (uuid_equal(&chain->items[low].id, &segment->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool chain_protects(const struct tiered_partition *partition, const struct remote_segment *segment)
+{
+    const struct description *description = description_of(partition);
+    if (description != NULL && segment->end_offset < log_start(partition->log) &&
+        env_now_ms(partition->tier->env) - description->current_ms >= PROTECTION_MAX_MS) {
+        return false;
+    }
+    return description == NULL || !description->is_written ||
+           (description->is_in_doubt && segment->end_offset >= description->stored.start_offset) ||
+           chain_contains(&description->stored, segment);
+}
+
+bool chain_is_outdated_copy(const struct tiered_partition *partition,
+                            const struct remote_segment *segment)
+{
+    struct log_segment_info local;
+    return !log_configuration(partition->log)->tiered && description_of(partition) != NULL &&
+           !(log_find_segment(partition->log, segment->end_offset, &local) &&
+             find_copy(partition->description, &local) == segment);
+}

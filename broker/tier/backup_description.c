@@ -1,0 +1,454 @@
+/* Keeps the description of a partition in the object store current.
+ *
+ * Happy path: the leader writes it once in its epoch, and again when its chain has changed. The
+ * leader of an untiered log first reads the old description, because the remote log metadata does
+ * not say which copies fit together. The open transactions come from the last upload.
+ *
+ * Failure modes: a new leader downloads the producer state at the end of the chain. A failed put
+ * may still take effect, so it is repeated before any segment that it names is deleted. */
+#include <string.h>
+#include <sys/param.h>
+
+#include "broker/log/cleaner/removal.h"
+#include "broker/tier/backup.h"
+#include "common/base/assert.h"
+
+/* The image may lack the newest producer ids, but a client can also invent any id. */
+enum { PRODUCER_ID_MARGIN = 1000000 };
+
+enum description_step { STEP_NONE, STEP_LOAD, STEP_REPLAY, STEP_WRITE, STEP_DELETE };
+
+struct description_task {
+    struct env_task task;
+    struct description *description;
+    enum description_step step;
+    struct chain chain;
+    struct backup_partition content;
+    struct arena arena;
+    enum err error;
+    struct err_text text;
+};
+
+struct description *description_of(const struct tiered_partition *partition)
+{
+    struct description *description = partition->description;
+    if (description == NULL || description->is_retired) {
+        return NULL;
+    }
+    struct tiered_replica_state state = partition->ops->state(partition->replica);
+    return state.is_leader && state.leader_epoch == description->cursor.epoch ? description : NULL;
+}
+
+void description_free(struct tiered_partition *partition)
+{
+    struct description *description = partition->description;
+    if (description != NULL) {
+        partition->description = NULL;
+        list_remove(&description->node);
+        tier_reset_backoff(&description->backoff);
+        mem_free(description->stored.items);
+        mem_free(description->at_end.items);
+        mem_free(description->uploaded.items);
+        mem_free(description);
+    }
+}
+
+void description_parse_snapshot(const struct bytes *snapshot, int64_t offset,
+                                struct open_transactions *out)
+{
+    struct producers producers = {0};
+    struct producer_iterator iterator = {0};
+    enum err error = producers_restore(&producers, snapshot->data, snapshot->size, NULL);
+    ASSERT(error == ERR_NONE); /* This process has encoded the snapshot. */
+    out->offset = offset;
+    for (size_t i = 0; i < producers.table.count; i++) {
+        const struct producer *producer = producer_table_next(&producers.table, &iterator);
+        out->max_producer_id = producer->id;
+        if (producer->txn_first_offset >= 0) {
+            *MEM_PUSH(out->items, out->count, out->capacity) =
+                (struct backup_partition_transaction){.producer_id = producer->id,
+                                                      .producer_epoch = producer->epoch,
+                                                      .first_offset = producer->txn_first_offset};
+        }
+    }
+    producers_free(&producers);
+}
+
+static void move_transactions(struct open_transactions *to, struct open_transactions *from)
+{
+    mem_free(to->items);
+    *to = *from;
+    *from = (struct open_transactions){0};
+}
+
+void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
+                             const struct log_export *files, struct open_transactions *open)
+{
+    struct description *description = description_of(partition);
+    if (description != NULL && open->offset > description->uploaded.offset) {
+        move_transactions(&description->uploaded, open);
+    }
+    if (description != NULL && files->position > 0) {
+        description->partial_copy_id = *segment_id;
+        description->partial_copy_bytes = (int64_t)files->position + files->size;
+    }
+}
+
+static int compare_producer(const void *id, const void *transaction)
+{
+    return COMPARE(*(const int64_t *)id,
+                   ((const struct backup_partition_transaction *)transaction)->producer_id);
+}
+
+static void mark_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
+{
+    const struct open_transactions *open = ctx;
+    struct backup_partition_transaction *transaction =
+        ARRAY_SEARCH(&producer_id, open->items, open->count, compare_producer);
+    (void)first_offset;
+    if (transaction != NULL) {
+        transaction->outcome = BACKUP_OUTCOME_ABORT;
+    }
+}
+
+/* A transaction that has ended was committed, unless the log has its abort marker. That proves
+ * nothing if the marker may have been deleted or compacted away. */
+static void find_outcomes(struct description *description)
+{
+    const struct log *log = description->partition->log;
+    struct open_transactions *open = &description->at_end;
+    int64_t stable_offset = log_last_stable_offset(log, log_end(log));
+    if (open->count == 0 || open->offset < MAX(log_local_start(log), log_mapped_offset(log))) {
+        return;
+    }
+    FOR_EACH_MUTABLE(transaction, open->items, open->count) {
+        if (transaction->outcome == BACKUP_OUTCOME_UNKNOWN &&
+            MAX(transaction->first_offset, log_start(log)) < stable_offset) {
+            transaction->outcome = BACKUP_OUTCOME_COMMIT;
+            description->has_new_outcome = true;
+        }
+    }
+    (void)log_each_aborted_txn(log, open->offset, open->offset, mark_aborted, open);
+}
+
+/* Returns true if `chain` is the stored one, except for its start. */
+static bool is_suffix(const struct chain *chain, const struct chain *stored)
+{
+    return chain->count == 0 ||
+           (chain->count <= stored->count &&
+            memcmp(chain->items, stored->items + (stored->count - chain->count),
+                   chain->count * sizeof *chain->items) == 0);
+}
+
+/* Returns the monotonic time at which `chain` is to be written, or INT64_MAX. */
+static int64_t write_due_ms(const struct description *description, const struct chain *chain)
+{
+    const struct tiered_partition *partition = description->partition;
+    if (!description->is_written || description->is_in_doubt || description->has_new_outcome ||
+        !is_suffix(chain, &description->stored)) {
+        return 0;
+    }
+    if (chain->start_offset != description->stored.start_offset) {
+        return env_deadline_ms(description->written_ms,
+                               settings_long(partition->tier->config.settings->values,
+                                             "remote.log.manager.task.interval.ms"));
+    }
+    /* The topic may just have been enabled again, while another broker deletes its description. */
+    int64_t settled_ms = partition->start.attached_ms + 6 * TIER_TRANSIT_MS;
+    return log_configuration(partition->log)->remote_delete_on_disable &&
+                   description->written_ms < settled_ms
+               ? settled_ms
+               : INT64_MAX;
+}
+
+/* The caller zeroes `chain`, and frees its items. */
+static enum description_step plan_step(struct description *description, struct chain *chain)
+{
+    struct tiered_partition *partition = description->partition;
+    const struct image *image = partition->tier->config.image;
+    description->copy_offset = -1;
+    if (description->is_retired) {
+        return description->is_to_be_deleted ? STEP_DELETE : STEP_NONE;
+    }
+    if (description_of(partition) == NULL || !tiered_partition_may_delete(partition) ||
+        !log_last_stable_known(partition->log) ||
+        image_partition_of(image, &partition->key.topic_id, partition->key.partition) == NULL) {
+        return STEP_NONE;
+    }
+    int64_t now_ms = env_now_ms(partition->tier->env);
+    int64_t due_ms = description->backoff.due_ms;
+    enum description_step step = STEP_LOAD;
+    if (description->is_written && description->stored.start_offset >= log_start(partition->log)) {
+        description->current_ms = now_ms;
+    }
+    if (description->is_loaded || log_configuration(partition->log)->tiered) {
+        if (!chain_plan(description, chain)) {
+            return STEP_NONE;
+        }
+        if (description->at_end.offset != chain->end_offset &&
+            description->uploaded.offset == chain->end_offset) {
+            move_transactions(&description->at_end, &description->uploaded);
+        }
+        find_outcomes(description);
+        bool has_transactions =
+            chain->count == 0 || description->at_end.offset == chain->end_offset;
+        step = has_transactions ? STEP_WRITE : STEP_REPLAY;
+        due_ms = MAX(due_ms, write_due_ms(description, chain));
+    }
+    if (due_ms > now_ms && due_ms < INT64_MAX) {
+        tiered_partition_wake_at(partition, due_ms);
+    }
+    return due_ms > now_ms ? STEP_NONE : step;
+}
+
+void description_review(struct tiered_partition *partition)
+{
+    struct description *description = partition->description;
+    struct chain chain = {0};
+    if (description != NULL && plan_step(description, &chain) != STEP_NONE &&
+        !description->is_running && list_empty(&description->node)) {
+        list_push(&partition->tier->descriptions.waiting, &description->node);
+    }
+    mem_free(chain.items);
+}
+
+void description_update_role(struct tiered_partition *partition)
+{
+    struct description *description = partition->description;
+    if (description != NULL && description_of(partition) == NULL) {
+        description->is_retired = true;
+        description->is_to_be_deleted &= partition->log == NULL;
+        if (description->is_running || description->is_to_be_deleted) {
+            description_review(partition);
+            return;
+        }
+        description_free(partition);
+    }
+    if (partition->log == NULL || partition->description != NULL) {
+        return;
+    }
+    struct tiered_replica_state state = partition->ops->state(partition->replica);
+    log_delay_compaction(partition->log, 0);
+    if (state.is_leader) {
+        description = partition->description = mem_zalloc(sizeof *description);
+        description->partition = partition;
+        description->cursor.epoch = state.leader_epoch;
+        description->current_ms = env_now_ms(partition->tier->env);
+        description->copy_offset = -1;
+        list_init(&description->node);
+        partition->roll_ms = 0; /* The previous leader's last records may be due already. */
+    }
+}
+
+static void end_step(struct description *description, enum err error, struct err_text *text)
+{
+    struct tiered_partition *partition = description->partition;
+    description->is_running = false;
+    partition->tier->descriptions.running_count--;
+    tiered_partition_wake(partition);
+    if (error != ERR_NONE) {
+        err_wrap(text, "cannot update the description of the backup");
+        tiered_partition_fail(partition, &description->backoff, text);
+    } else {
+        tier_reset_backoff(&description->backoff);
+    }
+}
+
+static void on_producers_replayed(struct remote_replay *replay)
+{
+    struct description *description = replay->partition->description;
+    if (replay->files.error == ERR_NONE) {
+        description->at_end.count = 0;
+        description_parse_snapshot(&replay->files.producer_snapshot, replay->offset,
+                                   &description->at_end);
+    }
+    end_step(description, replay->files.error, &replay->files.text);
+}
+
+enum err description_delete(const struct tier *tier, struct env_fs *fs, struct tiered_key key,
+                            struct err_text *text)
+{
+    struct backup_location location = tier_locate_description(tier, key);
+    enum err error = backup_delete(&(struct object_call){.store = tier->store, .fs = fs}, &location,
+                                   INT64_MAX, text);
+    return error == ERR_ACCESS ? ERR_NONE : error;
+}
+
+static void description_run(void *ctx, struct env_fs *fs)
+{
+    struct description_task *task = ctx;
+    const struct tiered_partition *partition = task->description->partition;
+    struct object_call call = {.store = partition->tier->store, .fs = fs};
+    struct backup_location location = tier_locate_description(partition->tier, partition->key);
+    if (task->step == STEP_DELETE) {
+        task->error = description_delete(partition->tier, fs, partition->key, &task->text);
+    } else if (task->step == STEP_WRITE) {
+        task->error =
+            backup_write(&call, &location, &task->description->cursor, &task->content, &task->text);
+    } else {
+        task->error = backup_read(&call, &location, &task->content, &(struct backup_problems){0},
+                                  &task->arena, &task->text);
+        if (task->error == ERR_NOT_FOUND || task->error == ERR_CORRUPT) {
+            task->content = (struct backup_partition){0};
+            task->error = ERR_NONE;
+        }
+    }
+}
+
+static void adopt_content(struct description *description, const struct backup_partition *content)
+{
+    struct chain *chain = &description->stored;
+    struct open_transactions *open = &description->at_end;
+    *chain = (struct chain){.end_offset = content->end_offset,
+                            .mapped_offset = content->mapped_offset,
+                            .clean_offset = content->clean_offset};
+    FOR_EACH_ITEM(segment, content->segments) {
+        *MEM_PUSH(chain->items, chain->count, chain->capacity) =
+            (struct chain_link){segment->id, segment->start_offset, segment->valid_end};
+    }
+    /* After an unclean election, the same offset may follow other transactions. */
+    const struct remote_segment *last =
+        chain->count > 0
+            ? chain_segment(description->partition->remote, &chain->items[chain->count - 1])
+            : NULL;
+    if (last != NULL &&
+        remote_segment_valid_end(last, tier_lineage(description->partition)) >= chain->end_offset) {
+        FOR_EACH_ITEM(transaction, content->open_transactions) {
+            *MEM_PUSH(open->items, open->count, open->capacity) = *transaction;
+        }
+        open->offset = content->end_offset;
+    }
+    description->min_end_offset = MIN(content->end_offset, log_end(description->partition->log));
+    description->is_loaded = true;
+}
+
+static void description_finished(void *ctx)
+{
+    struct description_task *task = ctx;
+    struct description *description = task->description;
+    if (task->error != ERR_NONE) {
+        tier_note_store_error(description->partition->tier);
+    } else if (task->step == STEP_WRITE) {
+        mem_free(description->stored.items);
+        description->stored = task->chain;
+        task->chain.items = NULL;
+        description->min_end_offset = task->chain.end_offset;
+        description->is_written = true;
+        description->is_in_doubt = false;
+        description->written_ms = env_now_ms(description->partition->tier->env);
+    } else if (!description->is_retired) {
+        adopt_content(description, &task->content);
+    }
+    /* The writer of the cluster's description makes up for a deletion that has failed. */
+    description->is_to_be_deleted &= task->step != STEP_DELETE;
+    end_step(description, task->error, &task->text);
+}
+
+static void description_release(void *ctx)
+{
+    struct description_task *task = ctx;
+    mem_free(task->chain.items);
+    arena_free(&task->arena);
+}
+
+static void describe_segment(const struct remote_segment *segment, int64_t valid_end,
+                             struct backup_partition_segment *out, struct arena *arena)
+{
+    struct wire_bytes custom = segment->custom_metadata;
+    custom.data = custom.size > 0 ? arena_dup(arena, custom.data, (size_t)custom.size) : NULL;
+    *out = (struct backup_partition_segment){.id = segment->id,
+                                             .start_offset = segment->start_offset,
+                                             .end_offset = segment->end_offset,
+                                             .valid_end = valid_end,
+                                             .max_timestamp_ms = segment->max_timestamp_ms,
+                                             .size_bytes = segment->size_bytes,
+                                             .txn_index_is_empty = segment->txn_index_is_empty,
+                                             .custom_metadata = custom};
+    ITEMS_RESERVE(arena, out->epochs, segment->epoch_count);
+    FOR_EACH(entry, segment->epochs, segment->epoch_count) {
+        out->epochs.items[out->epochs.count++] = (struct backup_partition_epoch){
+            .leader_epoch = entry->epoch, .offset = entry->start_offset};
+    }
+}
+
+static void describe_partition(struct description_task *task)
+{
+    const struct tiered_partition *partition = task->description->partition;
+    const struct open_transactions *open = &task->description->at_end;
+    const struct image *image = partition->tier->config.image;
+    const struct image_topic *topic = image_topic_by_id(image, &partition->key.topic_id);
+    const struct image_partition *state = topic->partitions[partition->key.partition];
+    const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
+    int64_t last_id = image_next_producer_id(image) - 1;
+    struct arena *arena = &task->arena;
+    struct backup_partition *out = &task->content;
+    *out = (struct backup_partition){
+        .time_ms = env_wall_ms(partition->tier->env),
+        .topic = wire_str(partition->remote->topic),
+        .partition_count = topic->partition_count,
+        .replication_factor = (int16_t)(state->replicas.count - state->adding.count),
+        .is_tiered = log_configuration(partition->log)->tiered,
+        .leader_epoch = partition->synced_epoch,
+        .log_start_offset = task->chain.start_offset,
+        .end_offset = task->chain.end_offset,
+        .mapped_offset = task->chain.mapped_offset,
+        .clean_offset = task->chain.clean_offset,
+        .max_producer_id = MAX(last_id, MIN(open->max_producer_id, last_id + PRODUCER_ID_MARGIN))};
+    ITEMS_NEW(arena, out->configs, configs != NULL ? configs->count : 0);
+    for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
+        out->configs.items[i].name = wire_str(arena_strdup(arena, configs->items[i].key));
+        out->configs.items[i].value = wire_str(arena_strdup(arena, configs->items[i].value));
+    }
+    if (task->chain.count > 0 && open->count > 0) {
+        out->open_transactions.items =
+            arena_dup(arena, open->items, open->count * sizeof *open->items);
+        out->open_transactions.count = (int32_t)open->count;
+    }
+    ITEMS_RESERVE(arena, out->segments, task->chain.count);
+    FOR_EACH_ITEM(link, task->chain) {
+        describe_segment(chain_segment(partition->remote, link), link->valid_end,
+                         &out->segments.items[out->segments.count++], arena);
+    }
+}
+
+static void start_step(struct description *description)
+{
+    static const struct env_task_ops ops = {description_run, description_finished,
+                                            description_release};
+    struct tier *tier = description->partition->tier;
+    struct chain chain = {0};
+    enum description_step step = plan_step(description, &chain);
+    description->is_running = step != STEP_NONE;
+    tier->descriptions.running_count += description->is_running;
+    if (step == STEP_REPLAY) {
+        remote_replay_start(&(struct remote_replay){.partition = description->partition,
+                                                    .offset = chain.end_offset,
+                                                    .skips_lost_start = true,
+                                                    .done = on_producers_replayed});
+    }
+    if (step == STEP_NONE || step == STEP_REPLAY) {
+        mem_free(chain.items);
+        return;
+    }
+    struct description_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
+    task->description = description;
+    task->step = step;
+    task->chain = chain;
+    if (step == STEP_WRITE) {
+        describe_partition(task);
+        description->is_in_doubt = true;
+        description->has_new_outcome = false;
+    }
+    /* A thread for copies may be busy for minutes. */
+    tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
+}
+
+void description_dispatch(struct tier *tier)
+{
+    struct job_slots *slots = &tier->descriptions;
+    int32_t limit = tier->check.backoff.message != NULL ? 1 : tier->verifications.limit;
+    while (slots->running_count < limit && !list_empty(&slots->waiting) &&
+           ownership_permits(tier)) {
+        start_step(CONTAINER_OF(list_pop(&slots->waiting), struct description, node));
+    }
+}

@@ -1,0 +1,102 @@
+/* Decides whether this cluster may write and delete objects under its key prefix.
+ *
+ * Happy path: each broker reads the ownership marker before its first write, and then every
+ * remote.backup.interval.ms. Only an operator's claim writes a marker. Clusters can share a prefix
+ * that has none, because their keys differ.
+ *
+ * Failure modes: another cluster's marker stops the broker until its own cluster claims the prefix.
+ * A permission expires, so that a cluster which was cut off reads the marker before it goes on. */
+#include "broker/tier/backup.h"
+
+enum { OWNERSHIP_WARNING_INTERVAL_MS = 86400000 };
+
+struct ownership_task {
+    struct env_task task;
+    struct tier *tier;
+    struct backup_owner owner;
+    struct arena arena;
+    enum err error;
+    struct err_text text;
+};
+
+bool ownership_permits(const struct tier *tier)
+{
+    return env_now_ms(tier->env) < tier->ownership.permitted_until_ms;
+}
+
+static void ownership_run(void *ctx, struct env_fs *fs)
+{
+    struct ownership_task *task = ctx;
+    struct object_call call = {.store = task->tier->store, .fs = fs};
+    task->error = backup_read_owner(&call, task->tier->storage.key_prefix, &task->owner,
+                                    &task->arena, &task->text);
+}
+
+static void ownership_finished(void *ctx)
+{
+    struct ownership_task *task = ctx;
+    struct tier *tier = task->tier;
+    struct ownership *ownership = &tier->ownership;
+    bool was_stopped = ownership->foreign_owner != NULL;
+    /* Without s3:ListBucket, Amazon S3 denies the read of a missing object. */
+    bool is_doubtful = task->error == ERR_ACCESS || task->error == ERR_CORRUPT;
+    ownership->is_running = false;
+    if (tier->is_stopping) {
+        return;
+    }
+    if (task->error == ERR_NONE) {
+        bool is_own = wire_str_is(task->owner.cluster_id, tier->config.cluster_id);
+        mem_free(ownership->foreign_owner);
+        ownership->foreign_owner =
+            is_own ? NULL : mem_strdup(wire_str_dup(&task->arena, task->owner.cluster_id));
+        ownership->generation = is_own ? task->owner.generation : 0;
+    }
+    if (ownership->foreign_owner != NULL) {
+        err_set(
+            &task->text,
+            "cluster %s has claimed this key prefix, so this broker neither writes nor "
+            "deletes objects. If this cluster is to own the prefix, run `barnabas backup claim`",
+            ownership->foreign_owner);
+        logger_line(env_logger(tier->env), was_stopped ? LOGGER_DEBUG : LOGGER_ERROR,
+                    "tiered storage: %s", task->text.text);
+        ownership->permitted_until_ms = 0;
+        tier_back_off(tier, &ownership->backoff, task->text.text);
+    } else if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND && !is_doubtful) {
+        tier_back_off(tier, &ownership->backoff, task->text.text);
+        tier_note_store_error(tier);
+    } else {
+        if (is_doubtful && logger_limit_is_first(&ownership->warning, ownership->read_ms,
+                                                 OWNERSHIP_WARNING_INTERVAL_MS)) {
+            logger_warn(
+                env_logger(tier->env),
+                "tiered storage: assuming that no other cluster has claimed the key prefix: %s",
+                task->text.text);
+        }
+        ownership->permitted_until_ms =
+            env_now_ms(tier->env) + 2 * tier_backup_interval_ms(tier) + TIER_TRANSIT_MS;
+        tier_reset_backoff(&ownership->backoff);
+        env_post(tier->env, &tier->review_post);
+    }
+}
+
+static void ownership_release(void *ctx)
+{
+    arena_free(&((struct ownership_task *)ctx)->arena);
+}
+
+void ownership_review(struct tier *tier)
+{
+    static const struct env_task_ops ops = {ownership_run, ownership_finished, ownership_release};
+    struct ownership *ownership = &tier->ownership;
+    int64_t now_ms = env_now_ms(tier->env);
+    bool needs_retry = (ownership->backoff.message != NULL || !ownership_permits(tier)) &&
+                       now_ms >= ownership->backoff.due_ms;
+    if (!ownership->is_running &&
+        (needs_retry || now_ms - ownership->read_ms >= tier_backup_interval_ms(tier))) {
+        struct ownership_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
+        task->tier = tier;
+        ownership->is_running = true;
+        ownership->read_ms = now_ms;
+        tier_submit(tier, ENV_WORKER_REMOTE_DELETE, &task->task);
+    }
+}

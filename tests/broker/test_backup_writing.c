@@ -1,0 +1,514 @@
+/* What the brokers write for a restore: descriptions, copies of untiered topics, and the exposure.
+ */
+#include "broker/log/cleaner/removal.h"
+#include "broker/replica/replica_internal.h"
+#include "broker/replica/statistics.h"
+#include "broker/server/server_internal.h"
+#include "broker/tier/backup.h"
+#include "tests/broker/tiered_fixture.h"
+#include "tests/broker/transaction_fixture.h"
+
+enum { SEGMENT = TIERED_SEGMENT_RECORDS, OBJECTS = OBJECTS_PER_SEGMENT, TARGET_MS = 2000 };
+
+static struct arena arena;
+static struct three_brokers *t;
+
+static void start_cluster(int count)
+{
+    t = tiered_brokers_new(1, count,
+                           (const char *[]){"remote.backup.interval.ms=1000",
+                                            "remote.backup.target.min.ms=1",
+                                            "log.cleaner.backoff.ms=200", NULL});
+}
+
+static int end_cluster(void **state)
+{
+    (void)state;
+    three_brokers_free(t);
+    arena_free(&arena);
+    return 0;
+}
+
+static void configure(const char *name, const char *value)
+{
+    brokers_set_topic_config(t, "t", name, value);
+}
+
+static void create_untiered_topic(const char *policy)
+{
+    brokers_create_topic(t, "t");
+    configure("cleanup.policy", policy);
+    configure("min.cleanable.dirty.ratio", "0");
+    configure("delete.retention.ms", "0");
+    configure("remote.backup.target.ms", "2000");
+    brokers_run(t, 3000);
+}
+
+static struct replica *leader(void)
+{
+    return brokers_replica(t, brokers_leader(t, "t"), "t");
+}
+
+static struct tier *first_tier(void)
+{
+    return brokers_get(t, 1)->broker->tier;
+}
+
+static void fail_puts(const char *key_part)
+{
+    sim_store_set_fault(t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                                         .key_part = key_part,
+                                                         .error = ERR_UNREACHABLE});
+}
+
+struct newest {
+    const struct wire_message *type;
+    struct backup_header header;
+    void *content;
+};
+
+static void consider_version(void *ctx, const char *key, struct bytes *object)
+{
+    struct newest *newest = ctx;
+    if (object == NULL || strstr(key, BACKUP_FOLDER) == NULL) {
+        return;
+    }
+    struct backup_header header;
+    void *content =
+        arena_alloc(&arena, sizeof(struct backup_cluster) + sizeof(struct backup_partition));
+    struct slice copy = {.data = arena_dup(&arena, object->data, object->size),
+                         .size = object->size};
+    if (backup_decode(copy, newest->type, &header, content, &arena) == ERR_NONE &&
+        (header.epoch != newest->header.epoch ? header.epoch > newest->header.epoch
+                                              : header.sequence >= newest->header.sequence)) {
+        *newest = (struct newest){newest->type, header, content};
+    }
+}
+
+static struct newest newest_version(const struct wire_message *type)
+{
+    struct newest newest = {.type = type};
+    sim_store_walk(t->sim, consider_version, &newest);
+    return newest;
+}
+
+static const struct backup_partition *described(void)
+{
+    return newest_version(&wire_backup_partition).content;
+}
+
+static const struct backup_cluster *described_cluster(void)
+{
+    return newest_version(&wire_backup_cluster).content;
+}
+
+/* Returns true if a described segment contains the text. Fails if one is missing. */
+static bool backup_contains(const char *text)
+{
+    const struct backup_partition *partition = described();
+    int64_t end = partition->log_start_offset;
+    bool is_found = false;
+    FOR_EACH_ITEM(segment, partition->segments) {
+        char id[UUID_TEXT_BYTES];
+        const char *key = tiered_find_object(t, uuid_format(&segment->id, id), ".log");
+        assert_true(key != NULL && segment->start_offset <= end);
+        const struct bytes *log = sim_store_peek(t->sim, key);
+        is_found |= log->size > 0 && memmem(log->data, log->size, text, strlen(text)) != NULL;
+        end = segment->valid_end;
+    }
+    assert_int_equal(end, partition->end_offset);
+    return is_found;
+}
+
+/* A NULL value gives a tombstone. */
+static void put(const char *key, const char *value)
+{
+    struct produce_request *request = new_produce_request(&arena, -1, 1);
+    struct batch_builder builder;
+    struct bytes batch = {0};
+    batch_builder_init(&builder);
+    batch_builder_add(&builder, env_wall_ms(leader()->manager->env),
+                      (struct wire_bytes){(const uint8_t *)key, wire_str(key).size},
+                      (struct wire_bytes){(const uint8_t *)value, wire_str(value).size}, NULL, 0);
+    assert_int_equal(batch_build(&builder, &batch, NULL), ERR_NONE);
+    request->topic_data.items->partition_data.items->records.data = batch.data;
+    request->topic_data.items->partition_data.items->records.size = (int32_t)batch.size;
+    struct raw_conn *c = raw_conn_new(brokers_get(t, brokers_leader(t, "t")));
+    assert_int_equal(produce_error(raw_conn_call(c, WIRE_PRODUCE, 9, request, &arena)), KAFKA_NONE);
+    raw_conn_free(c);
+    bytes_free(&batch);
+    batch_builder_free(&builder);
+}
+
+static void a_segment_costs_one_put_and_an_idle_partition_none(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    tiered_create_topic(t, "t");
+    configure("local.retention.bytes", "-2");
+    brokers_run(t, 3000);
+    assert_int_equal(described()->end_offset, 0);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.interval.ms", "3600000");
+    brokers_run(t, 15000);
+    struct sim_store_totals before = sim_store_totals(t->sim);
+    brokers_produce(t, "t", 3 * SEGMENT + 1);
+    brokers_run(t, 10000);
+    struct sim_store_totals after = sim_store_totals(t->sim);
+    assert_int_equal(described()->end_offset, 3 * SEGMENT);
+    assert_in_range(after.calls[SIM_STORE_PUT] - before.calls[SIM_STORE_PUT], 3 * OBJECTS + 1,
+                    3 * OBJECTS + 3);
+    assert_int_equal(after.calls[SIM_STORE_GET], before.calls[SIM_STORE_GET]);
+    assert_int_equal(after.calls[SIM_STORE_LIST], before.calls[SIM_STORE_LIST]);
+}
+
+/* The store then looks as it does after an upgrade. */
+static void restart_without_descriptions(void)
+{
+    brokers_stop(t, 1);
+    for (const char *key; (key = tiered_find_object(t, BACKUP_FOLDER, "")) != NULL;) {
+        sim_store_remove(t->sim, arena_strdup(&arena, key));
+    }
+    brokers_start(t, 1);
+    brokers_run(t, 5000);
+}
+
+static void open_transactions_have_their_outcome_also_after_an_upgrade(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    tiered_create_topic(t, "t");
+    brokers_create_topic(t, "__transaction_state");
+    struct txn_fixture f = {.cluster = t, .timeout_ms = 60000};
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    for (int commits = 0; commits < 2; commits++) {
+        assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+        assert_int_equal(produce(&f, 9, 0, commits), KAFKA_NONE);
+        log_roll(leader()->log);
+        assert_int_equal(end_txn(&f, 3, 0, commits), KAFKA_NONE);
+        brokers_run(t, 3000);
+        for (int round = 0; round < 2; round++) {
+            assert_int_equal(described()->end_offset, 2 * commits + 1);
+            assert_true(described()->max_producer_id >= f.id);
+            assert_int_equal(described()->open_transactions.count, 1);
+            assert_int_equal(described()->open_transactions.items->outcome,
+                             commits ? BACKUP_OUTCOME_COMMIT : BACKUP_OUTCOME_ABORT);
+            restart_without_descriptions();
+        }
+    }
+    arena_free(&f.arena);
+}
+
+static void described_segments_are_kept_for_a_limited_time(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    tiered_create_topic(t, "t");
+    brokers_produce(t, "t", 3 * SEGMENT + 1);
+    brokers_run(t, 3000);
+    fail_puts(BACKUP_FOLDER);
+    assert_int_equal(replica_delete_records(leader(), &(int64_t){SEGMENT + 2}), KAFKA_NONE);
+    brokers_run(t, 5000);
+    assert_int_equal(tiered_object_count(t), 3 * OBJECTS);
+    assert_non_null(replica_backup(leader()).failure.message);
+    leader()->backup->description->current_ms -= 600000;
+    tiered_await_objects(t, 2 * OBJECTS);
+    tiered_set_outage(t, false);
+    brokers_run(t, 3000);
+    assert_int_equal(described()->log_start_offset, SEGMENT + 2);
+    assert_int_equal(described()->segments.count, 2);
+}
+
+static void the_target_is_met_across_a_failover(void **state)
+{
+    (void)state;
+    start_cluster(THREE_BROKERS);
+    create_untiered_topic("delete");
+    for (int i = 1; i <= 3; i++) {
+        brokers_produce(t, "t", 1);
+        assert_true(replica_backup(leader()).status.is_exposed);
+        brokers_run(t, TARGET_MS);
+        assert_int_equal(described()->end_offset, i);
+        assert_false(replica_backup(leader()).status.is_exposed);
+    }
+    struct uuid first = described()->segments.items->id;
+    brokers_produce(t, "t", 1);
+    brokers_kill(t, brokers_leader(t, "t"));
+    brokers_run(t, 10000);
+    assert_int_equal(described()->end_offset, 4);
+    assert_true(uuid_equal(&described()->segments.items->id, &first));
+    assert_int_equal(log_local_start(leader()->log), 0);
+    tiered_await_objects(t, 4 * OBJECTS);
+    assert_int_equal(replica_delete_records(leader(), &(int64_t){2}), KAFKA_NONE);
+    tiered_await_objects(t, 2 * OBJECTS);
+    configure("remote.log.delete.on.disable", "true");
+    configure("remote.backup.target.ms", "-1");
+    tiered_await_objects(t, 0);
+    assert_null(described());
+}
+
+static void exposure_lasts_until_the_description_is_stored(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    tiered_create_topic(t, "t");
+    configure("remote.copy.lag.ms", "3600000");
+    configure("remote.backup.target.ms", "2000");
+    brokers_run(t, 5000);
+    fail_puts(BACKUP_FOLDER);
+    int64_t sent_ms = env_now_ms(first_tier()->env);
+    for (int i = 0; i < 2 * ARRIVALS_MAX; i++) {
+        brokers_produce(t, "t", 1);
+        brokers_run(t, 300);
+    }
+    struct backup_status status = replica_backup(leader()).status;
+    assert_true(status.is_exposed && status.end_offset == 0 && tiered_object_count(t) > 0);
+    assert_in_range(status.exposed_since_ms, sent_ms - 200, sent_ms + 50);
+    tiered_set_outage(t, false);
+    brokers_run(t, 4000);
+    assert_false(replica_backup(leader()).status.is_exposed);
+}
+
+static void copies_follow_compaction(void **state)
+{
+    (void)state;
+    start_cluster(THREE_BROKERS);
+    create_untiered_topic("compact");
+    put("kept", "kept value");
+    for (int i = 0; i < 6; i++) {
+        put("key", arena_printf(&arena, "version %d", i));
+        if (i == 3) {
+            brokers_kill(t, brokers_leader(t, "t"));
+            brokers_run(t, 5000);
+        }
+        brokers_run(t, 2 * TARGET_MS);
+        assert_true(backup_contains("kept value") &&
+                    backup_contains(arena_printf(&arena, "version %d", i)));
+        assert_false(backup_contains(arena_printf(&arena, "version %d", i - 1)));
+    }
+    tiered_await_objects(t, OBJECTS * (size_t)described()->segments.count);
+}
+
+static void check_each_version(void *ctx, struct sim_node *node, enum sim_store_op op,
+                               const char *key)
+{
+    (void)node, (void)op, (void)key;
+    assert_true(backup_contains("replaced"));
+    assert_int_equal(backup_contains("erased value"), described()->end_offset <= *(int64_t *)ctx);
+}
+
+static void compaction_during_an_outage_neither_revives_nor_loses_a_key(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("compact");
+    configure("internal.segment.bytes", "400"); /* The cleaner cannot merge the segments. */
+    put("erased", "erased value");
+    put("replaced", "old");
+    put("first", arena_printf(&arena, "%150d", 0));
+    brokers_run(t, 2 * TARGET_MS);
+    int64_t end = described()->end_offset;
+    tiered_set_outage(t, true);
+    brokers_run(t, 2 * TIER_TRANSIT_MS);
+    put("erased", NULL);
+    for (int i = 0; i < 6; i++) {
+        put(i < 5 ? arena_printf(&arena, "key %d", i) : "replaced",
+            arena_printf(&arena, "%250d", 0));
+        brokers_run(t, TARGET_MS);
+    }
+    assert_true(log_removed_offset(leader()->log) > end);
+    sim_store_watch(t->sim, check_each_version, &end);
+    tiered_set_outage(t, false);
+    brokers_run(t, 10000);
+    assert_int_equal(described()->end_offset, log_end(leader()->log));
+    sim_store_watch(t->sim, NULL, NULL);
+}
+
+static void a_lost_copy_is_replaced(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    put("key", "value");
+    brokers_run(t, TARGET_MS);
+    sim_store_remove(t->sim, arena_strdup(&arena, tiered_find_object(t, "t-", ".log")));
+    brokers_run(t, 70000); /* The scrubber starts after a minute. */
+    assert_true(backup_contains("value"));
+    tiered_await_objects(t, OBJECTS);
+}
+
+struct claim {
+    struct env_task task;
+    struct backup_owner owner;
+};
+
+static void claim_run(void *ctx, struct env_fs *fs)
+{
+    struct object_call call = {.store = first_tier()->store, .fs = fs};
+    assert_int_equal(backup_write_owner(&call, "", &((struct claim *)ctx)->owner, NULL), ERR_NONE);
+}
+
+static void do_nothing(void *ctx)
+{
+    (void)ctx;
+}
+
+static void claim_prefix(const char *cluster_id, int64_t generation)
+{
+    static const struct env_task_ops ops = {claim_run, do_nothing, do_nothing};
+    struct claim *claim = env_task_new(sizeof *claim, &first_tier()->tasks, &ops);
+    claim->owner =
+        (struct backup_owner){.cluster_id = wire_str(cluster_id), .generation = generation};
+    tier_submit(first_tier(), ENV_WORKER_REMOTE_COPY, &claim->task);
+    brokers_run(t, 6000);
+}
+
+static void forbid_change(void *ctx, struct sim_node *node, enum sim_store_op op, const char *key)
+{
+    (void)ctx, (void)node, (void)op;
+    assert_non_null(strstr(key, "barnabas-check"));
+}
+
+static void a_foreign_claim_stops_writes_and_deletions(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    tiered_create_topic(t, "t");
+    tiered_create_topic(t, "u");
+    brokers_set_topic_config(t, "u", "deleted.topic.retention.ms", "0");
+    brokers_produce(t, "u", SEGMENT + 1);
+    tiered_await_objects(t, OBJECTS);
+    claim_prefix("other", 1);
+    assert_string_equal(tier_status(first_tier()).foreign_owner, "other");
+    sim_store_watch(t->sim, forbid_change, NULL);
+    brokers_delete_topic(t, "u");
+    brokers_produce(t, "t", 2 * SEGMENT + 1);
+    brokers_run(t, 3000);
+    brokers_stop(t, 1);
+    brokers_start(t, 1);
+    brokers_run(t, 5000);
+    assert_non_null(strstr(tier_status(first_tier()).store.message, "backup claim"));
+    sim_store_watch(t->sim, NULL, NULL);
+    claim_prefix(first_tier()->config.cluster_id, 2);
+    tiered_await_objects(t, 2 * OBJECTS);
+    assert_null(tier_status(first_tier()).store.message);
+}
+
+static void tiering_needs_no_listing(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    sim_store_set_fault(
+        t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_LIST | 1U << SIM_STORE_GET,
+                                         .key_part = BACKUP_FOLDER,
+                                         .error = ERR_ACCESS});
+    tiered_create_topic(t, "t");
+    configure("deleted.topic.retention.ms", "0");
+    brokers_run(t, 2 * TIER_TRANSIT_MS);
+    brokers_produce(t, "t", 2 * SEGMENT + 1);
+    tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+    assert_int_equal(replica_delete_records(leader(), &(int64_t){SEGMENT}), KAFKA_NONE);
+    tiered_await_objects(t, OBJECTS);
+    brokers_delete_topic(t, "t");
+    tiered_await_objects(t, 0);
+}
+
+static void a_description_goes_with_its_topic_after_a_restart(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    configure("deleted.topic.retention.ms", "0");
+    brokers_run(t, 2000);
+    assert_true(described_cluster()->topics.items->is_backed_up);
+    tiered_set_outage(t, true);
+    brokers_delete_topic(t, "t");
+    brokers_stop(t, 1);
+    assert_non_null(described());
+    tiered_set_outage(t, false);
+    brokers_start(t, 1);
+    brokers_run(t, 6000);
+    assert_null(described());
+    assert_int_equal(described_cluster()->topics.count, 0);
+}
+
+static void offsets_are_saved_and_outlast_their_coordinator(void **state)
+{
+    (void)state;
+    start_cluster(THREE_BROKERS);
+    create_untiered_topic("delete");
+    brokers_create_topic(t, "__consumer_offsets");
+    int32_t writer = brokers_leader(t, REMOTE_LOG_METADATA_TOPIC);
+    brokers_reassign(t, "__consumer_offsets", &writer, 1);
+    brokers_run(t, 3000);
+    struct txn_fixture f = {.cluster = t};
+    struct offset_commit_request *request = request_new(WIRE_OFFSET_COMMIT, &arena);
+    request->group_id = wire_str("g");
+    ITEMS_NEW(&arena, request->topics, 1)->name = wire_str("t");
+    ITEMS_NEW(&arena, request->topics.items->partitions, 1)->committed_offset = 7;
+    request->topics.items->partitions.items->committed_metadata = wire_str("note");
+    call_leader(&f, "__consumer_offsets", WIRE_OFFSET_COMMIT, 8, request);
+    arena_free(&f.arena);
+    brokers_run(t, 3000);
+    int64_t epoch = newest_version(&wire_backup_cluster).header.epoch;
+    brokers_kill(t, writer);
+    brokers_run(t, 15000);
+    assert_true(newest_version(&wire_backup_cluster).header.epoch > epoch);
+    assert_int_equal(described_cluster()->groups.count, 1);
+    const struct backup_cluster_offset *offset = described_cluster()->groups.items->offsets.items;
+    assert_true(offset->offset == 7 && wire_str_is(offset->metadata, "note"));
+    writer = brokers_leader(t, REMOTE_LOG_METADATA_TOPIC);
+    assert_non_null(tier_status(brokers_get(t, writer)->broker->tier).description.message);
+}
+
+static void copy_object(void *ctx, const char *key, struct bytes *object)
+{
+    sim_store_put(ctx, key, object->data, object->size);
+}
+
+static void a_new_cluster_with_the_old_id_keeps_the_old_descriptions(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    put("key", "value");
+    brokers_run(t, 3000);
+    char id[UUID_TEXT_BYTES];
+    const char *folder = arena_printf(&arena, "/%s/", uuid_format(&leader()->key.topic_id, id));
+    struct three_brokers *old = t;
+    const char *same_id = arena_printf(&arena, "cluster.id=%s", first_tier()->config.cluster_id);
+    t = tiered_brokers_new(2, ONE_BROKER,
+                           (const char *[]){same_id, "remote.backup.interval.ms=1000", NULL});
+    sim_store_walk(old->sim, copy_object, t->sim);
+    three_brokers_free(old);
+    brokers_run(t, 20000); /* The new metadata log becomes the longer one. */
+    tiered_create_topic(t, "new");
+    brokers_run(t, 5000);
+    assert_true(wire_str_is(described_cluster()->topics.items->name, "t"));
+    assert_non_null(strstr(tier_status(first_tier()).description.message, "earlier cluster"));
+    claim_prefix(first_tier()->config.cluster_id, 1);
+    assert_true(wire_str_is(described_cluster()->topics.items->name, "new"));
+    assert_non_null(tiered_find_object(t, folder, ""));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_segment_costs_one_put_and_an_idle_partition_none, end_cluster),
+        cmocka_unit_test_teardown(open_transactions_have_their_outcome_also_after_an_upgrade,
+                                  end_cluster),
+        cmocka_unit_test_teardown(described_segments_are_kept_for_a_limited_time, end_cluster),
+        cmocka_unit_test_teardown(the_target_is_met_across_a_failover, end_cluster),
+        cmocka_unit_test_teardown(exposure_lasts_until_the_description_is_stored, end_cluster),
+        cmocka_unit_test_teardown(copies_follow_compaction, end_cluster),
+        cmocka_unit_test_teardown(compaction_during_an_outage_neither_revives_nor_loses_a_key,
+                                  end_cluster),
+        cmocka_unit_test_teardown(a_lost_copy_is_replaced, end_cluster),
+        cmocka_unit_test_teardown(a_foreign_claim_stops_writes_and_deletions, end_cluster),
+        cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
+        cmocka_unit_test_teardown(a_description_goes_with_its_topic_after_a_restart, end_cluster),
+        cmocka_unit_test_teardown(offsets_are_saved_and_outlast_their_coordinator, end_cluster),
+        cmocka_unit_test_teardown(a_new_cluster_with_the_old_id_keeps_the_old_descriptions,
+                                  end_cluster),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
