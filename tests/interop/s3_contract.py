@@ -10,6 +10,7 @@ import os
 import subprocess
 import sys
 
+from s3_listing import run_cases
 from s3_server import ACCESS_KEY, SECRET_KEY, S3Server, ServerMissing
 
 STORAGE = 'rsm.config.storage.'
@@ -38,6 +39,7 @@ def test_server(program, kind):
         skipped = {'SKIPPED_TESTS': '*longer_than_a_file_name'} if kind == 'rclone' else {}
         subprocess.run([program, *as_arguments(settings)], check=True, env={**os.environ, **skipped})
         assert s3.keys() == [] and s3.uploads() == [], (s3.keys(), s3.uploads())
+        run_cases(program, s3)
         expect_check(program, s3, {'s3.bucket.name': 'missing'}, 'create the bucket')
         expect_check(program, s3, {'aws.access.key.id': ACCESS_KEY[:-1] + '0'}, 'HTTP 403')
         expect_check(program, s3, {'aws.secret.access.key': SECRET_KEY[:-1] + '0'}, 'HTTP 403')

@@ -126,7 +126,7 @@ class S3Server:
         """Returns the keys of the first 1,000 unfinished multipart uploads."""
         return [key.text for key in self._list({'uploads': ''}).iterfind('{*}Upload/{*}Key')]
 
-    def request(self, method, key, query=None, body=b''):
+    def request(self, method, key, query=None, body=b'', unsigned_headers=None):
         """Sends a signed request for an object, or for the bucket if `key` is empty. Returns (status, body)."""
         path = urllib.parse.quote(f'/{BUCKET}/{key}' if key else f'/{BUCKET}')
         query = urllib.parse.urlencode(sorted((query or {}).items()), quote_via=urllib.parse.quote)
@@ -144,7 +144,7 @@ class S3Server:
         else:
             connection = http.client.HTTPConnection('127.0.0.1', self.port, timeout=60)
         try:
-            connection.request(method, f'{path}?{query}' if query else path, body, headers)
+            connection.request(method, f'{path}?{query}' if query else path, body, {**headers, **(unsigned_headers or {})})
             response = connection.getresponse()
             return response.status, response.read()
         finally:
