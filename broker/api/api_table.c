@@ -199,6 +199,16 @@ static const struct api_row rows[] = {
     {WIRE_ALTER_SELF_HEALING, API_FORWARDED, API_SERIAL, api_controller_call,
      {CLUSTER(ALTER, .audit = true)}},
     {WIRE_DESCRIBE_BACKUP, API_BROKER, API_SERIAL, api_describe_backup, {CLUSTER(ALTER)}},
+    {WIRE_RESTORE_TOPIC, API_BROKER, API_SERIAL, api_restore_or_claim,
+     {CLUSTER(ALTER, .audit = true)}},
+    {WIRE_DESCRIBE_RESTORES, API_BROKER, API_SERIAL, api_describe_restores, {CLUSTER(DESCRIBE)}},
+    {WIRE_TAKE_OVER_TOPIC, API_FORWARDED, API_SERIAL, api_controller_call,
+     {CLUSTER(ALTER, .audit = true)}},
+    {WIRE_CLAIM_PREFIX, API_BROKER, API_SERIAL, api_restore_or_claim,
+     {CLUSTER(ALTER, .audit = true)}},
+    {WIRE_UPDATE_RESTORE, API_CONTROLLER, API_INDEPENDENT, api_controller_call,
+     {CLUSTER(CLUSTER_ACTION)}},
+    {WIRE_RESTORE_OFFSETS, API_BROKER, API_SERIAL, api_group_call, {CLUSTER(CLUSTER_ACTION)}},
 };
 /* clang-format on */
 

@@ -150,6 +150,8 @@ void api_describe_client_quotas(struct request *request);
 void api_describe_log_dirs(struct request *request);
 void api_describe_statistics(struct request *request);
 void api_describe_backup(struct request *request);
+void api_restore_or_claim(struct request *request);
+void api_describe_restores(struct request *request);
 void api_skip_damage(struct request *request);
 void api_free_pending_skips(struct api_context *api); /* Part of api_free_orphans(). */
 void api_describe_producers(struct request *request);

@@ -270,8 +270,8 @@ static void handle_partition(struct list_offsets *operation, const struct image_
     if (replica_log(replica) == NULL && operation->unloaded_count++ < PRIORITIZED_LOGS_MAX) {
         replica_prioritize(replica);
     }
-    out->error_code =
-        replica_check(replica, requested->current_leader_epoch, body->replica_id != REPLICA_DEBUG);
+    out->error_code = (body->replica_id >= 0 ? replica_check_for_broker : replica_check)(
+        replica, requested->current_leader_epoch, body->replica_id != REPLICA_DEBUG);
     if (out->error_code != KAFKA_NONE) {
         return;
     }

@@ -37,7 +37,7 @@ static void handle_partition(struct request *request, const struct image_topic *
         return;
     }
     replica_prioritize(replica);
-    out->error_code = replica_check(replica, requested->current_leader_epoch, true);
+    out->error_code = replica_check_for_broker(replica, requested->current_leader_epoch, true);
     if (out->error_code == KAFKA_NONE) {
         log_end_of_epoch(replica_log(replica), requested->leader_epoch, &out->leader_epoch,
                          &out->end_offset);

@@ -473,7 +473,14 @@ struct new_replicas {
     int32_t *replicas; /* replication_factor broker ids per partition, allocated in the arena */
     int32_t partition_count;
     int32_t replication_factor;
+    int32_t leader_epoch; /* The first one of each partition. */
 };
+struct create_topics_request_topic;
+/* Adds the records of one topic as CreateTopics does, and sets *id. After an error, which `text`
+ * explains, the caller must discard them. */
+int16_t create_topics_add(struct controller *controller, struct api_call *call,
+                          const struct create_topics_request_topic *requested, int32_t leader_epoch,
+                          struct record_list *records, struct uuid *id, struct err_text *text);
 /* Chooses replicas for new partitions of `topic`, which is NULL for a new topic. Returns false with
  * a message in `text` if too few brokers are available. */
 bool placement_assign(struct controller *controller, const struct image_topic *topic,
@@ -555,6 +562,8 @@ HANDLERS(create_partitions);
 HANDLERS(broker_registration);
 HANDLERS(broker_heartbeat);
 HANDLERS(allocate_producer_ids);
+HANDLERS(update_restore);
+HANDLERS(take_over_topic);
 HANDLERS(alter_user_scram_credentials);
 HANDLERS(create_delegation_token);
 HANDLERS(renew_delegation_token);

@@ -56,7 +56,8 @@ bool manual_replicas_valid(const struct image *image, const struct image_partiti
  * the first of them is the leader. Returns false if no replica is on an active broker. */
 static bool add_partition_record(struct controller *controller, const struct uuid *topic_id,
                                  int32_t partition, const int32_t *replicas, int32_t count,
-                                 struct arena *arena, struct record_list *records)
+                                 int32_t leader_epoch, struct arena *arena,
+                                 struct record_list *records)
 {
     ASSERT(count > 0 && partition >= 0);
     struct partition_record record;
@@ -81,7 +82,7 @@ static bool add_partition_record(struct controller *controller, const struct uui
     record.isr.items = isr;
     record.isr.count = isr_count;
     record.leader = isr[0];
-    record.leader_epoch = 0;
+    record.leader_epoch = leader_epoch;
     record.partition_epoch = 0;
     int16_t version = image_partition_record_version(controller->image);
     if (version >= PARTITION_VERSION_DIRECTORIES) {
@@ -100,8 +101,8 @@ bool add_manual_partition(struct controller *controller, const struct uuid *topi
                                replication_factor, text)) {
         return false;
     }
-    if (!add_partition_record(controller, topic_id, partition, replicas.ids, replicas.count, arena,
-                              records)) {
+    if (!add_partition_record(controller, topic_id, partition, replicas.ids, replicas.count, 0,
+                              arena, records)) {
         err_set(text,
                 "every broker assigned to partition %" PRId32
                 " is fenced or in controlled shutdown",
@@ -118,8 +119,8 @@ void add_placed_partitions(struct controller *controller, const struct uuid *top
     int32_t factor = placement->replication_factor;
     for (int32_t i = 0; i < placement->partition_count; i++) {
         const int32_t *ids = &placement->replicas[(size_t)i * (size_t)factor];
-        bool added =
-            add_partition_record(controller, topic_id, first + i, ids, factor, arena, records);
+        bool added = add_partition_record(controller, topic_id, first + i, ids, factor,
+                                          placement->leader_epoch, arena, records);
         ASSERT(added); /* Placement always picks an active broker as the leader. */
     }
 }
@@ -229,7 +230,7 @@ static int16_t add_partitions(struct growth *growth,
     if (requested->assignments.count >= 0) {
         return add_assigned_partitions(growth, topic, requested);
     }
-    struct new_replicas placement;
+    struct new_replicas placement = {0};
     int32_t factor = reassign_target_count(topic->partitions[0]);
     if (!placement_assign(controller, topic, requested->count - first, factor, growth->call->arena,
                           &placement, &growth->text)) {

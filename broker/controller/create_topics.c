@@ -24,6 +24,7 @@ struct creation {
     size_t first_record;
     const char *name;
     struct uuid id;
+    int32_t leader_epoch;
     struct err_text text;
 };
 
@@ -117,6 +118,7 @@ static int16_t assign_by_placement(struct creation *creation)
                           &creation->text)) {
         return KAFKA_INVALID_REPLICATION_FACTOR;
     }
+    placement.leader_epoch = creation->leader_epoch;
     add_placed_partitions(controller, &creation->id, 0, &placement, creation->call->arena,
                           creation->records);
     creation->result->num_partitions = count;
@@ -266,6 +268,24 @@ static int16_t create(struct creation *creation)
     }
     return creation->requested->assignments.count > 0 ? assign_manually(creation)
                                                       : assign_by_placement(creation);
+}
+
+int16_t create_topics_add(struct controller *controller, struct api_call *call,
+                          const struct create_topics_request_topic *requested, int32_t leader_epoch,
+                          struct record_list *records, struct uuid *id, struct err_text *text)
+{
+    struct create_topics_response_topic result;
+    struct creation creation = {controller,
+                                call,
+                                requested,
+                                &result,
+                                .records = records,
+                                .first_record = records->count,
+                                .leader_epoch = leader_epoch};
+    int16_t error = create(&creation);
+    *id = creation.id;
+    *text = creation.text;
+    return error;
 }
 
 static bool exceeds_partition_limit(const struct controller *controller,

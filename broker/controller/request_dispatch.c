@@ -39,6 +39,8 @@ static const struct controller_api apis[] = {
     {API(WIRE_CONTROLLER_REGISTRATION, controller_registration), FROM_NODE},
     {API(WIRE_ASSIGN_REPLICAS_TO_DIRS, assign_replicas_to_dirs), FROM_NODE},
     {API(WIRE_UNREGISTER_CONTROLLER, unregister_controller)},
+    {API(WIRE_UPDATE_RESTORE, update_restore)},
+    {API(WIRE_TAKE_OVER_TOPIC, take_over_topic)},
     {API(WIRE_DESCRIBE_SELF_HEALING, describe_self_healing)},
     {API(WIRE_ALTER_SELF_HEALING, alter_self_healing)},
 };

@@ -211,6 +211,9 @@ bool replica_high_watermark_known(const struct replica *replica);
  * or KAFKA_STORAGE_ERROR. */
 int16_t replica_check(const struct replica *replica, int32_t current_leader_epoch,
                       bool need_leader);
+/* The same for a request of a follower, which a leader also serves during a restore. */
+int16_t replica_check_for_broker(const struct replica *replica, int32_t current_leader_epoch,
+                                 bool need_leader);
 
 /* Records a successful broker heartbeat that was sent at `since_ms` (monotonic clock). The broker's
  * session with the controller is valid for `session_ms` from then. After that, the broker assumes

@@ -134,10 +134,12 @@ struct replica {
     /* True if the log is known to be complete, so that the replica may lead without recovery. */
     bool log_confirmed;
     bool announce_leader;
+    bool is_loading; /* A restore fills the log, and the replica leads afterwards. */
     /* Until this time, a resigned leader expects the metadata update and does not disconnect
      * clients or report that the partition has no leader. */
     int64_t redirect_after_ms;
-    struct leader_recovery *recovery; /* NULL unless the log is being compared with others. */
+    struct partition_restore *restore; /* NULL unless the partition was restored. */
+    struct leader_recovery *recovery;  /* NULL unless the log is being compared with others. */
     int64_t epoch_start;
     int64_t epoch_start_ms;
     struct followers followers;
@@ -326,6 +328,10 @@ bool replica_is_candidate(const struct replica *replica, const struct image_part
 /* Attaches the replica to the tier, detaches it or wakes the tier. Call this after each change of
  * the replica's state, role or settings, and before its log is closed. */
 void tiering_update(struct replica *replica);
+/* restore.c. The start returns true if the replica must not lead yet. */
+bool replica_start_restore(struct replica *replica);
+void replica_stop_restore(struct replica *replica);
+bool replica_is_restoring(const struct replica *replica);
 
 void dir_moves_init(struct replica_manager *manager);
 void dir_moves_stop(struct replica_manager *manager);

@@ -146,6 +146,9 @@ void replica_begin_leading(struct replica *replica)
 {
     ASSERT(!replica->leading && replica->following == NULL);
     set_resigned(replica, false);
+    if (replica_start_restore(replica)) {
+        return;
+    }
     log_end_copy(replica->log);
     log_begin_epoch(replica->log, replica->leader_epoch);
     replica->leading = true;
@@ -163,7 +166,7 @@ void replica_begin_leading(struct replica *replica)
 void replica_begin_role(struct replica *replica)
 {
     ASSERT(replica->state == REPLICA_ONLINE && replica->log != NULL);
-    if (replica->leading || replica->following != NULL) {
+    if (replica->leading || replica->following != NULL || replica->is_loading) {
         return; /* The replica is already leading or following in this leader epoch. */
     }
     log_set_replica_clean_offsets(replica->log, (struct replica_clean_offsets){0});
@@ -193,6 +196,7 @@ void replica_end_role(struct replica *replica)
     replica->leading = false;
     follower_stop(replica);
     leader_recovery_end(replica);
+    replica_stop_restore(replica);
     followers_free(&replica->followers);
     list_remove(&replica->lag_node);
     isr_set(replica, NULL, 0);
@@ -260,7 +264,8 @@ void replica_apply_role(struct replica *replica, const struct image_partition *p
     }
 }
 
-int16_t replica_check(const struct replica *replica, int32_t current_leader_epoch, bool need_leader)
+int16_t replica_check_for_broker(const struct replica *replica, int32_t current_leader_epoch,
+                                 bool need_leader)
 {
     if (replica->state == REPLICA_FAILED) {
         return KAFKA_KAFKA_STORAGE_ERROR;
@@ -280,6 +285,15 @@ int16_t replica_check(const struct replica *replica, int32_t current_leader_epoc
         return KAFKA_NOT_LEADER_OR_FOLLOWER;
     }
     return KAFKA_NONE;
+}
+
+int16_t replica_check(const struct replica *replica, int32_t current_leader_epoch, bool need_leader)
+{
+    int16_t error = replica_check_for_broker(replica, current_leader_epoch, need_leader);
+    if (error == KAFKA_NONE && need_leader && replica_is_restoring(replica)) {
+        return KAFKA_NOT_LEADER_OR_FOLLOWER;
+    }
+    return error;
 }
 
 const char *replica_topic(const struct replica *replica)

@@ -14,8 +14,9 @@ static struct tiered_replica_state get_state(void *ctx)
     bool has_session = env_now_ms(manager->env) < manager->isolation.expires_ms;
     return (struct tiered_replica_state){.settings = &replica->settings->tiered,
                                          .leader_epoch = replica->leader_epoch,
-                                         .is_leader =
-                                             replica->leading && !replica_is_isolated(replica),
+                                         .is_leader = replica->leading &&
+                                                      !replica_is_isolated(replica) &&
+                                                      !replica_is_restoring(replica),
                                          .has_session = has_session,
                                          .high_watermark = replica->high_watermark};
 }

@@ -1,6 +1,7 @@
 /* Allocates ids to idempotent producers from blocks that the controller assigns
  * (AllocateProducerIds, KIP-730). When a block runs out, requests wait for the next one. */
 #include "broker/server/server_internal.h"
+#include "broker/metadata/restores.h"
 #include "common/base/assert.h"
 
 enum { PRODUCER_IDS_RETRY_MS = 100 };
@@ -44,7 +45,7 @@ int64_t producer_ids_next(void *ctx)
 {
     struct broker *broker = ctx;
     struct producer_ids *ids = &broker->producer_ids;
-    if (ids->next < ids->end) {
+    if (ids->next < ids->end && ids->next >= restores_min_producer_id(broker->image)) {
         return ids->next++;
     }
     return -1;

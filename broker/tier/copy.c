@@ -373,6 +373,8 @@ static void on_replayed(struct remote_replay *replay)
         settle_debt(&tier->copier, env_now_ms(tier->env));
         tier->copier.debt_bytes += copy->segment.size_bytes;
         write_start(copy);
+    } else if (!remote_segment_is_damaged(copy->source)) { /* It is being taken over. */
+        fail_copy(copy, replay->files.text.text);
     } else { /* The segment's offsets remain listed as damage. */
         tier_log_line(replay->partition, LOGGER_DEBUG,
                       "cannot rebuild the remote segment at offset %lld: %s",
@@ -486,8 +488,13 @@ void copy_review(struct tiered_partition *partition)
     struct log_segment_info segment;
     review_rebuild(partition, now_ms);
     if (!find_due_segment(partition, &segment)) {
+        const struct remote_segment *borrowed = take_over_next(partition);
         partition->backlog_since_ms = -1;
-        tier_reset_backoff(&partition->copy_backoff);
+        if (borrowed == NULL) {
+            tier_reset_backoff(&partition->copy_backoff);
+        } else if (partition->copy == NULL && now_ms >= partition->copy_backoff.due_ms) {
+            queue_copy(partition, borrowed);
+        }
         return;
     }
     if (partition->backlog_since_ms == -1 || segment.end_offset > partition->backlog_end) {

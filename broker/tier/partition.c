@@ -11,6 +11,7 @@
 
 #include "broker/log/cleaner/removal.h"
 #include "broker/tier/backup.h"
+#include "broker/metadata/restores.h"
 #include "common/base/assert.h"
 
 enum { BACKLOG_WARNING_MS = 600000 };
@@ -76,6 +77,7 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     struct tiered_partition *tiered = tier_get_partition(tier, topic, topic_id, partition);
     ASSERT(tiered->log == NULL);
     tiered->log = log;
+    tiered->remote->may_borrow = restores_state(tier->config.image, topic_id) >= 0;
     tiered->ops = ops;
     tiered->replica = replica;
     tiered->is_synced = false;

@@ -330,6 +330,7 @@ bool retention_is_obsolete(const struct tiered_partition *partition,
     }
     if (segment->state == REMOTE_COPY_FINISHED) {
         return segment->end_offset < start || chain_is_outdated_copy(partition, segment) ||
+               take_over_has_copied(partition->remote, segment) ||
                (has_expired(partition, segment) && useful_end(partition, segment) < 0);
     }
     /* The local log counts if no other copy is going to be made, or if this one cannot finish

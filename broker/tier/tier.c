@@ -71,6 +71,7 @@ struct remote_location tier_locate(const struct remote_log *log,
     struct remote_location location = {.topic = log->topic,
                                        .topic_id = log->topic_id,
                                        .partition = log->partition,
+                                       .may_borrow = log->may_borrow,
                                        .segment_id = segment->id,
                                        .start_offset = segment->start_offset};
     if (segment->custom_metadata.size > 0) {

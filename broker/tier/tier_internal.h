@@ -116,6 +116,7 @@ struct tiered_partition {
     bool was_leader;      /* At the last review with a replica. */
     bool saw_removal;     /* The replica was detached by an ordinary change of the metadata. */
     bool is_synced;       /* A remote_log_sync() has ended since the replica was attached. */
+    bool is_taking_over;  /* The leader copies the borrowed segments. */
     int32_t sync_epoch;   /* The leader epoch at the start of the pending sync. */
     int32_t synced_epoch; /* The same for the last successful one, or -1. */
     int64_t sync_after_ms;
@@ -233,6 +234,9 @@ struct tier {
     int64_t rebuild_after_ms; /* The earliest time of the next rebuild after a failed one. */
     int64_t damage_events;
     struct logger_limit damage_warning;
+    struct {
+        int32_t requests, attempts, downloads;
+    } restore_counts; /* Those that are running. */
     struct image_sync image_sync;
     struct store_check check;
     int64_t image_offset;
@@ -459,6 +463,15 @@ void start_recovery_review(struct tiered_partition *partition);
 bool start_recovery_is_pending(const struct tiered_partition *partition);
 /* The part of the review that needs no remote log metadata. */
 void start_recovery_review_saved_start(struct tiered_partition *partition);
+
+/* restore/take_over.c */
+/* Returns true if the segment is borrowed, and the log has an intact copy under its own key. */
+bool take_over_has_copied(const struct remote_log *log, const struct remote_segment *segment);
+/* Returns the next borrowed segment that the replica should copy, or NULL. */
+const struct remote_segment *take_over_next(const struct tiered_partition *partition);
+/* Counts a leader's borrowed segments. Returns why a requested take-over is failing, or NULL. */
+const char *take_over_update(struct tiered_partition *partition, bool is_requested,
+                             int32_t *borrowed_count);
 
 /* image_sync.c */
 void image_sync_wait(struct tier *tier, struct image_wait *wait);

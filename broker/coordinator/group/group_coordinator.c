@@ -195,6 +195,7 @@ void groups_submit(struct groups *groups, struct coordinator_call *call)
         {WIRE_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, streams_group_update_description},
         {WIRE_OFFSET_COMMIT, group_offset_commit},
         {WIRE_TXN_OFFSET_COMMIT, group_txn_offset_commit},
+        {WIRE_RESTORE_OFFSETS, group_restore_offsets},
         {WIRE_OFFSET_FETCH, group_offset_fetch},
         {WIRE_OFFSET_DELETE, group_offset_delete},
         {WIRE_LIST_GROUPS, group_list},

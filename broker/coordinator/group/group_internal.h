@@ -316,6 +316,7 @@ struct wire_str group_not_found_message(struct coordinator_call *call, struct gr
 
 void group_offset_commit(struct groups *service, struct coordinator_call *call);
 void group_txn_offset_commit(struct groups *service, struct coordinator_call *call);
+void group_restore_offsets(struct groups *service, struct coordinator_call *call);
 void group_offset_delete(struct groups *service, struct coordinator_call *call);
 void group_offset_fetch(struct groups *service, struct coordinator_call *call);
 void group_list(struct groups *service, struct coordinator_call *call);

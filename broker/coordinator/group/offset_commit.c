@@ -7,6 +7,7 @@
  *
  * Source: Kafka's OffsetMetadataManager; KIP-447. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/metadata/restores.h"
 #include "common/base/utf8.h"
 
 enum {
@@ -57,6 +58,7 @@ struct commit {
     struct wire_str group_id;
     struct committer committer;
     bool uses_topic_ids;
+    bool is_restore;       /* The sender is a broker, and needs no membership. */
     bool has_group_errors; /* The version has GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH. */
     int64_t retention_ms;
     struct group *group;
@@ -138,7 +140,7 @@ static int16_t add_offset(struct commit *commit, const struct image_topic *topic
         return KAFKA_OFFSET_METADATA_TOO_LARGE;
     }
     struct group *group = commit->group;
-    if (group != NULL && group->type->check_commit_partition != NULL) {
+    if (group != NULL && !commit->is_restore && group->type->check_commit_partition != NULL) {
         commit->error =
             group->type->check_commit_partition(group, &commit->committer, &topic->id, partition);
     }
@@ -275,4 +277,48 @@ void group_txn_offset_commit(struct groups *service, struct coordinator_call *ca
     coordinator_batch_set_producer(&commit.batch, request->producer_id, request->producer_epoch);
     ADD_OFFSETS(&commit, call->arena, request, response)
     finish_commit(&commit, call, fail_txn_commit);
+}
+
+static void fail_restore(struct coordinator_call *call, int16_t error)
+{
+    ((struct restore_offsets_response *)call->response)->error_code = error;
+}
+
+void group_restore_offsets(struct groups *service, struct coordinator_call *call)
+{
+    const struct restore_offsets_request *request = call->request;
+    struct restore_offsets_response *response = call->response;
+    struct commit commit = {.service = service,
+                            .group_id = request->group_id,
+                            .committer = {wire_str(""), WIRE_STR_NULL, -1, 0, false},
+                            .uses_topic_ids = true,
+                            .is_restore = true,
+                            .retention_ms = -1,
+                            .account = call->account};
+    *response = (struct restore_offsets_response){0};
+    begin_commit(&commit);
+    bool is_share_group = commit.error == KAFKA_GROUP_ID_NOT_FOUND;
+    const struct image_topic *topic = find_topic(&commit, WIRE_STR_NULL, &request->topic_id);
+    if (commit.batch.shard != NULL) {
+        bool is_expected = topic != NULL && restores_is_pending(service->image, &topic->id);
+        commit.error = is_expected ? KAFKA_NONE : KAFKA_UNKNOWN_TOPIC_ID;
+    }
+    for (int32_t i = 0; topic != NULL && commit.error == KAFKA_NONE && i < request->offsets.count;
+         i++) {
+        const struct restore_offsets_request_offset *in = &request->offsets.items[i];
+        const struct committed_offset *old =
+            commit.group != NULL
+                ? offsets_find(&commit.group->offsets, wire_str(topic->name), in->partition)
+                : NULL;
+        if (is_share_group || (old != NULL && offset_has_topic_id(old, &topic->id))) {
+            response->kept_count +=
+                old == NULL || (old->has_value && old->value.offset != in->offset);
+            continue;
+        }
+        int16_t error = add_offset(&commit, topic, in->partition, in->offset, -1, in->metadata);
+        if (error != KAFKA_NONE) {
+            commit.error = error;
+        }
+    }
+    finish_commit(&commit, call, fail_restore);
 }

@@ -3,6 +3,7 @@
  * offset -1 without an error. The response does not wait for pending writes. A large request runs
  * in slices, and reads each partition at a moment of its own. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/metadata/restores.h"
 
 /* A group with fewer topics and partitions than this is always read within one turn. */
 enum { ITEMS_PER_CHECK = 1024 };
@@ -74,6 +75,13 @@ static struct fetched_offset lookup_offset(struct coordinator_call *call, int32_
         found.error = fetch->at.topic.error;
         return found;
     }
+    const struct image_topic *current = groups_find_topic(fetch->loop.service, topic);
+    /* A consumer that got no offset would apply auto.offset.reset, and never ask again. */
+    if (current != NULL && restores_is_pending(fetch->loop.service->image, &current->id)) {
+        found.error = call->api_version >= 7 ? KAFKA_UNSTABLE_OFFSET_COMMIT
+                                             : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+        return found;
+    }
     const struct committed_offset *offset =
         fetch->group != NULL ? offsets_find(&fetch->group->offsets, topic, partition) : NULL;
     if (offset == NULL) {
@@ -83,7 +91,6 @@ static struct fetched_offset lookup_offset(struct coordinator_call *call, int32_
         found.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return found;
     }
-    const struct image_topic *current = groups_find_topic(fetch->loop.service, topic);
     if (current != NULL && !uuid_is_zero(&offset->value.topic_id) &&
         !uuid_equal(&offset->value.topic_id, &current->id)) {
         return found; /* The offset belongs to an earlier topic with the same name. */

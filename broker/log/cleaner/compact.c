@@ -231,7 +231,9 @@ static bool keep_record(void *ctx, const struct record *record)
     struct batch_filter *filter = ctx;
     const struct compaction *c = filter->clean;
     bool keep = record->offset >= c->map_end;
-    bool expires = filter->unused_marker || record->value.size < 0;
+    /* A new replica needs the reset for as long as any batch precedes it. */
+    bool expires = (filter->unused_marker && filter->batch->producer_id != PRODUCER_RESET_ID) ||
+                   record->value.size < 0;
     bool removed = expires && filter->removable;
     if (filter->aborted) {
         keep = false;

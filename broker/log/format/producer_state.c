@@ -209,9 +209,21 @@ static void end_txn(struct producers *p, struct producer *producer,
     }
 }
 
+static bool survives_reset(void *ctx, struct producer *producer)
+{
+    if (producer->txn_first_offset < 0) {
+        forget(ctx, producer);
+    }
+    return producer->txn_first_offset >= 0;
+}
+
 struct producer *producers_update(struct producers *p, const struct producer_append *append)
 {
     ASSERT(append->id >= 0);
+    bool resets = append->control && append->id == PRODUCER_RESET_ID;
+    for (size_t i = 0; resets && i < p->table.page_count;) {
+        i = producer_table_filter_page(&p->table, i, survives_reset, p);
+    }
     /* A marker can leave its producer without batches, and any truncation then affects it. */
     struct producer *producer = producer_table_edit(
         &p->table, append->id, append->control ? INT64_MAX : append->last_offset);

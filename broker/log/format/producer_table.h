@@ -24,6 +24,10 @@ struct producer_batch {
     int64_t timestamp;
 };
 
+/* A marker of this producer id removes all producers without an open transaction. A restore writes
+ * one, because the ids in the restored batches may be those of this cluster's producers. */
+#define PRODUCER_RESET_ID (INT64_MAX - 1)
+
 struct producer {
     int64_t id;
     int16_t epoch;

@@ -28,6 +28,7 @@ struct remote_location backup_locate_segment(const struct backup_location *locat
     struct wire_bytes custom = segment->custom_metadata;
     return (struct remote_location){
         .topic = topic,
+        .may_borrow = true,
         .topic_id = location->topic_id,
         .partition = location->partition,
         .segment_id = segment->id,

@@ -4,10 +4,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "common/base/assert.h"
 #include "common/wire/wire.h"
 
 /* The tags of the custom metadata that the plug-in writes for custom.metadata.fields.include. */
 enum { TAG_KEY_PREFIX = 1, TAG_KEY_STEM = 2 };
+/* The last field of a borrowed segment: the private tag 10000, without a value. */
+static const uint8_t BORROWED_FIELD[] = {0x90, 0x4e, 0};
 
 /* Replaces *prefix and *stem with the parts of the key that the custom metadata holds. */
 static bool parse_custom_metadata(struct slice custom, struct wire_str *prefix,
@@ -55,7 +58,8 @@ enum err remote_objects_key(const struct remote_storage_config *config,
     } else if (snprintf(key, OBJECT_KEY_MAX_BYTES + 1, "%.*s%.*s.%s", prefix.size, prefix.data,
                         stem.size, stem.data, SUFFIXES[object]) > OBJECT_KEY_MAX_BYTES) {
         problem = "the key is too long; shorten rsm.config.key.prefix";
-    } else if (memmem(stem.data, (size_t)stem.size, topic_id, strlen(topic_id)) == NULL) {
+    } else if (!(location->may_borrow && remote_objects_is_borrowed(location->custom_metadata)) &&
+               memmem(stem.data, (size_t)stem.size, topic_id, strlen(topic_id)) == NULL) {
         /* A forged record must not expose or delete the objects of another topic. */
         problem = "its custom metadata names an object of another topic";
     }
@@ -67,6 +71,34 @@ enum err remote_objects_key(const struct remote_storage_config *config,
     return ERR_NONE;
 }
 
+struct slice remote_objects_borrow(const char *key_prefix, const struct remote_location *source,
+                                   struct arena *arena)
+{
+    char key[OBJECT_KEY_MAX_BYTES + 1];
+    enum err error = remote_objects_key(&(struct remote_storage_config){.key_prefix = key_prefix},
+                                        source, REMOTE_OBJECT_LOG, key, NULL);
+    ASSERT(error == ERR_NONE);
+    /* Three fields: an empty prefix, the whole key as the stem, and the private one. */
+    static const uint8_t HEAD[] = {3, TAG_KEY_PREFIX, 1, 1, TAG_KEY_STEM};
+    size_t length = strlen(key) - strlen(".log");
+    struct wire_out out = {0};
+    wire_put_raw(&out, HEAD, sizeof HEAD);
+    wire_put_uvarint(&out, length + (length + 1 < 128 ? 1 : 2));
+    wire_put_uvarint(&out, length + 1);
+    wire_put_raw(&out, key, length);
+    wire_put_raw(&out, BORROWED_FIELD, sizeof BORROWED_FIELD);
+    struct slice custom = {NULL, arena_dup(arena, out.bytes.data, out.bytes.size), out.bytes.size};
+    wire_out_free(&out);
+    return custom;
+}
+
+bool remote_objects_is_borrowed(struct slice custom_metadata)
+{
+    size_t size = sizeof BORROWED_FIELD;
+    return custom_metadata.size > size &&
+           memcmp(custom_metadata.data + custom_metadata.size - size, BORROWED_FIELD, size) == 0;
+}
+
 enum err remote_objects_delete(const struct remote_call *call,
                                const struct remote_location *location, bool unfinished,
                                struct err_text *text)
@@ -74,6 +106,9 @@ enum err remote_objects_delete(const struct remote_call *call,
     /* This is the reverse of the upload's order, so a manifest never outlasts the other objects. */
     static const enum remote_object ORDER[] = {REMOTE_OBJECT_MANIFEST, REMOTE_OBJECT_INDEXES,
                                                REMOTE_OBJECT_LOG};
+    if (remote_objects_is_borrowed(location->custom_metadata)) {
+        return ERR_NONE;
+    }
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < sizeof ORDER / sizeof ORDER[0]; i++) {
         char key[OBJECT_KEY_MAX_BYTES + 1];

@@ -16,6 +16,7 @@
 
 #include "broker/config/remote_storage_config.h"
 #include "broker/env/object_store.h"
+#include "common/base/arena.h"
 
 enum {
     REMOTE_CHUNK_MAX_BYTES = 64 << 20, /* for compressed or encrypted segments only */
@@ -35,6 +36,7 @@ struct remote_location {
     struct uuid segment_id;
     int64_t start_offset;
     struct slice custom_metadata; /* Usually empty. The plug-in may store the key in it. */
+    bool may_borrow; /* That key may be of another topic, if remote_objects_borrow() wrote it. */
 };
 
 enum remote_object { REMOTE_OBJECT_LOG, REMOTE_OBJECT_INDEXES, REMOTE_OBJECT_MANIFEST };
@@ -43,6 +45,12 @@ enum remote_object { REMOTE_OBJECT_LOG, REMOTE_OBJECT_INDEXES, REMOTE_OBJECT_MAN
 enum err remote_objects_key(const struct remote_storage_config *config,
                             const struct remote_location *location, enum remote_object object,
                             char key[OBJECT_KEY_MAX_BYTES + 1], struct err_text *text);
+
+/* Returns the custom metadata with which a restored topic reads the objects of `source`, which must
+ * have a valid key. remote_objects_delete() leaves the objects of such a borrowed segment alone. */
+struct slice remote_objects_borrow(const char *key_prefix, const struct remote_location *source,
+                                   struct arena *arena);
+bool remote_objects_is_borrowed(struct slice custom_metadata);
 
 /* The files that accompany a segment. Each has the content of the local file in Kafka's format. */
 enum remote_index {

@@ -79,6 +79,8 @@ struct remote_log {
     const char *topic; /* A valid topic name. */
     struct uuid topic_id;
     int32_t partition;
+    /* The topic was restored, so its segments may have other keys. Its replica sets this field. */
+    _Atomic bool may_borrow;
     /* The segments in every state and of every lineage, by ascending start offset. They may
      * overlap. The array and the segments are valid until the caller returns to the event loop. */
     const struct remote_segment *const *segments;

@@ -189,6 +189,12 @@ void fairness_charge_quota(struct remote_reader *reader, int64_t bytes)
     }
 }
 
+bool remote_reader_charge(struct remote_reader *reader, int64_t bytes)
+{
+    fairness_charge_quota(reader, bytes);
+    return reader->quota_free_ms <= (double)env_now_ms(reader->env);
+}
+
 static bool has_quota(struct remote_reader *reader)
 {
     enum { BURST_MS = 20 }; /* Makes up for late timers. */

@@ -76,7 +76,8 @@ struct cached_segment {
     int64_t used_ms;
     int64_t memory_bytes;
     int32_t job_count;
-    /* Jobs read the next three fields, which do not change once they are set. */
+    /* Jobs read the next four fields, which do not change once they are set. */
+    bool may_borrow;
     char *topic;
     struct remote_segment *metadata;
     struct remote_manifest *manifest;

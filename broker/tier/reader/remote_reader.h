@@ -125,4 +125,7 @@ enum err remote_find(struct remote_reader *reader, const struct remote_requester
                      const struct remote_range *range, struct remote_search *search,
                      struct err_text *text);
 
+/* Charges another download to bytes_per_second. Returns true if the quota has paid for all. */
+bool remote_reader_charge(struct remote_reader *reader, int64_t bytes);
+
 #endif

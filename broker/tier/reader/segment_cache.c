@@ -75,6 +75,7 @@ struct cached_segment *segment_cache_get(struct remote_reader *reader,
         *segment = (struct cached_segment){.key = key,
                                            .reader = reader,
                                            .topic = mem_strdup(range->log->topic),
+                                           .may_borrow = range->log->may_borrow,
                                            .metadata = remote_segment_clone(metadata)};
         list_init(&segment->node);
         list_init(&segment->streams);
@@ -182,6 +183,7 @@ struct remote_location segment_cache_location(const struct cached_segment *segme
     const struct wire_bytes *custom = &metadata->custom_metadata;
     return (struct remote_location){
         .topic = segment->topic,
+        .may_borrow = segment->may_borrow,
         .topic_id = segment->key.partition.topic_id,
         .partition = segment->key.partition.partition,
         .segment_id = metadata->id,

@@ -1,0 +1,87 @@
+/* The private APIs RestoreTopic, ClaimPrefix and DescribeRestores. */
+#include "broker/tier/restore/restore.h"
+
+#include "broker/api/handlers.h"
+#include "broker/env/audit.h"
+#include "broker/metadata/restores.h"
+
+static void on_restore_request_done(void *ctx, const void *response, const char *change)
+{
+    struct request *request = ctx;
+    const struct restore_topic_response *restore = response;
+    const struct claim_prefix_response *claim = response;
+    if (change != NULL) {
+        bool is_claim = request->header.api_key == WIRE_CLAIM_PREFIX;
+        struct audit_batch audit = {0};
+        audit_add(&audit, api_requester(request), "%s", change);
+        audit_write(request->api->env, &audit,
+                    (is_claim ? claim->error_code : restore->error_code) == KAFKA_NONE);
+    }
+    request_respond(request, response);
+}
+
+static void cancel_restore_request(struct request *request)
+{
+    restore_request_cancel(request->state);
+}
+
+void api_restore_or_claim(struct request *request)
+{
+    struct tier *tier = request->api->tier;
+    const void *body = request->header.api_key == WIRE_RESTORE_TOPIC ? request->body : NULL;
+    request->state =
+        tier != NULL ? restore_request_start(tier, body, on_restore_request_done, request) : NULL;
+    int16_t error = tier != NULL ? KAFKA_THROTTLING_QUOTA_EXCEEDED : KAFKA_INVALID_REQUEST;
+    struct wire_str why =
+        wire_str(tier != NULL ? "the broker is busy with other restores; try again"
+                              : "the broker has no object store; set "
+                                "remote.log.storage.system.enable and rsm.config.*");
+    if (request->state != NULL) {
+        request->cancel = cancel_restore_request;
+        request->must_finish = true;
+    } else if (body != NULL) {
+        request_respond(
+            request, &(struct restore_topic_response){.error_code = error, .error_message = why});
+    } else {
+        request_respond(request,
+                        &(struct claim_prefix_response){.error_code = error, .error_message = why});
+    }
+}
+
+struct restore_listing {
+    struct request *request;
+    struct describe_restores_response *response;
+};
+
+static bool list_restore(void *ctx, const struct stored_row *row)
+{
+    const struct restore_listing *listing = ctx;
+    struct request *request = listing->request;
+    const struct describe_restores_request *body = request->body;
+    const struct image *image = request_image(request);
+    struct uuid id;
+    bool is_wanted = uuid_parse(row->key, &id) &&
+                     (uuid_is_zero(&body->topic_id) || uuid_equal(&id, &body->topic_id));
+    restored_topic *topic = is_wanted ? restores_get_topic(image, &id, &request->arena) : NULL;
+    if (topic != NULL) {
+        ITEMS_NEW(&request->arena, topic->partitions, topic->partition_count);
+        for (int32_t i = 0; i < topic->partition_count; i++) {
+            topic->partitions.items[i] = restores_get_partition(image, &id, i, &request->arena);
+        }
+        *API_APPEND(request, listing->response->topics) = *topic;
+    }
+    return true;
+}
+
+static void list_restores(struct request *request, void *response)
+{
+    stored_table_each(request_image(request), STORED_RESTORES, "", list_restore,
+                      &(struct restore_listing){request, response});
+}
+
+void api_describe_restores(struct request *request)
+{
+    request_respond_from_image(request,
+                               stored_table_count(request->api->image, STORED_RESTORED_PARTITIONS),
+                               list_restores);
+}

@@ -1,0 +1,239 @@
+/* UpdateRestore and TakeOverTopic, which keep the rows of broker/metadata/restores.h.
+ *
+ * Happy path: one batch creates a topic and its rows. The last partition to be reported as done
+ * moves the topic to RESTORE_OFFSETS, and the leader of partition 0 then reports RESTORE_DONE.
+ *
+ * Failure modes: a repeated creation finds its topic. Reports of replaced leaders are refused. */
+#include "broker/metadata/restores.h"
+
+#include <inttypes.h>
+#include <sys/param.h>
+
+#include "broker/controller/controller_internal.h"
+#include "broker/controller/mixed_cluster.h"
+#include "broker/metadata/held_topics.h"
+#include "broker/metadata/internal_topics.h"
+#include "broker/metadata/owned_moves.h"
+
+enum { PRUNED_ROWS_MAX = 10000 };
+
+struct restore_update {
+    struct controller *controller;
+    struct api_call *call;
+    struct record_list *records;
+    struct err_text text;
+};
+
+static void put_restore(struct record_list *records, const restored_topic *row, struct arena *arena)
+{
+    char key[UUID_TEXT_BYTES];
+    stored_table_put(records, STORED_RESTORES, uuid_format(&row->topic_id, key),
+                     restores_format_topic(*row, arena));
+}
+
+static bool prune_restore(void *ctx, const struct stored_row *row)
+{
+    struct restore_update *update = ctx;
+    const struct image *image = update->controller->image;
+    struct uuid id = {0};
+    if (uuid_parse(row->key, &id) &&
+        (image_topic_by_id(image, &id) != NULL || held_topic_exists(image, &id))) {
+        return true;
+    }
+    stored_table_put(update->records, STORED_RESTORES, row->key, NULL);
+    for (int32_t i = 0;
+         stored_table_get(image, STORED_RESTORED_PARTITIONS, owned_move_key(&id, i).text) != NULL;
+         i++) {
+        stored_table_put(update->records, STORED_RESTORED_PARTITIONS, owned_move_key(&id, i).text,
+                         NULL);
+    }
+    return update->records->count < PRUNED_ROWS_MAX;
+}
+
+static void raise_producer_ids(const struct restore_update *update, int64_t next_id)
+{
+    const struct image *image = update->controller->image;
+    if (next_id > image_next_producer_id(image)) {
+        struct producer_ids_record record = {
+            .broker_id = -1, .broker_epoch = -1, .next_producer_id = next_id};
+        record_list_add(update->records, RECORD_PRODUCER_IDS, 0, &record);
+    }
+    if (next_id > restores_min_producer_id(image)) {
+        stored_table_put(update->records, STORED_CLUSTER, STORED_KEY_MIN_PRODUCER_ID,
+                         arena_printf(update->call->arena, "%" PRId64, next_id));
+    }
+}
+
+static int16_t check_new_restore(struct restore_update *update, const char *name, int32_t count)
+{
+    struct controller *controller = update->controller;
+    int32_t other = mixed_cluster_find_node(controller->image, &controller->writer,
+                                            controller->config.node_id, BARNABAS_LEVEL_LATEST);
+    if (other >= 0) {
+        return ERR_FAIL(&update->text, KAFKA_UNSUPPORTED_VERSION,
+                        "node %" PRId32 " runs Apache Kafka or an older release, which cannot "
+                        "restore topics; upgrade or unregister it",
+                        other);
+    }
+    if (internal_topic_by_name(name) != NULL || strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0) {
+        return ERR_FAIL(&update->text, KAFKA_INVALID_TOPIC_EXCEPTION,
+                        "topic %s is internal, and cannot be restored", name);
+    }
+    if (count > controller->config.max_partitions_per_request ||
+        stored_table_room(controller->image, STORED_RESTORES) == 0 ||
+        stored_table_room(controller->image, STORED_RESTORED_PARTITIONS) < (size_t)count) {
+        return ERR_FAIL(&update->text, KAFKA_POLICY_VIOLATION,
+                        "the cluster has no room for %" PRId32 " more restored partitions; delete "
+                        "restored topics and try again",
+                        count);
+    }
+    return KAFKA_NONE;
+}
+
+static int16_t begin_restore(struct restore_update *update, restored_topic *row)
+{
+    const struct update_restore_request *request = update->call->request;
+    struct update_restore_response *response = update->call->response;
+    const struct image *image = update->controller->image;
+    struct arena *arena = update->call->arena;
+    const char *name = wire_str_dup(arena, row->name);
+    const struct image_topic *topic = image_topic_by_name(image, name);
+    const restored_topic *old = topic != NULL ? restores_get_topic(image, &topic->id, arena) : NULL;
+    if (old != NULL && uuid_equal(&old->source_topic_id, &row->source_topic_id) &&
+        wire_str_equal(old->key_prefix, row->key_prefix)) {
+        response->is_repeated = true;
+        response->topic_id = topic->id;
+        response->replication_factor = (int16_t)topic->partitions[0]->replicas.count;
+        return KAFKA_NONE;
+    }
+    stored_table_each(image, STORED_RESTORES, "", prune_restore, update);
+    size_t pruned_count = update->records->count;
+    int brokers =
+        request->may_lower_replication_factor ? (int)image_broker_count(image) : INT16_MAX;
+    response->replication_factor = (int16_t)MIN(request->replication_factor, brokers);
+    struct create_topics_request_topic wanted = {.name = row->name,
+                                                 .num_partitions = row->partition_count,
+                                                 .replication_factor =
+                                                     response->replication_factor};
+    ITEMS_RESERVE(arena, wanted.configs, request->configs.count);
+    FOR_EACH_ITEM(config, request->configs) {
+        wanted.configs.items[wanted.configs.count].name = config->name;
+        wanted.configs.items[wanted.configs.count++].value = config->value;
+    }
+    int16_t error = check_new_restore(update, name, row->partition_count);
+    if (error == KAFKA_NONE) {
+        error =
+            create_topics_add(update->controller, update->call, &wanted, row->first_leader_epoch,
+                              update->records, &row->topic_id, &update->text);
+    }
+    if (error != KAFKA_NONE || request->validate_only) {
+        record_list_truncate(update->records, pruned_count);
+        return error;
+    }
+    put_restore(update->records, row, arena);
+    for (int32_t i = 0; i < row->partition_count; i++) {
+        restored_partition part = {.partition = i, .is_done = row->state != RESTORE_RECORDS};
+        stored_table_put(update->records, STORED_RESTORED_PARTITIONS,
+                         owned_move_key(&row->topic_id, i).text,
+                         restores_format_partition(part, arena));
+    }
+    controller_audit(update->controller, update->call,
+                     "created topic %s with %" PRId32 " partition(s) for a restore", name,
+                     row->partition_count);
+    response->topic_id = row->topic_id;
+    return KAFKA_NONE;
+}
+
+/* `reported` is NULL unless the sender is restoring the committed offsets. */
+static int16_t record_progress(struct restore_update *update, const restored_topic *reported)
+{
+    const struct update_restore_request *request = update->call->request;
+    const struct image *image = update->controller->image;
+    const struct uuid *id = &request->topic_id;
+    struct arena *arena = update->call->arena;
+    const struct image_partition *partition = image_partition_of(image, id, request->partition);
+    const char *value = wire_str_dup(arena, request->partition_row);
+    const restored_partition *part = restores_parse_partition(value, arena);
+    restored_topic *row = restores_get_topic(image, id, arena);
+    if (row == NULL || part == NULL || partition == NULL ||
+        request->partition >= row->partition_count) {
+        return KAFKA_INVALID_REQUEST;
+    }
+    if (partition->leader_epoch != request->leader_epoch) {
+        return KAFKA_FENCED_LEADER_EPOCH;
+    }
+    stored_table_put(update->records, STORED_RESTORED_PARTITIONS,
+                     owned_move_key(id, request->partition).text, value);
+    bool is_last = row->state == RESTORE_RECORDS && part->is_done;
+    for (int32_t i = 1; is_last && i < row->partition_count; i++) {
+        int32_t next = (request->partition + i) % row->partition_count;
+        is_last = restores_get_partition(image, id, next, arena).is_done;
+    }
+    if (is_last) {
+        row->state = row->skip_groups ? RESTORE_DONE : RESTORE_OFFSETS;
+        put_restore(update->records, row, arena);
+    } else if (row->state == RESTORE_OFFSETS && reported != NULL) {
+        row->state = reported->state == RESTORE_DONE ? RESTORE_DONE : RESTORE_OFFSETS;
+        row->offset_count = reported->offset_count;
+        row->clamped_offset_count = reported->clamped_offset_count;
+        row->kept_offset_count = reported->kept_offset_count;
+        row->error_message = reported->error_message;
+        put_restore(update->records, row, arena);
+    }
+    return KAFKA_NONE;
+}
+
+void update_restore_reject(struct api_call *call, int16_t error, const char *message)
+{
+    *(struct update_restore_response *)call->response =
+        (struct update_restore_response){.error_code = error, .error_message = wire_str(message)};
+}
+
+void update_restore_handle(struct controller *controller, struct api_call *call,
+                           struct record_list *records)
+{
+    const struct update_restore_request *request = call->request;
+    struct restore_update update = {controller, call, records,
+                                    .text = {"the restore is malformed or outdated"}};
+    restored_topic *row =
+        restores_parse_topic(wire_str_dup(call->arena, request->topic_row), call->arena);
+    int16_t error = KAFKA_INVALID_REQUEST;
+    if (!uuid_is_zero(&request->topic_id)) {
+        error = record_progress(&update, row);
+    } else if (row != NULL && row->partition_count > 0 && row->first_leader_epoch > 0 &&
+               row->first_leader_epoch < INT32_MAX / 2 && (uint8_t)row->state <= RESTORE_DONE) {
+        error = begin_restore(&update, row);
+    }
+    if (error != KAFKA_NONE) {
+        update_restore_reject(call, error, arena_strdup(call->arena, update.text.text));
+    } else if (!request->validate_only && request->next_producer_id <= RESTORE_PRODUCER_ID_MAX) {
+        raise_producer_ids(&update, request->next_producer_id);
+    }
+}
+
+void take_over_topic_reject(struct api_call *call, int16_t error, const char *message)
+{
+    *(struct take_over_topic_response *)call->response =
+        (struct take_over_topic_response){.error_code = error, .error_message = wire_str(message)};
+}
+
+void take_over_topic_handle(struct controller *controller, struct api_call *call,
+                            struct record_list *records)
+{
+    const struct take_over_topic_request *request = call->request;
+    const struct image_topic *topic =
+        image_topic_by_name(controller->image, wire_str_dup(call->arena, request->name));
+    restored_topic *row =
+        topic != NULL ? restores_get_topic(controller->image, &topic->id, call->arena) : NULL;
+    if (topic == NULL) {
+        take_over_topic_reject(call, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "the topic does not exist");
+    } else if (row == NULL) {
+        take_over_topic_reject(call, KAFKA_INVALID_REQUEST,
+                               "the topic was not restored, so it borrows no segments");
+    } else if (!row->is_taking_over) {
+        row->is_taking_over = true;
+        put_restore(records, row, call->arena);
+        controller_audit(controller, call, "began to take over the segments of topic %s",
+                         topic->name);
+    }
+}

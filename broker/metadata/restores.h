@@ -1,0 +1,37 @@
+/* The intent and the progress of restores. STORED_RESTORES has a row for each topic id, and
+ * STORED_RESTORED_PARTITIONS has rows "ID:PARTITION". The rows of a deleted topic remain until the
+ * next restore begins. Threading is as in image.h. */
+#ifndef BROKER_METADATA_RESTORES_H
+#define BROKER_METADATA_RESTORES_H
+
+#include "broker/metadata/stored_tables.h"
+#include "common/wire/messages.h"
+#include "common/wire/restore.h"
+
+/* A key of STORED_CLUSTER. Brokers hand out no producer id below its decimal value. */
+#define STORED_KEY_MIN_PRODUCER_ID "min.producer.id"
+/* Clients can invent producer ids. Those from here on are ignored, or they would use up all ids. */
+#define RESTORE_PRODUCER_ID_MAX (INT64_MAX / 2)
+
+typedef struct describe_restores_response_topic restored_topic; /* Stored without partitions. */
+typedef struct describe_restores_response_partition restored_partition;
+
+/* Returns the topic's enum restore_state without decoding its row, or -1 if it was not restored.
+ * `image` may be NULL. */
+int restores_state(const struct image *image, const struct uuid *id);
+/* Returns true if clients must wait for the topic's restore. */
+bool restores_is_pending(const struct image *image, const struct uuid *id);
+int64_t restores_min_producer_id(const struct image *image);
+
+/* The results are in `arena`. The pointers to structs are NULL for a missing or malformed row. */
+const char *restores_format_topic(restored_topic topic, struct arena *arena);
+const char *restores_format_partition(restored_partition partition, struct arena *arena);
+restored_topic *restores_parse_topic(const char *row, struct arena *arena);
+restored_partition *restores_parse_partition(const char *row, struct arena *arena);
+restored_topic *restores_get_topic(const struct image *image, const struct uuid *id,
+                                   struct arena *arena);
+/* Without a valid row, the result shows no progress. */
+restored_partition restores_get_partition(const struct image *image, const struct uuid *id,
+                                          int32_t partition, struct arena *arena);
+
+#endif

@@ -1,0 +1,341 @@
+/* Fills the log of a restored partition before its leader epoch begins.
+ *
+ * Happy path: a tiered partition records the source's segments as its own, borrowed ones, and
+ * restarts its log after them, as a follower does. The other segments are downloaded, with their
+ * offsets and leader epochs. Markers then end the open transactions and reset the producer state.
+ *
+ * Failure modes: every replica's log is a prefix of the same records, so a new attempt or a new
+ * leader continues at its log end offset. */
+#include "broker/log/write/txn_marker.h"
+#include "broker/tier/restore/restore_internal.h"
+
+static bool has_pending_writes(const struct log *log)
+{
+    return log_is_restarting(log) || log_end(log) < log_assigned_end(log);
+}
+
+static void append_restored(struct partition_restore *r, const uint8_t *data, size_t size)
+{
+    struct buf *buf = buf_copy(data, size);
+    if (r->attempt.error == ERR_NONE) {
+        r->attempt.error =
+            log_append_as_follower(r->target.log, buf, 0, size, &(int64_t){0}, &r->attempt.text);
+    }
+    buf_unref(buf);
+}
+
+static int find_outcome(const struct partition_restore *r, int64_t id, int64_t first_offset)
+{
+    FOR_EACH_ITEM(txn, r->attempt.plan.description.open_transactions) {
+        if (txn->producer_id == id && txn->first_offset == first_offset) {
+            return txn->outcome;
+        }
+    }
+    return BACKUP_OUTCOME_UNKNOWN;
+}
+
+static void list_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
+{
+    struct partition_restore *r = ctx;
+    if (find_outcome(r, producer_id, first_offset) != BACKUP_OUTCOME_ABORT &&
+        r->status.aborted_count++ < RESTORE_LISTED_TRANSACTIONS) {
+        r->status.aborted.items[r->status.aborted.count++] =
+            (struct describe_restores_response_transaction){producer_id, first_offset};
+    }
+}
+
+/* The report comes from the log, because an earlier leader may have written the markers. */
+static void finish_loading(struct partition_restore *r)
+{
+    struct log *log = r->target.log;
+    restored_partition *status = &r->status;
+    if (has_pending_writes(log)) {
+        return;
+    }
+    log_advance_start(log, MIN(status->start_offset, log_end(log)));
+    r->target.log_changed(r->target.replica, true);
+    log_end_of_epoch(log, r->topic.first_leader_epoch - 1, &(int32_t){0}, &status->end_offset);
+    status->restored_bytes = status->total_bytes;
+    status->omission = wire_str(arena_strdup(&r->arena, r->attempt.plan.omission));
+    ITEMS_RESERVE(&r->arena, status->aborted, RESTORE_LISTED_TRANSACTIONS);
+    (void)log_each_aborted_txn(log, status->end_offset, INT64_MAX, list_aborted, r);
+    bool is_whole = status->aborted_count == 0 && status->omission.size == 0;
+    logger_line(env_logger(r->tier->env), is_whole ? LOGGER_INFO : LOGGER_WARN,
+                "%.*s-%d: restored the log from offset %lld up to %lld, and aborted %d "
+                "transaction(s) without an outcome%s%s",
+                r->topic.name.size, r->topic.name.data, status->partition,
+                (long long)status->start_offset, (long long)status->end_offset,
+                status->aborted_count, status->omission.size > 0 ? "; " : "",
+                status->omission.data);
+    restore_finish_attempt(r);
+}
+
+static void append_end_marker(struct partition_restore *r, struct txn_marker marker)
+{
+    struct bytes batch = {0};
+    marker.timestamp_ms = env_wall_ms(r->tier->env);
+    txn_marker_build(&marker, &batch);
+    batch_set_base_offset(batch.data, MAX(log_assigned_end(r->target.log), r->status.end_offset));
+    batch_set_leader_epoch(batch.data, r->target.leader_epoch);
+    append_restored(r, batch.data, batch.size);
+    bytes_free(&batch);
+}
+
+static void end_transactions(struct partition_restore *r)
+{
+    const struct log *log = r->target.log;
+    if (has_pending_writes(log) || !log_last_stable_known(log) || log_lacks_first_snapshot(log)) {
+        return;
+    }
+    size_t count = log_producers(log, NULL);
+    struct log_producer *producers = arena_array(&r->attempt.arena, count + 1, sizeof *producers);
+    (void)log_producers(log, producers);
+    /* If compaction has removed the last records, the marker also keeps their offsets used. */
+    bool needs_reset = log_end(log) < r->status.end_offset;
+    FOR_EACH(p, producers, count) {
+        needs_reset |= p->id != PRODUCER_RESET_ID;
+        if (p->id < RESTORE_PRODUCER_ID_MAX) {
+            r->next_producer_id = MAX(r->next_producer_id, p->id + 1);
+        }
+        if (p->txn_first_offset >= 0) {
+            bool commits = find_outcome(r, p->id, p->txn_first_offset) == BACKUP_OUTCOME_COMMIT;
+            append_end_marker(r, (struct txn_marker){p->id, (int16_t)MAX(p->epoch, 0),
+                                                     MAX(p->coordinator_epoch, 0), commits, 0});
+        }
+    }
+    if (needs_reset) {
+        append_end_marker(r, (struct txn_marker){.producer_id = PRODUCER_RESET_ID});
+    }
+    restore_continue(r, finish_loading);
+}
+
+/* Describes the next segment as one of the restored partition, with the source's key. */
+static struct remote_segment describe_borrowed(struct restore_attempt *a)
+{
+    const struct backup_partition_segment *in = &a->plan.description.segments.items[a->next_index];
+    struct epoch_entry *epochs = arena_array(&a->arena, (size_t)in->epochs.count, sizeof *epochs);
+    for (int32_t i = 0; i < in->epochs.count; i++) {
+        epochs[i] =
+            (struct epoch_entry){in->epochs.items[i].leader_epoch, in->epochs.items[i].offset};
+    }
+    struct remote_location source = backup_locate_segment(
+        &a->plan.source, wire_str_dup(&a->arena, a->plan.description.topic), in);
+    struct slice key = remote_objects_borrow(a->plan.source.key_prefix, &source, &a->arena);
+    return (struct remote_segment){.id = in->id,
+                                   .start_offset = in->start_offset,
+                                   .end_offset = in->end_offset,
+                                   .max_timestamp_ms = in->max_timestamp_ms,
+                                   .epochs = epochs,
+                                   .epoch_count = in->epochs.count,
+                                   .custom_metadata = {key.data, (int32_t)key.size},
+                                   .size_bytes = in->size_bytes,
+                                   .txn_index_is_empty = in->txn_index_is_empty};
+}
+
+static enum err download_block(struct partition_restore *r, const struct remote_call *call)
+{
+    struct restore_attempt *a = &r->attempt;
+    char key[OBJECT_KEY_MAX_BYTES + 1];
+    a->scan.call = call;
+    enum err e = object_scan_next(&a->scan, &a->batches, &a->text);
+    if (e == ERR_CORRUPT && remote_objects_key(call->config, &a->scan.location, REMOTE_OBJECT_LOG,
+                                               key, NULL) == ERR_NONE) {
+        err_wrap(&a->text, "object %s", key);
+    }
+    return e;
+}
+
+static void download_segments(struct partition_restore *r);
+
+static void append_block(struct partition_restore *r)
+{
+    struct restore_attempt *a = &r->attempt;
+    struct log *log = r->target.log;
+    int64_t valid_end = a->plan.description.segments.items[a->next_index].valid_end;
+    size_t first = 0;
+    size_t at = 0;
+    struct batch batch;
+    for (; batch_parse(a->batches.data + at, a->batches.size - at, &batch, NULL) == ERR_NONE &&
+           batch.base_offset < valid_end;
+         at += batch.size) {
+        int64_t end = log_assigned_end(log);
+        if (batch_next_offset(&batch) <= end ||
+            (batch.base_offset < end && batch.records_count == 0)) {
+            first = at + batch.size; /* Segments can overlap. */
+        } else if (batch.base_offset < end && log_start(log) == end) {
+            log_truncate_fully(log, batch.base_offset); /* The log starts inside this batch. */
+        }
+    }
+    append_restored(r, a->batches.data + first, at - first);
+    r->target.log_changed(r->target.replica, false);
+    r->status.restored_bytes += (int64_t)a->batches.size;
+    if (at > first && a->error == ERR_NONE) {
+        tier_reset_backoff(&r->backoff);
+    }
+    (void)remote_reader_charge(r->tier->reads.reader, (int64_t)a->batches.size);
+    restore_continue(r, download_segments);
+}
+
+static void download_segments(struct partition_restore *r)
+{
+    struct restore_attempt *a = &r->attempt;
+    for (; a->next_index < a->plan.description.segments.count; a->next_index++) {
+        const struct backup_partition_segment *in =
+            &a->plan.description.segments.items[a->next_index];
+        if (a->scan.downloaded_bytes < in->size_bytes &&
+            log_assigned_end(r->target.log) < in->valid_end) {
+            break;
+        }
+        r->status.restored_bytes += in->size_bytes - a->scan.cursor.position;
+        object_scan_free(&a->scan);
+        a->scan = (struct object_scan){0};
+    }
+    if (a->next_index == a->plan.description.segments.count) {
+        restore_continue(r, end_transactions);
+    } else if (!has_pending_writes(r->target.log) &&
+               remote_reader_charge(r->tier->reads.reader, 0)) {
+        if (a->scan.segment == NULL) {
+            struct remote_segment segment = describe_borrowed(a);
+            a->scan.segment = arena_dup(&a->arena, &segment, sizeof segment);
+            a->scan.location =
+                tier_locate(&(struct remote_log){.topic = "", .may_borrow = true}, &segment);
+            a->scan.max_message_bytes = log_configuration(r->target.log)->max_message_bytes;
+        }
+        restore_run_job(r, download_block, append_block);
+    }
+}
+
+static const struct backup_partition_segment *last_borrowed(const struct restore_attempt *a)
+{
+    return &a->plan.description.segments.items[a->borrowed_count - 1];
+}
+
+static void restart_after_borrowed(void *ctx, struct log_remote_state *state, const char *why)
+{
+    struct partition_restore *r = ctx;
+    r->attempt.state_load = NULL;
+    if (state != NULL && (state->end_offset != last_borrowed(&r->attempt)->valid_end ||
+                          !log_configuration(r->target.log)->tiered)) {
+        why = "the source's segments or the topic's remote.storage.enable have changed";
+    } else if (state != NULL) {
+        log_restart_from_remote(r->target.log, r->status.start_offset, state);
+        r->target.log_changed(r->target.replica, false);
+        why = NULL;
+    }
+    restore_end_operation(r, why);
+}
+
+static void on_borrow_finished(struct remote_request *request, enum err error, const char *why)
+{
+    (void)error;
+    restore_end_operation(CONTAINER_OF(request, struct borrowed_write, request)->restore, why);
+}
+
+static void on_borrow_started(struct remote_request *request, enum err error, const char *why)
+{
+    struct borrowed_write *write = CONTAINER_OF(request, struct borrowed_write, request);
+    request->done = on_borrow_finished;
+    if (error == ERR_NONE) {
+        remote_log_write(write->restore->attempt.remote, &write->segment, REMOTE_COPY_FINISHED,
+                         request);
+    } else {
+        restore_end_operation(write->restore, why);
+    }
+}
+
+/* A segment keeps its id, so a repetition adds nothing. That is safe because the tier deletes no
+ * segment of the partition before the restore is done, and never the objects of a borrowed one. */
+static void borrow_segments(struct partition_restore *r)
+{
+    struct restore_attempt *a = &r->attempt;
+    for (int i = 0; i < TIER_BATCH_SEGMENTS && a->next_index < a->borrowed_count;
+         i++, a->next_index++) {
+        struct borrowed_write *write = &a->writes[i];
+        *write = (struct borrowed_write){{.done = on_borrow_started}, r, describe_borrowed(a)};
+        const struct remote_segment *known = remote_log_segment(a->remote, &write->segment.id);
+        r->status.restored_bytes += write->segment.size_bytes;
+        if (known == NULL || !known->is_recorded) {
+            r->pending_count++;
+            remote_log_write(a->remote, &write->segment, REMOTE_COPY_STARTED, &write->request);
+        }
+    }
+    if (r->pending_count > 0 || a->next_index < a->borrowed_count) {
+        return;
+    }
+    const struct backup_partition_segment *last = last_borrowed(a);
+    const struct tiered_partition *tiered =
+        tier_find_partition(r->tier, &r->target.topic_id, r->target.partition);
+    if (tiered == NULL || tiered->log == NULL) {
+        a->error = ERR_FAIL(&a->text, ERR_STALE, "the topic is no longer tiered");
+    } else if (log_assigned_end(r->target.log) < last->valid_end) {
+        r->pending_count++;
+        a->state_load = follower_state_load(tiered, last->end_offset,
+                                            last->epochs.items[last->epochs.count - 1].leader_epoch,
+                                            restart_after_borrowed, r);
+    }
+    restore_continue(r, download_segments);
+}
+
+static void begin_borrowing(struct partition_restore *r)
+{
+    struct restore_attempt *a = &r->attempt;
+    a->remote = remote_log_open(r->tier->metadata, wire_str_dup(&a->arena, r->topic.name),
+                                &r->target.topic_id, r->target.partition);
+    a->writes = arena_array(&a->arena, TIER_BATCH_SEGMENTS, sizeof *a->writes);
+    a->writes[0] = (struct borrowed_write){{.done = on_borrow_finished}, .restore = r};
+    remote_log_sync(a->remote, &a->writes[0].request);
+    r->pending_count++;
+    r->step = borrow_segments;
+}
+
+static void apply_plan(struct partition_restore *r)
+{
+    struct restore_attempt *a = &r->attempt;
+    const struct backup_partition *source = &a->plan.description;
+    struct log *log = r->target.log;
+    r->status = (restored_partition){r->target.partition, .start_offset = source->log_start_offset,
+                                     .end_offset = source->end_offset};
+    r->next_producer_id = a->plan.next_producer_id;
+    FOR_EACH_ITEM(segment, source->segments) {
+        r->status.total_bytes += segment->size_bytes;
+        /* The log can restart only where a segment has stored the producer state. */
+        if (source->is_tiered && log_configuration(log)->tiered &&
+            segment->valid_end > segment->end_offset) {
+            a->borrowed_count = (int32_t)(segment - source->segments.items) + 1;
+        }
+    }
+    r->status.borrowed_segment_count = a->borrowed_count;
+    log_truncate(log, log_assigned_end(log)); /* Drops the leader epochs without records. */
+    if (log_last_epoch(log) >= r->topic.first_leader_epoch) {
+        /* The markers have begun, so the records that the source has added since do not count. */
+        r->status.start_offset = log_start(log);
+        r->status.end_offset = 0;
+        restore_continue(r, end_transactions);
+    } else if (source->leader_epoch >= r->topic.first_leader_epoch) {
+        a->error = ERR_FAIL(&a->text, ERR_STALE,
+                            "the source's leader epoch has overtaken this "
+                            "topic's; delete the topic and restore it again");
+    } else if (a->borrowed_count > 0) {
+        begin_borrowing(r);
+    } else {
+        if (log_assigned_end(log) < source->log_start_offset) {
+            log_truncate_fully(log, source->log_start_offset);
+            r->target.log_changed(r->target.replica, false);
+        }
+        restore_continue(r, download_segments);
+    }
+}
+
+static enum err read_plan(struct partition_restore *r, const struct remote_call *call)
+{
+    struct restore_attempt *a = &r->attempt;
+    return restore_plan_partition(call, &r->topic, r->target.partition, &a->plan, &a->arena,
+                                  &a->text);
+}
+
+void restore_load_log(struct partition_restore *restore)
+{
+    if (restore_take_slot(restore, !log_configuration(restore->target.log)->tiered)) {
+        restore_run_job(restore, read_plan, apply_plan);
+    }
+}

@@ -1,0 +1,115 @@
+/* Sends a restored topic's committed offsets to the group coordinators. They keep any offset that a
+ * group already has, so an attempt can be repeated. */
+#include "broker/rpc/batch.h"
+#include "broker/tier/restore/restore_internal.h"
+
+enum { OFFSETS_PER_REQUEST = 100, OFFSET_REQUESTS_MAX = 64, OFFSET_RETRY_MS = 10000 };
+
+struct offsets_entry {
+    struct rpc_entry entry;
+    struct restore_offsets_request request;
+};
+
+static const void *build_offsets(struct rpc_entry *const *entries, int32_t count,
+                                 struct arena *arena)
+{
+    (void)count;
+    (void)arena;
+    return &CONTAINER_OF(entries[0], struct offsets_entry, entry)->request;
+}
+
+static bool should_resend_offsets(struct rpc_entry *entry, const void *response)
+{
+    (void)entry;
+    return kafka_error_retriable(((const struct restore_offsets_response *)response)->error_code);
+}
+
+static void on_offsets_stored(struct rpc_entry *entry, const struct client_result *result)
+{
+    struct partition_restore *r = entry->ctx;
+    const struct restore_offsets_response *response = result->response;
+    const char *failure = NULL;
+    if (response != NULL && response->error_code == KAFKA_NONE) {
+        r->topic.kept_offset_count += response->kept_count;
+        r->topic.offset_count -= response->kept_count;
+    } else {
+        failure = arena_printf(
+            &entry->arena, "the coordinator of group %.200s has not stored its offsets: %s",
+            entry->key.data,
+            response != NULL ? kafka_error_name(response->error_code) : result->error_message);
+    }
+    restore_end_operation(r, failure);
+}
+
+/* Sends some of the group's offsets, and removes them from it. */
+static void send_group(struct partition_restore *r, struct backup_cluster_group *group)
+{
+    static const struct rpc_entry_type type = {.api_key = WIRE_RESTORE_OFFSETS,
+                                               .channel = RPC_CHANNEL_TIER_WRITES,
+                                               .entry_bytes = sizeof(struct offsets_entry),
+                                               .build_request = build_offsets,
+                                               .should_retry = should_resend_offsets,
+                                               .done = on_offsets_stored};
+    struct offsets_entry *e = rpc_enqueue(r->tier->config.batcher, &type, &r->offset_entries);
+    struct arena *arena = &e->entry.arena;
+    e->entry.coordinator = &internal_topics[COORDINATOR_GROUP];
+    e->entry.key = e->request.group_id = wire_str(wire_str_dup(arena, group->group_id));
+    e->entry.retry_ms = OFFSET_RETRY_MS;
+    e->entry.ctx = r;
+    e->request.topic_id = r->target.topic_id;
+    ITEMS_NEW(arena, e->request.offsets, MIN(group->offsets.count, OFFSETS_PER_REQUEST));
+    FOR_EACH_MUTABLE(out, e->request.offsets.items, e->request.offsets.count) {
+        const struct backup_cluster_offset *in = &group->offsets.items[--group->offsets.count];
+        restored_partition restored = restores_get_partition(
+            r->tier->config.image, &r->target.topic_id, in->partition, arena);
+        out->partition = in->partition;
+        out->offset = MIN(in->offset, restored.end_offset);
+        out->metadata = wire_str(wire_str_dup(arena, in->metadata));
+        r->topic.offset_count++;
+        r->topic.clamped_offset_count += out->offset < in->offset;
+    }
+    r->pending_count++;
+}
+
+static void send_groups(struct partition_restore *r)
+{
+    struct restore_attempt *a = &r->attempt;
+    while (a->next_index < a->cluster.groups.count && r->pending_count < OFFSET_REQUESTS_MAX) {
+        if (a->cluster.groups.items[a->next_index].offsets.count > 0) {
+            send_group(r, &a->cluster.groups.items[a->next_index]);
+        } else {
+            a->next_index++;
+        }
+    }
+    if (r->pending_count == 0) {
+        r->topic.state = RESTORE_DONE;
+        r->report_after_ms = 0;
+        restore_finish_attempt(r);
+    }
+}
+
+static enum err read_groups(struct partition_restore *r, const struct remote_call *call)
+{
+    struct restore_attempt *a = &r->attempt;
+    enum err e = restore_read_cluster(call, &r->topic, &a->cluster, &a->arena, &a->text);
+    FOR_EACH_MUTABLE(group, a->cluster.groups.items, a->cluster.groups.count) {
+        int32_t count = 0;
+        FOR_EACH_ITEM(offset, group->offsets) {
+            if (uuid_equal(&offset->topic_id, &r->topic.source_topic_id) &&
+                offset->partition >= 0 && offset->partition < r->topic.partition_count) {
+                group->offsets.items[count++] = *offset;
+            }
+        }
+        group->offsets.count = count;
+    }
+    return e;
+}
+
+void restore_commit_offsets(struct partition_restore *restore)
+{
+    restored_topic *topic = &restore->topic;
+    if (restore_take_slot(restore, false)) {
+        topic->offset_count = topic->clamped_offset_count = topic->kept_offset_count = 0;
+        restore_run_job(restore, read_groups, send_groups);
+    }
+}

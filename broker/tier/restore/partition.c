@@ -1,0 +1,256 @@
+/* Runs the steps of one leader's restore, and reports them to the controller.
+ *
+ * Happy path: load the log (load.c) -> lead, but only for followers -> report the partition as done
+ * once they have the log -> restore the offsets, if this is partition 0 (offsets.c) -> open to
+ * clients -> count the borrowed segments until none is left.
+ *
+ * Failure modes: a failed attempt is reported, and repeated after a backoff. A report is repeated
+ * until the metadata shows it. */
+#include "broker/rpc/batch.h"
+#include "broker/tier/restore/restore_internal.h"
+
+enum { RESTORE_ATTEMPTS_MAX = 16, RESTORE_DOWNLOADS_MAX = 4 }; /* At a time, on one broker. */
+enum { RESTORE_POLL_MIN_MS = 10, RESTORE_POLL_MAX_MS = 1000, RESTORE_REPORT_MS = 2000 };
+
+struct restore_task {
+    struct env_task task;
+    struct partition_restore *restore;
+    restore_job *job;
+};
+
+static void free_attempt(struct partition_restore *r)
+{
+    for (int i = 0; r->attempt.writes != NULL && i < TIER_BATCH_SEGMENTS; i++) {
+        remote_request_cancel(&r->attempt.writes[i].request);
+    }
+    follower_state_cancel(r->attempt.state_load);
+    rpc_cancel_entries(&r->offset_entries);
+    if (r->attempt.slot_count != NULL) {
+        --*r->attempt.slot_count;
+    }
+    remote_log_close(r->attempt.remote);
+    object_scan_free(&r->attempt.scan);
+    arena_free(&r->attempt.arena);
+    r->attempt = (struct restore_attempt){0};
+}
+
+bool restore_take_slot(struct partition_restore *restore, bool is_download)
+{
+    struct tier *tier = restore->tier;
+    int32_t *count = is_download ? &tier->restore_counts.downloads : &tier->restore_counts.attempts;
+    if (*count >= (is_download ? RESTORE_DOWNLOADS_MAX : RESTORE_ATTEMPTS_MAX)) {
+        return false;
+    }
+    ++*count;
+    restore->attempt.slot_count = count;
+    return true;
+}
+
+void restore_continue(struct partition_restore *restore, restore_step *step)
+{
+    restore->step = step;
+    restore->step_since_ms = env_now_ms(restore->tier->env);
+    env_timer_after(restore->tier->env, &restore->timer, 0);
+}
+
+void restore_end_operation(struct partition_restore *restore, const char *failure)
+{
+    if (failure != NULL) {
+        restore->attempt.error = ERR_FAIL(&restore->attempt.text, ERR_IO, "%s", failure);
+    }
+    if (--restore->pending_count == 0) {
+        restore_continue(restore, restore->step);
+    }
+}
+
+static void run_restore_task(void *ctx, struct env_fs *fs)
+{
+    struct restore_task *task = ctx;
+    struct partition_restore *r = task->restore;
+    struct remote_call call = {{r->tier->store, fs, &r->is_stopped}, &r->tier->storage};
+    r->attempt.error = task->job(r, &call);
+}
+
+static void finish_restore_task(void *ctx)
+{
+    restore_end_operation(((struct restore_task *)ctx)->restore, NULL);
+}
+
+static void release_restore_task(void *ctx)
+{
+    struct partition_restore *r = ((struct restore_task *)ctx)->restore;
+    r->has_job = false;
+    if (r->is_stopped) {
+        partition_restore_stop(r);
+    }
+}
+
+void restore_run_job(struct partition_restore *restore, restore_job *job, restore_step *then)
+{
+    static const struct env_task_ops ops = {run_restore_task, finish_restore_task,
+                                            release_restore_task};
+    struct restore_task *task = env_task_new(sizeof *task, &restore->tier->tasks, &ops);
+    task->restore = restore;
+    task->job = job;
+    restore->has_job = true;
+    restore->pending_count++;
+    restore->step = then;
+    tier_submit(restore->tier, ENV_WORKER_REMOTE_READ, &task->task);
+}
+
+static void on_reported(void *ctx, const void *response)
+{
+    (void)ctx;
+    (void)response; /* Only the metadata shows whether the report has to be repeated. */
+}
+
+/* Returns true if the metadata already shows the progress. */
+static bool report_progress(struct partition_restore *r)
+{
+    const struct restore_target *target = &r->target;
+    const struct image *image = r->tier->config.image;
+    if (rpc_is_pending(&r->report.call) || env_now_ms(r->tier->env) < r->report_after_ms) {
+        return false;
+    }
+    struct arena *arena = &r->report.arena;
+    struct wire_str error = wire_str(r->backoff.message != NULL ? r->backoff.message : "");
+    const restored_topic *stored = restores_get_topic(image, &target->topic_id, arena);
+    bool has_offsets =
+        r->retry_step == restore_commit_offsets && stored != NULL &&
+        stored->state == RESTORE_OFFSETS &&
+        (r->topic.state == RESTORE_DONE || !wire_str_equal(error, stored->error_message));
+    r->status.error_message = r->topic.error_message = error;
+    const char *row = restores_format_partition(r->status, arena);
+    restored_partition old =
+        restores_get_partition(image, &target->topic_id, target->partition, arena);
+    if (!has_offsets && strcmp(row, restores_format_partition(old, arena)) == 0) {
+        arena_free(arena);
+        return true;
+    }
+    struct update_restore_request *request =
+        controller_request_begin(&r->report, WIRE_UPDATE_RESTORE, NULL, r);
+    *request = (struct update_restore_request){
+        target->topic_id,     target->partition,
+        target->leader_epoch, wire_str(has_offsets ? restores_format_topic(r->topic, arena) : ""),
+        wire_str(row),        .next_producer_id = r->next_producer_id};
+    r->report_after_ms = env_now_ms(r->tier->env) + RESTORE_REPORT_MS;
+    controller_request_send(&r->report, r->tier->config.rpc, on_reported);
+    return false;
+}
+
+static void count_borrowed(struct partition_restore *r)
+{
+    struct tiered_partition *tiered =
+        tier_find_partition(r->tier, &r->target.topic_id, r->target.partition);
+    tier_reset_backoff(&r->backoff);
+    if (!log_configuration(r->target.log)->tiered) {
+        r->status.borrowed_segment_count = 0;
+    } else if (tiered != NULL && tiered_partition_leads(tiered)) {
+        struct arena arena = {0};
+        const restored_topic *row =
+            restores_get_topic(r->tier->config.image, &r->target.topic_id, &arena);
+        const char *failure = take_over_update(tiered, row != NULL && row->is_taking_over,
+                                               &r->status.borrowed_segment_count);
+        r->backoff.message = failure != NULL ? mem_strdup(failure) : NULL;
+        arena_free(&arena);
+    }
+}
+
+static void await_topic(struct partition_restore *r)
+{
+    int state = restores_state(r->tier->config.image, &r->target.topic_id);
+    if (!r->status.is_done) {
+        r->status.is_done = r->target.is_replicated(r->target.replica);
+        r->report_after_ms = r->status.is_done ? 0 : r->report_after_ms;
+    } else if (state == RESTORE_DONE) {
+        r->target.opened(r->target.replica);
+        restore_continue(r, count_borrowed);
+        r->step_since_ms = INT32_MIN; /* Counting is not urgent. */
+    } else if (state == RESTORE_OFFSETS && r->target.partition == 0 &&
+               r->topic.state != RESTORE_DONE) {
+        r->retry_step = restore_commit_offsets;
+        restore_continue(r, restore_commit_offsets);
+    }
+}
+
+void restore_finish_attempt(struct partition_restore *restore)
+{
+    free_attempt(restore);
+    tier_reset_backoff(&restore->backoff);
+    restore_continue(restore, await_topic);
+}
+
+static void run_restore_step(struct env_timer *timer)
+{
+    struct partition_restore *r = CONTAINER_OF(timer, struct partition_restore, timer);
+    struct tier *tier = r->tier;
+    int64_t now_ms = env_now_ms(tier->env);
+    if (tier->is_stopping) {
+        return;
+    }
+    /* Polling lengthens a wait by an eighth at most. */
+    env_timer_after(
+        tier->env, timer,
+        MIN(RESTORE_POLL_MIN_MS + (now_ms - r->step_since_ms) / 8, RESTORE_POLL_MAX_MS));
+    if (r->pending_count == 0 && r->attempt.error != ERR_NONE) {
+        bool warns =
+            logger_limit_is_first(&tier->failure_warning, now_ms, TIER_WARNING_INTERVAL_MS);
+        logger_line(env_logger(tier->env), warns ? LOGGER_WARN : LOGGER_DEBUG,
+                    "cannot restore %.*s-%d: %s; retrying", r->topic.name.size, r->topic.name.data,
+                    r->target.partition, r->attempt.text.text);
+        tier_back_off(tier, &r->backoff, r->attempt.text.text);
+        free_attempt(r);
+        r->step = r->retry_step;
+    } else if (r->pending_count == 0 && now_ms >= r->backoff.due_ms) {
+        r->step(r);
+    }
+    if (report_progress(r) && r->step == count_borrowed && r->status.borrowed_segment_count == 0) {
+        env_timer_cancel(tier->env, timer);
+    }
+}
+
+struct partition_restore *
+partition_restore_start(struct tier *tier, const struct restore_target *target, bool *must_load)
+{
+    const struct image *image = tier->config.image;
+    struct arena arena = {0};
+    const restored_topic *topic = restores_get_topic(image, &target->topic_id, &arena);
+    if (topic == NULL || target->partition >= topic->partition_count) {
+        arena_free(&arena);
+        return NULL;
+    }
+    struct partition_restore *r = mem_alloc(sizeof *r);
+    *r = (struct partition_restore){tier,
+                                    *target,
+                                    arena,
+                                    *topic,
+                                    .retry_step = restore_load_log,
+                                    .timer.fire = run_restore_step};
+    list_init(&r->offset_entries);
+    r->status = restores_get_partition(image, &target->topic_id, target->partition, &r->arena);
+    /* An unclean election can undo a partition while the others are being restored. */
+    *must_load = topic->state != RESTORE_DONE &&
+                 (!r->status.is_done || log_end(target->log) < r->status.end_offset ||
+                  log_last_stable_offset(target->log, log_end(target->log)) < log_end(target->log));
+    r->status.is_done = !*must_load;
+    r->report_after_ms = env_now_ms(tier->env) + RESTORE_REPORT_MS;
+    restore_continue(r, *must_load ? restore_load_log : await_topic);
+    return r;
+}
+
+void partition_restore_stop(struct partition_restore *restore)
+{
+    if (restore == NULL) {
+        return;
+    }
+    restore->is_stopped = true;
+    env_timer_cancel(restore->tier->env, &restore->timer);
+    controller_request_cancel(&restore->report, restore->tier->env);
+    if (!restore
+             ->has_job) { /* Otherwise the job is all that is pending, and its end calls again. */
+        free_attempt(restore);
+        tier_reset_backoff(&restore->backoff);
+        arena_free(&restore->arena);
+        mem_free(restore);
+    }
+}

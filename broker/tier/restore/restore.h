@@ -1,0 +1,41 @@
+/* Restores topics from the descriptions in the object store. Event-loop thread only. No callback
+ * runs inside the call that causes it. Cancel or stop everything before tier_free(). */
+#ifndef BROKER_TIER_RESTORE_RESTORE_H
+#define BROKER_TIER_RESTORE_RESTORE_H
+
+#include "broker/tier/tier.h"
+#include "common/wire/messages.h"
+
+/* `change` is the text for the audit log, or NULL. Both are valid until the callback returns. */
+typedef void restore_request_done(void *ctx, const void *response, const char *change);
+
+/* Copies and handles a RestoreTopic request, or ClaimPrefix if `body` is NULL. Returns NULL if the
+ * broker is too busy or is stopping. */
+struct restore_request *restore_request_start(struct tier *tier,
+                                              const struct restore_topic_request *body,
+                                              restore_request_done *done, void *ctx);
+/* Ensures that `done` never runs. The request may still take effect. */
+void restore_request_cancel(struct restore_request *request);
+
+/* A replica that the metadata names as leader. */
+struct restore_target {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch;
+    struct log *log;
+    void *replica;
+    /* The log has changed. Once it is complete, the replica begins to lead. */
+    void (*log_changed)(void *replica, bool is_complete);
+    /* Returns true if min.insync.replicas are in sync, and all of them have the whole log. */
+    bool (*is_replicated)(void *replica);
+    void (*opened)(void *replica); /* The topic has reached RESTORE_DONE. */
+};
+
+/* Does a leader's part of a restore, and later of a take-over, for one leader epoch. Returns NULL
+ * if there is none. If it sets *must_load, the replica must not lead before the log is complete. */
+struct partition_restore *
+partition_restore_start(struct tier *tier, const struct restore_target *target, bool *must_load);
+/* Ends all use of the replica and its log. Accepts NULL. */
+void partition_restore_stop(struct partition_restore *restore);
+
+#endif

@@ -1,0 +1,432 @@
+/* Restores topics into a new cluster, whose store has a lost cluster's objects under "old/". */
+#include "broker/metadata/restores.h"
+#include "broker/server/server_internal.h"
+#include "broker/tier/tier_internal.h"
+#include "tests/broker/tiered_fixture.h"
+#include "tests/broker/transaction_fixture.h"
+
+enum { SEGMENT = TIERED_SEGMENT_RECORDS, END = 4 * SEGMENT };
+
+static const char *const settings[] = {"remote.backup.interval.ms=500",
+                                       "remote.backup.target.min.ms=1000", NULL};
+
+/* The current cluster, and the request that restores the lost one's topic "t". */
+static struct txn_fixture f;
+static struct restore_topic_request request;
+
+static void *call(int32_t id, int16_t key, int16_t version, const void *body)
+{
+    struct raw_conn *conn = raw_conn_new(brokers_get(f.cluster, id));
+    void *response = raw_conn_call(conn, key, version, body, &f.arena);
+    raw_conn_free(conn);
+    return response;
+}
+
+static void start_cluster(uint64_t seed, int count)
+{
+    f.cluster = tiered_brokers_new(seed, count, settings);
+    f.timeout_ms = 600000;
+    brokers_create_topic(f.cluster, "__transaction_state");
+    brokers_create_topic(f.cluster, "__consumer_offsets");
+}
+
+static int start_source(void **state)
+{
+    (void)state;
+    start_cluster(1, ONE_BROKER);
+    const char *id = brokers_get(f.cluster, 1)->broker->tier->config.cluster_id;
+    request = (struct restore_topic_request){.key_prefix = wire_str("old/"),
+                                             .cluster_id = wire_str(arena_strdup(&f.arena, id)),
+                                             .topic_id = tiered_create_topic(f.cluster, "t"),
+                                             .name = WIRE_STR_NULL};
+    return 0;
+}
+
+static int free_cluster(void **state)
+{
+    (void)state;
+    three_brokers_free(f.cluster);
+    arena_free(&f.arena);
+    return 0;
+}
+
+struct saved_objects {
+    size_t count;
+    const char *keys[200];
+    struct slice contents[200];
+};
+
+static void save_object(void *ctx, const char *key, struct bytes *content)
+{
+    struct saved_objects *saved = ctx;
+    if (content != NULL) {
+        assert_true(saved->count < ARRAY_LENGTH(saved->keys));
+        saved->keys[saved->count] = arena_strdup(&f.arena, key);
+        saved->contents[saved->count++] =
+            (struct slice){NULL, arena_dup(&f.arena, content->data, content->size), content->size};
+    }
+}
+
+static void replace_cluster(int count)
+{
+    struct saved_objects saved = {0};
+    brokers_run(f.cluster, 8000);
+    sim_store_walk(f.cluster->sim, save_object, &saved);
+    three_brokers_free(f.cluster);
+    start_cluster(2, count);
+    request.replication_factor = (int16_t)count;
+    for (size_t i = 0; i < saved.count; i++) {
+        sim_store_put(f.cluster->sim, arena_printf(&f.arena, "old/%s", saved.keys[i]),
+                      saved.contents[i].data, saved.contents[i].size);
+    }
+}
+
+static size_t count_old_objects(void)
+{
+    struct saved_objects saved = {0};
+    size_t count = 0;
+    sim_store_walk(f.cluster->sim, save_object, &saved);
+    FOR_EACH(key, saved.keys, saved.count) {
+        count += strncmp(*key, "old/", 4) == 0;
+    }
+    return count;
+}
+
+static const char *old_log_key(int offset)
+{
+    const char *key =
+        tiered_find_object(f.cluster, arena_printf(&f.arena, "/%020d-", offset), ".log");
+    assert_non_null(key);
+    return arena_strdup(&f.arena, key);
+}
+
+static void request_download(void)
+{
+    ITEMS_NEW(&f.arena, request.configs, 1);
+    request.configs.items->name = wire_str("remote.storage.enable");
+    request.configs.items->value = WIRE_STR_NULL;
+}
+
+static const struct restore_topic_response *send_restore(int16_t expected)
+{
+    const struct restore_topic_response *response = call(1, WIRE_RESTORE_TOPIC, 0, &request);
+    if (response->error_code != expected) {
+        fail_msg("%s: %s", kafka_error_name(response->error_code),
+                 wire_str_dup(&f.arena, response->error_message));
+    }
+    return response;
+}
+
+static const restored_topic *status_after(int64_t wait_ms, struct uuid id)
+{
+    brokers_run(f.cluster, wait_ms);
+    const struct describe_restores_response *response =
+        call(brokers_get(f.cluster, 1)->broker != NULL ? 1 : 2, WIRE_DESCRIBE_RESTORES, 0,
+             &(struct describe_restores_request){id});
+    assert_int_equal(response->topics.count, 1);
+    return response->topics.items;
+}
+
+static const restored_topic *await_done(struct uuid id)
+{
+    const restored_topic *status = status_after(600, id);
+    for (int i = 0; i < 200 && status->state != RESTORE_DONE; i++) {
+        status = status_after(200, id);
+    }
+    if (status->state != RESTORE_DONE) {
+        fail_msg("state %d: %s", status->state,
+                 wire_str_dup(&f.arena, status->partitions.items->error_message));
+    }
+    return status_after(600, id);
+}
+
+static const restored_topic *restore(void)
+{
+    return await_done(send_restore(KAFKA_NONE)->topic_id);
+}
+
+static int64_t read_from(const char *topic, int64_t offset)
+{
+    return brokers_read(f.cluster, brokers_leader(f.cluster, topic), topic, offset);
+}
+
+static void assert_contains(struct wire_str text, const char *part)
+{
+    if (strstr(wire_str_dup(&f.arena, text), part) == NULL) {
+        fail_msg("\"%.*s\" lacks \"%s\"", text.size, text.data, part);
+    }
+}
+
+static void commit(const char *group, int64_t offset)
+{
+    struct offset_commit_request *body = request_new(WIRE_OFFSET_COMMIT, &f.arena);
+    body->group_id = wire_str(group);
+    ITEMS_NEW(&f.arena, body->topics, 1)->name = wire_str("t");
+    ITEMS_NEW(&f.arena, body->topics.items->partitions, 1)->committed_offset = offset;
+    const struct offset_commit_response *response =
+        call_leader(&f, "__consumer_offsets", WIRE_OFFSET_COMMIT, 8, body);
+    assert_int_equal(response->topics.items->partitions.items->error_code, KAFKA_NONE);
+}
+
+static void fail_gets(const char *key_part)
+{
+    sim_store_set_fault(f.cluster->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
+                                                                 .key_part = key_part,
+                                                                 .error = ERR_UNREACHABLE});
+}
+
+static void borrows_segments_and_never_deletes_them(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    commit("g", END + 1);
+    replace_cluster(THREE_BROKERS);
+    size_t objects = count_old_objects();
+    fail_gets(".log");
+    const restored_topic *status = restore();
+    tiered_set_outage(f.cluster, false);
+    assert_int_equal(status->partitions.items->borrowed_segment_count, 4);
+    assert_int_equal(status->clamped_offset_count, 1);
+    assert_int_equal(stable_offset(&f), END);
+    assert_int_equal(read_from("t", 0), END);
+    assert_true(send_restore(KAFKA_NONE)->is_repeated);
+    brokers_produce(f.cluster, "t", 1);
+    struct replica *leader = brokers_replica(f.cluster, brokers_leader(f.cluster, "t"), "t");
+    assert_true(log_epoch_at(replica_log(leader), END) >
+                log_epoch_at(replica_log(leader), END - 1));
+    assert_int_equal(replica_delete_records(leader, &(int64_t){SEGMENT}), KAFKA_NONE);
+    assert_int_equal(
+        status_after(15000, status->topic_id)->partitions.items->borrowed_segment_count, 3);
+    brokers_delete_topic(f.cluster, "t");
+    brokers_run(f.cluster, 15000);
+    assert_int_equal(count_old_objects(), objects);
+    assert_int_equal(restore()->partitions.items->end_offset, END);
+    const struct image *image = brokers_get(f.cluster, 1)->broker->image;
+    assert_int_equal(stored_table_count(image, STORED_RESTORED_PARTITIONS), 1);
+}
+
+static void a_restored_topic_is_restorable_and_can_be_taken_over(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    struct uuid id = restore()->topic_id;
+    brokers_run(f.cluster, 5000);
+    request.key_prefix = WIRE_STR_NULL;
+    request.cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->config.cluster_id);
+    request.topic_id = id;
+    send_restore(KAFKA_TOPIC_ALREADY_EXISTS);
+    request.name = wire_str("u");
+    restore();
+    assert_int_equal(read_from("u", 0), END);
+    size_t objects = count_old_objects();
+    const struct take_over_topic_response *response =
+        call(1, WIRE_TAKE_OVER_TOPIC, 0, &(struct take_over_topic_request){wire_str("t")});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    assert_int_equal(status_after(20000, id)->partitions.items->borrowed_segment_count, 0);
+    assert_int_equal(count_old_objects(), objects);
+    fail_gets("old/");
+    assert_int_equal(read_from("t", 0), END);
+    request.name = wire_str("v");
+    restore();
+    assert_int_equal(read_from("v", 0), END);
+}
+
+static void a_download_survives_a_failover_while_clients_wait(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    assert_int_equal(replica_delete_records(brokers_replica(f.cluster, 1, "t"), &(int64_t){2}), 0);
+    commit("g", 3);
+    replace_cluster(THREE_BROKERS);
+    request_download();
+    struct bytes *content = sim_store_peek(f.cluster->sim, old_log_key(2 * SEGMENT));
+    content->data[100] ^= 1;
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    assert_contains(status_after(5000, id)->partitions.items->error_message,
+                    old_log_key(2 * SEGMENT));
+    assert_int_equal(read_from("t", 2), -KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(stable_offset(&f), -KAFKA_UNSTABLE_OFFSET_COMMIT);
+    commit("g", 7);
+    int32_t leader = brokers_leader(f.cluster, "t");
+    brokers_kill(f.cluster, leader);
+    sim_store_peek(f.cluster->sim, old_log_key(2 * SEGMENT))->data[100] ^= 1;
+    const restored_topic *status = await_done(id);
+    assert_int_equal(status->kept_offset_count, 1);
+    assert_int_equal(status->partitions.items->error_message.size, 0);
+    assert_int_equal(stable_offset(&f), 7);
+    tiered_set_outage(f.cluster, true);
+    assert_int_equal(read_from("t", 2), END - 2);
+    assert_int_equal(read_from("t", 1), -KAFKA_OFFSET_OUT_OF_RANGE);
+    brokers_start(f.cluster, leader);
+    brokers_await_isr(f.cluster, leader, "t", 3);
+}
+
+static void a_topic_opens_only_once_its_followers_have_the_log(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(THREE_BROKERS);
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    int32_t leader = 0;
+    for (int i = 0; leader == 0; i++) {
+        assert_true(i < 30000);
+        brokers_run(f.cluster, 1);
+        const struct replica *replica = brokers_replica(f.cluster, i % 3 + 1, "t");
+        bool is_loaded =
+            replica != NULL && replica_log(replica) != NULL && log_end(replica_log(replica)) == END;
+        leader = is_loaded ? i % 3 + 1 : 0;
+    }
+    fail_gets(".indexes");
+    assert_int_equal(status_after(5000, id)->state, RESTORE_RECORDS);
+    assert_int_equal(brokers_produce_acks(f.cluster, leader, "t", 1), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    brokers_kill(f.cluster, leader);
+    tiered_set_outage(f.cluster, false);
+    assert_int_equal(await_done(id)->partitions.items->borrowed_segment_count, 4);
+    assert_int_equal(read_from("t", 0), END);
+}
+
+static void a_gap_is_refused_unless_one_side_is_chosen(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    const char *key = old_log_key(SEGMENT);
+    sim_store_remove(f.cluster->sim, key);
+    assert_contains(send_restore(KAFKA_CORRUPT_MESSAGE)->error_message, key);
+    request.on_gap = RESTORE_GAP_KEEP_BEFORE;
+    request.validate_only = true;
+    send_restore(KAFKA_NONE);
+    brokers_run(f.cluster, 1000);
+    assert_null(brokers_partition(f.cluster, 1, "t"));
+    request.validate_only = false;
+    assert_contains(restore()->partitions.items->omission, "left out offsets 5 to 19");
+    assert_int_equal(read_from("t", 0), SEGMENT);
+    request.on_gap = RESTORE_GAP_KEEP_AFTER;
+    request.name = wire_str("u");
+    assert_contains(restore()->partitions.items->omission, key);
+    assert_int_equal(read_from("u", 2 * SEGMENT), 2 * SEGMENT);
+    assert_int_equal(read_from("u", 0), -KAFKA_OFFSET_OUT_OF_RANGE);
+    request.topic_id.bytes[0] ^= 1;
+    send_restore(KAFKA_RESOURCE_NOT_FOUND);
+}
+
+/* The transaction begins at offset 0 with epoch 1, and its marker is not backed up. */
+static void lose_cluster_after_commit(void)
+{
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(&f, 1), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 1, 0), KAFKA_NONE);
+    brokers_produce(f.cluster, "t", END + 1);
+    assert_int_equal(end_txn(&f, 3, 1, COMMIT), KAFKA_NONE);
+    replace_cluster(ONE_BROKER);
+}
+
+static void a_known_outcome_holds_and_a_live_producer_may_have_the_same_id(void **state)
+{
+    (void)state;
+    lose_cluster_after_commit();
+    int64_t old_id = f.id;
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(f.id, old_id);
+    const restored_partition *status = restore()->partitions.items;
+    assert_int_equal(status->aborted_count, 0);
+    assert_int_equal(list_committed(&f, -1), status->end_offset + 2);
+    assert_int_equal(producer_ids_next(brokers_get(f.cluster, 1)->broker), -1);
+    brokers_cycle_power(f.cluster);
+    brokers_run(f.cluster, 3000);
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 0, 0), KAFKA_NONE);
+    assert_int_equal(end_txn(&f, 3, 0, COMMIT), KAFKA_NONE);
+    assert_string_equal(txn_state(&f), "CompleteCommit");
+    assert_int_equal(list_committed(&f, -1), status->end_offset + 4);
+}
+
+static void a_transaction_that_is_cut_is_aborted_and_reported(void **state)
+{
+    (void)state;
+    lose_cluster_after_commit();
+    int64_t old_id = f.id;
+    sim_store_remove(f.cluster->sim, tiered_find_object(f.cluster, "/0000000000000000001", ".log"));
+    request.on_gap = RESTORE_GAP_KEEP_BEFORE;
+    request_download();
+    const restored_partition *status = restore()->partitions.items;
+    assert_int_equal(status->aborted_count, 1);
+    assert_int_equal(status->aborted.items->producer_id, old_id);
+    assert_int_equal(fetch_committed(&f, 0)->aborted_transactions.count, 1);
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_true(f.id > old_id);
+}
+
+static void a_download_obeys_the_fetch_quota(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    brokers_set_config(f.cluster, IMAGE_RESOURCE_BROKER, "",
+                       "remote.log.manager.fetch.max.bytes.per.second", "200");
+    request_download();
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    const restored_partition *status = status_after(8000, id)->partitions.items;
+    assert_in_range(status->restored_bytes, 1, status->total_bytes - 1);
+    await_done(id);
+}
+
+static void a_mixed_cluster_refuses(void **state)
+{
+    (void)state;
+    replace_cluster(ONE_BROKER);
+    const struct image_broker *own = image_broker(brokers_get(f.cluster, 1)->broker->image, 1);
+    struct broker_registration_request *body = request_new(WIRE_BROKER_REGISTRATION, &f.arena);
+    body->broker_id = 9;
+    body->cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->config.cluster_id);
+    *ITEMS_NEW(&f.arena, body->log_dirs, 1) = body->incarnation_id = uuid_from_number(1000);
+    *ITEMS_NEW(&f.arena, body->listeners, 1) =
+        (__typeof__(*body->listeners.items)){wire_str("PLAINTEXT"), wire_str("10.0.0.9"), 9092, 0};
+    ITEMS_RESERVE(&f.arena, body->features, own->feature_count);
+    FOR_EACH(feature, own->features, own->feature_count) {
+        if (strcmp(feature->name, "barnabas.version") != 0) {
+            body->features.items[body->features.count++] = (__typeof__(*body->features.items)){
+                wire_str(feature->name), feature->min, feature->max};
+        }
+    }
+    struct raw_conn *conn = raw_conn_new_at(brokers_get(f.cluster, 1), 9093);
+    const struct broker_registration_response *response =
+        raw_conn_call(conn, WIRE_BROKER_REGISTRATION, 4, body, &f.arena);
+    raw_conn_free(conn);
+    assert_int_equal(response->error_code, KAFKA_NONE);
+    assert_contains(send_restore(KAFKA_UNSUPPORTED_VERSION)->error_message, "node 9");
+}
+
+static void a_claim_raises_the_generation(void **state)
+{
+    (void)state;
+    const void *body = request_new(WIRE_CLAIM_PREFIX, &f.arena);
+    const struct claim_prefix_response *first = call(1, WIRE_CLAIM_PREFIX, 0, body);
+    const struct claim_prefix_response *second = call(1, WIRE_CLAIM_PREFIX, 0, body);
+    assert_int_equal(second->generation, first->generation + 1);
+    assert_true(wire_str_equal(second->previous_cluster_id, request.cluster_id));
+    tiered_set_outage(f.cluster, true);
+    second = call(1, WIRE_CLAIM_PREFIX, 0, body);
+    assert_int_equal(second->error_code, KAFKA_KAFKA_STORAGE_ERROR);
+}
+
+#define RESTORE_TEST(test) cmocka_unit_test_setup_teardown(test, start_source, free_cluster)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        RESTORE_TEST(borrows_segments_and_never_deletes_them),
+        RESTORE_TEST(a_restored_topic_is_restorable_and_can_be_taken_over),
+        RESTORE_TEST(a_download_survives_a_failover_while_clients_wait),
+        RESTORE_TEST(a_topic_opens_only_once_its_followers_have_the_log),
+        RESTORE_TEST(a_gap_is_refused_unless_one_side_is_chosen),
+        RESTORE_TEST(a_known_outcome_holds_and_a_live_producer_may_have_the_same_id),
+        RESTORE_TEST(a_transaction_that_is_cut_is_aborted_and_reported),
+        RESTORE_TEST(a_download_obeys_the_fetch_quota),
+        RESTORE_TEST(a_mixed_cluster_refuses),
+        RESTORE_TEST(a_claim_raises_the_generation),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
