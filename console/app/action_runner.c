@@ -239,6 +239,10 @@ static void advance(struct runner *p)
 static void on_snapshot(void *ctx, const struct model *m)
 {
     struct runner *p = ctx;
+    bool is_reading = p->validating || (p->action->running_query != NULL && !p->action->query);
+    if (is_reading && action_ops_of(p->action)->reads_store && m->unreachable_ms == 0) {
+        session_set_deadline(&p->session, p->timeout_ms);
+    }
     if (p->finished || p->validating) {
         return;
     }

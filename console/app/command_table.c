@@ -1,5 +1,6 @@
 #include "console/app/command_table.h"
 
+#include "console/app/backup_list.h"
 #include "console/app/change_commands.h"
 #include "console/app/cluster_export.h"
 #include "console/app/cluster_restart.h"
@@ -37,7 +38,8 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_user_create, action_user_delete, action_user_set_password;
 
 extern const struct action_ops action_apply, action_elect_file, action_reassign_file,
-    action_reset_file, action_unclean_file;
+    action_reset_file, action_unclean_file, action_backup_claim, action_backup_restore,
+    action_backup_take_over, action_topic_purge, action_topic_undelete;
 
 extern const struct action_ops action_begin_maintenance, action_end_maintenance,
     action_healing_accept, action_healing_cancel, action_healing_pause, action_healing_resume;
@@ -59,6 +61,7 @@ static const struct command_noun nouns[] = {
     {"healing", "the replicas that the cluster moves by itself, and its proposals"},
     {"topic", "create, change and delete topics; read and write records"},
     {"partition", "leaders, replicas and damaged data"},
+    {"backup", "what the object store can restore, and restoring it"},
     {"group", "consumer, share and streams groups, their lag and offsets"},
     {"client", "producers and consumers, and their traffic"},
     {"subscription", "the metrics that clients send to the brokers"},
@@ -198,6 +201,14 @@ static const struct command commands[] = {
      .example = "orders 6 3 retention.ms=7d"},
     {"topic delete", "TOPIC", "delete a topic and all its records", .action = &action_topic_delete,
      .confirm = "TOPIC", .example = "orders --confirm orders"},
+    {"topic list-deleted", "", "list the deleted topics whose data is held, with their expiry",
+     .run = backup_list_deleted_topics, .formats = "csv"},
+    {"topic undelete", "NAME",
+     "bring back a held topic with its settings and group offsets; NAME may be its id",
+     .action = &action_topic_undelete, .options = "replace allow-loss",
+     .confirm = "NAME with --replace", .example = "orders"},
+    {"topic purge", "NAME", "erase all held topics of this name now; NAME may be the id of one",
+     .action = &action_topic_purge, .confirm = "NAME", .example = "orders --confirm orders"},
     {"topic truncate", "TOPIC[-PARTITION] [TO]",
      "delete the records before TO, which is an offset, a time such as 14:30 or 7d (ago), or by "
      "default latest",
@@ -282,6 +293,25 @@ static const struct command commands[] = {
      "give up the records of a damaged range that cannot be repaired; OFFSET is any offset in it",
      .action = &action_skip_damage, .confirm = "TOPIC-PARTITION",
      .example = "orders 0 1200 --dry-run"},
+
+    {"backup status", "", "show what a disaster would lose of each topic, and the restores",
+     .view = &view_backups},
+    {"backup list", "[NAME]...",
+     "list the topics of a backup, or the partitions of some; exits with 1 if it has a problem",
+     .run = backup_list_run, .options = "source source-cluster verify", .formats = "csv",
+     .example = "'*' --source cluster-1/"},
+    {"backup restore", "NAME... [KEY=VALUE]...",
+     "create topics from a backup. NAME may be a topic id or a pattern such as '*', and KEY=VALUE "
+     "replaces a setting",
+     .action = &action_backup_restore,
+     .options = "source source-cluster verify as on-gap acls quotas no-groups no-wait",
+     .confirm = "cluster if you could be locked out",
+     .example = "orders --source cluster-1/ --dry-run"},
+    {"backup take-over", "TOPIC",
+     "copy the segments that a restored topic borrows from its source; TOPIC may be a pattern",
+     .action = &action_backup_take_over, .options = "no-wait", .example = "orders"},
+    {"backup claim", "", "make this cluster the owner of its key prefix in the object store",
+     .action = &action_backup_claim, .confirm = "cluster", .example = "--confirm cluster"},
 
     {"group list", "", "list the groups with their lag", .view = &view_groups,
      .prepare = once_prepare_group_list, .options = "details"},

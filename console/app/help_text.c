@@ -165,8 +165,7 @@ static void print_program_help(FILE *to)
     for (const struct command_noun *n = command_table.nouns; n->name != NULL; n++) {
         fprintf(to, "  %-13s%s\n", n->name, n->summary);
     }
-    fprintf(to, "\n"
-                "  -b, --bootstrap-server HOST:PORT   the cluster (default: 127.0.0.1:9092)\n"
+    fprintf(to, "  -b, --bootstrap-server HOST:PORT   the cluster (default: 127.0.0.1:9092)\n"
                 "  -c, --context NAME                 a cluster in ~/.config/barnabas/console.ini\n"
                 "      --command-config FILE          Kafka client properties, for TLS and SASL\n"
                 "      --format json, --dry-run       output for scripts; preview a change\n"

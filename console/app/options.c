@@ -167,6 +167,13 @@ static const char *parse_dir_throttle(struct options *o, const char *value)
     return parse_rate(value, &o->copy.dir_rate);
 }
 
+static const char *parse_on_gap(struct options *o, const char *value)
+{
+    bool is_after = strcmp(value, "keep-after") == 0;
+    o->recovery.on_gap = is_after ? RESTORE_GAP_KEEP_AFTER : RESTORE_GAP_KEEP_BEFORE;
+    return is_after || strcmp(value, "keep-before") == 0 ? NULL : "keep-before or keep-after";
+}
+
 #define OFFSET(member) .field_offset = offsetof(struct options, member)
 
 static const struct option_row rows[] = {
@@ -219,6 +226,20 @@ static const struct option_row rows[] = {
      OFFSET(prune)},
     {"prefix", 0, "PREFIX", "export or prune only the objects whose names start with PREFIX",
      OFFSET(prefix)},
+    {"source", 0, "KEY_PREFIX", "the rsm.config.key.prefix of the backup (default: this cluster's)",
+     OFFSET(recovery.key_prefix)},
+    {"source-cluster", 0, "ID", "the cluster that wrote the backup, if the prefix has several",
+     OFFSET(recovery.cluster_id)},
+    {"verify", 0, NULL, "also check each segment's manifest and sizes", OFFSET(recovery.verifies)},
+    {"as", 0, "NAME", "restore one topic under this name", OFFSET(recovery.new_name)},
+    {"on-gap", 0, "keep-before|keep-after",
+     "if a partition's backup has gaps, restore the records before the first or after the last",
+     .parse = parse_on_gap},
+    {"acls", 0, NULL, "first create all missing ACLs", OFFSET(recovery.with_acls)},
+    {"quotas", 0, NULL, "first create all missing quotas", OFFSET(recovery.with_quotas)},
+    {"no-groups", 0, NULL, "restore no committed offsets", OFFSET(recovery.skips_groups)},
+    {"replace", 0, NULL, "delete a topic that has taken the name", OFFSET(recovery.replaces)},
+    {"allow-loss", 0, NULL, "undelete even if partitions are lost", OFFSET(recovery.allows_loss)},
     {"commands", 0, NULL, "print all suggested moves as a shell script", OFFSET(prints_commands)},
     {"sample", 0, "SECONDS",
      "the longest time that groups and brokers are observed to determine their status (default: "

@@ -422,7 +422,8 @@ static int print_snapshot(const struct options *o, const struct model *m,
         m->parts[MODEL_SETTINGS].state != MODEL_READ) {
         return 3;
     }
-    if (target->id == VIEW_HEALING && m->parts[MODEL_HEALING].state == MODEL_UNAUTHORIZED) {
+    if ((target->id == VIEW_HEALING && m->parts[MODEL_HEALING].state == MODEL_UNAUTHORIZED) ||
+        (target->id == VIEW_BACKUPS && m->parts[MODEL_RESTORES].is_unsupported)) {
         return 3;
     }
     /* An empty table must not pass for "the group has none". */

@@ -134,6 +134,7 @@ static int run_command(const struct options *o, struct journal *journal)
                                text.text);
     }
     spec.copy = o->copy;
+    spec.recovery = o->recovery;
     spec.copy.is_exact = o->plan_path != NULL || o->rollback_path != NULL;
     return run_spec(o, journal, &spec);
 }

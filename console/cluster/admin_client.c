@@ -289,6 +289,10 @@ static bool only_validates(const struct client_request *request)
         return ((const struct create_partitions_request *)body)->validate_only;
     case WIRE_ALTER_SELF_HEALING:
         return ((const struct alter_self_healing_request *)body)->validate_only;
+    case WIRE_RESTORE_TOPIC:
+        return ((const struct restore_topic_request *)body)->validate_only;
+    case WIRE_ALTER_DELETED_TOPIC:
+        return ((const struct alter_deleted_topic_request *)body)->validate_only;
     case WIRE_UPDATE_FEATURES:
         return ((const struct update_features_request *)body)->validate_only;
     case WIRE_ALTER_CLIENT_QUOTAS:
@@ -328,6 +332,9 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_CLUSTER,
         WIRE_DESCRIBE_QUORUM,
         WIRE_DESCRIBE_SELF_HEALING,
+        WIRE_DESCRIBE_BACKUP,
+        WIRE_DESCRIBE_RESTORES,
+        WIRE_LIST_DELETED_TOPICS,
         WIRE_DESCRIBE_STATISTICS,
         WIRE_DESCRIBE_TOPIC_PARTITIONS,
         WIRE_LIST_PARTITION_REASSIGNMENTS,

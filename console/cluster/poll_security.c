@@ -87,18 +87,6 @@ static void on_acls(struct call *c, const void *response)
     security_sort(&m->security.entries[SECURITY_ACL]);
 }
 
-static void read_entity(struct arena *arena,
-                        const struct describe_client_quotas_response_entity *from,
-                        struct security_entry *e)
-{
-    const char *name = wire_str_dup(arena, from->entity_name);
-    for (int i = 0; i < QUOTA_ENTITIES; i++) {
-        if (wire_str_is(from->entity_type, quota_entities[i].type)) {
-            e->entity[i] = name == NULL ? "*" : security_escape(arena, name);
-        }
-    }
-}
-
 static void on_quotas(struct call *c, const void *response)
 {
     const struct describe_client_quotas_response *r = response;
@@ -109,8 +97,9 @@ static void on_quotas(struct call *c, const void *response)
     }
     FOR_EACH_ITEM(entry, r->entries) {
         struct security_entry e = {.kind = SECURITY_QUOTA};
-        for (int j = 0; j < entry->entity.count; j++) {
-            read_entity(&m->arena, &entry->entity.items[j], &e);
+        FOR_EACH_ITEM(part, entry->entity) {
+            security_set_entity(&m->arena, &e, wire_str_dup(&m->arena, part->entity_type),
+                                wire_str_dup(&m->arena, part->entity_name));
         }
         for (int j = 0; j < entry->values.count; j++) {
             e.quota = wire_str_dup(&m->arena, entry->values.items[j].key);

@@ -549,7 +549,8 @@ static bool has_room(const struct call *c)
 /* The responses of these categories leave model.has_same_layout true. */
 enum {
     LAYOUT_NEUTRAL_PARTS = 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS |
-                           1u << MODEL_QUORUM | 1u << MODEL_TRANSACTIONS | 1u << MODEL_HEALING
+                           1u << MODEL_QUORUM | 1u << MODEL_TRANSACTIONS | 1u << MODEL_HEALING |
+                           1u << MODEL_RESTORES
 };
 
 static void on_response(void *ctx, const struct client_result *result)

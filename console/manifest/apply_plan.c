@@ -296,7 +296,8 @@ static void leave_out_topic(struct planner *pl, const struct action_row *row)
     const char *name = row->topic + strlen(APPLY_TOPIC_ROW);
     const struct model_topic *t = model_find_topic(pl->model, name);
     if (row->to_text == NULL && (t == NULL || !uuid_equal(&t->id, &row->topic_id))) {
-        action_leave_out(pl->plan, row->topic, -1, "deleted records cannot be restored");
+        action_leave_out(pl->plan, row->topic, -1,
+                         "deleted records cannot be restored, except by `topic undelete`");
     } else if (t != NULL && row->from_text == NULL) {
         action_leave_out(pl->plan, row->topic, -1,
                          "it may hold records; `barnabas topic delete %s` removes it", name);

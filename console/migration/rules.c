@@ -90,6 +90,9 @@ static const struct limitation unknown = {
 static const struct limitation tiering_option = {
     MIGRATION_BLOCKER, "the built-in tiered storage does not have this option of the plug-in",
     "Return to the default value; `barnabasd --check-config` gives the reason."};
+static const struct limitation backups = {
+    MIGRATION_WARNING, "Apache Kafka and Barnabas 0.9.0 neither update nor delete backups",
+    "Before going back, remove the setting with `barnabas topic alter-config`."};
 
 #define KAFKA "org.apache.kafka."
 #define OAUTH KAFKA "common.security.oauthbearer."
@@ -100,6 +103,7 @@ static const struct rule {
     const struct limitation *limitation;
     const char *accepted; /* The supported values or list items, separated by commas. */
 } rules[] = {
+    {"remote.backup.target.ms", &backups, "-1"},
     {"*.policy.class.name", &plugins, ""},
     {"authorizer.class.name", &plugins, KAFKA "metadata.authorizer.StandardAuthorizer"},
     {"client.quota.callback.class", &plugins, ""},
@@ -210,7 +214,9 @@ find_limitation(struct arena *arena, const char *name,
         return &static_only;
     }
     /* Kafka keeps these configs from an earlier migration without knowing them. */
-    bool is_ours = fnmatch("self.healing.*", name, 0) == 0;
+    bool is_ours = fnmatch("self.healing.*", name, 0) == 0 ||
+                   fnmatch("remote.backup.*", name, 0) == 0 ||
+                   strcmp(name, "deleted.topic.retention.ms") == 0;
     return dynamic && config->config_type == 0 && !is_ours ? &unknown : NULL;
 }
 

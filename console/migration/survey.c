@@ -1,5 +1,6 @@
 /* Happy path: features -> each broker's configs and groups -> the other controllers -> topics ->
- * group configs -> quotas -> ACLs -> self-healing, if the broker is Barnabas.
+ * group configs -> quotas -> ACLs -> self-healing, restores and held topics, if the broker is
+ * Barnabas.
  *
  * Failure modes: Kafka filters some lists by the user's permissions without reporting an error, so
  * the survey also establishes that each such list is complete. */
@@ -11,6 +12,7 @@
 
 #include "common/acl/acl.h"
 #include "common/base/version.h"
+#include "common/wire/restore.h"
 #include "common/wire/self_healing.h"
 #include "console/migration/survey_internal.h"
 
@@ -250,6 +252,49 @@ static void check_self_healing(const struct survey *s)
     }
 }
 
+static void check_restores(const struct survey *s)
+{
+    struct describe_restores_request body = {0};
+    struct describe_restores_response response;
+    struct survey_request r = {"cluster", "restores", -1,
+                               API(DESCRIBE_RESTORES, describe_restores, &body)};
+    if (!survey_call(s, &r, &response) || !survey_succeeded(s, &r, response.error_code)) {
+        return;
+    }
+    FOR_EACH_ITEM(t, response.topics) {
+        bool depends = t->state != RESTORE_DONE;
+        FOR_EACH_ITEM(p, t->partitions) {
+            depends |= p->borrowed_segment_count > 0;
+        }
+        if (depends) {
+            migration_report_add(
+                s->report, MIGRATION_BLOCKER, survey_name(s, "topic", t->name),
+                "Before going back, let the restore and `barnabas backup take-over` finish.",
+                "Apache Kafka or Barnabas 0.9.0 would misread or delete the objects borrowed from "
+                "the key prefix '%s'.",
+                wire_str_dup(s->arena, t->key_prefix));
+        }
+    }
+}
+
+static void check_held_topics(const struct survey *s)
+{
+    struct list_deleted_topics_request body = {WIRE_STR_NULL};
+    struct list_deleted_topics_response response;
+    struct survey_request r = {"cluster", "deleted topics", -1,
+                               API(LIST_DELETED_TOPICS, list_deleted_topics, &body)};
+    if (!survey_call(s, &r, &response) || response.error_code == KAFKA_UNSUPPORTED_VERSION ||
+        !survey_succeeded(s, &r, response.error_code)) {
+        return;
+    }
+    FOR_EACH_ITEM(t, response.topics) {
+        migration_report_add(
+            s->report, MIGRATION_WARNING, survey_name(s, "topic", t->name),
+            "Before going back, run `barnabas topic undelete` or `barnabas topic purge`.",
+            "Under Apache Kafka or Barnabas 0.9.0, a held topic can no longer be undeleted.");
+    }
+}
+
 static void check_brokers(const struct survey *s, const struct describe_cluster_response *cluster)
 {
     const char *static_voters = "";
@@ -308,6 +353,12 @@ static void check_cluster(const struct survey *s)
         check_brokers(s, &cluster);
         if (offers(&versions, WIRE_DESCRIBE_SELF_HEALING, 0)) {
             check_self_healing(s);
+        }
+        if (offers(&versions, WIRE_DESCRIBE_RESTORES, 0)) {
+            check_restores(s);
+        }
+        if (offers(&versions, WIRE_LIST_DELETED_TOPICS, 0)) {
+            check_held_topics(s);
         }
     } else {
         FOR_EACH_ITEM(controller, cluster.brokers) {

@@ -61,6 +61,7 @@ struct broker_status {
     const char *slow_topic; /* The worst replica behind slowness[SLOW_FOLLOWER], or NULL. */
     int32_t slow_partition;
     struct tiering_failure remote_storage_failure;
+    const char *foreign_owner; /* The other cluster that owns the key prefix, or NULL. */
     enum tiering_skip tiering_skip;
     int64_t behind_ms; /* When one of its in-sync replicas was last seen behind, or 0. */
     /* Earlier values of the broker's counters, owned by the snapshot. May be NULL. */

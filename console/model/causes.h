@@ -21,8 +21,9 @@ enum {
     MODEL_MAX_GROUP_CAUSES = 8,
     MODEL_MAX_DAMAGE_CAUSES = 6, /* For each of the two conditions that damage raises. */
     MODEL_MAX_HEALING_CAUSES = 4,
-    MODEL_MAX_CAUSES = MODEL_MAX_REASONS + MODEL_MAX_HEALING_CAUSES + MODEL_MAX_GROUP_CAUSES +
-                       2 * MODEL_MAX_DAMAGE_CAUSES
+    MODEL_MAX_BACKUP_CAUSES = 3,
+    MODEL_MAX_CAUSES = MODEL_MAX_BACKUP_CAUSES + MODEL_MAX_REASONS + MODEL_MAX_HEALING_CAUSES +
+                       MODEL_MAX_GROUP_CAUSES + 2 * MODEL_MAX_DAMAGE_CAUSES
 };
 
 /* Fills `out` with the causes in the frozen snapshot `m`, most severe first, and returns their

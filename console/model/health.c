@@ -241,7 +241,7 @@ static int add_unread(const struct model *m, struct model_reason *out)
                     (i == MODEL_CLUSTER && m->unreachable_ms != 0);
         const char *what = p->error != NULL ? p->error : unread_messages[i];
         if (p->state != MODEL_READ && !skip && what != NULL && i != MODEL_HEALING &&
-            (MODEL_SECURITY_PARTS >> i & 1) == 0) {
+            i != MODEL_RESTORES && (MODEL_SECURITY_PARTS >> i & 1) == 0) {
             bool denied = p->state == MODEL_UNAUTHORIZED;
             out[count++] = (struct model_reason){
                 .id = MODEL_REASON_UNREAD,

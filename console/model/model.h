@@ -95,6 +95,7 @@ enum model_part_id {
     MODEL_TRANSACTIONS, /* The list of all transactional ids. */
     MODEL_TOKENS,       /* Delegation tokens. */
     MODEL_HEALING,
+    MODEL_RESTORES,
     MODEL_PART_COUNT
 };
 /* These categories are polled only on demand, and are neither recorded nor part of the health. */
@@ -129,6 +130,7 @@ enum model_reason_id {
     MODEL_REASON_DIR_FULL,
     MODEL_REASON_REMOTE_STORAGE, /* Brokers cannot use the object store or its metadata. */
     MODEL_REASON_TIERING,        /* Partitions fail to copy or delete remote segments. */
+    MODEL_REASON_BACKUP,         /* A missed backup target, a foreign owner or a failing restore. */
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
     /* This condition and those below are informational and do not degrade the cluster's health. */
@@ -291,6 +293,7 @@ struct model_partition {
     int replica_count;
     int32_t record_bytes;              /* Estimated stored bytes per new offset, or 0 if unknown. */
     struct partition_tiering *tiering; /* May be NULL. Read it with tiering_of(). */
+    struct partition_backup *backup;   /* May be NULL; see backup.h. */
 };
 
 struct model_topic {
@@ -601,6 +604,8 @@ struct model {
     struct model_quorum quorum;
     struct model_transactions transactions;
     struct model_security security;
+    struct model_restore *restores; /* Sorted by topic; see backup.h. */
+    int restore_count;
     struct model_healing *healing; /* May be NULL; see healing.h. */
     bool awaits_healing; /* The poller has yet to learn whether the cluster reports that. */
     struct model_clients *clients;   /* May be NULL. Read it with clients_of() (clients.h). */

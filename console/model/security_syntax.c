@@ -129,6 +129,16 @@ static const char *quota_principal(struct arena *arena, const struct security_en
                : arena_printf(arena, SECURITY_USER_PREFIX "%s", security_unescape(arena, user));
 }
 
+void security_set_entity(struct arena *arena, struct security_entry *e, const char *type,
+                         const char *name)
+{
+    for (int i = 0; i < QUOTA_ENTITIES; i++) {
+        if (strcmp(type, quota_entities[i].type) == 0) {
+            e->entity[i] = name == NULL ? "*" : security_escape(arena, name);
+        }
+    }
+}
+
 void security_name_entry(struct arena *arena, struct security_entry *e)
 {
     if (e->kind == SECURITY_USER) {

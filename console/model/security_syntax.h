@@ -38,6 +38,9 @@ const char *security_unescape(struct arena *arena, const char *word);
 const char *security_resource_type_word(int type);
 /* Formats a resource pattern, as in "topic:orders", "group:billing-*" or "cluster". */
 const char *security_resource_word(struct arena *arena, const struct acl *acl);
+/* Sets the part of e->entity that has this type in requests. A NULL name is the default. */
+void security_set_entity(struct arena *arena, struct security_entry *e, const char *type,
+                         const char *name);
 /* Derives e->name from the fields of the entry's kind, and e->principal for an ACL or a quota. */
 void security_name_entry(struct arena *arena, struct security_entry *e);
 /* Reverses security_name_entry(), leaving the value NULL. Returns false for a malformed name. */

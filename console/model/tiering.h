@@ -4,6 +4,7 @@
 #ifndef CONSOLE_MODEL_TIERING_H
 #define CONSOLE_MODEL_TIERING_H
 
+#include "console/model/backup.h"
 #include "console/model/field_value.h"
 #include "console/model/causes.h"
 

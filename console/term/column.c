@@ -122,8 +122,10 @@ static void show_number(struct cell *c, enum field_unit unit, int64_t number)
     case UNIT_TIME:
     case UNIT_TIME_OR_0:
         c->number = number;
-        time_format_utc(number, c->text);
-        c->text[strlen("YYYY-MM-DD hh:mm")] = '\0';
+        if (is_known) {
+            time_format_utc(number, c->text);
+            c->text[strlen("YYYY-MM-DD hh:mm")] = '\0';
+        }
         break;
     default:
         cell_number(c, number);

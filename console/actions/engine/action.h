@@ -20,6 +20,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/err.h"
+#include "console/cluster/recovery_api.h"
 #include "console/model/model.h"
 #include "console/model/command.h"
 #include "console/model/healing.h"
@@ -94,6 +95,7 @@ struct action_spec {
     int mark_count;
     const char *marks_path; /* The file that lists the marks, or NULL. */
     struct action_copy_options copy;
+    struct recovery_options recovery;
     struct journal_entry *entry; /* The earlier action to resume or undo, or NULL; owned. */
     bool undo;                   /* True to undo `entry`, false to resume it. */
     bool ends_maintenance;       /* The undo also clears a mark that `entry` has not set. */

@@ -1,5 +1,5 @@
 /* The interface that each kind of action implements, and the helpers that the kinds share. A kind
- * is one file in console/actions/kinds; topic_delete.c is the smallest example. */
+ * is one file in console/actions/kinds; broker_unregister.c is a small example. */
 #ifndef CONSOLE_ACTIONS_ENGINE_ACTION_OPS_H
 #define CONSOLE_ACTIONS_ENGINE_ACTION_OPS_H
 
@@ -44,6 +44,7 @@ struct action_ops {
     /* The node that is_fresh() waits for, as in "the broker". Default: derived from is_fresh. */
     const char *awaited_node;
     int64_t extra_timeout_ms; /* How long planning takes even on a cluster without delays. */
+    bool reads_store; /* Each request of its query or validation may take RECOVERY_TIMEOUT_MS. */
 
     /* Computes the action's changes from cluster state `m` and stores them in `plan`. Returns
      * false, with an error in `text`, if the topic, group or broker does not exist. Sets

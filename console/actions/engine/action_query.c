@@ -7,6 +7,7 @@ struct query_call {
     struct action_query *query;
     action_query_read_fn *read;
     void *item;
+    int16_t api_key;
 };
 
 void action_query_free(struct action_query *q)
@@ -45,7 +46,7 @@ static void on_response(void *ctx, const struct client_result *result)
     struct query_call *call = ctx;
     struct action_query *q = call->query;
     if (result->error != ERR_NONE) {
-        err_set(&q->error, "%s", result->error_message);
+        recovery_explain_failure(call->api_key, result, &q->error);
     } else if (q->action != NULL) {
         call->read(q, result->response, call->item);
     }
@@ -56,10 +57,11 @@ void action_query_send(struct action_query *q, struct cluster_target to, int16_t
                        int16_t max_version, const void *body, action_query_read_fn *read,
                        void *item)
 {
-    struct query_call call = {q, read, item};
-    struct client_request request =
-        client_request_of(api_key, body, ADMIN_CLIENT_TIMEOUT_MS, on_response,
-                          arena_dup(&q->arena, &call, sizeof call));
+    struct query_call call = {q, read, item, api_key};
+    struct client_request request = client_request_of(
+        api_key, body,
+        action_ops_of(q->action)->reads_store ? RECOVERY_TIMEOUT_MS : ADMIN_CLIENT_TIMEOUT_MS,
+        on_response, arena_dup(&q->arena, &call, sizeof call));
     request.max_version = max_version;
     q->pending++;
     admin_client_send(q->client, to, &request);

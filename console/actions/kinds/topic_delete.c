@@ -1,12 +1,58 @@
-/* Deletes a topic. */
+/* Deletes a topic, and undeletes or purges one whose data the cluster holds. */
+#include <string.h>
+
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/resource_requests.h"
+#include "console/cluster/recovery_api.h"
+#include "console/model/time_format.h"
+
+extern const struct action_ops action_topic_hold, action_topic_undelete, action_topic_purge;
 
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
                       struct err_text *text)
 {
     (void)count;
     return action_spec_set_topic(spec, args[0], text);
+}
+
+/* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
+static enum err resolve_deletion(struct action_spec *spec, const struct model *m,
+                                 struct err_text *text)
+{
+    (void)text;
+    if (m->healing != NULL) {
+        action_spec_set_kind(spec, &action_topic_hold);
+    }
+    return ERR_NONE;
+}
+
+static bool is_held(const struct list_deleted_topics_response *held, const struct action_row *row)
+{
+    bool found = false;
+    FOR_EACH_ITEM(t, held->topics) {
+        found |= uuid_equal(&t->topic_id, &row->topic_id);
+    }
+    return found;
+}
+
+static void read_held_topics(struct action_query *q, const void *response, void *item)
+{
+    struct action *a = q->action;
+    (void)item;
+    q->data = recovery_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
+    if (q->data != NULL && a->spec.ops == &action_topic_hold && a->touched &&
+        q->started_ms >= a->response_ms && !is_held(q->data, a->plan.rows)) {
+        a->plan.irreversible = "deleted records cannot be restored";
+    }
+}
+
+static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+{
+    struct list_deleted_topics_request *body = arena_alloc(&q->arena, sizeof *body);
+    (void)m;
+    body->name = spec->ops == &action_topic_hold ? wire_str(arena_strdup(&q->arena, spec->topic))
+                                                 : WIRE_STR_NULL;
+    action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, body, read_held_topics, NULL);
 }
 
 static bool plan_deletion(struct action_plan *plan, const struct action_spec *spec,
@@ -27,9 +73,21 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     text_add(action_add_detail(plan, "with"), "%s and all records%s", before,
              t->is_tiered ? ", including those in remote storage" : "");
     plan->possible = !t->internal;
-    text_add(plan->notice, "%s",
-             plan->possible ? "The topic's records will be deleted permanently."
-                            : "Cannot delete an internal topic.");
+    const struct list_deleted_topics_response *held = spec->queried;
+    if (t->internal) {
+        text_add(plan->notice, "Cannot delete an internal topic.");
+    } else if (held != NULL && held->retention_ms > 0) {
+        text_add(plan->notice,
+                 "The records are held for %s, or until their disk space is needed. `barnabas "
+                 "topic purge %s` erases them sooner.",
+                 TEXT_AGE(held->retention_ms), TEXT_SAFE(t->name));
+    } else {
+        bool is_known = held != NULL || m->parts[MODEL_HEALING].is_unsupported;
+        text_add(plan->notice, "The topic's records will be deleted permanently%s.",
+                 is_known ? "" : ", unless the cluster holds deleted topics");
+        plan->irreversible = is_known ? "deleted records cannot be restored"
+                                      : "the console cannot tell whether the records are held";
+    }
     snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",
              plan->possible ? spec->topic : "");
     return true;
@@ -59,21 +117,164 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 {
     bool exists = model_find_topic(m, a->spec.topic) != NULL;
     text_add(now, "%s", exists ? "the topic still exists" : "the topic does not exist");
+    if (!exists && a->spec.queried != NULL) {
+        text_add(now, ", and its data is %s",
+                 is_held(a->spec.queried, a->plan.rows) ? "held" : "not held");
+    }
     return !exists;
 }
 
-const struct action_ops action_topic_delete = {
-    .name = "topic-delete",
-    .parse = parse,
-    .plan = plan_deletion,
-    .kafka_command = kafka_command,
-    .confirm_hint = "y: delete",
-    .send = send_request,
-    .read_response = read_response,
-    .verify = verify,
-    .state_label = "topic",
-    .failed = "Deletion failed",
-    .api = "DeleteTopics",
-    .irreversible = "deleted records cannot be restored",
-};
+static enum err undo(struct action_spec *spec, struct err_text *text)
+{
+    if (spec->entry->row_count != 1) {
+        return ERR_FAIL(text, ERR_CORRUPT, "the journal's entry does not name one topic");
+    }
+    action_spec_set_kind(spec, &action_topic_undelete);
+    return ERR_NONE;
+}
+
+#define DELETION                                                                                   \
+    .name = "topic-delete", .plan = plan_deletion, .kafka_command = kafka_command,                 \
+    .confirm_hint = "y: delete", .send = send_request, .read_response = read_response,             \
+    .verify = verify, .state_label = "topic", .failed = "Deletion failed", .api = "DeleteTopics",  \
+    .undo = undo
+
+const struct action_ops action_topic_delete = {DELETION, .parse = parse,
+                                               .resolve = resolve_deletion};
 ACTION_REGISTER(action_topic_delete);
+const struct action_ops action_topic_hold = {DELETION, .query = query};
+
+/* Adds the obstacles to undeleting `t`, which the options can override. */
+static void review_undelete(struct action_plan *plan, const struct action_spec *spec,
+                            const struct model *m,
+                            const struct list_deleted_topics_response_topic *t)
+{
+    const char *name = plan->rows->topic;
+    if (model_find_topic(m, name) != NULL) {
+        plan->possible = spec->recovery.replaces;
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", name);
+        text_add(action_add_notice(plan), "Another topic has taken the name. %s",
+                 plan->possible ? "It will be deleted."
+                                : "To delete it, use `topic undelete` with --replace.");
+    }
+    if (t->lost_partition_count > 0) {
+        plan->possible &= spec->recovery.allows_loss;
+        text_add(
+            action_add_notice(plan), "%s",
+            spec->recovery.allows_loss
+                ? "The lost partitions stay offline until you run `partition elect-unclean`."
+                : "To do without the lost partitions, use `topic undelete` with --allow-loss.");
+    }
+}
+
+/* A name selects all its held topics for a purge, and the newest for an undelete. */
+static bool plan_held(struct action_plan *plan, const struct action_spec *spec,
+                      const struct model *m, const struct action_plan *previewed,
+                      struct err_text *text)
+{
+    const struct list_deleted_topics_response *held = spec->queried;
+    bool purges = spec->ops == &action_topic_purge;
+    const char *wanted =
+        spec->undo ? uuid_format(&spec->entry->rows->topic_id, TEXT_BUFFER) : spec->topic;
+    (void)previewed;
+    action_resource_begin(plan, held->topics.count);
+    text_add(plan->title, "%s topic %s", purges ? "Purge deleted" : "Undelete",
+             TEXT_SAFE(spec->topic));
+    plan->possible = true;
+    FOR_EACH_ITEM(t, held->topics) {
+        const char *id = uuid_format(&t->topic_id, TEXT_BUFFER);
+        if (!wire_str_is(t->name, wanted) && strcmp(id, wanted) != 0) {
+            continue;
+        }
+        if (!purges && plan->row_count > 0) {
+            text_add(action_add_notice(plan),
+                     "An older topic of this name is held too; its id %s selects it.", id);
+            break;
+        }
+        const char *state =
+            TEXT_FORMAT("id %s, deleted %s, %d partition%s, %d lost", id,
+                        time_format_local(t->deleted_ms, TEXT_BUFFER), (int)t->partition_count,
+                        action_plural(t->partition_count), (int)t->lost_partition_count);
+        action_resource_row(plan, wire_str_dup(&plan->arena, t->name), state,
+                            purges ? NULL : "undeleted")
+            ->topic_id = t->topic_id;
+        if (!purges) {
+            review_undelete(plan, spec, m, t);
+        }
+    }
+    if (purges) {
+        text_add(plan->notice, "The records will be erased permanently, also in remote storage.");
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", spec->topic);
+    }
+    err_set(text, "the cluster holds no deleted topic %s; see `barnabas topic list-deleted`",
+            spec->topic);
+    return plan->row_count > 0;
+}
+
+static void format_held(const struct action_row *row, char out[TEXT_MAX])
+{
+    text_add(out, "%s", row->from_text);
+}
+
+/* Sends the rows one at a time, because a response does not name its topic. */
+static void send_next_held(struct admin_request *r, const void *previous)
+{
+    const struct alter_deleted_topic_response *response = previous;
+    struct alter_deleted_topic_request *body = r->data;
+    if (response != NULL) {
+        admin_request_add_row_result(r, r->result_count, response->error_code,
+                                     response->error_message);
+    }
+    if (r->result_count < r->plan->row_count) {
+        body->topic_id = r->plan->rows[r->result_count].topic_id;
+        admin_request_send(r, cluster_any(), WIRE_ALTER_DELETED_TOPIC, 0, body);
+    }
+}
+
+static void send_held(struct admin_request *r, const struct action *a)
+{
+    struct alter_deleted_topic_request body = {.purge = a->spec.ops == &action_topic_purge,
+                                               .replace = a->spec.recovery.replaces,
+                                               .allow_lost = a->spec.recovery.allows_loss,
+                                               .validate_only = r->validate_only};
+    r->data = arena_dup(&r->arena, &body, sizeof body);
+    send_next_held(r, NULL);
+}
+
+static bool verify_purge(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    bool remains = false;
+    (void)m;
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        remains |= is_held(a->spec.queried, row);
+    }
+    text_add(now, "%s", remains ? "still held" : "no longer held; the brokers erase its data");
+    return !remains;
+}
+
+static bool verify_undelete(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct model_topic *t = model_find_topic(m, a->plan.rows->topic);
+    int online = 0;
+    if (t == NULL || !uuid_equal(&t->id, &a->plan.rows->topic_id)) {
+        return false;
+    }
+    FOR_EACH(p, t->partitions, t->partition_count) {
+        online += p->leader != MODEL_NO_BROKER;
+    }
+    text_add(now, "%d of %d partitions online", online, t->partition_count);
+    return online == t->partition_count;
+}
+
+#define HELD                                                                                       \
+    .parse = parse, .query = query, .plan = plan_held, .row = format_held, .send = send_held,      \
+    .read_response = send_next_held, .can_validate = true, .state_label = "topic",                 \
+    .failed = "Request failed", .api = "AlterDeletedTopic", .checks_topic_ids = true
+
+const struct action_ops action_topic_undelete = {HELD, .name = "topic-undelete",
+                                                 .verify = verify_undelete,
+                                                 .irreversible = "use `topic delete` instead"};
+ACTION_REGISTER(action_topic_undelete);
+const struct action_ops action_topic_purge = {HELD, .name = "topic-purge", .verify = verify_purge,
+                                              .irreversible = "erased records cannot be restored"};
+ACTION_REGISTER(action_topic_purge);

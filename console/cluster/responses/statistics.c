@@ -77,6 +77,7 @@ static bool read_partition(const struct page *page, struct model_partition *p,
     p->bytes_in = model_or_unknown(from->bytes_in);
     p->bytes_out = model_or_unknown(from->bytes_out);
     apply_remote_log(page->draft, p, from->remote_log, page->uptime_ms, page->now_ms);
+    apply_backup(page->draft, p, from->backup, page->uptime_ms, page->now_ms);
     p->sampled_ms = own->sampled_ms = page->now_ms;
     for (int i = 0; i < p->replica_count; i++) {
         p->replicas[i].reported = &p->replicas[i] == own;

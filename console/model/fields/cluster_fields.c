@@ -247,6 +247,7 @@ struct field_table model_fields = TABLE(
     {16, LIST(events, event_count), .of = &event_fields, .max = MODEL_MAX_EVENTS},
     {17, AT(first_ms), FIELD_TIME},
     {18, AT(healing), FIELD_OPTIONAL, .of = &healing_fields},
+    {19, LIST(restores, restore_count), .of = &restore_fields},
     {0, AT(awaits_healing), FIELD_FLAG},
     {0, AT(max_bytes), FIELD_NUMBER, MODEL_DEFAULT_MAX_BYTES},
     {0, AT(unreachable_ms), FIELD_TIME},

@@ -159,6 +159,8 @@ struct field_table partition_fields = TABLE(
     {13, AT(tiering), FIELD_OPTIONAL, .of = &tiering_fields, .get = get_partition_tiering,
         JSON("tiering", OBJECT,
         "`null` unless the topic is tiered. Apache Kafka reports only the offsets")},
+    {14, AT(backup), FIELD_OPTIONAL, .of = &partition_backup_fields,
+        JSON("backup", OBJECT, "`null` unless the topic is tiered or has a backup target")},
     {12, LIST(replicas, replica_count), .of = &replica_fields,
         JSON("replicas", LIST, "The replicas")},
     {DERIVED(get_partition_traffic_in), COLUMN("traffic_in", BYTE_RATE, "bytes in")},

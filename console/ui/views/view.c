@@ -116,6 +116,7 @@ const char *view_required_acls(enum model_part_id part)
                                 "DescribeAcls (DESCRIBE on the cluster)"),
         [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
         [MODEL_HEALING] = "DescribeSelfHealing (DESCRIBE on the cluster)",
+        [MODEL_RESTORES] = "DescribeRestores (DESCRIBE on the cluster)",
         [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
         [MODEL_REASSIGNMENTS] = "ListPartitionReassignments (DESCRIBE on the cluster)",
     };

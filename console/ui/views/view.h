@@ -59,6 +59,7 @@
     X(VIEW_LOGGERS, view_loggers) /* One broker's log levels. */ \
     X(VIEW_FEATURES, view_features) \
     X(VIEW_HEALING, view_healing) \
+    X(VIEW_BACKUPS, view_backups) \
     X(VIEW_HELP, view_help)
 
 enum view_id {

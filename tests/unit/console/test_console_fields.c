@@ -106,9 +106,14 @@ static bool expand_marker(struct document *d, const char *line)
     if (sscanf(line, "<!-- fields: %31s", name) != 1) {
         return false;
     }
+    const struct field_table *listing = strcmp(name, "backup-topics") == 0 ? &catalog_topic_fields
+                                        : strcmp(name, "backup-partitions") == 0
+                                            ? &catalog_partition_fields
+                                        : strcmp(name, "deleted-topics") == 0 ? &held_topic_fields
+                                                                              : NULL;
     for (enum view_id id = 0; id < VIEW_COUNT; id++) {
-        const struct field_table *t = table_of(id);
-        if (t != NULL && strcmp(view_ops_of(id)->name, name) == 0) {
+        const struct field_table *t = listing != NULL ? listing : table_of(id);
+        if (t != NULL && (t == listing || strcmp(view_ops_of(id)->name, name) == 0)) {
             bytes_printf(&d->text, "| Field | Unit | Column | Meaning |\n|---|---|---|---|\n");
             describe_table(d, t, view_ops_of(id)->name, NULL, "");
             return true;

@@ -1,0 +1,513 @@
+/* `backup restore`, `backup take-over` and `backup claim`.
+ *
+ * Happy path: a restore reads the source's catalog once, creates the ACLs and quotas, and sends one
+ * RestoreTopic for each topic. The cluster does the work, and the action follows it in snapshots.
+ *
+ * Failure modes: a topic whose name is taken, or whose backup has a problem, is left out. If an ACL
+ * or a quota fails, no topic is sent, since it would be unprotected. The cluster retries a failing
+ * restore without end, so the action reports the error and stops following it. */
+#include <fnmatch.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "console/actions/kinds/alter_security.h"
+#include "console/model/freshness.h"
+#include "console/model/time_format.h"
+
+enum { ACLS_PER_REQUEST = 1000 };
+
+extern const struct action_ops action_backup_restore;
+
+struct backup_spec {
+    struct catalog catalog;
+    struct config_list configs;
+};
+
+static enum err parse(struct action_spec *spec, const char *const args[], int count,
+                      struct err_text *text)
+{
+    struct backup_spec *s = spec->data;
+    const char **patterns = arena_array(&spec->arena, (size_t)count, sizeof *patterns);
+    int n = 0;
+    for (; n < count &&
+           (n == 0 || spec->ops != &action_backup_restore || strchr(args[n], '=') == NULL);
+         n++) {
+        patterns[n] = arena_strdup(&spec->arena, args[n]);
+    }
+    s->catalog = (struct catalog){.patterns = patterns, n};
+    return config_list_parse(&s->configs, &spec->arena, args + n, count - n, false, text);
+}
+
+static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+{
+    scope->parts |= 1u << MODEL_RESTORES | (unsigned)spec->recovery.with_acls << MODEL_ACLS |
+                    (unsigned)spec->recovery.with_quotas << MODEL_QUOTAS;
+}
+
+static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                     char why[TEXT_MAX])
+{
+    struct poll_scope scope = {0};
+    poll_scope(spec, &scope);
+    for (int i = 0; i < MODEL_PART_COUNT; i++) {
+        if ((scope.parts >> i & 1) != 0 && m->parts[i].read_ms < since_ms) {
+            text_add(why, "%s", model_part_is_refused(&m->parts[i]) ? m->parts[i].error : "");
+            return false;
+        }
+    }
+    return action_cluster_fresh(spec, m, since_ms, why);
+}
+
+/* Returns false, and sets the notice, until the data of poll_scope() has been read. */
+static bool begin_plan(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, int rows)
+{
+    action_resource_begin(plan, rows);
+    plan->irreversible = spec->ops->irreversible; /* It is repeated instead of resumed. */
+    plan->needs_verification = !spec->copy.no_wait;
+    bool is_read = is_fresh(spec, m, 1, plan->notice);
+    plan->pending = !is_read && plan->notice[0] == '\0';
+    text_add(plan->notice, "%s", plan->pending ? "Waiting for the cluster's current state." : "");
+    return is_read;
+}
+
+static void read_catalog(struct action_query *q, const void *response, void *item)
+{
+    struct catalog *c = item;
+    if (catalog_advance(c, response)) {
+        /* The request can outlive the action, which owns the catalog. */
+        struct describe_backup_request *body = arena_dup(&q->arena, &c->request, sizeof *body);
+        body->cluster_id = wire_str(wire_str_dup(&q->arena, body->cluster_id));
+        action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_catalog, c);
+    }
+    q->error = c->error;
+}
+
+static void query_catalog(struct action_query *q, const struct action_spec *spec,
+                          const struct model *m)
+{
+    struct catalog *c = &((struct backup_spec *)spec->data)->catalog;
+    (void)m;
+    if (q->action->query != NULL) {
+        q->error = q->action->query->error;
+        return;
+    }
+    c->arena = &q->action->spec.arena;
+    c->options = spec->recovery;
+    c->own_cluster_id = q->action->cluster_id;
+    read_catalog(q, NULL, c);
+}
+
+/* Describes what a partition will contain, and what it will lack. */
+static char *describe_partition(const struct catalog_partition *p, enum restore_gap_policy on_gap,
+                                char out[TEXT_MAX])
+{
+    int64_t start = MAX(p->is.log_start_offset, 0);
+    int64_t end = p->is.end_offset;
+    FOR_EACH_ITEM(problem, p->problems) {
+        start = on_gap == RESTORE_GAP_KEEP_AFTER ? MAX(start, problem->end_offset) : start;
+        end = on_gap == RESTORE_GAP_KEEP_BEFORE && problem->start_offset >= 0
+                  ? MIN(end, problem->start_offset)
+                  : end;
+    }
+    text_add(out, "%s%s", p->is.problem_count > p->problems.count ? "at most " : "",
+             start >= end
+                 ? "no records"
+                 : TEXT_FORMAT("offsets %lld to %lld", (long long)start, (long long)end - 1));
+    if (p->problems.count > 0) {
+        text_add(out, "; problem 1 of %d: %.*s", (int)p->is.problem_count,
+                 p->problems.items->message.size, p->problems.items->message.data);
+    } else if (start < end) {
+        text_add(out, ", %s, up to %s", TEXT_SIZE(p->is.size_bytes),
+                 time_format_local(p->is.max_timestamp_ms, TEXT_BUFFER));
+    }
+    if (p->is.open_transaction_count > 0) {
+        text_add(out, "; aborts %d open transaction%s", (int)p->is.open_transaction_count,
+                 action_plural(p->is.open_transaction_count));
+    }
+    return out;
+}
+
+/* Adds a row for each partition, whose `detail` is the topic's name. Returns false if the topic is
+ * left out. */
+static bool plan_topic(struct action_plan *plan, const struct recovery_options *o,
+                       const struct model *m, const struct catalog_topic *t)
+{
+    const char *name = o->new_name != NULL ? o->new_name : t->name;
+    const struct model_restore *earlier = backup_find_restore(m, name);
+    bool repeats = earlier != NULL && uuid_equal(&earlier->source_id, &t->is.topic_id);
+    if (!repeats && model_find_topic(m, name) != NULL) {
+        action_leave_out(plan, name, -1, "the topic exists; choose another name with --as");
+        return false;
+    }
+    FOR_EACH_ITEM(p, t->partitions) {
+        if (p->problems.count > 0 && o->on_gap == RESTORE_GAP_FAIL && !repeats) {
+            action_leave_out(plan, name, -1, "partition %d needs --on-gap: %.*s",
+                             (int)p->is.partition, p->problems.items->message.size,
+                             p->problems.items->message.data);
+            return false;
+        }
+    }
+    for (int i = 0; i < MAX(t->partitions.count, 1); i++) {
+        struct action_row *row = action_resource_row(
+            plan, t->partitions.count == 0 ? name : TEXT_FORMAT("%s-%d", name, i), NULL,
+            repeats ? "requested earlier"
+            : t->partitions.count == 0
+                ? "only its settings: its records were not backed up"
+                : describe_partition(&t->partitions.items[i], o->on_gap, TEXT_BUFFER));
+        row->detail = name;
+        row->topic_id = t->is.topic_id;
+        row->joins_previous = i > 0;
+    }
+    return true;
+}
+
+/* Adds the entries that the cluster lacks. The ACLs come last, as they can lock the operator out.
+ */
+static void plan_security(struct action_plan *plan, const struct catalog *c, const struct model *m)
+{
+    for (int kind = SECURITY_QUOTA; kind >= SECURITY_ACL; kind--) {
+        int first = plan->row_count;
+        FOR_EACH_ITEM(e, c->entries) {
+            const struct security_entry *now = security_find(m->security.entries[e->kind], e);
+            if ((int)e->kind == kind && now == NULL) {
+                alter_security_add_row(plan, m, e, e->value);
+            } else if ((int)e->kind == kind && strcmp(now->value, e->value) != 0) {
+                action_leave_out(plan, e->name, -1, "it is already set to %s", now->value);
+            }
+        }
+        if (kind == SECURITY_ACL && plan->row_count > first &&
+            alter_security_review_acls(plan, first, m)) {
+            snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
+        }
+    }
+}
+
+static bool plan_restore(struct action_plan *plan, const struct action_spec *spec,
+                         const struct model *m, const struct action_plan *previewed,
+                         struct err_text *text)
+{
+    const struct backup_spec *s = spec->data;
+    const struct catalog *c = &s->catalog;
+    int rows = c->entries.count;
+    int topics = 0;
+    bool borrows = false;
+    (void)previewed;
+    FOR_EACH_ITEM(t, c->topics) {
+        rows += t->partitions.count + 1;
+        topics += t->is_selected;
+    }
+    if (topics > 1 && c->options.new_name != NULL) {
+        return ERR_FAIL(text, false, "--as renames one topic, but %d are selected", topics);
+    }
+    text_add(plan->title, "Restore %d topic%s", topics, action_plural(topics));
+    text_add(action_add_detail(plan, "source"), "key prefix '%s', %s", TEXT_SAFE(c->key_prefix),
+             catalog_format_cluster(c->source, TEXT_BUFFER));
+    text_add(action_add_detail(plan, "groups"), "%s",
+             c->options.skips_groups || c->source->group_count == 0
+                 ? "no offsets are restored"
+                 : "resume at their offsets of that time, or at the restored end");
+    char *configs = s->configs.count > 0 ? action_add_detail(plan, "settings") : NULL;
+    FOR_EACH_ITEM(config, s->configs) {
+        text_add(configs, "%s=%s ", TEXT_SAFE(config->key), TEXT_SAFE(config->value));
+    }
+    if (c->problems.count > 0) {
+        text_add(action_add_detail(plan, "problem"), "1 of %d: %s", c->problems.count,
+                 TEXT_SAFE(c->problems.items[0]));
+    }
+    if (!begin_plan(plan, spec, m, rows)) {
+        return true;
+    }
+    plan_security(plan, c, m);
+    FOR_EACH_ITEM(t, c->topics) {
+        borrows |= t->is_selected && plan_topic(plan, &c->options, m, t) && t->is.is_tiered;
+    }
+    if (borrows) {
+        text_add(action_add_detail(plan, "depends on"),
+                 "the source's objects, which tiered topics borrow until `backup take-over`");
+    }
+    if (c->clusters.count > 1 && c->options.cluster_id == NULL) {
+        text_add(action_add_notice(plan),
+                 "The prefix also has this cluster's own backup, which --source-cluster selects.");
+    }
+    plan->possible = plan->row_count > 0 && plan->rows[plan->row_count - 1].detail != NULL;
+    plan->already_applied = !plan->possible; /* The engine then reports what was left out. */
+    return true;
+}
+
+static void format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    if (row->detail == NULL) {
+        alter_security_format_row(row, out);
+    } else {
+        text_add(out, "%s", TEXT_SAFE(row->to_text));
+    }
+}
+
+/* The request in flight, for the plan's rows from r->result_count to `to`. */
+struct step {
+    const struct action_spec *spec;
+    int to;
+    int16_t api_key;
+};
+
+static bool is_acl(const struct action_row *row)
+{
+    return row->detail == NULL && ((const struct security_entry *)row->data)->kind == SECURITY_ACL;
+}
+
+static const void *build_restore(struct admin_request *r, const struct backup_spec *s,
+                                 const struct action_row *row)
+{
+    const struct catalog *c = &s->catalog;
+    struct restore_topic_request body = {wire_str(c->key_prefix),
+                                         c->source->cluster_id,
+                                         row->topic_id,
+                                         wire_str(row->detail),
+                                         .replication_factor = -1,
+                                         .on_gap = (int8_t)c->options.on_gap,
+                                         .skip_groups = c->options.skips_groups,
+                                         .validate_only = r->validate_only};
+    ADMIN_ARRAY(r, body.configs, s->configs.count);
+    for (int i = 0; i < s->configs.count; i++) {
+        body.configs.items[i].name = wire_str(s->configs.items[i].key);
+        body.configs.items[i].value = wire_str(s->configs.items[i].value);
+    }
+    return arena_dup(&r->arena, &body, sizeof body);
+}
+
+static void send_step(struct admin_request *r, struct step *s)
+{
+    const struct action_row *rows = r->plan->rows;
+    int from = s->to++;
+    while (s->to < r->plan->row_count &&
+           (rows[s->to].joins_previous ||
+            (is_acl(&rows[from]) && is_acl(&rows[s->to]) && s->to - from < ACLS_PER_REQUEST))) {
+        s->to++;
+    }
+    if (rows[from].detail == NULL) {
+        s->api_key = alter_security_send_rows(r, from, s->to);
+        return;
+    }
+    struct take_over_topic_request take_over = {wire_str(rows[from].detail)};
+    bool restores = s->spec->ops == &action_backup_restore;
+    s->api_key = restores ? WIRE_RESTORE_TOPIC : WIRE_TAKE_OVER_TOPIC;
+    struct client_request request =
+        admin_request_prepare(r, s->api_key,
+                              restores ? build_restore(r, s->spec->data, &rows[from])
+                                       : arena_dup(&r->arena, &take_over, sizeof take_over));
+    request.timeout_ms = RECOVERY_TIMEOUT_MS;
+    admin_client_send(r->client, cluster_any(), &request);
+}
+
+static void read_step(struct admin_request *r, const void *body)
+{
+    struct step *s = r->data;
+    const struct restore_topic_response *restored = body;
+    const struct take_over_topic_response *taken = body;
+    int from = r->result_count;
+    for (int i = from; i < s->to; i++) {
+        struct resource_result result =
+            s->api_key == WIRE_RESTORE_TOPIC
+                ? (struct resource_result){restored->error_code, restored->error_message}
+            : s->api_key == WIRE_TAKE_OVER_TOPIC
+                ? (struct resource_result){taken->error_code, taken->error_message}
+                : alter_security_result(s->api_key, body, i - from);
+        admin_request_add_row_result(r, i, result.code, result.message);
+    }
+    if (s->to < r->plan->row_count &&
+        (r->result.code == KAFKA_NONE || r->plan->rows[from].detail != NULL)) {
+        send_step(r, s);
+    } else if (r->result.code == KAFKA_NONE) {
+        r->result.failed = NULL; /* The rows are accepted, but not done yet. */
+    }
+}
+
+static void send_steps(struct admin_request *r, const struct action *a)
+{
+    struct step s = {.spec = &a->spec};
+    /* CreateAcls cannot validate, so a dry run starts at the first topic. */
+    while (r->validate_only && r->plan->rows[s.to].detail == NULL) {
+        r->result_count = ++s.to;
+    }
+    r->data = arena_dup(&r->arena, &s, sizeof s);
+    send_step(r, r->data);
+}
+
+static enum batch_step follow(struct action *a, const struct model *m, char why[TEXT_MAX])
+{
+    char *problem = a->copy.wait_reason;
+    const char *missing = NULL;
+    int index = 0; /* Of the row within its topic. */
+    problem[0] = '\0';
+    FOR_EACH_MUTABLE(row, a->plan.rows, a->plan.row_count) {
+        const struct model_restore *r =
+            row->detail == NULL ? NULL : backup_find_restore(m, row->detail);
+        index = row->joins_previous ? index + 1 : 0;
+        /* A topic's last row also stands for its groups. */
+        bool is_done = r == NULL ? row->detail == NULL
+                       : a->spec.ops == &action_backup_restore
+                           ? r->is_done || index + 1 < r->partitions_done
+                           : r->is_done && r->borrowed_segments == 0;
+        row->state = is_done ? ACTION_ROW_DONE : ACTION_ROW_PENDING;
+        missing = !is_done && r == NULL ? row->detail : missing;
+        if (!is_done && r != NULL && r->error != NULL) {
+            text_format(problem, "%s: %s", TEXT_SAFE(r->topic), TEXT_SAFE(r->error));
+        }
+    }
+    a->copied_ms = missing == NULL && problem[0] == '\0' ? m->taken_ms : a->copied_ms;
+    if (m->taken_ms - MAX(a->copied_ms, a->response_ms) > ACTION_VERIFY_TIMEOUT_MS) {
+        text_add(why, missing != NULL ? "topic %s does not exist" : "the cluster keeps retrying %s",
+                 missing != NULL ? missing : problem);
+        return BATCH_STEP_STOP;
+    }
+    return action_progress(a).left == 0 ? BATCH_STEP_END : BATCH_STEP_WAIT;
+}
+
+static void done(const struct action *a, char headline[TEXT_MAX])
+{
+    text_add(headline, "%s: %s. See `barnabas backup status`.",
+             a->plan.needs_verification ? "Done" : "Started", a->plan.title);
+}
+
+static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    int64_t borrowed = 0;
+    int64_t aborted = 0;
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        const struct model_restore *r =
+            row->detail == NULL || row->joins_previous ? NULL : backup_find_restore(m, row->detail);
+        borrowed = model_sum(borrowed, r == NULL ? 0 : r->borrowed_segments);
+        aborted = model_sum(aborted, r == NULL ? 0 : r->aborted_count);
+    }
+    text_add(now, "%s borrowed segment%s, %s aborted transaction%s", TEXT_COUNT(borrowed),
+             action_plural(borrowed), TEXT_COUNT(aborted), action_plural(aborted));
+    return true;
+}
+
+static bool plan_take_over(struct action_plan *plan, const struct action_spec *spec,
+                           const struct model *m, const struct action_plan *previewed,
+                           struct err_text *text)
+{
+    const char *pattern = ((const struct backup_spec *)spec->data)->catalog.patterns[0];
+    bool found = false;
+    (void)previewed;
+    text_add(plan->title, "Take over %s", TEXT_SAFE(pattern));
+    if (!begin_plan(plan, spec, m, m->restore_count)) {
+        return true;
+    }
+    FOR_EACH(r, m->restores, m->restore_count) {
+        bool matches = fnmatch(pattern, r->topic, 0) == 0;
+        found |= matches;
+        if (matches && (!r->is_done || r->borrowed_segments > 0)) {
+            struct action_row *row = action_resource_row(
+                plan, r->topic, NULL,
+                TEXT_FORMAT("copy its segments from the key prefix '%s'", r->key_prefix));
+            row->detail = row->topic;
+        }
+    }
+    plan->possible = plan->row_count > 0;
+    plan->already_applied = !plan->possible;
+    text_add(plan->notice, "%s", plan->possible ? "" : "Nothing to do: no segment is borrowed.");
+    return ERR_FAIL(text, found, "no restored topic matches %s", pattern);
+}
+
+#define FOLLOWED                                                                                   \
+    .data_size = sizeof(struct backup_spec), .parse = parse, .poll_scope = poll_scope,             \
+    .is_fresh = is_fresh, .row = format_row, .send = send_steps, .read_response = read_step,       \
+    .advance = follow, .verify = verify, .state_label = "now", .done = done,                       \
+    .failed = "Request failed", .unknown = "The command can be repeated safely."
+
+const struct action_ops action_backup_restore = {FOLLOWED,
+                                                 .name = "backup-restore",
+                                                 .query = query_catalog,
+                                                 .reads_store = true,
+                                                 .plan = plan_restore,
+                                                 .can_validate = true,
+                                                 .api = "RestoreTopic",
+                                                 .irreversible =
+                                                     "remove a restored topic with `topic delete`"};
+ACTION_REGISTER(action_backup_restore);
+const struct action_ops action_backup_take_over = {
+    FOLLOWED, .name = "backup-take-over", .plan = plan_take_over, .api = "TakeOverTopic",
+    .irreversible = "the copies replace the borrowed segments"};
+ACTION_REGISTER(action_backup_take_over);
+
+/* Sets q->data to a description of the prefix's owner, if it has one. */
+static void read_owner(struct action_query *q, const void *response, void *item)
+{
+    struct describe_backup_request *body = item;
+    const struct describe_backup_response *page =
+        recovery_copy_response(WIRE_DESCRIBE_BACKUP, response, &q->arena, &q->error);
+    for (int i = 0; page != NULL && i < page->clusters.count; i++) {
+        q->data = page->clusters.items[i].is_owner ? &page->clusters.items[i] : q->data;
+    }
+    if (page != NULL && page->next_cursor > body->cursor && q->data == NULL) {
+        body->cursor = page->next_cursor;
+        action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
+    }
+}
+
+static void query_owner(struct action_query *q, const struct action_spec *spec,
+                        const struct model *m)
+{
+    struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
+    (void)spec, (void)m;
+    body->key_prefix = WIRE_STR_NULL;
+    action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
+}
+
+static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
+                       const struct model *m, const struct action_plan *previewed,
+                       struct err_text *text)
+{
+    const char *owner =
+        spec->queried == NULL ? "unknown" : catalog_format_cluster(spec->queried, TEXT_BUFFER);
+    (void)previewed, (void)text;
+    action_resource_begin(plan, 1);
+    action_resource_row(plan, "owner", owner, m->cluster_id);
+    text_add(plan->title, "Claim the key prefix");
+    text_add(action_add_detail(plan, "owner"), "%s", owner);
+    text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up.");
+    snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
+    plan->possible = plan->volatile_rows = true;
+    return true;
+}
+
+static void send_claim(struct admin_request *r, const struct action *a)
+{
+    static const struct claim_prefix_request body;
+    (void)a;
+    admin_request_send(r, cluster_any(), WIRE_CLAIM_PREFIX, 0, &body);
+}
+
+static void read_claim(struct admin_request *r, const void *body)
+{
+    const struct claim_prefix_response *response = body;
+    admin_request_set_result(r, response->error_code, response->error_message);
+}
+
+static bool verify_claim(const struct action *a, const struct model *m, char now[TEXT_MAX])
+{
+    const struct describe_backup_response_cluster *owner = a->spec.queried;
+    bool is_foreign = owner != NULL && !wire_str_is(owner->cluster_id, a->cluster_id);
+    (void)m;
+    text_add(now, "%s",
+             is_foreign ? "another cluster is the owner"
+                        : "brokers notice the claim within remote.backup.interval.ms");
+    return !is_foreign;
+}
+
+const struct action_ops action_backup_claim = {
+    .name = "backup-claim",
+    .query = query_owner,
+    .reads_store = true,
+    .plan = plan_claim,
+    .send = send_claim,
+    .read_response = read_claim,
+    .verify = verify_claim,
+    .state_label = "now",
+    .failed = "Claim failed",
+    .api = "ClaimPrefix",
+    .irreversible = "run `backup claim` in the other cluster instead"};
+ACTION_REGISTER(action_backup_claim);

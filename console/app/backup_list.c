@@ -1,0 +1,150 @@
+#include "console/app/backup_list.h"
+
+#include "console/app/csv_output.h"
+#include "console/app/json_output.h"
+#include "console/cluster/session.h"
+#include "console/model/json_strings.h"
+
+struct backup_listing {
+    struct arena arena;
+    struct catalog catalog; /* Its error is that of the whole listing. */
+    const struct list_deleted_topics_response *held;
+    int16_t api_key;
+    bool continues;
+    struct view view; /* Only its table and its fields are set. */
+};
+
+static void on_listed(void *ctx, const struct client_result *result)
+{
+    struct backup_listing *l = ctx;
+    l->continues = false;
+    if (result->response == NULL) {
+        recovery_explain_failure(l->api_key, result, &l->catalog.error);
+    } else if (l->api_key == WIRE_LIST_DELETED_TOPICS) {
+        l->held =
+            recovery_copy_response(l->api_key, result->response, &l->arena, &l->catalog.error);
+    } else if (l->api_key == WIRE_DESCRIBE_CLUSTER) {
+        l->catalog.own_cluster_id = wire_str_dup(
+            &l->arena, ((const struct describe_cluster_response *)result->response)->cluster_id);
+        l->continues = catalog_advance(&l->catalog, NULL);
+        l->api_key = WIRE_DESCRIBE_BACKUP;
+    } else {
+        l->continues = catalog_advance(&l->catalog, result->response);
+    }
+}
+
+/* Sends the first request and those that follow from it. Returns false after printing an error. */
+static bool read_listing(struct backup_listing *l, const struct options *o, const void *first,
+                         const struct field_table *fields)
+{
+    struct session session;
+    struct err_text error;
+    session_open(&session, NULL, NULL);
+    if (session_connect(&session, &o->target, &error) == ERR_NONE) {
+        session_call(&session, cluster_any(),
+                     client_request_of(l->api_key, first, o->timeout_ms, on_listed, l));
+        while (l->continues) {
+            session_call(&session, cluster_any(),
+                         client_request_of(l->api_key, &l->catalog.request,
+                                           o->has_timeout ? o->timeout_ms : RECOVERY_TIMEOUT_MS,
+                                           on_listed, l));
+        }
+        error = l->catalog.error;
+    }
+    session_close(&session);
+    if (error.text[0] != '\0') {
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(error.text));
+        arena_free(&l->arena);
+        return false;
+    }
+    struct column *columns = arena_array(&l->arena, TABLE_MAX_COLUMNS, sizeof *columns);
+    int count = 0;
+    for (const struct field *f = fields->rows; f->kind != FIELD_END; f++) {
+        columns[count] = (struct column){
+            .of = fields, .key = f->key, .align = f->unit <= UNIT_FLAG ? TEXT_LEFT : TEXT_RIGHT};
+        count += f->heading != NULL;
+    }
+    l->view.ops = arena_dup(&l->arena, &(struct view_ops){.fields = fields}, sizeof *l->view.ops);
+    table_init(&l->view.table, columns, count);
+    table_begin(&l->view.table);
+    return true;
+}
+
+/* Also frees the listing. */
+static int print_listing(struct backup_listing *l, const struct options *o, int status)
+{
+    struct table *t = &l->view.table;
+    table_end(t);
+    if (o->format == FORMAT_JSON) {
+        json_t *list = json_array();
+        FOR_EACH(row, t->rows, t->row_count) {
+            json_array_append_new(list,
+                                  json_of_struct(l->view.ops->fields, NULL, row->owner, row->item));
+        }
+        json_text_print(list, stdout);
+        json_decref(list);
+    } else if (o->format == FORMAT_CSV) {
+        csv_print(&l->view, &(struct gaps){0}, stdout);
+    } else {
+        table_print(t, stdout);
+    }
+    table_free(t);
+    arena_free(&l->arena);
+    return fflush(stdout) == 0 ? status : 3;
+}
+
+int backup_list_run(const struct options *o)
+{
+    struct backup_listing l = {.api_key = WIRE_DESCRIBE_CLUSTER};
+    struct catalog *c = &l.catalog;
+    *c = (struct catalog){&l.arena, o->recovery, .patterns = o->words, o->word_count};
+    if (c->options.verifies && c->pattern_count == 0) {
+        static const char *const everything = "*";
+        c->patterns = &everything;
+        c->pattern_count = 1;
+    }
+    if (!read_listing(&l, o, &(struct describe_cluster_request){.endpoint_type = 1},
+                      c->pattern_count > 0 ? &catalog_partition_fields : &catalog_topic_fields)) {
+        return 3;
+    }
+    bool has_problem = c->problems.count > 0;
+    FOR_EACH_ITEM(one, c->clusters) {
+        fprintf(o->format == FORMAT_TABLE ? stdout : stderr,
+                "%s: %s (groups: %d, ACLs: %d, quotas: %d)\n",
+                one == c->source ? "source" : "also under this prefix",
+                catalog_format_cluster(one, TEXT_BUFFER), (int)one->group_count,
+                (int)one->acl_count, (int)one->quota_count);
+    }
+    FOR_EACH_ITEM(problem, c->problems) {
+        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(*problem));
+    }
+    FOR_EACH_ITEM(t, c->topics) {
+        if (c->pattern_count == 0) {
+            table_add(&l.view.table, (struct row){{t->name, 0}, &t->is, NULL});
+        } else if (t->is_selected && !t->is.is_backed_up) {
+            fprintf(stderr, "barnabas: the records of %s are not backed up\n", TEXT_SAFE(t->name));
+        }
+        FOR_EACH_ITEM(p, t->partitions) {
+            table_add(&l.view.table, (struct row){{t->name, p->is.partition}, &p->is, t->name});
+            FOR_EACH_ITEM(problem, p->problems) {
+                fprintf(stderr, "barnabas: %s-%d: %s\n", TEXT_SAFE(t->name), (int)p->is.partition,
+                        TEXT_SAFE(wire_str_dup(&l.arena, problem->message)));
+                has_problem = true;
+            }
+        }
+    }
+    return print_listing(&l, o, has_problem);
+}
+
+int backup_list_deleted_topics(const struct options *o)
+{
+    struct backup_listing l = {.api_key = WIRE_LIST_DELETED_TOPICS};
+    if (!read_listing(&l, o, &(struct list_deleted_topics_request){WIRE_STR_NULL},
+                      &held_topic_fields)) {
+        return 3;
+    }
+    FOR_EACH_ITEM(t, l.held->topics) {
+        table_add(&l.view.table, (struct row){{"", 0}, t, NULL});
+    }
+    return print_listing(&l, o, 0);
+}

@@ -1,0 +1,215 @@
+#include "console/cluster/recovery_api.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "common/wire/kafka_error.h"
+#include "common/wire/reflection.h"
+#include "console/model/security_syntax.h"
+#include "console/model/time_format.h"
+
+enum { MAX_CATALOG_BYTES = 512 << 20 };
+
+void *recovery_copy_response(int16_t api_key, const void *response, struct arena *arena,
+                             struct err_text *error)
+{
+    const struct wire_api *api = wire_api_of(api_key);
+    struct wire_value copy =
+        wire_value_of(api->response, 0, arena_alloc(arena, wire_message_size(api->response)));
+    wire_value_copy(copy, wire_value_view(api->response, 0, response), arena);
+    int16_t code = *(int16_t *)wire_value_field(copy, "error_code").at;
+    const char *message =
+        wire_str_dup(arena, wire_value_name(wire_value_field(copy, "error_message")));
+    if (code != KAFKA_NONE) {
+        err_set(error, "%s: %s", message != NULL ? message : api->name, kafka_error_name(code));
+    }
+    return code == KAFKA_NONE ? copy.at : NULL;
+}
+
+void recovery_explain_failure(int16_t api_key, const struct client_result *result,
+                              struct err_text *error)
+{
+    bool lacks_api = result->error == ERR_UNSUPPORTED && api_key >= WIRE_DESCRIBE_BACKUP;
+    err_set(error, "%s%s", result->error_message, lacks_api ? "; " BACKUP_UNSUPPORTED_TEXT : "");
+}
+
+/* Makes room for one more element. The capacity is the next power of two. */
+static void *grow_items(struct arena *arena, void *items, int count, size_t size)
+{
+    if ((count & (count - 1)) != 0) {
+        return items;
+    }
+    void *more = arena_array(arena, 2 * (size_t)count + 1, size);
+    return count == 0 ? more : memcpy(more, items, (size_t)count * size);
+}
+
+#define CATALOG_ADD(c, array, ...)                                                                 \
+    ((array).items = grow_items((c)->arena, (array).items, (array).count, sizeof *(array).items),  \
+     (array).items[(array).count++] = (__VA_ARGS__))
+
+static void collect_security(struct catalog *c, const struct describe_backup_response *page)
+{
+    FOR_EACH_ITEM(from, page->acls) {
+        struct security_entry e = {SECURITY_ACL, .value = SECURITY_ACL_VALUE};
+        e.acl = (struct acl){.resource_type = from->resource_type,
+                             .pattern_type = from->pattern_type,
+                             .resource_name = wire_str_dup(c->arena, from->resource_name),
+                             .principal = wire_str_dup(c->arena, from->principal),
+                             .host = wire_str_dup(c->arena, from->host),
+                             .operation = from->operation,
+                             .permission_type = from->permission_type};
+        security_name_entry(c->arena, &e);
+        CATALOG_ADD(c, c->entries, e);
+    }
+    FOR_EACH_ITEM(from, page->quotas) {
+        struct security_entry e = {SECURITY_QUOTA, .value = quota_value(c->arena, from->value),
+                                   .quota = wire_str_dup(c->arena, from->key)};
+        FOR_EACH_ITEM(part, from->entity) {
+            security_set_entity(c->arena, &e, wire_str_dup(c->arena, part->entity_type),
+                                wire_str_dup(c->arena, part->entity_name));
+        }
+        security_name_entry(c->arena, &e);
+        CATALOG_ADD(c, c->entries, e);
+    }
+}
+
+static void collect_page(struct catalog *c, const struct describe_backup_response *page)
+{
+    int section = c->request.section;
+    c->key_prefix = wire_str_dup(c->arena, page->key_prefix);
+    FOR_EACH(from, page->clusters.items, section == BACKUP_CLUSTERS ? page->clusters.count : 0) {
+        CATALOG_ADD(c, c->clusters, *from);
+    }
+    FOR_EACH(from, page->topics.items, section == BACKUP_TOPICS ? page->topics.count : 0) {
+        CATALOG_ADD(c, c->topics,
+                    (struct catalog_topic){wire_str_dup(c->arena, from->name), .is = *from});
+    }
+    for (int i = 0; section == BACKUP_PARTITIONS && i < page->partitions.count; i++) {
+        struct catalog_topic *t = &c->topics.items[c->current_topic];
+        struct catalog_partition p = {.is = page->partitions.items[i]};
+        FOR_EACH_ITEM(problem, page->problems) {
+            if (problem->partition == p.is.partition && p.problems.count < BACKUP_MAX_PROBLEMS) {
+                CATALOG_ADD(c, p.problems, *problem);
+            }
+        }
+        CATALOG_ADD(c, t->partitions, p);
+    }
+    FOR_EACH_ITEM(problem, page->problems) {
+        /* Each section repeats the problems of the cluster's description. */
+        if (section == BACKUP_TOPICS) {
+            CATALOG_ADD(c, c->problems, wire_str_dup(c->arena, problem->message));
+        }
+    }
+    collect_security(c, page);
+}
+
+char *catalog_format_cluster(const struct describe_backup_response_cluster *cluster,
+                             char out[TEXT_MAX])
+{
+    text_add(out, "cluster %s, %s%s",
+             TEXT_SAFE(TEXT_FORMAT("%.*s", cluster->cluster_id.size, cluster->cluster_id.data)),
+             cluster->time_ms < 0 ? "without an intact description" : "described at ",
+             cluster->time_ms < 0 ? "" : time_format_local(cluster->time_ms, TEXT_BUFFER));
+    return out;
+}
+
+/* The default is the only cluster, not counting this one if it has inherited the prefix. */
+static void choose_source(struct catalog *c)
+{
+    char choices[TEXT_MAX] = "";
+    int count = 0;
+    FOR_EACH_ITEM(one, c->clusters) {
+        text_add(choices, "; %s", catalog_format_cluster(one, TEXT_BUFFER));
+        if (c->options.cluster_id != NULL
+                ? wire_str_is(one->cluster_id, c->options.cluster_id)
+                : c->clusters.count == 1 || !wire_str_is(one->cluster_id, c->own_cluster_id)) {
+            c->source = one;
+            c->request.cluster_id = one->cluster_id;
+            count++;
+        }
+    }
+    if (c->clusters.count == 0) {
+        err_set(&c->error,
+                "the key prefix '%s' has no backup; give --source the lost cluster's exact "
+                "rsm.config.key.prefix",
+                c->key_prefix);
+    } else if (count != 1) {
+        err_set(&c->error, "give --source-cluster one of these ids:%s", choices + 1);
+    }
+}
+
+/* Of the topics with one name, the live one or else the last to be deleted comes first. */
+static int compare_catalog_topics(const void *left, const void *right)
+{
+    const struct catalog_topic *a = left;
+    const struct catalog_topic *b = right;
+    int order = strcmp(a->name, b->name);
+    order = order != 0 ? order : COMPARE(a->is.deleted_ms != 0, b->is.deleted_ms != 0);
+    order = order != 0 ? order : COMPARE(b->is.deleted_ms, a->is.deleted_ms);
+    return order != 0 ? order : COMPARE(b->is.time_ms, a->is.time_ms);
+}
+
+static void select_catalog_topics(struct catalog *c)
+{
+    ARRAY_SORT(c->topics.items, c->topics.count, compare_catalog_topics);
+    for (int i = 0; i < c->pattern_count; i++) {
+        const char *word = c->patterns[i];
+        bool found = false;
+        FOR_EACH_MUTABLE(t, c->topics.items, c->topics.count) {
+            bool is_first = t == c->topics.items || strcmp(t[-1].name, t->name) != 0;
+            if (strcmp(word, uuid_format(&t->is.topic_id, TEXT_BUFFER)) == 0 ||
+                (is_first && (t->is.deleted_ms != 0 ? strcmp(word, t->name)
+                                                    : fnmatch(word, t->name, 0)) == 0)) {
+                t->is_selected = found = true;
+            }
+        }
+        if (!found) {
+            err_set(&c->error, "the backup of %s, has no topic %s; see `barnabas backup list`",
+                    catalog_format_cluster(c->source, TEXT_BUFFER), word);
+        }
+    }
+}
+
+static enum backup_section next_section(struct catalog *c)
+{
+    if (c->request.section == BACKUP_CLUSTERS) {
+        choose_source(c);
+        return BACKUP_TOPICS;
+    }
+    if (c->request.section == BACKUP_TOPICS) {
+        select_catalog_topics(c);
+        c->current_topic = -1;
+    }
+    while (++c->current_topic < c->topics.count) {
+        const struct catalog_topic *t = &c->topics.items[c->current_topic];
+        if (t->is_selected && t->is.is_backed_up) {
+            c->request.topic_id = t->is.topic_id;
+            return BACKUP_PARTITIONS;
+        }
+    }
+    return c->request.section < BACKUP_ACLS && c->options.with_acls       ? BACKUP_ACLS
+           : c->request.section < BACKUP_QUOTAS && c->options.with_quotas ? BACKUP_QUOTAS
+                                                                          : BACKUP_SECTIONS;
+}
+
+bool catalog_advance(struct catalog *c, const void *response)
+{
+    if (response == NULL) {
+        c->request.key_prefix = wire_str(c->options.key_prefix);
+        c->request.verify = c->options.verifies;
+        return true;
+    }
+    const struct describe_backup_response *page =
+        recovery_copy_response(WIRE_DESCRIBE_BACKUP, response, c->arena, &c->error);
+    if (page == NULL) {
+        return false;
+    }
+    collect_page(c, page);
+    c->request.cursor = page->next_cursor < 0 ? 0 : page->next_cursor;
+    if (c->arena->used_bytes > MAX_CATALOG_BYTES) {
+        err_set(&c->error, "the backup's description exceeds 512 MiB; select fewer topics");
+    } else if (page->next_cursor < 0) {
+        c->request.section = (int8_t)next_section(c);
+    }
+    return c->error.text[0] == '\0' && c->request.section != BACKUP_SECTIONS;
+}

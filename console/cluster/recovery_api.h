@@ -1,0 +1,90 @@
+/* The client's side of the private APIs for backups and deleted topics. It does no I/O. */
+#ifndef CONSOLE_CLUSTER_RECOVERY_API_H
+#define CONSOLE_CLUSTER_RECOVERY_API_H
+
+#include "common/client/conn.h"
+#include "common/wire/backup.h"
+#include "common/wire/messages.h"
+#include "common/wire/restore.h"
+#include "console/model/backup.h"
+#include "console/model/security.h"
+
+enum { RECOVERY_TIMEOUT_MS = 600000 }; /* One request can make the broker read many objects. */
+
+/* The options of the backup commands and of `topic undelete`. Strings are NULL unless given. */
+struct recovery_options {
+    const char *key_prefix;
+    const char *cluster_id;
+    const char *new_name;
+    enum restore_gap_policy on_gap;
+    bool verifies;
+    bool with_acls;
+    bool with_quotas;
+    bool skips_groups;
+    bool replaces;
+    bool allows_loss;
+};
+
+/* Returns a copy in `arena` of a response that has error_code and error_message. If it reports an
+ * error, returns NULL and sets `error`. */
+void *recovery_copy_response(int16_t api_key, const void *response, struct arena *arena,
+                             struct err_text *error);
+/* Describes a request that got no response, with the remedy if the broker lacks a private API. */
+void recovery_explain_failure(int16_t api_key, const struct client_result *result,
+                              struct err_text *error);
+
+struct catalog_partition {
+    struct describe_backup_response_partition is;
+    struct {
+        struct describe_backup_response_problem *items;
+        int count;
+    } problems;
+};
+
+struct catalog_topic {
+    const char *name;
+    struct describe_backup_response_topic is;
+    bool is_selected;
+    struct {
+        struct catalog_partition *items;
+        int count;
+    } partitions; /* Only if it is selected and backed up. */
+};
+
+/* What one cluster has stored under a key prefix, collected from the pages of DescribeBackup. */
+struct catalog {
+    /* The caller sets these, and zeroes the rest. */
+    struct arena *arena; /* Holds the results. */
+    struct recovery_options options;
+    const char *own_cluster_id;
+    const char *const *patterns; /* Names, shell patterns or ids. Each must select a topic. */
+    int pattern_count;
+
+    struct describe_backup_request request; /* The next one to send. */
+    struct err_text error;
+    const char *key_prefix;
+    struct {
+        struct describe_backup_response_cluster *items;
+        int count;
+    } clusters;
+    const struct describe_backup_response_cluster *source;
+    struct {
+        struct catalog_topic *items;
+        int count;
+    } topics; /* By name. */
+    struct {
+        const char **items;
+        int count;
+    } problems;                   /* Those that are not about a partition. */
+    struct security_list entries; /* The ACLs and then the quotas, if the options ask for them. */
+    int current_topic;
+};
+
+/* Takes the response to c->request, or NULL at first. Returns true if c->request must be sent next.
+ * Otherwise the catalog is complete, unless c->error is set. */
+bool catalog_advance(struct catalog *c, const void *response);
+/* Appends a sanitized text such as "cluster ID, described at TIME", and returns `out`. */
+char *catalog_format_cluster(const struct describe_backup_response_cluster *cluster,
+                             char out[TEXT_MAX]);
+
+#endif

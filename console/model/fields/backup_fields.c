@@ -1,0 +1,110 @@
+/* The fields of backups and restores. See rows.h for the notation. */
+#include "common/wire/messages.h"
+#include "console/model/backup.h"
+#include "console/model/fields/rows.h"
+
+/* clang-format off */
+#define OWNER struct partition_backup
+struct field_table partition_backup_fields = TABLE(
+    {1, AT(end_offset), FIELD_NUMBER, JSON("end_offset", COUNT, "A restore reaches this offset")},
+    {2, AT(exposed_since_ms), FIELD_TIME,
+        JSON("exposed_since_ms", TIME_OR_0, "When the oldest record beyond it arrived")},
+    {3, AT(error), FIELD_TEXT, JSON("error", TEXT, "Why the backup fails")},
+    {4, AT(target_ms), FIELD_QUANTITY},
+);
+#undef OWNER
+
+#define OWNER struct restore_note
+static struct field_table note_fields = TABLE(
+    {1, AT(text), FIELD_NAME, JSON("description", TEXT, "One difference")},
+);
+#undef OWNER
+
+#define OWNER struct model_restore
+struct field_table restore_fields = TABLE(
+    {1, AT(topic), FIELD_NAME, TOPIC},
+    {2, AT(key_prefix), FIELD_NAME, JSON("source", TEXT, "The source's key prefix")},
+    {3, AT(cluster_id), FIELD_NAME, JSON("source_cluster_id", TEXT, "The source's cluster")},
+    {4, AT(source_id), FIELD_BYTES, JSON("source_topic_id", UUID, "The topic's id there")},
+    {5, AT(is_done), FIELD_FLAG, JSON("done", FLAG, "Clients can use the topic")},
+    {6, AT(is_taking_over), FIELD_FLAG},
+    {7, AT(partitions_done), FIELD_QUANTITY, JSON("partitions_done", COUNT, "Restored partitions")},
+    {8, AT(total_bytes), FIELD_QUANTITY, OUTPUT("total_bytes", BYTES, "of", "The data to restore")},
+    {9, AT(restored_bytes), FIELD_QUANTITY,
+        OUTPUT("restored_bytes", BYTES, "restored", "The data downloaded or borrowed")},
+    {10, AT(borrowed_segments), FIELD_QUANTITY,
+        OUTPUT("borrowed_segments", COUNT, "borrowed", "Segments that only the source has")},
+    {11, AT(aborted_count), FIELD_QUANTITY,
+        JSON("aborted_transactions", COUNT, "Those without an outcome, once for each partition")},
+    {12, AT(error), FIELD_TEXT, JSON("error", TEXT, "Why the restore or the take-over fails")},
+    {13, LIST(notes, note_count), .of = &note_fields,
+        JSON("differences", LIST, "Up to 100 omissions, aborted transactions and changed offsets")},
+);
+#undef OWNER
+
+#define OWNER struct model_topic
+GETTER(get_backup_state, backup_state_of(m, it))
+GETTER(get_backup_exposure, backup_totals_of(it).exposure_ms)
+GETTER(get_backup_target, backup_totals_of(it).target_ms)
+GETTER(get_backup_error, backup_totals_of(it).error)
+GETTER(get_backup_restore, value_object(backup_find_restore(m, it->name)))
+struct field_table backup_fields = TABLE(
+    {MEMBER(name), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {DERIVED(get_backup_state), OUTPUT("state", TEXT, "state",
+        "`ok`, `no backup`, `target missed`, `failing`, `restoring`, `borrowing`, `taking over`")},
+    {DERIVED(get_backup_exposure), OUTPUT("exposure_ms", DURATION, "exposure",
+        "The age of the oldest record that a restore would lack, or 0")},
+    {DERIVED(get_backup_target), OUTPUT("target_ms", DURATION, "target", "The limit for that age")},
+    {DERIVED(get_backup_error), JSON("error", TEXT, "Why the backup of a partition fails")},
+    {DERIVED(get_backup_restore), .of = &restore_fields,
+        JSON("restore", OBJECT, "`null` unless the topic was restored")},
+);
+#undef OWNER
+
+/* The tables below describe responses, which only shell commands print. */
+#define OWNER struct describe_backup_response_topic
+GETTER(get_stored_name, wire_str_dup(at->arena, it->name))
+GETTER(get_stored_records, it->is_tiered ? "tiered" : it->is_backed_up ? "copied" : "none")
+GETTER(get_stored_deleted, it->deleted_ms != 0)
+struct field_table catalog_topic_fields = TABLE(
+    {DERIVED(get_stored_name), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {MEMBER(topic_id), OUTPUT("topic_id", UUID, "id", "Its id in the source")},
+    {MEMBER(partition_count), OUTPUT("partitions", COUNT, "partitions", "Its partitions")},
+    {DERIVED(get_stored_records), OUTPUT("records", TEXT, "records", "`tiered`, `copied`, `none`")},
+    {DERIVED(get_stored_deleted), OUTPUT("deleted", FLAG, "deleted", "It was deleted and held")},
+);
+#undef OWNER
+
+#define OWNER struct describe_backup_response_partition
+GETTER(get_stored_topic, (const char *)at->parent)
+GETTER(get_stored_newest, it->max_timestamp_ms > 0 ? it->max_timestamp_ms : MODEL_NONE)
+struct field_table catalog_partition_fields = TABLE(
+    {DERIVED(get_stored_topic), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {MEMBER(partition), OUTPUT("partition", ID, "partition", "The partition")},
+    {MEMBER(log_start_offset), OUTPUT("log_start_offset", COUNT, "start", "The first offset")},
+    {MEMBER(end_offset), OUTPUT("end_offset", COUNT, "end", "The offset after the last")},
+    {DERIVED(get_stored_newest),
+        OUTPUT("max_timestamp_ms", TIME, "newest (UTC)", "The highest record timestamp")},
+    {MEMBER(size_bytes), OUTPUT("size_bytes", BYTES, "size", "The size of the segments")},
+    {MEMBER(segment_count), OUTPUT("segments", COUNT, "segments", "Their number")},
+    {MEMBER(borrowed_segment_count), JSON("borrowed_segments", COUNT, "Those of another source")},
+    {MEMBER(open_transaction_count), JSON("open_transactions", COUNT, "A restore aborts them")},
+    {MEMBER(problem_count), OUTPUT("problems", COUNT, "problems", "Gaps and unusable objects")},
+);
+#undef OWNER
+
+#define OWNER struct list_deleted_topics_response_topic
+GETTER(get_held_name, wire_str_dup(at->arena, it->name))
+GETTER(get_held_by, wire_str_dup(at->arena, it->deleted_by))
+struct field_table held_topic_fields = TABLE(
+    {DERIVED(get_held_name), OUTPUT("topic", TEXT, "topic", "The topic")},
+    {MEMBER(topic_id), OUTPUT("topic_id", UUID, "id", "Its id")},
+    {MEMBER(partition_count), OUTPUT("partitions", COUNT, "partitions", "Its partitions")},
+    {MEMBER(lost_partition_count),
+        OUTPUT("lost_partitions", COUNT, "lost", "Those without a complete replica")},
+    {DERIVED(get_held_by), OUTPUT("deleted_by", PRINCIPAL, "deleted by", "A principal")},
+    {MEMBER(deleted_ms), OUTPUT("deleted_ms", TIME, "deleted (UTC)", "When it was deleted")},
+    {MEMBER(expires_ms), OUTPUT("expires_ms", TIME, "expires (UTC)", "When its data is erased")},
+);
+#undef OWNER
+/* clang-format on */
