@@ -49,7 +49,7 @@ struct description {
     bool is_running;       /* A job uses the struct. */
     bool is_retired;       /* The epoch has ended, or the replica was detached. */
     bool is_to_be_deleted; /* The topic was deleted, or is no longer backed up. */
-    bool is_loaded;        /* `stored` has what an earlier leader wrote. Only for untiered logs. */
+    bool is_loaded;        /* `stored` has what an earlier leader wrote. */
     bool is_written;       /* This leader has written `stored`. */
     bool is_in_doubt;      /* The store may have a later version than `stored`. */
     struct chain stored;

@@ -237,6 +237,9 @@ static void describe_cluster(struct cluster_task *task)
             .group_id = {group->id, (int32_t)group->hh.keylen},
             .offsets = {.items = group->offsets, .count = group->offset_count}};
         out->groups.count += group->offset_count > 0;
+        if (group->offset_count == 0) { /* Its first fetch has failed. */
+            save_offsets(task->cluster, group, NULL, 0);
+        }
     }
 }
 
@@ -317,7 +320,7 @@ static void cluster_finished(void *ctx)
     struct tier *tier = cluster->tier;
     struct err_text *text = task->error != ERR_NONE ? &task->text : &cluster->problem;
     cluster->is_running = false;
-    if (task->error != ERR_NONE || !cluster->is_loaded) {
+    if (text->text[0] != '\0' || !cluster->is_loaded) {
         cluster->started_ms = -1;
     }
     cluster->is_loaded |= task->error == ERR_NONE;
@@ -504,6 +507,13 @@ void cluster_description_review(struct tier *tier)
         cluster->is_running = true;
         cluster->started_ms = now_ms;
         cluster->problem.text[0] = '\0';
+        if (cluster->is_loaded && image_entry_count(image, IMAGE_ACL) > 0 &&
+            image_topic_by_name(image, internal_topics[COORDINATOR_GROUP].name) != NULL) {
+            /* ListGroups omits the groups that ACLs deny to this broker, but OffsetFetch fails. */
+            char id[UUID_TEXT_BYTES];
+            struct uuid probe = env_random_uuid(tier->env);
+            (void)get_group(cluster, wire_str(uuid_format(&probe, id)));
+        }
         if (cluster->is_loaded) {
             image_each_broker(image, list_groups_of, tier);
         }

@@ -10,6 +10,7 @@
 #include <sys/param.h>
 
 #include "broker/log/cleaner/removal.h"
+#include "broker/log/repair/damage.h"
 #include "broker/tier/backup.h"
 #include "common/base/assert.h"
 
@@ -161,6 +162,22 @@ static int64_t write_due_ms(const struct description *description, const struct 
                : INT64_MAX;
 }
 
+/* If all remote log metadata was lost, only the stored description can still locate the records. */
+static bool is_last_trace(const struct description *description)
+{
+    const struct tiered_partition *partition = description->partition;
+    FOR_EACH_ITEM(link, description->stored) {
+        if (link->valid_end > log_start(partition->log) &&
+            chain_segment(partition->remote, link) == NULL &&
+            remote_damage_overlaps(partition,
+                                   &(struct remote_segment){.start_offset = link->start_offset,
+                                                            .end_offset = link->valid_end - 1})) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The caller zeroes `chain`, and frees its items. */
 static enum description_step plan_step(struct description *description, struct chain *chain)
 {
@@ -181,7 +198,16 @@ static enum description_step plan_step(struct description *description, struct c
     if (description->is_written && description->stored.start_offset >= log_start(partition->log)) {
         description->current_ms = now_ms;
     }
-    if (description->is_loaded || log_configuration(partition->log)->tiered) {
+    bool has_loss = !description->is_written && partition->damage.count > 0 &&
+                    partition->damage.ranges[0].state == LOG_DAMAGE_NO_COPY;
+    if (has_loss && is_last_trace(description)) {
+        tier_back_off(
+            partition->tier, &description->backoff,
+            "the backup is not updated, because it has segments that the remote log metadata has "
+            "lost. Restore the topic under another name, or delete those records");
+        return STEP_NONE;
+    }
+    if (description->is_loaded || (log_configuration(partition->log)->tiered && !has_loss)) {
         if (!chain_plan(description, chain)) {
             return STEP_NONE;
         }
@@ -313,6 +339,7 @@ static void adopt_content(struct description *description, const struct backup_p
             : NULL;
     if (last != NULL &&
         remote_segment_valid_end(last, tier_lineage(description->partition)) >= chain->end_offset) {
+        open->count = 0;
         FOR_EACH_ITEM(transaction, content->open_transactions) {
             *MEM_PUSH(open->items, open->count, open->capacity) = *transaction;
         }

@@ -490,9 +490,87 @@ static void a_new_cluster_with_the_old_id_keeps_the_old_descriptions(void **stat
     assert_non_null(tiered_find_object(t, folder, ""));
 }
 
+static void a_description_outlasts_the_loss_of_all_remote_log_metadata(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    tiered_create_topic(t, "t");
+    brokers_produce(t, "t", 2 * SEGMENT + 1);
+    tiered_await_local_start(t, 1, "t", 2 * SEGMENT);
+    brokers_run(t, 1000);
+    (void)tier_stop(first_tier(), NULL, NULL); /* It would write the records again. */
+    brokers_delete_topic(t, REMOTE_LOG_METADATA_TOPIC);
+    brokers_kill(t, 1);
+    for (int i = 0; i < 2; i++) {
+        sim_disk_remove(brokers_get(t, 1)->node,
+                        arena_printf(&arena, "/data/a/.barnabas-remote-metadata-%d", i));
+    }
+    brokers_start(t, 1);
+    brokers_run(t, 15000);
+    assert_int_equal(leader()->backup->remote->segment_count, 0);
+    assert_int_equal(described()->segments.count, 2);
+    assert_non_null(strstr(replica_backup(leader()).failure.message, "is not updated"));
+    assert_int_equal(replica_delete_records(leader(), &(int64_t){2 * SEGMENT}), KAFKA_NONE);
+    brokers_run(t, 5000);
+    assert_int_equal(described()->log_start_offset, 2 * SEGMENT);
+}
+
+static void acls_and_quotas_are_saved_and_denied_offsets_are_reported(void **state)
+{
+    (void)state;
+    t = tiered_brokers_new(
+        1, THREE_BROKERS,
+        (const char *[]){
+            "remote.backup.interval.ms=1000",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            "super.users=User:ANONYMOUS", "allow.everyone.if.no.acl.found=true", NULL});
+    tiered_create_topic(t, "t");
+    brokers_create_topic(t, "__consumer_offsets");
+    brokers_run(t, 3000);
+    int32_t writer = brokers_leader(t, REMOTE_LOG_METADATA_TOPIC);
+    int32_t coordinator = writer % 3 + 1;
+    brokers_reassign(t, "__consumer_offsets", &coordinator, 1);
+    brokers_run(t, 3000);
+    brokers_stop(t, coordinator);
+    assert_int_equal(
+        broker_settings_set(brokers_get(t, coordinator)->settings, "super.users=User:a", NULL),
+        ERR_NONE);
+    brokers_start(t, coordinator);
+    struct create_acls_request *acls = request_new(WIRE_CREATE_ACLS, &arena);
+    *ITEMS_NEW(&arena, acls->creations, 1) =
+        (__typeof__(*acls->creations.items)){.resource_type = ACL_GROUP,
+                                             .resource_name = wire_str("*"),
+                                             .resource_pattern_type = ACL_LITERAL,
+                                             .principal = wire_str("User:a"),
+                                             .host = wire_str("*"),
+                                             .operation = ACL_READ,
+                                             .permission_type = ACL_ALLOW};
+    struct alter_client_quotas_request *quotas = request_new(WIRE_ALTER_CLIENT_QUOTAS, &arena);
+    ITEMS_NEW(&arena, quotas->entries, 1);
+    ITEMS_NEW(&arena, quotas->entries.items->entity, 1)->entity_type = wire_str("client-id");
+    quotas->entries.items->entity.items->entity_name = wire_str("c");
+    ITEMS_NEW(&arena, quotas->entries.items->ops, 1)->key = wire_str("producer_byte_rate");
+    quotas->entries.items->ops.items->value = 5;
+    struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
+    raw_conn_call(c, WIRE_CREATE_ACLS, 3, acls, &arena);
+    raw_conn_call(c, WIRE_ALTER_CLIENT_QUOTAS, 1, quotas, &arena);
+    raw_conn_free(c);
+    brokers_run(t, 6000);
+    const struct backup_cluster *cluster = described_cluster();
+    assert_true(cluster->acls.count == 1 && wire_str_is(cluster->acls.items->principal, "User:a"));
+    assert_true(cluster->quotas.count == 1 && cluster->quotas.items->entity.count == 1);
+    assert_true(wire_str_is(cluster->quotas.items->entity.items->entity_name, "c"));
+    assert_non_null(strstr(tier_status(brokers_get(t, writer)->broker->tier).description.message,
+                           "GROUP_AUTHORIZATION_FAILED"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(a_description_outlasts_the_loss_of_all_remote_log_metadata,
+                                  end_cluster),
+        cmocka_unit_test_teardown(acls_and_quotas_are_saved_and_denied_offsets_are_reported,
+                                  end_cluster),
         cmocka_unit_test_teardown(a_segment_costs_one_put_and_an_idle_partition_none, end_cluster),
         cmocka_unit_test_teardown(open_transactions_have_their_outcome_also_after_an_upgrade,
                                   end_cluster),
