@@ -52,6 +52,7 @@ unit_test(test_request_order SOURCES test_request_order.c sample_requests.c sing
 unit_test(test_produce SOURCES test_produce.c single_broker_fixture.c USES server simenv)
 unit_test(test_scrape SOURCES test_scrape.c single_broker_fixture.c USES server simenv)
 unit_test(test_tiered_statistics SOURCES test_tiered_statistics.c tiered_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
+unit_test(test_describe_backup SOURCES test_describe_backup.c tiered_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_statistics SOURCES test_statistics.c consumer_group_fixture.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_crash_recovery SOURCES test_crash_recovery.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
 unit_test(test_clock_jumps SOURCES test_clock_jumps.c three_broker_fixture.c single_broker_fixture.c USES server simenv)
