@@ -12,6 +12,7 @@
 #include <inttypes.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/held_topics.h"
 #include "common/wire/messages.h"
 
 typedef __typeof__(((struct assign_replicas_to_dirs_request *)0)
@@ -65,7 +66,7 @@ static void put_directory(struct assignment *assignment, const struct image_topi
  * but has lost the directory that held the data.
  *
  * Returns false if the broker itself had reported the replica as LOST (unreadable), because its
- * files may since have been repaired. */
+ * files may since have been repaired. A broker confirms a held replica only if it has the files. */
 static bool would_lead_with_empty_log(const struct assignment *assignment,
                                       const struct image_partition *partition, int32_t index)
 {
@@ -75,7 +76,8 @@ static bool would_lead_with_empty_log(const struct assignment *assignment,
     bool is_candidate = ids_contain(partition->isr, id) || ids_contain(partition->elr, id) ||
                         ids_contain(partition->last_known_elr, id);
     return partition->leader == NO_BROKER && partition->replicas.count > 1 && is_candidate &&
-           !uuid_equal(directory, &lost_id) && !image_has_directory(assignment->broker, directory);
+           !uuid_equal(directory, &lost_id) && !held_directory_is_unconfirmed(directory) &&
+           !image_has_directory(assignment->broker, directory);
 }
 
 /* Returns a copy of the partition with the newly assigned directory. */
@@ -167,6 +169,7 @@ static int16_t assign(struct assignment *assignment, const struct image_topic *t
     } else if (assignment->online && partition->leader == NO_BROKER) {
         retry_election(assignment, topic, partition, index);
     } else if (assignment->online && ids_contain(partition->elr, assignment->broker->id) &&
+               !held_directory_is_unconfirmed(&partition->directories[index]) &&
                !image_has_directory(assignment->broker, &partition->directories[index])) {
         remove_from_elr(assignment, topic, partition);
     }

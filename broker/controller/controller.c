@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "broker/controller/broker_failover.h"
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/healing/healing.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
@@ -102,6 +103,7 @@ static void drop_active_state(struct controller *controller)
     leader_rebalance_stop(controller);
     delegation_tokens_stop(controller);
     healing_stop(controller);
+    env_timer_cancel(controller->env, &controller->purge_timer);
     drop_uncommitted(controller);
     image_free(controller->image);
     controller->image = NULL;
@@ -190,6 +192,7 @@ void controller_activate(struct controller *controller, int32_t epoch)
         leader_rebalance_start(controller);
         delegation_tokens_start(controller);
         healing_start(controller);
+        deleted_topics_review(controller);
     }
 }
 

@@ -145,6 +145,7 @@ struct controller {
     struct healing *healing; /* NULL unless self-healing runs */
     struct env_timer session_timer;
     struct env_timer balance_timer;
+    struct env_timer purge_timer; /* See deleted_topics.h. */
     struct image_cursor balance_cursor;
     struct env_timer election_timer; /* armed while an election waits for a broker */
     struct token_index *token_index; /* NULL until a request needs it */

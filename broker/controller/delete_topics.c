@@ -1,8 +1,6 @@
 /* DeleteTopics, by name (v1-5) or by name or id (v6). A topic that a request names more than once
  * is not deleted and gets a single INVALID_REQUEST result, as in Kafka. */
-#include <inttypes.h>
-
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/deleted_topics.h"
 #include "common/wire/messages.h"
 
 struct requested_topic {
@@ -75,6 +73,7 @@ struct deletion {
     struct duplicates ids;
     int32_t counted;
     int32_t handled;
+    struct hold_budget budget;
 };
 
 static void release_deletion(void *state)
@@ -138,12 +137,8 @@ static void delete_one(struct controller *controller, struct api_call *call, int
         add_result(call, name, &topic->id, error, arena_strdup(call->arena, text.text));
         return;
     }
-    struct remove_topic_record record;
-    wire_defaults(&wire_remove_topic_record, &record);
-    record.topic_id = topic->id;
-    record_list_add(records, RECORD_REMOVE_TOPIC, 0, &record);
-    controller_audit(controller, call, "deleted topic %s with %" PRId32 " partition(s)",
-                     topic->name, topic->partition_count);
+    deletion->budget.remaining = requested_count(call) - deletion->handled;
+    (void)deleted_topics_add(controller, call, topic, &deletion->budget, records);
     add_result(call, name, &topic->id, 0, NULL);
 }
 

@@ -8,6 +8,7 @@
 
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/cordons.h"
+#include "broker/controller/deleted_topics.h"
 #include "common/wire/messages.h"
 
 enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
@@ -566,6 +567,7 @@ void broker_heartbeat_handle(struct controller *controller, struct api_call *cal
     }
     hung_disks_on_heartbeat(controller, session, call, records);
     update_cordoned(controller, broker, request, records);
+    deleted_topics_on_heartbeat(controller, request, records);
     disk_usage_on_heartbeat(&controller->disk_usage, controller->image, call);
     ensure_expiry_scheduled(controller);
 }

@@ -1,5 +1,6 @@
 /* The table of the controller's APIs. task.c runs their handlers. */
 #include "broker/controller/broker_failover.h"
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/healing/healing.h"
 #include "common/wire/messages.h"
 
@@ -14,7 +15,9 @@ static void elect_after_config_change(struct controller *controller)
 
 static const struct controller_api apis[] = {
     {API(WIRE_CREATE_TOPICS, create_topics)},
-    {API(WIRE_DELETE_TOPICS, delete_topics)},
+    {API(WIRE_DELETE_TOPICS, delete_topics), .appended = deleted_topics_review},
+    {API(WIRE_LIST_DELETED_TOPICS, list_deleted_topics)},
+    {API(WIRE_ALTER_DELETED_TOPIC, alter_deleted_topic)},
     {API(WIRE_CREATE_ACLS, create_acls)},
     {API(WIRE_DELETE_ACLS, delete_acls)},
     {API(WIRE_ALTER_CONFIGS, alter_configs), .appended = elect_after_config_change},

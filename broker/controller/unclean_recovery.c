@@ -20,6 +20,7 @@
  * - Damage only breaks ties. A longer, damaged log is repaired from the shorter ones, whereas a
  *   shorter leader would discard intact records. */
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/held_topics.h"
 #include "common/wire/messages.h"
 
 enum { REPORT_WAIT_MS = 300000 /* the default of KIP-966's unclean.recovery.timeout.ms */ };
@@ -176,7 +177,9 @@ enum unclean_wait unclean_recovery_wait(const struct partition_change *change)
             lacks_broker |= image_broker(change->controller->image, id) != NULL;
             continue;
         }
+        int32_t index = ids_index_of(change->partition->replicas, id);
         if (session == NULL ||
+            (index >= 0 && held_directory_is_unconfirmed(&change->partition->directories[index])) ||
             (ids_contain(change->elr, id) && election_has_directory(change, id) &&
              session_is_silent(change->controller, id))) {
             return UNCLEAN_WAIT_REPORT;

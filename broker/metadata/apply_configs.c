@@ -29,8 +29,7 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
         stored_table_apply(ctx->image, table, wire_str_dup(ctx->arena, record->name),
                            wire_str_dup(ctx->arena, record->value));
         if (ctx->delta != NULL) {
-            ctx->delta->held_topics |= table == STORED_HELD_TOPICS;
-            ctx->delta->undeleted |= table == STORED_UNDELETED && record->value.size >= 0;
+            ctx->delta->released_topics |= table == STORED_HELD_TOPICS && record->value.size < 0;
         }
         return ERR_NONE;
     }

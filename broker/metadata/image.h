@@ -253,8 +253,7 @@ struct image_delta {
     size_t entry_count;
     bool features;
     bool producer_ids;
-    bool held_topics;                /* The set of held topics (held_topics.h) may have changed. */
-    bool undeleted;                  /* A topic was undeleted. */
+    bool released_topics; /* A held topic (held_topics.h) may have been purged or undeleted. */
     struct image_delta_state *state; /* private to the metadata module */
 };
 

@@ -123,7 +123,7 @@ void image_delta_between(struct image_delta *delta, const struct image *from,
     }
     delta->features = true;
     delta->producer_ids = true;
-    delta->held_topics = true;
+    delta->released_topics = true;
 }
 
 void image_delta_all(struct image_delta *delta, const struct image *image)

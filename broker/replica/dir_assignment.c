@@ -155,7 +155,7 @@ static struct log_dir *find_existing_dir(const struct replica *replica, struct l
 static bool is_unassigned(const struct uuid *assigned)
 {
     return is_reserved_id(assigned, DIRECTORY_UNASSIGNED) ||
-           is_reserved_id(assigned, DIRECTORY_MIGRATING);
+           is_reserved_id(assigned, DIRECTORY_MIGRATING) || held_directory_is_unconfirmed(assigned);
 }
 
 bool replica_is_candidate(const struct replica *replica, const struct image_partition *partition)
@@ -183,12 +183,18 @@ static struct log_dir *choose_dir(const struct replica *replica,
     struct log_dir *existing = find_existing_dir(replica, assigned_dir, &replica->key.topic_id);
     bool was_moving = assigned_dir != NULL && log_dir_remnants(assigned_dir, &replica->key.topic_id,
                                                                replica->key.partition) != 0;
+    bool unconfirmed = held_directory_is_unconfirmed(assigned);
+    bool undeleted = held_topic_undelete_epoch(manager->image, &replica->key.topic_id) >= 0;
+    if (existing == NULL && undeleted && assigned_dir == NULL) {
+        existing = held_replicas_find_dir(manager, replica->topic, &replica->key.topic_id,
+                                          replica->key.partition);
+    }
     /* Its partition.metadata may be damaged, and so may that of the move's source. */
-    if (existing == NULL && (was_moving || is_relied_upon(replica, partition)) &&
+    if (existing == NULL && !unconfirmed && (was_moving || is_relied_upon(replica, partition)) &&
         !replicas_any_dir_offline(manager)) {
         existing = find_existing_dir(replica, assigned_dir, &(struct uuid){0});
     }
-    bool lost = is_reserved_id(assigned, DIRECTORY_LOST);
+    bool lost = unconfirmed || is_reserved_id(assigned, DIRECTORY_LOST);
     bool relied = !allow_empty && is_relied_upon(replica, partition);
     if (existing == NULL && was_moving && !allow_empty) {
         *reason = "the replica was being moved, and its log is in a log directory that is now "
@@ -208,7 +214,7 @@ static struct log_dir *choose_dir(const struct replica *replica,
                   "restart, or reassign the partition to other brokers";
         return NULL;
     }
-    if (lost && relied && partition->replicas.count > 1) {
+    if (lost && relied && (partition->replicas.count > 1 || undeleted)) {
         *reason = "the partition's directory is missing and no other replica is known to have all "
                   "its records; restore the files and restart, or accept data loss with an unclean "
                   "leader election";
@@ -296,7 +302,9 @@ static bool actual_dir_id(const struct replica *replica, struct uuid *directory)
     bool hidden =
         replica->failure == FAILURE_MOVED_AWAY ||
         (replica->failure == FAILURE_NO_DIRECTORY && is_unassigned(&replica->assigned_dir));
-    *directory = hidden ? offline_dir_id(replica->manager) : uuid_from_number(DIRECTORY_LOST);
+    *directory = hidden && !held_directory_is_unconfirmed(&replica->assigned_dir)
+                     ? offline_dir_id(replica->manager)
+                     : uuid_from_number(DIRECTORY_LOST);
     bool unreadable =
         replica->failure == FAILURE_UNREADABLE || replica->failure == FAILURE_UNSUPPORTED;
     return replica->state == REPLICA_FAILED && (hidden || unreadable);

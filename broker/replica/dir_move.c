@@ -260,6 +260,9 @@ void dir_move_on_log_opened(struct replica *replica, bool created)
 
 void dir_move_on_replica_dropped(struct replica *replica)
 {
+    if (replica->is_held && replica->move != NULL && replica->move->copy != NULL) {
+        log_move_cancel(replica->move->copy); /* A log that only closes would keep the copy. */
+    }
     remove_remnants(replica, false);
 }
 

@@ -64,6 +64,10 @@ void replicas_begin_update(struct replica_manager *manager, const struct image *
         manager->update.previous = manager->image;
         manager->image = image_clone(image);
     }
+    if (manager->update.previous == NULL) {
+        held_replicas_catch_up(manager);
+    }
+    manager->has_released_topics = delta->released_topics;
     /* Deletions come first, because a recreated topic reuses the directory names. */
     for (size_t i = 0; i < delta->topic_count; i++) {
         const struct image_delta_topic *topic = delta->topics[i];
@@ -94,6 +98,7 @@ static void apply_change(struct replica_manager *manager, const struct replica_c
     if (change->kind == CHANGE_DELETE) {
         dir_preference_remove(manager, &key->topic_id, key->partition);
         if (replica != NULL) {
+            replica->is_held = held_topic_exists(manager->image, &key->topic_id);
             replica_drop(replica, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
         }
         return;
@@ -127,5 +132,8 @@ bool replicas_continue_update(struct replica_manager *manager, int64_t *items_le
         return false;
     }
     metadata_update_free(update);
+    if (manager->has_released_topics) {
+        held_replicas_prune(manager);
+    }
     return true;
 }

@@ -7,6 +7,7 @@
 
 #include "broker/metrics/counters.h"
 #include "broker/replica/compaction.h"
+#include "broker/replica/held_replicas.h"
 #include "broker/replica/peer_contact.h"
 #include "broker/replica/replica.h"
 #include "broker/replica/replication.h"
@@ -102,6 +103,8 @@ struct replica {
     bool awaits_update; /* A change of the partition is pending in the manager's update. */
     bool throttled_leader;
     bool throttled_follower;
+    bool is_held;              /* The replica is being deleted with a held topic. */
+    bool may_have_orphan_txns; /* See held_replicas_abort_txns(). */
     /* Links the replica into manager->misplaced while its log directory still has to be reported to
      * the controller. */
     struct list misplaced;
@@ -188,7 +191,9 @@ struct replica_manager {
     /* The latest metadata image; NULL if replication is disabled (config.rpc is NULL). */
     struct image *image;
     struct metadata_update update;
-    struct intern_table shared; /* The topic names, configs, replica lists and ISRs. */
+    bool has_released_topics;            /* The update has purged or undeleted a held topic. */
+    char next_held_key[UUID_TEXT_BYTES]; /* Where held_replicas_report_lost() continues. */
+    struct intern_table shared;          /* The topic names, configs, replica lists and ISRs. */
     struct change_table changes;
     struct list fetchers;
     struct logger_limit fetch_warning; /* Rate limit for per-partition fetch warnings. */

@@ -160,6 +160,7 @@ static void retry_open(struct replica *replica)
 static void maintain_replica(struct replica *replica)
 {
     const struct replica_manager *manager = replica->manager;
+    held_replicas_abort_txns(replica);
     if (manager->is_retention_due && replica->state == REPLICA_ONLINE) {
         apply_retention(replica);
     } else if (manager->is_producer_check_due && replica->state == REPLICA_ONLINE) {
@@ -178,6 +179,7 @@ static void on_maintenance(struct env_timer *timer)
         begin_check(&manager->retention_checked_ms, manager->config.retention_check_ms, now_ms);
     manager->is_producer_check_due =
         begin_check(&manager->producers_checked_ms, manager->config.producer_check_ms, now_ms);
+    held_replicas_prune(manager);
     replica_scan_start(&manager->scan, manager, maintain_replica, schedule_maintenance);
 }
 
@@ -289,12 +291,26 @@ static void on_deleted(void *ctx, enum err error)
     check_closed(manager);
 }
 
+static void on_held_closed(void *ctx, enum err error, const struct err_text *text)
+{
+    struct replica *replica = ctx;
+    (void)error; /* The log is recovered if it is opened again. */
+    (void)text;
+    dir_move_on_replica_dropped(replica); /* A move may have finished since. */
+    held_logs_add_closed(replica->log);
+    on_deleted(replica, ERR_NONE);
+}
+
 static void start_delete(struct replica *replica)
 {
     ASSERT(replica->log != NULL);
     repair_stop(replica);
     replica->manager->closing++;
-    log_delete(replica->log, on_deleted, replica);
+    if (replica->is_held) {
+        log_close(replica->log, on_held_closed, replica);
+    } else {
+        log_delete(replica->log, on_deleted, replica);
+    }
 }
 
 void replica_drop(struct replica *replica, int16_t error)
@@ -494,6 +510,7 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     dir_moves_init(manager);
     stale_leader_init(manager);
     dir_assignment_init(manager);
+    held_replicas_attach(manager, true);
     env_post_init(&manager->opened_post, on_opened_post);
     env_post_init(&manager->closed_post, on_closed_post);
     manager->maintenance.fire = on_maintenance;
@@ -614,6 +631,7 @@ static void free_with_log(struct replica *replica)
 void replicas_free(struct replica_manager *manager)
 {
     remote_reads_stop(manager);
+    held_replicas_attach(manager, false);
     while (manager->first != NULL) {
         struct replica *replica = manager->first;
         replica_table_remove(manager, replica);

@@ -3,6 +3,7 @@
 #include "broker/controller/disk_usage.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/owned_moves.h"
+#include "broker/replica/held_replicas.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/metadata/record.h"
@@ -84,6 +85,7 @@ void disk_usage_report_fill(struct broker *broker, struct broker_heartbeat_reque
 {
     struct registration *self = &broker->registration;
     fill_dirs(broker, request);
+    held_replicas_report_lost(broker->replicas, &self->request.arena, request);
     size_t capacity = stored_table_count(broker->image, STORED_MOVES) +
                       (self->are_sizes_wanted ? DISK_USAGE_LIST_MAX : 0);
     request->replica_sizes.items =

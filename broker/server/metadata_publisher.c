@@ -10,6 +10,7 @@
 
 #include <string.h>
 
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/image_slices.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metrics/counters.h"
@@ -169,6 +170,37 @@ static enum outcome delete_offsets(struct publication *p)
     return p->position < end ? PAUSED : DONE;
 }
 
+struct released_topics {
+    const struct image *image;
+    struct arena arena;
+    const char **items;
+    int count;
+};
+
+static bool add_if_released(void *ctx, const struct stored_row *row)
+{
+    struct released_topics *names = ctx;
+    struct held_topic topic;
+    if (stored_table_get(names->image, STORED_HELD_TOPICS, row->key) == NULL &&
+        held_topic_parse(row, &names->arena, &topic)) {
+        names->items[names->count++] = wire_str_dup(&names->arena, topic.name);
+    }
+    return true;
+}
+
+/* The offsets of a topic that was purged are deleted, and those of an undeleted one return. */
+static enum outcome release_offsets(struct publication *p)
+{
+    if (p->is_published && p->broker->phase < BROKER_STOPPING && p->changes.released_topics) {
+        struct released_topics names = {.image = p->broker->image};
+        ITEMS_RESERVE(&names.arena, names, stored_table_count(p->old_image, STORED_HELD_TOPICS));
+        stored_table_each(p->old_image, STORED_HELD_TOPICS, "", add_if_released, &names);
+        groups_topics_deleted(p->broker->groups, names.items, names.count);
+        arena_free(&names.arena);
+    }
+    return DONE;
+}
+
 static enum outcome update_replicas(struct publication *p)
 {
     return !p->is_published || p->broker->phase >= BROKER_STOPPING ||
@@ -178,7 +210,8 @@ static enum outcome update_replicas(struct publication *p)
 }
 
 static enum outcome (*const steps[])(struct publication *p) = {
-    apply_records, check_overrides, apply_acls, switch_image, delete_offsets, update_replicas};
+    apply_records,  check_overrides, apply_acls,     switch_image,
+    delete_offsets, release_offsets, update_replicas};
 
 static enum outcome run_steps(struct publication *p)
 {

@@ -268,7 +268,8 @@ static void choose_segments(struct segment_deletion *deletion)
     }
 }
 
-/* A topic id never returns, so no newer image can contradict a deletion that the broker has seen.
+/* A topic id returns only while it is held, so no newer image can contradict the deletion of an
+ * orphan that the broker has seen.
  */
 static bool saw_topic_deleted(const struct tiered_partition *partition)
 {

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "broker/log/cleaner/removal.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/tier/backup.h"
 #include "broker/metadata/restores.h"
 #include "common/base/assert.h"
@@ -99,6 +100,12 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     return tiered;
 }
 
+/* The partition of a held topic is kept, so that it remembers the removal until the purge. */
+static bool is_topic_held(const struct tiered_partition *partition)
+{
+    return held_topic_exists(partition->tier->config.image, &partition->key.topic_id);
+}
+
 void tiered_partition_detach(struct tiered_partition *partition)
 {
     ASSERT(partition->log != NULL);
@@ -110,11 +117,13 @@ void tiered_partition_detach(struct tiered_partition *partition)
     partition->log = NULL;
     partition->replica = NULL;
     remote_damage_review(partition);
-    partition->saw_removal = !partition->tier->was_image_replaced &&
-                             retention_is_orphan(partition->tier, partition->remote);
+    partition->saw_removal =
+        !partition->tier->was_image_replaced &&
+        (is_topic_held(partition) || retention_is_orphan(partition->tier, partition->remote));
     if (partition->description != NULL) {
         partition->description->is_retired = true;
-        partition->description->is_to_be_deleted = partition->saw_removal;
+        partition->description->is_to_be_deleted =
+            partition->saw_removal && !is_topic_held(partition);
     }
     tiered_partition_wake(partition);
 }
@@ -290,9 +299,9 @@ void tiered_partition_review(struct tiered_partition *partition)
         }
     } else if (retention_owns_orphan(partition)) {
         deletion_review(partition);
-    } else if (partition->copy == NULL && partition->deletion == NULL &&
-               partition->description == NULL && partition->verification == NULL &&
-               !partition->start.is_running) {
+    } else if (!is_topic_held(partition) && partition->copy == NULL &&
+               partition->deletion == NULL && partition->description == NULL &&
+               partition->verification == NULL && !partition->start.is_running) {
         tiered_partition_free(partition);
     }
 }

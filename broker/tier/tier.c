@@ -309,7 +309,7 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
         env_post(tier->env, &tier->review_post);
     }
     image_sync_advance(tier);
-    if (!env_timer_armed(&tier->sweep_timer)) {
+    if (delta->released_topics || !env_timer_armed(&tier->sweep_timer)) {
         start_sweep(&tier->sweep_timer);
         review_backup(&tier->backup_timer);
     }

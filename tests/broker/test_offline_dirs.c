@@ -176,6 +176,7 @@ static void test_recreate_waits_for_deletion(void **state)
     brokers_create_topic(t, "b");
     brokers_produce(t, "b", RECORDS);
     assert_false(brokers_in_second_dir(t, 1, "b"));
+    brokers_set_topic_config(t, "b", "deleted.topic.retention.ms", "0");
     sim_disk_fail(node, 1U << SIM_RENAME | 1U << SIM_UNLINK, "/data/a/b-0", 1, ERR_NO_SPACE, true);
     brokers_delete_topic(t, "b");
     brokers_create_topic(t, "b");

@@ -651,7 +651,8 @@ static void test_topic_deleted_while_down(void **state)
 {
     (void)state;
     for (int recreated = 0; recreated < 2; recreated++) {
-        struct three_brokers *t = three_brokers_new(6, THREE_BROKERS);
+        struct three_brokers *t = three_brokers_new_with(
+            6, THREE_BROKERS, (const char *[]){"deleted.topic.retention.ms=0", NULL});
         brokers_create_topic(t, "t");
         brokers_create_topic(t, "kept");
         brokers_produce(t, "t", RECORDS);

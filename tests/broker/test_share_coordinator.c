@@ -278,6 +278,7 @@ static void snapshots_let_the_log_be_pruned(void **state)
     f->group_id = "idle";
     assert_stored(f, 0, "1-1:4/5");
 
+    brokers_set_topic_config(f->cluster, "t", "deleted.topic.retention.ms", "0");
     brokers_delete_topic(f->cluster, "t");
     brokers_run(f->cluster, 500);
     assert_int_equal(metrics_of(f).partition_count, 0);

@@ -122,6 +122,12 @@ static void configure(struct three_brokers *t, struct one_broker *b, int32_t id,
     }
 }
 
+static void print_event(void *ctx, const char *line)
+{
+    (void)ctx;
+    puts(line);
+}
+
 struct three_brokers *three_brokers_new(uint64_t seed, int count)
 {
     return three_brokers_new_with(seed, count, NULL);
@@ -130,7 +136,8 @@ struct three_brokers *three_brokers_new(uint64_t seed, int count)
 struct three_brokers *three_brokers_new_with(uint64_t seed, int count, const char *const *overrides)
 {
     struct three_brokers *t = mem_zalloc(sizeof *t);
-    struct sim_options options = {.seed = seed};
+    struct sim_options options = {.seed = seed,
+                                  .sink = getenv("BARNABAS_TEST_LOG") != NULL ? print_event : NULL};
     static const char *const names[] = {"one", "two", "three"};
     t->sim = sim_new(&options);
     t->client = sim_node_new(t->sim, "client", "10.0.0.9");

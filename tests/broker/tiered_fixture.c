@@ -11,6 +11,7 @@ struct three_brokers *tiered_brokers_new(uint64_t seed, int count, const char *c
         "remote.log.manager.task.interval.ms=500",
         "remote.log.manager.task.retry.backoff.max.ms=2000",
         "log.retention.check.interval.ms=500",
+        "deleted.topic.retention.ms=0",
         "rsm.config.storage.root=/remote",
         "rlmm.config.remote.log.metadata.topic.num.partitions=2",
         count == 1 ? "rlmm.config.remote.log.metadata.topic.replication.factor=1"

@@ -41,7 +41,8 @@ NO_CACHES = 'GLIBC_TUNABLES=glibc.malloc.tcache_count=0'
 faults.PER_SECOND = 60  # A low rate, because the history checker keeps every record in memory.
 # Each segment and leader epoch costs memory. Short retention and frequent metadata snapshots keep their number
 # constant.
-SETTINGS = ('log.segment.bytes=1048576', 'log.retention.bytes=2097152', 'log.retention.check.interval.ms=30000',
+SETTINGS = ('deleted.topic.retention.ms=30000',
+            'log.segment.bytes=1048576', 'log.retention.bytes=2097152', 'log.retention.check.interval.ms=30000',
             'internal.metadata.log.segment.bytes=262144', 'metadata.max.retention.bytes=1048576',
             'metadata.log.max.snapshot.interval.ms=300000')
 

@@ -40,6 +40,7 @@ JOURNAL = '.barnabas-journal'
 OPEN_FILES = 192  # The file cache gets half, which is less than the partitions of WideProducer.
 SETTINGS = ('auto.create.topics.enable=false', 'log.retention.check.interval.ms=100',
             'log.cleaner.backoff.ms=50', 'log.cleaner.dedupe.buffer.size=1048576', 'log.segment.delete.delay.ms=50',
+            'deleted.topic.retention.ms=2000',
             'offsets.topic.num.partitions=2', 'transaction.state.log.num.partitions=1', 'offsets.topic.segment.bytes=1048576')
 CLUSTER_SETTINGS = ('min.insync.replicas=2', 'broker.session.timeout.ms=1500', 'broker.heartbeat.interval.ms=200',
                     'controller.quorum.fetch.timeout.ms=1000', 'controller.quorum.election.timeout.ms=300',

@@ -316,6 +316,9 @@ void server_configure(struct server *server, const char *voters)
     struct err_text why = {""};
     server->settings = broker_settings_new();
     set_number(server, "node.id", server->id);
+    if (!run->undeletes) {
+        set(server, "deleted.topic.retention.ms", "0");
+    }
     set(server, "log.dirs",
         run->dir_moves || run->hung_disk || random_chance(run, run->healing != NULL ? 50 : 25)
             ? SERVER_METADATA_DIR ",/data/b"

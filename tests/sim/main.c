@@ -27,6 +27,7 @@ struct arguments {
     bool tiering;
     bool healing;
     bool dir_moves;
+    bool undelete;
     bool full_follower;
     bool link_faults;
     bool hung_disk;
@@ -92,6 +93,7 @@ static int usage(void)
           "  --disk-loss    wipe disks often (default: rarely, with about half of the seeds)\n"
           "  --unsynced     do not sync every write (default: every 19th seed)\n"
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
+          "  --undelete     delete and undelete topics (default: 5 of every 31 seeds)\n"
           "  --full-follower fill one disk, and inject no other fault\n"
           "  --link-faults  break links between brokers, with default timeouts and no other fault\n"
           "  --hung-disk    hang or slow disks, and inject no other fault\n"
@@ -123,6 +125,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--quorum", &a->quorum},
         {"--twice", &a->twice},
         {"--dir-moves", &a->dir_moves},
+        {"--undelete", &a->undelete},
         {"--link-faults", &a->link_faults},
         {"--full-follower", &a->full_follower},
         {"--hung-disk", &a->hung_disk},
@@ -234,6 +237,7 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     printf("; %llu restored copies", (unsigned long long)t->restores);
     printf("; %llu elections with an unavoidable loss", (unsigned long long)t->lossy_elections);
     printf("; %llu log directory moves", (unsigned long long)t->dir_moves);
+    printf("; %llu undeletes", (unsigned long long)t->undeletes);
     printf("; %llu deliveries to share groups, %llu acknowledged",
            (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
     print_tiering(&t->tiering);
@@ -264,6 +268,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.disk_loss = a->disk_loss;
     options.unsynced = a->unsynced;
     options.dir_moves = a->dir_moves;
+    options.undelete = a->undelete;
     options.full_follower = a->full_follower;
     options.link_faults = a->link_faults;
     options.hung_disk = a->hung_disk;

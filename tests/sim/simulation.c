@@ -29,6 +29,8 @@ enum {
     HEALING_PERIOD_SEEDS = 23,
     HEALING_SEEDS = 4,
     DIR_MOVES_EVERY_SEEDS = 5,
+    UNDELETE_PERIOD_SEEDS = 31,
+    UNDELETE_SEEDS = 5,
     UNSYNCED_EVERY_SEEDS = 19,
     EPOCH_JUMPS_EVERY_SEEDS = 11,
     RESTORES_EVERY_SEEDS = 7
@@ -276,7 +278,12 @@ static void make_actors(struct simulation *run)
     }
     if (run->server_count > 1) {
         add(run, preferred_election_new(run));
+    }
+    if (run->server_count > 1 || run->undeletes) {
         add(run, offline_partitions_new(run));
+    }
+    if (run->undeletes) {
+        add(run, undelete_workload_new(run));
     }
     /* These workloads change ISRs, which the checker of hung disks could not tell apart. */
     bool changes_isrs = run->broker_count > 1 && !run->hung_disk;
@@ -362,6 +369,9 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
          (options->seed + HEALING_SEEDS) % HEALING_PERIOD_SEEDS < HEALING_SEEDS)) {
         run->healing = healing_scenario_new(run);
     }
+    run->undeletes = options->undelete ||
+                     (has_ordinary_faults &&
+                      (options->seed + UNDELETE_SEEDS) % UNDELETE_PERIOD_SEEDS < UNDELETE_SEEDS);
     run->wipes_often = options->disk_loss;
     run->is_unsynced =
         options->unsynced || (has_ordinary_faults && options->seed % UNSYNCED_EVERY_SEEDS == 0);

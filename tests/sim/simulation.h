@@ -153,6 +153,7 @@ struct actor *offline_partitions_new(struct simulation *run);
 struct actor *reassignment_workload_new(struct simulation *run);
 struct actor *min_isr_workload_new(struct simulation *run);
 struct actor *dir_move_workload_new(struct simulation *run);
+struct actor *undelete_workload_new(struct simulation *run);
 #define UNCLEAN_TOPIC "unclean"
 struct actor *unclean_election_new(struct simulation *run);
 
@@ -233,6 +234,7 @@ struct simulation {
     bool quorum_only;   /* Run controllers only, without brokers or clients. */
     bool blackouts;     /* Inject only cluster-wide power failures. */
     bool dir_moves;     /* Every broker has two log directories, and replicas move between them. */
+    bool undeletes;     /* Deleted topics are held, and a workload undeletes some. */
     bool full_follower; /* The only fault is one full disk. */
     bool link_faults;   /* The only fault is one of checkers/link_faults.c. */
     bool hung_disk;     /* The only fault is a hung or slow disk. */
@@ -304,6 +306,7 @@ struct simulation_options {
     bool tiering;                              /* Use tiered storage with every seed. */
     bool healing;                              /* Provoke self-healing with every seed. */
     bool dir_moves;                            /* Move replicas with every seed. */
+    bool undelete;                             /* Undelete topics with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
     bool damage;                               /* Damage batches with every seed. */

@@ -129,8 +129,9 @@ struct run_stats {
     uint64_t voter_requests;
     uint64_t voter_changes;
     uint64_t reassignments; /* Reassignments started or cancelled. */
-    uint64_t dir_moves;     /* Moves between log directories started or cancelled. */
-    uint64_t restores;      /* Brokers restored from an old copy of their disks. */
+    uint64_t undeletes;
+    uint64_t dir_moves; /* Moves between log directories started or cancelled. */
+    uint64_t restores;  /* Brokers restored from an old copy of their disks. */
     uint64_t txns;
     uint64_t txn_commits;
     uint64_t txn_fenced; /* Producer instances that were fenced. */

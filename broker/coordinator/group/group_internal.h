@@ -116,7 +116,8 @@ struct group {
     int64_t membership_version;
     int64_t created_version; /* The first membership_version, which no other group has had. */
     struct group_offsets offsets;
-    struct coordinator_charge charge;            /* For this struct and the ID. */
+    int64_t restored_end_offset;      /* After the last record of held_offsets_restore. */
+    struct coordinator_charge charge; /* For this struct and the ID. */
     struct coordinator_charge membership_charge; /* The type keeps its size up to date. */
     UT_hash_handle hh;
 };

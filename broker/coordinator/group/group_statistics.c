@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/held_offsets.h"
 #include "common/base/assert.h"
 
 enum { OFFSETS_PER_STEP = 128 };
@@ -201,10 +202,8 @@ static void add_offsets(struct group_reader *reader, struct describe_statistics_
     const struct image_topic *current = groups_find_topic(reader->groups, reader->topic);
     for (int n = 0; n < OFFSETS_PER_STEP && index < topic->count; n++, index++) {
         const struct committed_offset *offset = topic->partitions[index];
-        const struct uuid *id = &offset->value.topic_id;
-        bool is_of_older_topic =
-            current != NULL && !uuid_is_zero(id) && !uuid_equal(id, &current->id);
-        if (offset->has_value && offset->changed_at > since && !is_of_older_topic) {
+        if (offset->has_value && offset->changed_at > since &&
+            !held_offsets_is_hidden(offset, current)) {
             add_offset(reader, out, offset);
         }
         reader->last_partition = offset->partition;

@@ -7,6 +7,7 @@
  *
  * Source: Kafka's OffsetMetadataManager; KIP-447. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/held_offsets.h"
 #include "broker/metadata/restores.h"
 #include "common/base/utf8.h"
 
@@ -119,6 +120,18 @@ static bool admit_offset(struct commit *commit, const struct offset_commit_key *
     return true;
 }
 
+/* Without memory for the copy, the commit overwrites the held offset. */
+static void save_held_offset(struct commit *commit, const struct image_topic *topic,
+                             int32_t partition)
+{
+    const struct committed_offset *held =
+        commit->group != NULL ? held_offsets_find(commit->group, topic, partition) : NULL;
+    struct offset_commit_key new_key = {commit->group_id, wire_str(topic->name), -1};
+    if (held != NULL && admit_offset(commit, &new_key, topic, wire_str(held->value.metadata))) {
+        held_offsets_save(&commit->batch, commit->group, held);
+    }
+}
+
 /* Adds one partition's offset to the batch, and returns the partition's own error. */
 static int16_t add_offset(struct commit *commit, const struct image_topic *topic, int32_t partition,
                           int64_t offset, int32_t leader_epoch, struct wire_str metadata)
@@ -152,6 +165,7 @@ static int16_t add_offset(struct commit *commit, const struct image_topic *topic
         }
         commit->error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* The other error is fatal to Java. */
     }
+    save_held_offset(commit, topic, partition);
     struct offset_commit_value value = {
         .offset = offset,
         .leader_epoch = leader_epoch,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/held_offsets.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 
 /* A group with no more offsets than this is always handled within one turn. */
@@ -164,6 +165,9 @@ static bool delete_partitions(struct offset_deletion *d,
         struct committed_offset *offset =
             in_use || d->group == NULL ? NULL
                                        : offsets_find(&d->group->offsets, in->name, partition);
+        if (offset != NULL && offset->pending == NULL && held_offsets_is_hidden(offset, topic)) {
+            offset = NULL;
+        }
         bool exists = offset != NULL ||
                       (topic != NULL && partition >= 0 && partition < topic->partition_count);
         out->partitions.items[d->partition_index].partition_index = partition;
@@ -357,6 +361,7 @@ void group_shard_start_expiry(struct group_shard *shard)
 }
 
 struct stale_check {
+    struct group_offsets *offsets;
     const struct group_shard *shard;
     const struct image_topic *topic;
     bool was_deleted;
@@ -366,7 +371,10 @@ static bool look_up_topic(void *ctx, struct wire_str name)
 {
     struct stale_check *check = ctx;
     check->was_deleted = string_set_contains(&check->shard->deleted_topics, name);
-    if (!check->was_deleted && !check->shard->cleanup_follows_load) {
+    if (check->was_deleted) { /* Held offsets disappear and return without a record. */
+        check->offsets->removed_at = check->offsets->changes->clock;
+        change_table_mark(check->offsets->changes, check->offsets->change_slot);
+    } else if (!check->shard->cleanup_follows_load && name.data[0] != HELD_ALIAS_PREFIX) {
         return false;
     }
     check->topic = groups_find_topic(check->shard->service, name);
@@ -379,8 +387,13 @@ static bool look_up_topic(void *ctx, struct wire_str name)
 static bool is_stale(void *ctx, const struct committed_offset *offset)
 {
     const struct stale_check *check = ctx;
-    if (check->topic == NULL) {
-        return true;
+    const struct image *image = check->shard->service->image;
+    if (held_topic_exists(image, &offset->value.topic_id) ||
+        held_topic_exists(image, offset_newest_topic_id(offset))) {
+        return false;
+    }
+    if (check->topic == NULL) { /* An alias of an undeleted topic has yet to move back. */
+        return image == NULL || image_topic_by_id(image, offset_newest_topic_id(offset)) == NULL;
     }
     return !offset_has_topic_id(offset, &check->topic->id) &&
            (check->was_deleted ||
@@ -395,7 +408,8 @@ static void clean_up_group(struct group *group, struct offset_position *position
     if (!position->is_set && group->type->drop_deleted_topics != NULL) {
         group->type->drop_deleted_topics(group);
     }
-    struct stale_check check = {.shard = group->shard};
+    (void)held_offsets_restore(group); /* OffsetFetch tries again. */
+    struct stale_check check = {.offsets = &group->offsets, .shard = group->shard};
     struct offset_filter filter = {look_up_topic, is_stale, &check, true};
     warn_if_failed(group, delete_offsets(group, filter, position));
 }

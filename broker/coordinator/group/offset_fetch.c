@@ -3,6 +3,7 @@
  * offset -1 without an error. The response does not wait for pending writes. A large request runs
  * in slices, and reads each partition at a moment of its own. */
 #include "broker/coordinator/group/group_internal.h"
+#include "broker/coordinator/group/held_offsets.h"
 #include "broker/metadata/restores.h"
 
 /* A group with fewer topics and partitions than this is always read within one turn. */
@@ -91,8 +92,7 @@ static struct fetched_offset lookup_offset(struct coordinator_call *call, int32_
         found.error = KAFKA_UNSTABLE_OFFSET_COMMIT;
         return found;
     }
-    if (current != NULL && !uuid_is_zero(&offset->value.topic_id) &&
-        !uuid_equal(&offset->value.topic_id, &current->id)) {
+    if (held_offsets_is_hidden(offset, current)) {
         return found; /* The offset belongs to an earlier topic with the same name. */
     }
     found.offset = offset->value.offset;
@@ -128,7 +128,8 @@ static bool next_stored_topic(struct coordinator_call *call)
     }
     int32_t *partitions = arena_array(arena, (size_t)stored->count, sizeof *partitions);
     for (int32_t j = 0; j < stored->count; j++) {
-        if (stored->partitions[j]->has_value) {
+        if (stored->partitions[j]->has_value &&
+            !held_offsets_is_hidden(stored->partitions[j], known)) {
             partitions[topic->count++] = stored->partitions[j]->partition;
         }
     }
@@ -224,6 +225,10 @@ static void find_group(struct fetch *fetch, struct wire_str id, int32_t requeste
 {
     fetch->group = group_find(groups_find_shard(fetch->loop.service, id, &fetch->error), id);
     fetch->at.requested_count = requested_count;
+    if (fetch->group != NULL && !held_offsets_restore(fetch->group)) {
+        fetch->group = NULL;
+        fetch->error = KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    }
 }
 
 /* These look the group up at the start of a slice. They return false if its result is final. */

@@ -189,6 +189,11 @@ bool offset_has_topic_id(const struct committed_offset *offset, const struct uui
     return found;
 }
 
+const struct uuid *offset_newest_topic_id(const struct committed_offset *offset)
+{
+    return offset->pending != NULL ? &offset->pending->value.topic_id : &offset->value.topic_id;
+}
+
 static struct topic_offsets *get_or_create_topic(struct group_offsets *offsets,
                                                  struct wire_str name)
 {

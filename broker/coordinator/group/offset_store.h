@@ -74,6 +74,8 @@ void offsets_seek(const struct group_offsets *offsets, struct wire_str topic, in
                   int32_t *topic_index, int32_t *index);
 /* Returns true if the offset or one of its pending commits was stored for this topic ID. */
 bool offset_has_topic_id(const struct committed_offset *offset, const struct uuid *topic_id);
+/* Returns the topic ID of the newest commit, which may be pending. */
+const struct uuid *offset_newest_topic_id(const struct committed_offset *offset);
 /* Stores a copy of a non-transactional commit whose record is known to be committed. */
 void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *key,
                  const struct offset_commit_value *value);

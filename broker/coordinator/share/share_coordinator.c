@@ -132,7 +132,7 @@ void share_coordinator_set_image(struct share_coordinator *service, const struct
     const struct image_topic *topic = image_topic_by_name(image, machine.topic);
     service->image = image;
     service->runtime.partition_count = topic != NULL ? topic->partition_count : 0;
-    bool has_deletion = false;
+    bool has_deletion = delta->released_topics;
     for (size_t i = 0; topic != NULL && !has_deletion && i < delta->topic_count; i++) {
         has_deletion = delta->topics[i]->deleted;
     }

@@ -7,6 +7,7 @@
  * topic without partitions, gets a response without results. */
 #include "broker/coordinator/share/share_internal.h"
 #include "broker/coordinator/share/state_messages.h"
+#include "broker/metadata/held_topics.h"
 #include "common/wire/messages.h"
 
 enum {
@@ -92,7 +93,8 @@ static int16_t check(struct operation *op)
         return KAFKA_FENCED_STATE_EPOCH;
     }
     const struct image *image = op->shard->service->image;
-    return image_partition_of(image, &requested->topic_id, requested->partition) != NULL
+    return image_partition_of(image, &requested->topic_id, requested->partition) != NULL ||
+                   held_topic_exists(image, &requested->topic_id)
                ? KAFKA_NONE
                : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
 }

@@ -7,6 +7,7 @@
  *
  * Failure modes: whatever fails is tried again in the next periodic sweep. */
 #include "broker/coordinator/share/share_internal.h"
+#include "broker/metadata/held_topics.h"
 
 static int64_t log_end_of(const struct share_shard *shard)
 {
@@ -58,7 +59,8 @@ static void prune_log(struct coordinator_wait *wait, int16_t error)
 static void visit_state(struct share_shard *shard, const struct stored_state *state,
                         struct coordinator_batch *batch)
 {
-    if (image_topic_by_id(shard->service->image, &state->value.topic_id) == NULL) {
+    if (image_topic_by_id(shard->service->image, &state->value.topic_id) == NULL &&
+        !held_topic_exists(shard->service->image, &state->value.topic_id)) {
         stored_state_add_tombstone(batch, state);
     } else if ((shard->running_purposes & SWEEP_COLD_SNAPSHOTS) != 0 &&
                state->snapshot_offset < shard->cold_offset) {

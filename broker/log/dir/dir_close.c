@@ -159,6 +159,7 @@ void log_dir_free(struct log_dir *dir)
     env_post_cancel(dir->env, &dir->close.post);
     dir_drop_deletions(dir);
     remnants_free(&dir->remnants);
+    held_logs_free(dir);
     env_tasks_free(&dir->tasks);
     scrubber_free(dir);
     sync_group_fini(&dir->partition_creator);

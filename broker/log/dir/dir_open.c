@@ -563,7 +563,8 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
             /* The partition is checkpointed but has no directory. Unless it was being moved, it was
              * deleted just before a crash or by hand, so acknowledged records may be missing. */
             bool moved = remnants_contain(&dir->remnants, entry->topic, entry->partition);
-            if (entry->high_watermark > 0 && !moved) {
+            if (entry->high_watermark > 0 && !moved &&
+                !held_logs_explain(dir, entry->topic, entry->partition, entry->high_watermark)) {
                 t->found.intact_broker_epoch = -1;
                 logger_warn(env_logger(dir->env),
                             "%s/%s is missing, although it had records up to offset %lld. Unless "
@@ -609,14 +610,16 @@ static void open_finished(struct task *task)
         dir->meta = t->found.meta;
         dir_record_space(dir, t->free_bytes, t->total_bytes);
         list_splice(&dir->remnants, &t->remnants);
+        for (size_t i = 0; i < t->deletion_count; i++) {
+            if (!held_logs_adopt(dir, t->deletions[i])) {
+                dir_remove_later(dir, t->deletions[i], 0, 0);
+            }
+        }
         add_entries(dir, t);
         dir->ready = true;
         dir_report_rebuilt_files(dir, &t->rebuilt);
         if (t->lost_checkpoints != 0) {
             dir_request_checkpoint(dir, t->lost_checkpoints);
-        }
-        for (size_t i = 0; i < t->deletion_count; i++) {
-            dir_remove_later(dir, t->deletions[i], 0, 0);
         }
         file_cache_start(dir);
         dir_start_checkpoints(dir);

@@ -3,6 +3,7 @@
  * A write that fails with ENOSPC stays pending. The directory is marked as full, and its free space
  * is polled once a second. Meanwhile appends are rejected, reads continue, and deletions skip their
  * checkpoint and delay. When space is available, all pending writes are retried.
+ * Held logs (held_logs.h) are erased first, and until then appends only wait.
  *
  * ENOSPC from a sync is different: data may have been lost, so the directory goes offline. */
 #include "broker/log/log_internal.h"
@@ -10,6 +11,7 @@
 
 enum {
     POLL_INTERVAL_MS = 1000,
+    RECLAIM_POLL_MS = 5,
     LOG_INTERVAL_MS = 60000,
     RESERVED_BYTES = 16 << 20,
     /* When free space falls below this multiple of the space reserved for the metadata log, it is
@@ -85,7 +87,8 @@ static void report_recovered(struct log_dir *dir)
 
 static void schedule_poll(struct log_dir *dir)
 {
-    env_timer_after(dir->env, &dir->space.poll_timer, POLL_INTERVAL_MS);
+    env_timer_after(dir->env, &dir->space.poll_timer,
+                    dir->space.is_reclaiming ? RECLAIM_POLL_MS : POLL_INTERVAL_MS);
 }
 
 static void resume_writes(struct log_dir *dir)
@@ -156,6 +159,7 @@ static void poll_finished(struct task *task)
     dir_record_space(dir, t->free_bytes, t->total_bytes);
     if (t->free_bytes < log_reserved_bytes(t->total_bytes) + waiting_bytes(dir)) {
         report_full(dir, "there is not enough free space for the queued writes");
+        held_logs_reclaim(dir, waiting_bytes(dir));
         retry_urgent_work(dir);
         schedule_poll(dir);
         return;
@@ -164,11 +168,31 @@ static void poll_finished(struct task *task)
     report_recovered(dir);
 }
 
+static void refuse_writes(struct log_dir *dir, const char *reason);
+
+/* If the freed space does not suffice, the next write fails again. */
+static void poll_reclaim(struct log_dir *dir)
+{
+    dir->space.is_reclaiming = !dir->space.was_freed && held_logs_are_reclaiming(dir);
+    if (dir->space.is_reclaiming) {
+        schedule_poll(dir);
+    } else if (dir->space.was_freed) {
+        dir->space.was_freed = false;
+        resume_writes(dir);
+    } else {
+        refuse_writes(dir, "a write has failed for lack of space");
+    }
+}
+
 static void poll_due(struct env_timer *timer)
 {
     static const struct task_ops task_ops = {poll_run, poll_finished, NULL};
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, space.poll_timer);
     ASSERT(dir->space.full);
+    if (dir->space.is_reclaiming) {
+        poll_reclaim(dir);
+        return;
+    }
     struct poll_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
     task_submit(&task->task, dir->checkpoint_queue);
 }
@@ -197,7 +221,7 @@ void disk_space_refresh(struct log_dir *dir)
 void disk_space_notify_blocked(struct log *log)
 {
     if (log->state == LOG_OPEN && !log->failed && !log->activity->writer.busy &&
-        log->written < log->assigned) {
+        log->written < log->assigned && !log->dir->space.is_reclaiming) {
         log_notify_owner(log, LOG_EVENT_FULL);
     }
 }
@@ -223,7 +247,18 @@ void disk_space_mark_full(struct log_dir *dir, const struct err_text *text)
     }
     dir->space.full = true;
     dir->space.poll_timer.fire = poll_due;
-    report_full(dir, text->text);
+    held_logs_reclaim(dir, waiting_bytes(dir));
+    dir->space.is_reclaiming = dir->space.was_freed || held_logs_are_reclaiming(dir);
+    if (dir->space.is_reclaiming) {
+        schedule_poll(dir);
+    } else {
+        refuse_writes(dir, text->text);
+    }
+}
+
+static void refuse_writes(struct log_dir *dir, const char *reason)
+{
+    report_full(dir, reason);
     dir_run_deletions_now(dir);
     for (struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         if (entry->log != NULL) {

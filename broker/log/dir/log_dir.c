@@ -125,7 +125,7 @@ const struct uuid *log_dir_id(const struct log_dir *dir)
 
 void log_dir_space(const struct log_dir *dir, int64_t *free_bytes, int64_t *total_bytes)
 {
-    *free_bytes = dir->space.full ? 0 : dir->space.free_bytes;
+    *free_bytes = log_dir_full(dir) ? 0 : dir->space.free_bytes;
     *total_bytes = dir->space.total_bytes;
 }
 
@@ -141,10 +141,11 @@ bool log_dir_failed(const struct log_dir *dir)
 
 bool log_dir_full(const struct log_dir *dir)
 {
-    return dir->space.full;
+    return dir->space.full && !dir->space.is_reclaiming;
 }
 
-static const struct dir_entry *find(const struct log_dir *dir, const char *topic, int32_t partition)
+const struct dir_entry *dir_find_entry(const struct log_dir *dir, const char *topic,
+                                       int32_t partition)
 {
     char name[LOG_NAME_MAX];
     int length = snprintf(name, sizeof name, "%s-%d", topic, (int)partition);
@@ -157,14 +158,14 @@ static const struct dir_entry *find(const struct log_dir *dir, const char *topic
 bool log_dir_has_partition(const struct log_dir *dir, const char *topic, int32_t partition,
                            const struct uuid *topic_id)
 {
-    const struct dir_entry *entry = find(dir, topic, partition);
+    const struct dir_entry *entry = dir_find_entry(dir, topic, partition);
     return entry != NULL && entry->on_disk && !entry->renaming &&
            uuid_equal(&entry->topic_id, topic_id);
 }
 
 bool log_dir_name_in_use(const struct log_dir *dir, const char *topic, int32_t partition)
 {
-    const struct dir_entry *entry = find(dir, topic, partition);
+    const struct dir_entry *entry = dir_find_entry(dir, topic, partition);
     return entry != NULL && (entry->log != NULL || entry->moving_in);
 }
 
@@ -217,4 +218,7 @@ void dir_record_space(struct log_dir *dir, int64_t free_bytes, int64_t total_byt
     dir->space.deleted_bytes -= dir->space.removed_bytes;
     dir->space.removed_bytes = 0;
     dir->space.sampled_ms = env_now_ms(dir->env);
+    if (free_bytes < held_logs_margin_bytes(total_bytes)) {
+        held_logs_reclaim(dir, 0);
+    }
 }

@@ -4,6 +4,7 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/log/dir/fsync_batching.h"
+#include "broker/log/dir/held_logs.h"
 #include "broker/log/log.h"
 #include "broker/log/files/segment.h"
 #include "broker/metrics/histogram.h"
@@ -114,6 +115,8 @@ struct disk_space {
     int64_t removed_bytes; /* the part of them that the next measurement will show */
     int64_t sampled_ms;
     bool full;
+    bool is_reclaiming; /* The disk is full, but appends wait while held logs are erased. */
+    bool was_freed;     /* A held log was erased since such a wait last ended. */
     /* True from logging "disk full" until logging that space is available again. */
     bool full_logged;
     int64_t full_logged_ms;
@@ -154,6 +157,17 @@ struct dir_cleaner {
 struct dir_expiry {
     struct list logs; /* the logs whose producers are being checked for expiry */
     struct env_timer timer;
+};
+
+struct dir_held_logs {
+    struct held_log *logs; /* hash table by topic id and partition, oldest first */
+    struct log_dir **dirs; /* See held_logs_attach() for these four. */
+    int dir_count;
+    held_log_filter *is_needed;
+    void *ctx;
+    int erasing_count;
+    bool is_measuring;
+    int64_t wanted_bytes;
 };
 
 enum dir_close_state {
@@ -244,6 +258,7 @@ struct log_dir {
     struct file_cache files;
     struct batch_cache *batch_cache; /* shared with the other directories; may be NULL */
     struct disk_space space;
+    struct dir_held_logs held;
     struct dir_checkpoints checkpoints;
     struct dir_cleaner cleaner;
     struct dir_expiry expiry;
@@ -256,12 +271,16 @@ struct log_dir {
 /* Rewrites the checkpoints without deleted partitions. New partitions wait for this, so that they
  * cannot inherit the offsets of a deleted partition with the same name. */
 void dir_purge_checkpoints(struct log_dir *dir);
+const struct dir_entry *dir_find_entry(const struct log_dir *dir, const char *topic,
+                                       int32_t partition);
 struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, int32_t partition);
 /* Resets the entry to describe a partition that does not exist on disk. */
 void dir_entry_reset(struct dir_entry *entry);
 void dir_entry_mark_stored(struct log_dir *dir, struct dir_entry *entry);
 void dir_entry_clear_manifest(struct dir_entry *entry);
 void dir_entry_drop(struct log_dir *dir, struct dir_entry *entry);
+/* Discards the renamed partition's offsets, in memory and in the checkpoint files. */
+void dir_entry_discard(struct log_dir *dir, struct dir_entry *entry);
 /* Returns DIR/TOPIC-PARTITION.UNIQUE followed by `suffix`. The caller frees the string. */
 char *dir_unique_path(const struct log_dir *dir, const char *topic, int32_t partition,
                       const char *suffix);

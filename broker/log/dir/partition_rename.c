@@ -74,8 +74,7 @@ static void restore_entry(struct log_dir *dir, const struct rename_task *t)
     dir_remove_later(dir, t->to, 0, 0);
 }
 
-/* Discards the renamed partition's offsets, in memory and in the checkpoint files. */
-static void discard_entry(struct log_dir *dir, struct dir_entry *entry)
+void dir_entry_discard(struct log_dir *dir, struct dir_entry *entry)
 {
     if (entry->log == NULL) {
         dir_entry_drop(dir, entry);
@@ -97,13 +96,13 @@ static void rename_finished(struct task *task)
     } else if (task->error == ERR_NONE && t->reason == NULL) {
         logger_info(env_logger(dir->env), "%s: its directory was renamed to %s", t->entry->name,
                     t->to);
-        discard_entry(dir, t->entry);
+        dir_entry_discard(dir, t->entry);
     } else if (task->error == ERR_NONE) {
         logger_warn(env_logger(dir->env),
                     "%s: %s. Its directory was renamed to %s; the broker will not read or remove "
                     "it, so delete it when you no longer need the data",
                     t->entry->name, t->reason, t->to);
-        discard_entry(dir, t->entry);
+        dir_entry_discard(dir, t->entry);
     } else {
         err_wrap(&task->text, "cannot rename stray replica %s", t->from);
         if (task->error != ERR_NO_SPACE) {

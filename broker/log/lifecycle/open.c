@@ -338,10 +338,12 @@ void log_open_step(struct log *log)
     }
     struct log_dir *dir = log->dir;
     const struct dir_entry *entry = log->entry;
-    bool awaits_purge = !entry->on_disk && dir->checkpoints.completed < dir->checkpoints.purge;
-    bool cannot_wait = awaits_purge && dir->space.full && dir->shutting_down;
+    bool awaits_checkpoint =
+        held_logs_delay_open(log) ||
+        (!entry->on_disk && dir->checkpoints.completed < dir->checkpoints.purge);
+    bool cannot_wait = awaits_checkpoint && dir->space.full && dir->shutting_down;
     list_remove(&log->opening->node);
-    if (!dir->failed && (entry->renaming || (awaits_purge && !cannot_wait))) {
+    if (!dir->failed && (entry->renaming || (awaits_checkpoint && !cannot_wait))) {
         list_push(&dir->opening.blocked, &log->opening->node);
         return;
     }

@@ -12,6 +12,7 @@
 #include <inttypes.h>
 
 #include "broker/memory/budget.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
@@ -146,6 +147,7 @@ static void replay_record(struct metadata_partition *p, const struct record *rec
         } else if (adds != (decoded.segment.state == REMOTE_COPY_STARTED)) {
             fault = "its state does not fit its type";
         } else if (adds && exceeds_budget(p->metadata, SKIP_BUDGET_DIVISOR) &&
+                   !held_topic_exists(p->metadata->config.image, &decoded.topic_id) &&
                    image_partition_of(p->metadata->config.image, &decoded.topic_id,
                                       decoded.partition) == NULL) {
             fault = "its partition does not exist, and remote segments are short of memory";
@@ -248,7 +250,7 @@ static bool continue_replay(struct metadata_partition *p)
     } else if (exceeds_budget(p->metadata, PAUSE_BUDGET_DIVISOR) && error == ERR_TOO_LARGE) {
         err_set(&p->failure,
                 "its %" PRId64 " remote segments take a quarter of client.memory.max.bytes; raise "
-                               "that setting, and let only brokers write to this topic",
+                "that setting, and let only brokers write to this topic",
                 p->metadata->status.segments);
         note_failure(p, KAFKA_NONE);
     } else if (error != ERR_NONE) {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/config/broker_config.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/base/assert.h"
 
@@ -303,6 +304,7 @@ void remote_segments_prune(struct stored_segment *entry)
 {
     struct stored_log *log = entry->log;
     if (entry == log->last_deleted &&
+        !held_topic_exists(log->metadata->config.image, &log->log.topic_id) &&
         image_partition_of(log->metadata->config.image, &log->log.topic_id, log->log.partition) ==
             NULL) {
         forget_last_deleted(log);

@@ -137,6 +137,7 @@ class BrokerCluster:
             for index in range(partitions):
                 wait_for('the first record', lambda: conn.produce(name, {index: record})[index][0] == 0)
             yield name
+            conn.set_broker_config('', 'deleted.topic.retention.ms', '0')  # Builds without the setting reject it.
             assert conn.delete_topic(name) == 0
         wait_for('topic deletion', lambda: not self.directories(name))
 

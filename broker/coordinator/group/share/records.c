@@ -1,5 +1,6 @@
 /* The records whose values are particular to share groups. */
 #include "broker/coordinator/group/share/share_group.h"
+#include "broker/metadata/held_topics.h"
 
 typedef struct share_group_state_partition_metadata_value_topic_partitions_info topic_info;
 
@@ -59,9 +60,11 @@ static int32_t list_topics(const struct image *image, const struct partition_set
     *topics = arena_array(arena, (size_t)slice_count, sizeof **topics);
     for (int32_t i = 0; i < slice_count; i++) {
         const struct image_topic *topic = image_topic_by_id(image, &slices[i].topic_id);
-        if (topic != NULL) {
-            (*topics)[count++] = (topic_info){
-                topic->id, wire_str(topic->name), {slices[i].partitions, slices[i].count}};
+        struct held_topic held;
+        if (topic != NULL || held_topic_get(image, &slices[i].topic_id, arena, &held)) {
+            (*topics)[count++] = (topic_info){slices[i].topic_id,
+                                              topic != NULL ? wire_str(topic->name) : held.name,
+                                              {slices[i].partitions, slices[i].count}};
         }
     }
     return count;

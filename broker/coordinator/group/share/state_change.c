@@ -12,6 +12,7 @@
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/share/persister.h"
+#include "broker/metadata/held_topics.h"
 #include "common/base/assert.h"
 
 /* Further topics wait for the next heartbeat. */
@@ -368,6 +369,9 @@ bool share_group_prepare_deletion(struct group *base, struct group_wait *wait)
             partition_set_starts_topic(stored, i)
                 ? image_topic_by_id(group->service->image, &stored->items[i].id.topic_id)
                 : NULL;
+        if (held_topic_exists(group->service->image, &stored->items[i].id.topic_id)) {
+            partition_set_add(&request.partitions, stored->items[i].id, 0);
+        }
         for (int32_t p = 0; topic != NULL && p < topic->partition_count; p++) {
             partition_set_add(&request.partitions, (struct partition_id){topic->id, p}, 0);
         }
@@ -387,6 +391,7 @@ void share_group_drop_deleted_topics(struct group *base)
     const struct partition_set *stored = &share_group_of(group)->partitions;
     for (size_t i = 0; i < stored->count; i++) {
         if (partition_set_starts_topic(stored, i) &&
+            !held_topic_exists(group->service->image, &stored->items[i].id.topic_id) &&
             image_topic_by_id(group->service->image, &stored->items[i].id.topic_id) == NULL) {
             struct modern_batch batch = modern_batch_of(group);
             share_write_partitions(&batch, stored);

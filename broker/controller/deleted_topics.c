@@ -1,0 +1,515 @@
+/* Holds, lists, purges and undeletes deleted topics.
+ *
+ * Happy path: the batch that removes a topic also stores its configs, and the replicas of each
+ * partition that have every committed record. An undelete creates the topic again with its id,
+ * without leaders, and with every replica in DIRECTORY_HELD. A broker that still has its replica
+ * reports the real directory, which makes it electable (assign_directories.c).
+ *
+ * Failure modes:
+ * - A broker erases held replicas without asking when it needs the space. Its heartbeats report
+ *   that for the listing. Safety rests only on the confirmation of the directory.
+ * - The tables fill up. The principals that hold the most lose their oldest topics. */
+#include "broker/controller/deleted_topics.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "broker/config/broker_config.h"
+#include "broker/controller/mixed_cluster.h"
+#include "broker/metadata/internal_topics.h"
+#include "broker/metadata/topic_collisions.h"
+
+enum {
+    DEFAULT_RETENTION_MS = 24 * 3600 * 1000,
+    PURGE_INTERVAL_MS = 1000,
+    PRINCIPAL_CHARS_MAX = 200,
+    /* A deletion and an undelete must each fit in one metadata batch. */
+    HELD_PARTITIONS_MAX = 15000,
+    HOLD_BATCH_BYTES_MAX = 4 << 20,
+    /* STORED_HELD_PARTS has this many times the rows of STORED_HELD_TOPICS. With less than
+     * SPARE_PARTS free in either, in that unit, topics are purged until KEPT_PARTS are in use. */
+    PARTS_PER_TOPIC = 4,
+    SPARE_PARTS = 4096,
+    KEPT_PARTS = 24576
+};
+
+static const char retention_key[] = "deleted.topic.retention.ms";
+
+static int32_t find_older_node(const struct controller *controller, bool includes_voters)
+{
+    return mixed_cluster_find_node(
+        controller->image, includes_voters ? &controller->writer : &(struct controller_writer){0},
+        controller->config.node_id, BARNABAS_LEVEL_SELF_HEALING);
+}
+
+/* A broker of other software erases held data, the remote segments included. */
+static int64_t cluster_retention_ms(const struct controller *controller)
+{
+    const struct broker_settings *settings = controller->config.settings;
+    if (settings == NULL || find_older_node(controller, false) >= 0) {
+        return 0;
+    }
+    bool is_new =
+        stored_table_get(controller->image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER) != NULL;
+    return settings_has_value(settings->values, retention_key)
+               ? settings_long(settings->values, retention_key)
+               : (is_new ? DEFAULT_RETENTION_MS : 0);
+}
+
+/* Returns for how long `topic`, or a topic without configs if it is NULL, would be held now. */
+static int64_t hold_time_ms(const struct controller *controller, const struct image_topic *topic)
+{
+    const char *name = topic != NULL ? topic->name : "";
+    if (find_older_node(controller, true) >= 0 || internal_topic_by_name(name) != NULL ||
+        strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0 ||
+        (topic != NULL && topic->partition_count > HELD_PARTITIONS_MAX)) {
+        return 0;
+    }
+    const char *own =
+        image_config_value(controller->image, IMAGE_RESOURCE_TOPIC, name, retention_key);
+    int64_t cluster_ms = cluster_retention_ms(controller);
+    return own != NULL ? MIN(cluster_ms, strtoll(own, NULL, 10)) : cluster_ms;
+}
+
+static int64_t expiry_ms(const struct held_topic *topic, int64_t cluster_ms)
+{
+    bool is_erased =
+        topic->lost_partition_count == topic->partition_count && !topic->has_remote_data;
+    return is_erased || cluster_ms == 0 ? 0
+                                        : topic->deleted_ms + MIN(topic->retention_ms, cluster_ms);
+}
+
+static int32_t count_lost(const struct image *image, const struct held_topic_state *state)
+{
+    int32_t count = 0;
+    FOR_EACH_ITEM(partition, state->partitions) {
+        bool is_lost = true;
+        FOR_EACH_ITEM(id, partition->complete) {
+            is_lost &= image_broker(image, *id) == NULL;
+        }
+        count += is_lost;
+    }
+    return count;
+}
+
+#define BORROWED_IDS(from)                                                                         \
+    {                                                                                              \
+        (int32_t *)(uintptr_t)(from).ids, (from).count                                             \
+    }
+
+static struct held_topic_state_partition save_partition(const struct image *image,
+                                                        const struct image_partition *partition,
+                                                        struct arena *arena)
+{
+    struct held_topic_state_partition saved = {.partition_epoch = partition->partition_epoch,
+                                               .clean_since_epoch = partition->clean_since_epoch,
+                                               .replicas = BORROWED_IDS(partition->replicas),
+                                               .adding = BORROWED_IDS(partition->adding),
+                                               .removing = BORROWED_IDS(partition->removing)};
+    struct image_ids eligible =
+        partition->elr.count > 0 ? partition->elr : partition->last_known_elr;
+    ITEMS_RESERVE(arena, saved.complete, partition->replicas.count);
+    for (int32_t i = 0; i < partition->replicas.count; i++) {
+        int32_t id = partition->replicas.ids[i];
+        const struct image_broker *broker = image_broker(image, id);
+        const struct uuid *directory = &partition->directories[i];
+        /* A broker with a replaced disk may be eligible, and would hold an empty log. */
+        if ((ids_contain(partition->isr, id) ||
+             (elr_enabled(image) && ids_contain(eligible, id))) &&
+            broker != NULL &&
+            (image_has_directory(broker, directory) || held_directory_is_unconfirmed(directory))) {
+            saved.complete.items[saved.complete.count++] = id;
+        }
+    }
+    return saved;
+}
+
+static bool hold_topic(struct controller *controller, const struct api_call *call,
+                       const struct image_topic *topic, struct hold_budget *budget,
+                       struct record_list *records)
+{
+    const struct image *image = controller->image;
+    struct arena arena = {0};
+    struct held_topic held = {.name = wire_str(topic->name),
+                              .topic_id = topic->id,
+                              .partition_count = topic->partition_count,
+                              .deleted_by = wire_str(arena_printf(
+                                  &arena, "%.*s", PRINCIPAL_CHARS_MAX,
+                                  call->client_principal != NULL ? call->client_principal : "")),
+                              .deleted_ms = env_wall_ms(controller->env),
+                              .deleted_offset = image_offset(image) + 1,
+                              .retention_ms = hold_time_ms(controller, topic)};
+    struct held_topic_state state = {0};
+    const struct image_configs *configs = image_configs(image, IMAGE_RESOURCE_TOPIC, topic->name);
+    ITEMS_NEW(&arena, state.configs, configs != NULL ? configs->count : 0);
+    for (int32_t i = 0; configs != NULL && i < configs->count; i++) {
+        state.configs.items[i].name = wire_str(configs->items[i].key);
+        state.configs.items[i].value = wire_str(configs->items[i].value);
+    }
+    held.has_remote_data = image_configs_value(configs, "remote.storage.enable") != NULL ||
+                           image_configs_value(configs, "remote.backup.target.ms") != NULL;
+    ITEMS_NEW(&arena, state.partitions, topic->partition_count);
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        state.partitions.items[i] = save_partition(image, topic->partitions[i], &arena);
+        state.next_epoch = MAX(state.next_epoch, topic->partitions[i]->leader_epoch + 1);
+    }
+    task_count_items(controller, topic->partition_count);
+    held.lost_partition_count = count_lost(image, &state);
+    int64_t records_left = (int64_t)2 * (CONTROLLER_RECORDS_PER_CALL_MAX - budget->remaining) -
+                           (int64_t)records->count - 1;
+    int64_t parts_left = (int64_t)(stored_table_room(image, STORED_HELD_PARTS) - budget->parts);
+    bool is_held = budget->topics < stored_table_room(image, STORED_HELD_TOPICS) &&
+                   records->out.bytes.size < HOLD_BATCH_BYTES_MAX &&
+                   held_topic_put(records, &held, &state, MIN(records_left, parts_left));
+    budget->topics += is_held;
+    budget->parts += is_held ? (size_t)held.part_count : 0;
+    arena_free(&arena);
+    return is_held;
+}
+
+bool deleted_topics_add(struct controller *controller, const struct api_call *call,
+                        const struct image_topic *topic, struct hold_budget *budget,
+                        struct record_list *records)
+{
+    char key[UUID_TEXT_BYTES];
+    record_list_add(records, RECORD_REMOVE_TOPIC, 0,
+                    &(struct remove_topic_record){.topic_id = topic->id});
+    if (held_topic_undelete_epoch(controller->image, &topic->id) >= 0) {
+        stored_table_put(records, STORED_UNDELETED, uuid_format(&topic->id, key), NULL);
+    }
+    bool should_hold = hold_time_ms(controller, topic) > 0;
+    bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
+    controller_audit(controller, call, "deleted topic %s with %d partition(s)%s", topic->name,
+                     (int)topic->partition_count,
+                     is_held != should_hold ? "; too many were deleted at once to hold it" : "");
+    return is_held;
+}
+
+struct held_entry {
+    struct held_topic topic;
+    int64_t usage; /* The cost of this topic and of its principal's later ones. */
+};
+
+struct held_list {
+    struct arena *arena;
+    struct held_entry *items;
+    size_t count;
+};
+
+static bool add_held_entry(void *ctx, const struct stored_row *row)
+{
+    struct held_list *list = ctx;
+    list->count += held_topic_parse(row, list->arena, &list->items[list->count].topic);
+    return true;
+}
+
+static int by_age(const void *a, const void *b)
+{
+    const struct held_topic *x = a;
+    const struct held_topic *y = b;
+    int order = COMPARE(y->deleted_offset, x->deleted_offset);
+    return order != 0 ? order : memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
+}
+
+static int compare_principals(const struct held_topic *a, const struct held_topic *b)
+{
+    int order = COMPARE(a->deleted_by.size, b->deleted_by.size);
+    return order != 0 ? order
+                      : memcmp(a->deleted_by.data, b->deleted_by.data, (size_t)a->deleted_by.size);
+}
+
+static int by_principal(const void *a, const void *b)
+{
+    return compare_principals(a, b) != 0 ? compare_principals(a, b) : by_age(a, b);
+}
+
+static int by_usage(const void *a, const void *b)
+{
+    int order =
+        COMPARE(((const struct held_entry *)a)->usage, ((const struct held_entry *)b)->usage);
+    return order != 0 ? order : by_age(a, b);
+}
+
+static struct held_list list_held(const struct image *image, struct arena *arena)
+{
+    struct held_list list = {.arena = arena};
+    ITEMS_RESERVE(arena, list, stored_table_count(image, STORED_HELD_TOPICS));
+    stored_table_each(image, STORED_HELD_TOPICS, "", add_held_entry, &list);
+    return list;
+}
+
+/* Appends the removal of the expired topics and, if `is_crowded`, of the excess. */
+static void purge_topics(struct controller *controller, bool is_crowded)
+{
+    struct arena arena = {0};
+    struct record_list records = {0};
+    struct held_list list = list_held(controller->image, &arena);
+    if (is_crowded) {
+        ARRAY_SORT(list.items, list.count, by_principal);
+        FOR_EACH_MUTABLE(entry, list.items, list.count) {
+            bool continues =
+                entry > list.items && compare_principals(&entry[-1].topic, &entry->topic) == 0;
+            entry->usage =
+                (continues ? entry[-1].usage : 0) + MAX(entry->topic.part_count, PARTS_PER_TOPIC);
+        }
+        ARRAY_SORT(list.items, list.count, by_usage);
+    }
+    int64_t cluster_ms = cluster_retention_ms(controller);
+    int64_t kept = 0;
+    FOR_EACH_ITEM(entry, list) {
+        bool is_expired = expiry_ms(&entry->topic, cluster_ms) <= env_wall_ms(controller->env);
+        kept += is_expired ? 0 : MAX(entry->topic.part_count, PARTS_PER_TOPIC);
+        if (is_expired ? is_crowded || records.count < HELD_PARTS_MAX
+                       : is_crowded && kept > KEPT_PARTS) {
+            held_topic_remove(&records, &entry->topic);
+            logger_info(controller_logger(controller), "controller: purging deleted topic %.*s: %s",
+                        (int)entry->topic.name.size, entry->topic.name.data,
+                        is_expired ? "deleted.topic.retention.ms has passed, or no replica is left"
+                                   : "too many deleted topics are held");
+        }
+    }
+    if (records.count > 0) {
+        (void)controller_append(controller, &records, false); /* A failure is logged. */
+    }
+    record_list_free(&records);
+    arena_free(&arena);
+}
+
+static void on_purge_timer(struct env_timer *timer)
+{
+    struct controller *controller = CONTAINER_OF(timer, struct controller, purge_timer);
+    if (controller_is_busy(controller) || controller->resigned) {
+        env_timer_after(controller->env, timer, PURGE_INTERVAL_MS / 10);
+        return;
+    }
+    purge_topics(controller, false);
+    deleted_topics_review(controller);
+}
+
+void deleted_topics_review(struct controller *controller)
+{
+    if (stored_table_room(controller->image, STORED_HELD_PARTS) < SPARE_PARTS ||
+        stored_table_room(controller->image, STORED_HELD_TOPICS) < SPARE_PARTS / PARTS_PER_TOPIC) {
+        purge_topics(controller, true);
+    }
+    size_t count = stored_table_count(controller->image, STORED_HELD_TOPICS);
+    if (count > 0 && !env_timer_armed(&controller->purge_timer)) {
+        /* A check reads every row, so the interval grows with their number. */
+        controller->purge_timer.fire = on_purge_timer;
+        env_timer_after(controller->env, &controller->purge_timer,
+                        PURGE_INTERVAL_MS + (int64_t)count);
+    }
+}
+
+/* The state keeps its size, so it stays valid if only some of its rows are committed. */
+static bool mark_lost(struct held_topic_state *state, int32_t broker_id,
+                      const struct broker_heartbeat_request_lost_topic *lost)
+{
+    bool has_changed = false;
+    FOR_EACH_ITEM(index, lost->partitions) {
+        if (*index >= 0 && *index < state->partitions.count) {
+            struct held_topic_state_partition *partition = &state->partitions.items[*index];
+            FOR_EACH_MUTABLE(id, partition->complete.items, partition->complete.count) {
+                has_changed |= *id == broker_id;
+                *id = *id == broker_id ? NO_BROKER : *id;
+            }
+        }
+    }
+    return has_changed;
+}
+
+void deleted_topics_on_heartbeat(const struct controller *controller,
+                                 const struct broker_heartbeat_request *request,
+                                 struct record_list *records)
+{
+    struct arena arena = {0};
+    int32_t parts = 0;
+    FOR_EACH(lost, request->lost_topics.items, MIN(request->lost_topics.count, HELD_REPORT_PARTS)) {
+        struct held_topic topic;
+        struct held_topic_state state;
+        if (parts >= HELD_REPORT_PARTS ||
+            !held_topic_get(controller->image, &lost->topic_id, &arena, &topic) ||
+            request->current_metadata_offset < topic.deleted_offset ||
+            !held_topic_get_state(controller->image, &topic, &arena, &state)) {
+            continue;
+        }
+        parts += topic.part_count;
+        if (mark_lost(&state, request->broker_id, lost)) {
+            topic.lost_partition_count = count_lost(controller->image, &state);
+            (void)held_topic_put(records, &topic, &state, topic.part_count); /* It fits. */
+        }
+    }
+    arena_free(&arena);
+}
+
+void list_deleted_topics_reject(struct api_call *call, int16_t error, const char *message)
+{
+    struct list_deleted_topics_response *response = call->response;
+    response->error_code = error;
+    response->error_message = wire_str(message);
+}
+
+void list_deleted_topics_handle(struct controller *controller, struct api_call *call,
+                                struct record_list *records)
+{
+    const struct list_deleted_topics_request *request = call->request;
+    struct list_deleted_topics_response *response = call->response;
+    const char *name = wire_str_dup(call->arena, request->name);
+    (void)records;
+    response->retention_ms = hold_time_ms(
+        controller, name != NULL ? image_topic_by_name(controller->image, name) : NULL);
+    int64_t cluster_ms = cluster_retention_ms(controller);
+    struct held_list list = list_held(controller->image, call->arena);
+    ARRAY_SORT(list.items, list.count, by_age);
+    ITEMS_RESERVE(call->arena, response->topics, list.count);
+    FOR_EACH_ITEM(entry, list) {
+        const struct held_topic *topic = &entry->topic;
+        if (expiry_ms(topic, cluster_ms) > 0 && (name == NULL || wire_str_is(topic->name, name))) {
+            response->topics.items[response->topics.count++] =
+                (struct list_deleted_topics_response_topic){topic->name,
+                                                            topic->topic_id,
+                                                            topic->partition_count,
+                                                            topic->lost_partition_count,
+                                                            topic->deleted_by,
+                                                            topic->deleted_ms,
+                                                            expiry_ms(topic, cluster_ms)};
+        }
+    }
+}
+
+static void add_undeleted_partition(const struct image *image, const struct held_topic *topic,
+                                    const struct held_topic_state *state, int32_t index,
+                                    struct arena *arena, struct record_list *records)
+{
+    const struct held_topic_state_partition *saved = &state->partitions.items[index];
+    struct partition_record record = {
+        .partition_id = index,
+        .topic_id = topic->topic_id,
+        .replicas = {saved->replicas.items, saved->replicas.count},
+        .adding_replicas = {saved->adding.items, saved->adding.count},
+        .removing_replicas = {saved->removing.items, saved->removing.count},
+        .eligible_leader_replicas.count = -1,
+        .last_known_elr.count = -1,
+        .leader = NO_BROKER,
+        .leader_epoch = state->next_epoch,
+        .partition_epoch = saved->partition_epoch + 1,
+        .clean_since_epoch = saved->clean_since_epoch};
+    ITEMS_RESERVE(arena, record.isr, saved->replicas.count);
+    ITEMS_RESERVE(arena, record.directories, saved->replicas.count);
+    FOR_EACH_ITEM(id, saved->replicas) {
+        record.directories.items[record.directories.count++] = uuid_from_number(DIRECTORY_HELD);
+        if (ids_contain((struct image_ids){saved->complete.items, saved->complete.count}, *id)) {
+            record.isr.items[record.isr.count++] = *id;
+        }
+    }
+    if (elr_enabled(image)) {
+        record.eligible_leader_replicas.items = record.isr.items;
+        record.eligible_leader_replicas.count = record.isr.count;
+        /* This replica leads if unclean shutdowns empty the ELR, as a last leader would. */
+        record.last_known_elr.items = record.isr.items;
+        record.last_known_elr.count = MIN(record.isr.count, 1);
+        record.isr.count = 0;
+    }
+    record_list_add(records, RECORD_PARTITION, image_partition_record_version(image), &record);
+}
+
+static void add_undeleted_topic(const struct image *image, const struct held_topic *topic,
+                                const struct held_topic_state *state, struct arena *arena,
+                                struct record_list *records)
+{
+    char key[UUID_TEXT_BYTES];
+    /* Apache Kafka may replay this log later, and does not expect one delta to remove and create
+     * the same topic id. The start of a transaction ends its current delta (KIP-868). */
+    record_list_add(records, RECORD_BEGIN_TRANSACTION, 0,
+                    &(struct begin_transaction_record){.name = WIRE_STR_NULL});
+    record_list_add(records, RECORD_END_TRANSACTION, 0, &(struct end_transaction_record){0});
+    record_list_add(records, RECORD_TOPIC, 0,
+                    &(struct topic_record){.name = topic->name, .topic_id = topic->topic_id});
+    FOR_EACH_ITEM(config, state->configs) {
+        add_config_record(records, IMAGE_RESOURCE_TOPIC, topic->name, config->name, config->value);
+    }
+    for (int32_t i = 0; i < state->partitions.count; i++) {
+        add_undeleted_partition(image, topic, state, i, arena, records);
+    }
+    stored_table_put(records, STORED_UNDELETED, uuid_format(&topic->topic_id, key),
+                     arena_printf(arena, "%d", (int)state->next_epoch));
+}
+
+void alter_deleted_topic_reject(struct api_call *call, int16_t error, const char *message)
+{
+    struct alter_deleted_topic_response *response = call->response;
+    response->error_code = error;
+    response->error_message = wire_str(message);
+}
+
+#define REFUSE_UNDELETE(call, error, ...)                                                          \
+    alter_deleted_topic_reject(call, KAFKA_##error, arena_printf((call)->arena, __VA_ARGS__))
+
+static void undelete_topic(struct controller *controller, struct api_call *call,
+                           const struct held_topic *topic, struct record_list *records)
+{
+    const struct alter_deleted_topic_request *request = call->request;
+    const struct image *image = controller->image;
+    const char *name = wire_str_dup(call->arena, topic->name);
+    const struct image_topic *successor = image_topic_by_name(image, name);
+    const struct image_topic *other =
+        successor != NULL ? successor : topic_collisions_find(image, name);
+    struct held_topic_state state;
+    if (find_older_node(controller, true) >= 0) {
+        REFUSE_UNDELETE(call, UNSUPPORTED_VERSION,
+                        "node %d does not support undeleting topics; upgrade it",
+                        (int)find_older_node(controller, true));
+    } else if (!held_topic_get_state(image, topic, call->arena, &state)) {
+        REFUSE_UNDELETE(call, UNKNOWN_TOPIC_OR_PARTITION, "deleted topic %s is being purged", name);
+    } else if (stored_table_room(image, STORED_UNDELETED) == 0) {
+        REFUSE_UNDELETE(call, INVALID_REQUEST,
+                        "the cluster has too many undeleted topics; delete one");
+    } else if (other != NULL && (successor == NULL || !request->replace)) {
+        REFUSE_UNDELETE(call, TOPIC_ALREADY_EXISTS, "a newer topic has the name %s; delete%s it",
+                        other->name, successor != NULL ? " or replace" : "");
+    } else if (count_lost(image, &state) > 0 && !request->allow_lost) {
+        REFUSE_UNDELETE(call, REPLICA_NOT_AVAILABLE,
+                        "%d of the %d partition(s) of %s have no complete replica left; allow lost "
+                        "partitions to undelete the rest",
+                        (int)count_lost(image, &state), (int)topic->partition_count, name);
+    } else if (successor != NULL && (!controller->config.delete_topic_enable ||
+                                     !deleted_topics_add(controller, call, successor,
+                                                         &(struct hold_budget){0}, records))) {
+        REFUSE_UNDELETE(call, INVALID_REQUEST,
+                        "the newer topic %s cannot be held, so it is not replaced; delete it first",
+                        name);
+    } else {
+        add_undeleted_topic(image, topic, &state, call->arena, records);
+    }
+}
+
+void alter_deleted_topic_handle(struct controller *controller, struct api_call *call,
+                                struct record_list *records)
+{
+    const struct alter_deleted_topic_request *request = call->request;
+    const struct alter_deleted_topic_response *response = call->response;
+    char id[UUID_TEXT_BYTES];
+    struct held_topic topic;
+    if (!held_topic_get(controller->image, &request->topic_id, call->arena, &topic)) {
+        if (request->purge ||
+            held_topic_undelete_epoch(controller->image, &request->topic_id) < 0) {
+            REFUSE_UNDELETE(
+                call, UNKNOWN_TOPIC_OR_PARTITION,
+                "no deleted topic with id %s is held; it may have expired or been purged",
+                uuid_format(&request->topic_id, id));
+        }
+        return;
+    }
+    if (!request->purge) {
+        undelete_topic(controller, call, &topic, records);
+    }
+    if (response->error_code != KAFKA_NONE || request->validate_only) {
+        record_list_truncate(records, 0);
+        audit_discard(&controller->audit);
+        return;
+    }
+    held_topic_remove(records, &topic);
+    controller_audit(controller, call, "%s topic %.*s with id %s",
+                     request->purge ? "purged deleted" : "undeleted", (int)topic.name.size,
+                     topic.name.data, uuid_format(&topic.topic_id, id));
+}

@@ -1,0 +1,32 @@
+/* The controller's part of undoing a topic's deletion. The rows are in metadata/held_topics.h. */
+#ifndef BROKER_CONTROLLER_DELETED_TOPICS_H
+#define BROKER_CONTROLLER_DELETED_TOPICS_H
+
+#include "broker/controller/controller_internal.h"
+#include "broker/metadata/held_topics.h"
+
+/* The rows that one request has added, and the number of topics that it has yet to delete. */
+struct hold_budget {
+    size_t topics;
+    size_t parts;
+    int32_t remaining;
+};
+
+/* Adds the records and the audit line that delete a topic. Returns true if its data is held. */
+bool deleted_topics_add(struct controller *controller, const struct api_call *call,
+                        const struct image_topic *topic, struct hold_budget *budget,
+                        struct record_list *records);
+/* Purges topics if the tables are nearly full, and starts the timer that purges expired ones. */
+void deleted_topics_review(struct controller *controller);
+void deleted_topics_on_heartbeat(const struct controller *controller,
+                                 const struct broker_heartbeat_request *request,
+                                 struct record_list *records);
+
+void list_deleted_topics_handle(struct controller *controller, struct api_call *call,
+                                struct record_list *records);
+void list_deleted_topics_reject(struct api_call *call, int16_t error, const char *message);
+void alter_deleted_topic_handle(struct controller *controller, struct api_call *call,
+                                struct record_list *records);
+void alter_deleted_topic_reject(struct api_call *call, int16_t error, const char *message);
+
+#endif

@@ -1,0 +1,100 @@
+/* Keeps the committed offsets of held topics (metadata/held_topics.h).
+ *
+ * Such an offset stays where it is, and its topic id hides it. If the group commits to a newer
+ * topic of the same name, that batch first copies the offset to an alias, "!TOPIC_ID", which is not
+ * a legal topic name and sorts before all of them. It moves back once the topic is undeleted. */
+#include "broker/coordinator/group/held_offsets.h"
+#include "broker/coordinator/runtime/coordinator_audit.h"
+
+bool held_offsets_is_hidden(const struct committed_offset *offset,
+                            const struct image_topic *current)
+{
+    const struct uuid *id = &offset->value.topic_id;
+    return !uuid_is_zero(id) && (current == NULL || !uuid_equal(id, &current->id));
+}
+
+static void copy_offset(struct coordinator_batch *batch, const struct group *group, const char *to,
+                        const struct committed_offset *offset)
+{
+    const struct offset_value *from = &offset->value;
+    struct offset_commit_key key = {wire_str(group->id), wire_str(to), offset->partition};
+    struct offset_commit_value value = {.offset = from->offset,
+                                        .leader_epoch = from->leader_epoch,
+                                        .metadata =
+                                            wire_str(from->metadata != NULL ? from->metadata : ""),
+                                        .commit_timestamp = from->commit_timestamp_ms,
+                                        .expire_timestamp = -1,
+                                        .topic_id = from->topic_id};
+    offset_record_add(batch, &key, &value);
+}
+
+const struct committed_offset *held_offsets_find(const struct group *group,
+                                                 const struct image_topic *topic, int32_t partition)
+{
+    const struct image *image = group->shard->service->image;
+    const struct committed_offset *offset =
+        stored_table_count(image, STORED_HELD_TOPICS) > 0
+            ? offsets_find(&group->offsets, wire_str(topic->name), partition)
+            : NULL;
+    return offset != NULL && held_offsets_is_hidden(offset, topic) &&
+                   held_topic_exists(image, &offset->value.topic_id)
+               ? offset
+               : NULL;
+}
+
+void held_offsets_save(struct coordinator_batch *batch, const struct group *group,
+                       const struct committed_offset *offset)
+{
+    char alias[1 + UUID_TEXT_BYTES] = {HELD_ALIAS_PREFIX};
+    (void)uuid_format(&offset->value.topic_id, alias + 1);
+    copy_offset(batch, group, alias, offset);
+}
+
+/* Moves back as many of the alias's offsets as fit in a batch. A pending one stays, and is moved
+ * once it has a value. Returns false if nothing was appended. */
+static bool restore_batch(struct group *group, const struct topic_offsets *alias,
+                          const struct image_topic *topic)
+{
+    struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
+    int64_t end_offset = coordinator_end_offset(batch.shard);
+    for (int32_t i = alias->count - 1; i >= 0 && !coordinator_batch_is_full(&batch); i--) {
+        const struct committed_offset *offset = alias->partitions[i];
+        struct offset_commit_key key = {wire_str(group->id), wire_str(alias->name),
+                                        offset->partition};
+        const struct committed_offset *newer =
+            offsets_find(&group->offsets, wire_str(topic->name), key.partition);
+        if (!offset->has_value) {
+            continue;
+        }
+        if (held_offsets_find(group, topic, key.partition) != NULL) {
+            held_offsets_save(&batch, group, newer);
+        }
+        if (newer == NULL || !offset_has_topic_id(newer, &topic->id)) {
+            copy_offset(&batch, group, topic->name, offset);
+        }
+        offset_record_add(&batch, &key, NULL);
+    }
+    if (coordinator_append(&batch) != KAFKA_NONE ||
+        coordinator_end_offset(&group->shard->base) == end_offset) {
+        return false;
+    }
+    group->restored_end_offset = coordinator_end_offset(&group->shard->base);
+    return true;
+}
+
+bool held_offsets_restore(struct group *group)
+{
+    const struct group_offsets *offsets = &group->offsets;
+    for (int32_t i = 0; i < offsets->count && offsets->topics[i]->name[0] == HELD_ALIAS_PREFIX;
+         i++) {
+        struct uuid id;
+        const struct image_topic *topic = uuid_parse(offsets->topics[i]->name + 1, &id)
+                                              ? image_topic_by_id(group->shard->service->image, &id)
+                                              : NULL;
+        if (topic != NULL && !restore_batch(group, offsets->topics[i], topic)) {
+            return false;
+        }
+        i = topic != NULL ? -1 : i; /* An append changes the array. */
+    }
+    return group->restored_end_offset <= replica_high_watermark(group->shard->base.replica);
+}

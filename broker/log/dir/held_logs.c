@@ -1,0 +1,416 @@
+/* A held log is a directory TOPIC-PARTITION.heldFIELDS-delete, which Apache Kafka and earlier
+ * releases remove when they start. The fields replace its lines in the checkpoint files. A
+ * partition that was never written gets an empty directory, so a missing one always means loss.
+ *
+ * All jobs use the directory's bulk queue, and so run in order. */
+#include "broker/log/dir/held_logs.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "broker/log/log_internal.h"
+#include "common/base/assert.h"
+
+#define HELD_TAG ".held"
+/* The topic's name is shortened, so that the file name has at most 255 bytes. */
+#define HELD_NAME "/%.100s-%d" HELD_TAG
+
+enum {
+    HELD_SINCE_MS,
+    HELD_BYTES,
+    HELD_START,
+    HELD_HIGH_WATERMARK,
+    HELD_RECOVERY_POINT,
+    HELD_FIRST_DIRTY,
+    HELD_FIELDS
+};
+
+struct held_key {
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+struct held_log {
+    struct held_key key;
+    int64_t fields[HELD_FIELDS];
+    uint64_t checkpoint; /* Once the log is being brought back, the write that has its offsets. */
+    char *path;
+    UT_hash_handle hh;
+};
+
+struct held_task {
+    struct task task;
+    struct held_key key;
+    struct dir_entry *entry; /* Only for the event loop. */
+    char *from;              /* NULL if the partition has no directory. */
+    char *to;
+    bool is_erased;
+    int64_t free_bytes;
+    int64_t total_bytes;
+};
+
+static void release_held_task(struct task *task)
+{
+    mem_free(CONTAINER_OF(task, struct held_task, task)->from);
+    mem_free(CONTAINER_OF(task, struct held_task, task)->to);
+}
+
+static struct held_log *find_held(const struct log_dir *dir, struct held_key key)
+{
+    return HASH_GET(dir->held.logs, &key, sizeof key);
+}
+
+static void forget_held(struct log_dir *dir, struct held_log *held)
+{
+    dir->space.deleted_bytes -= held->fields[HELD_BYTES];
+    HASH_DEL(dir->held.logs, held);
+    mem_free(held->path);
+    mem_free(held);
+}
+
+static bool is_held_needed(const struct log_dir *dir, const struct held_log *held)
+{
+    return held->checkpoint != 0 ||
+           (dir->held.dir_count > 0 &&
+            dir->held.is_needed(dir->held.ctx, dir, &held->key.topic_id, held->key.partition));
+}
+
+/* The rename keeps a crash from leaving a part of the log under its held name. */
+static void erase_run(struct task *task, struct env_fs *fs)
+{
+    struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    bool is_renamed = env_fs_rename(fs, t->from, t->to, NULL) == ERR_NONE;
+    enum err e = env_fs_sync_dir(fs, task->path, &task->text);
+    if (e == ERR_NONE || e == ERR_NO_SPACE) {
+        e = dir_remove_tree(fs, is_renamed ? t->to : t->from, true, &task->text);
+    }
+    /* The space is free only once the removal is durable. */
+    task->error = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+}
+
+static void erase_finished(struct task *task)
+{
+    struct log_dir *dir = task->dir;
+    dir->held.erasing_count--;
+    dir->space.was_freed = true;
+    for (int i = 0; i < dir->held.dir_count; i++) {
+        dir->held.dirs[i]->space.was_freed = true;
+    }
+    if (task->error == ERR_IO) {
+        dir_fail(dir, task->error, &task->text);
+    } else if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
+        logger_warn(env_logger(dir->env), "cannot remove %s; will retry at the next start: %s",
+                    CONTAINER_OF(task, struct held_task, task)->from, task->text.text);
+    }
+}
+
+static void erase_held(struct log_dir *dir, struct held_log *held)
+{
+    static const struct task_ops task_ops = {erase_run, erase_finished, release_held_task};
+    struct held_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
+    task->from = mem_strdup(held->path);
+    task->to = mem_strdup(held->path);
+    strrchr(task->to, '.')[1] = '_';
+    dir->held.erasing_count++;
+    task_submit(&task->task, dir->bulk_queue);
+    forget_held(dir, held);
+}
+
+bool held_logs_adopt(struct log_dir *dir, const char *path)
+{
+    struct held_log found = {0};
+    char id[UUID_TEXT_BYTES] = "";
+    char *at = strrchr(strrchr(path, '/'), '.');
+    if (at == NULL || sscanf(at, HELD_TAG "%22s", id) != 1 ||
+        !uuid_parse(id, &found.key.topic_id)) {
+        return false;
+    }
+    found.key.partition = (int32_t)strtol(at + strlen(HELD_TAG) + strlen(id), &at, 16);
+    for (int i = 0; i < HELD_FIELDS && *at == '_'; i++) {
+        found.fields[i] = (int64_t)(strtoull(at + 1, &at, 16) - 1);
+    }
+    struct held_log *held = find_held(dir, found.key);
+    if (held != NULL && held->fields[HELD_SINCE_MS] > found.fields[HELD_SINCE_MS]) {
+        return false;
+    }
+    if (held != NULL) {
+        erase_held(dir, held);
+    }
+    found.path = mem_strdup(path);
+    held = mem_dup(&found, sizeof found);
+    HASH_ADD(hh, dir->held.logs, key, sizeof held->key, held);
+    dir->space.deleted_bytes += held->fields[HELD_BYTES];
+    return true;
+}
+
+bool held_logs_explain(const struct log_dir *dir, const char *topic, int32_t partition,
+                       int64_t high_watermark)
+{
+    char name[LOG_NAME_MAX];
+    snprintf(name, sizeof name, HELD_NAME, topic, (int)partition);
+    HASH_FOREACH(held, dir->held.logs) {
+        if (held->key.partition == partition && strstr(held->path, name) != NULL &&
+            held->fields[HELD_HIGH_WATERMARK] >= high_watermark) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void hold_run(struct task *task, struct env_fs *fs)
+{
+    struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    enum err e = t->from != NULL ? env_fs_rename(fs, t->from, t->to, &task->text)
+                                 : env_fs_mkdir(fs, t->to, &task->text);
+    t->is_erased = e != ERR_NONE;
+    if (e == ERR_NO_SPACE && t->from != NULL) {
+        e = dir_remove_tree(fs, t->from, true, &task->text);
+    }
+    /* The checkpoint write that follows also syncs the log directory, but must not overtake this.
+     */
+    task->error =
+        e == ERR_NONE && t->from != NULL ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+}
+
+static void hold_finished(struct task *task)
+{
+    struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    struct log *waiting = t->entry->log;
+    struct held_log *held = find_held(task->dir, t->key);
+    t->entry->renaming = false;
+    if (t->is_erased && held != NULL && !is_held_needed(task->dir, held)) {
+        forget_held(task->dir, held);
+    }
+    if (task->error != ERR_NONE && task->error != ERR_NO_SPACE && task->error != ERR_NOT_FOUND) {
+        (void)task_handle_write_error(task, "hold a deleted partition in");
+    } else if (task->error != ERR_NO_SPACE || !t->is_erased || t->from == NULL) {
+        dir_entry_clear_manifest(t->entry);
+        dir_entry_discard(task->dir, t->entry);
+    }
+    if (waiting != NULL) {
+        log_open_step(waiting);
+    }
+}
+
+void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
+                   const struct uuid *topic_id, int64_t bytes)
+{
+    static const struct task_ops task_ops = {hold_run, hold_finished, release_held_task};
+    struct dir_entry *entry = dir_find_or_add_entry(dir, topic, partition);
+    if (dir->failed) {
+        return;
+    }
+    const int64_t fields[HELD_FIELDS] = {env_wall_ms(dir->env), bytes,
+                                         entry->start,          entry->high_watermark,
+                                         entry->recovery_point, entry->first_dirty_offset};
+    char id[UUID_TEXT_BYTES];
+    struct bytes path = {0};
+    bytes_printf(&path, "%s" HELD_NAME "%s%x", dir->path, topic, (int)partition,
+                 uuid_format(topic_id, id), (unsigned)partition);
+    for (int i = 0; i < HELD_FIELDS; i++) {
+        bytes_printf(&path, "_%" PRIx64, (uint64_t)fields[i] + 1);
+    }
+    bytes_printf(&path, "-delete");
+    struct held_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
+    task->key = (struct held_key){*topic_id, partition};
+    task->entry = entry;
+    task->from = entry->on_disk ? path_join(dir->path, entry->name) : NULL;
+    task->to = (char *)path.data;
+    if (find_held(dir, task->key) != NULL) {
+        erase_held(dir, find_held(dir, task->key));
+    }
+    (void)held_logs_adopt(dir, task->to);
+    entry->renaming = true;
+    task_submit(&task->task, dir->bulk_queue);
+}
+
+void held_logs_add_closed(struct log *log)
+{
+    char topic[LOG_NAME_MAX];
+    int32_t partition = 0;
+    bool is_named = partition_name_parse(log->name, topic, sizeof topic, &partition);
+    ASSERT(is_named && log->state == LOG_CLOSED);
+    held_logs_add(log->dir, topic, partition, &log->topic_id, log->bytes);
+    log_free(log);
+}
+
+int64_t held_logs_find(const struct log_dir *dir, const char *topic, int32_t partition,
+                       const struct uuid *topic_id)
+{
+    const struct held_log *held = find_held(dir, (struct held_key){*topic_id, partition});
+    if (held != NULL) {
+        return MAX(held->fields[HELD_HIGH_WATERMARK], 0);
+    }
+    const struct dir_entry *entry = dir_find_entry(dir, topic, partition);
+    const struct log *log = entry != NULL ? entry->log : NULL;
+    bool exists =
+        log != NULL ? log->activity->closing.deleted == NULL && uuid_equal(&log->topic_id, topic_id)
+                    : log_dir_has_partition(dir, topic, partition, topic_id);
+    return exists ? INT64_MAX : -1;
+}
+
+static void bring_back_run(struct task *task, struct env_fs *fs)
+{
+    struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    enum err e = env_fs_rename(fs, t->from, t->to, &task->text);
+    if (e == ERR_NOT_FOUND) {
+        /* An empty directory does not open if the checkpoints expect records. */
+        e = env_fs_mkdir(fs, t->to, &task->text);
+    }
+    task->error =
+        e == ERR_NONE || e == ERR_EXISTS ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+}
+
+static void bring_back_finished(struct task *task)
+{
+    struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    t->entry->renaming = false;
+    if (task_handle_write_error(task, "undelete a partition in")) {
+        /* The next attempt follows this write, which waits for free space. */
+        find_held(task->dir, t->key)->checkpoint =
+            dir_request_checkpoint(task->dir, CHECKPOINT_ALL);
+    } else {
+        forget_held(task->dir, find_held(task->dir, t->key));
+    }
+    log_open_step(t->entry->log);
+}
+
+/* The offsets are checkpointed before the rename, because they then exist nowhere else. */
+bool held_logs_delay_open(struct log *log)
+{
+    static const struct task_ops task_ops = {bring_back_run, bring_back_finished,
+                                             release_held_task};
+    struct log_dir *dir = log->dir;
+    struct dir_entry *entry = log->entry;
+    struct held_log *held = find_held(dir, (struct held_key){log->topic_id, entry->partition});
+    if (held == NULL || dir->failed || entry->renaming ||
+        (entry->on_disk && held->checkpoint == 0)) {
+        return false;
+    }
+    if (held->checkpoint == 0) {
+        dir_entry_mark_stored(dir, entry);
+        entry->start = held->fields[HELD_START];
+        entry->high_watermark = held->fields[HELD_HIGH_WATERMARK];
+        entry->recovery_point = held->fields[HELD_RECOVERY_POINT];
+        entry->first_dirty_offset = held->fields[HELD_FIRST_DIRTY];
+        held->checkpoint = dir_request_checkpoint(dir, CHECKPOINT_ALL);
+    } else if (dir->checkpoints.completed >= held->checkpoint) {
+        struct held_task *task = task_new(sizeof *task, dir, NULL, &task_ops);
+        task->key = held->key;
+        task->entry = entry;
+        task->from = mem_strdup(held->path);
+        task->to = mem_strdup(log->path);
+        entry->renaming = true;
+        task_submit(&task->task, dir->bulk_queue);
+    }
+    return true;
+}
+
+void held_logs_prune(struct log_dir *dir, held_log_filter *keeps)
+{
+    HASH_FOREACH(held, dir->held.logs) {
+        if (!dir->failed && !keeps(dir->held.ctx, dir, &held->key.topic_id, held->key.partition) &&
+            !is_held_needed(dir, held)) {
+            erase_held(dir, held);
+        }
+    }
+}
+
+int64_t held_logs_margin_bytes(int64_t total_bytes)
+{
+    return 2 * log_reserved_bytes(total_bytes) + MIN(total_bytes / 100, 1 << 30);
+}
+
+static void measure_run(struct task *task, struct env_fs *fs)
+{
+    struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    task->error = env_fs_space(fs, task->path, &t->free_bytes, &t->total_bytes, &task->text);
+}
+
+static void reclaim_in(struct log_dir *dir, int64_t bytes);
+
+static void measure_finished(struct task *task)
+{
+    struct held_task *t = CONTAINER_OF(task, struct held_task, task);
+    struct log_dir *dir = task->dir;
+    int64_t wanted_bytes = dir->held.wanted_bytes;
+    dir->held.is_measuring = false;
+    dir->held.wanted_bytes = 0;
+    /* A write can also fail for lack of inodes or quota, which the measurement does not show. */
+    bool lacks_room = t->free_bytes < wanted_bytes + held_logs_margin_bytes(t->total_bytes) ||
+                      (dir->space.is_reclaiming && !dir->space.was_freed);
+    struct held_log *oldest = dir->held.logs;
+    while (oldest != NULL && is_held_needed(dir, oldest)) {
+        oldest = oldest->hh.next;
+    }
+    if (task_handle_write_error(task, "measure the free space of") || !lacks_room ||
+        oldest == NULL) {
+        return;
+    }
+    if (!list_empty(&dir->deletions)) {
+        dir_run_deletions_now(dir);
+    } else {
+        logger_warn(
+            env_logger(dir->env),
+            "erasing %s, a replica of a deleted topic, before its time: the disk is almost full",
+            oldest->path);
+        erase_held(dir, oldest);
+    }
+    reclaim_in(dir, wanted_bytes);
+}
+
+static void reclaim_in(struct log_dir *dir, int64_t bytes)
+{
+    static const struct task_ops task_ops = {measure_run, measure_finished, NULL};
+    if (dir->held.logs == NULL || dir->failed || dir->close.state != DIR_CLOSE_NONE) {
+        return;
+    }
+    dir->held.wanted_bytes = MAX(dir->held.wanted_bytes, bytes);
+    if (!dir->held.is_measuring) {
+        dir->held.is_measuring = true;
+        task_submit(task_new(sizeof(struct held_task), dir, NULL, &task_ops), dir->bulk_queue);
+    }
+}
+
+void held_logs_reclaim(struct log_dir *dir, int64_t bytes)
+{
+    reclaim_in(dir, bytes);
+    for (int i = 0; i < dir->held.dir_count; i++) {
+        reclaim_in(dir->held.dirs[i], bytes);
+    }
+}
+
+bool held_logs_are_reclaiming(const struct log_dir *dir)
+{
+    bool is_busy = false;
+    for (int i = 0; i < dir->held.dir_count; i++) {
+        is_busy |=
+            dir->held.dirs[i]->held.is_measuring || dir->held.dirs[i]->held.erasing_count > 0;
+    }
+    return is_busy;
+}
+
+static int by_hold_time(const struct held_log *a, const struct held_log *b)
+{
+    return COMPARE(a->fields[HELD_SINCE_MS], b->fields[HELD_SINCE_MS]);
+}
+
+void held_logs_attach(struct log_dir *dir, struct log_dir **dirs, int count,
+                      held_log_filter *is_needed, void *ctx)
+{
+    dir->held.dirs = dirs;
+    dir->held.dir_count = count;
+    dir->held.is_needed = is_needed;
+    dir->held.ctx = ctx;
+    HASH_SORT(dir->held.logs, by_hold_time);
+}
+
+void held_logs_free(struct log_dir *dir)
+{
+    HASH_FOREACH(held, dir->held.logs) {
+        forget_held(dir, held);
+    }
+}

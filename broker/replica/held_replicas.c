@@ -1,0 +1,181 @@
+#include "broker/replica/held_replicas.h"
+
+#include <stdio.h>
+
+#include "broker/log/repair/damage.h"
+#include "broker/log/write/txn_marker.h"
+#include "broker/replica/replica_internal.h"
+#include "common/wire/kafka_error.h"
+
+static bool has_replica_in(void *manager, const struct log_dir *dir, const struct uuid *topic_id,
+                           int32_t partition)
+{
+    const struct replica *replica = replicas_find(manager, topic_id, partition);
+    return replica != NULL && replica->dir == dir && replica->state != REPLICA_ONLINE;
+}
+
+void held_replicas_attach(struct replica_manager *manager, bool is_attached)
+{
+    for (int i = 0; i < manager->dir_count; i++) {
+        held_logs_attach(manager->dirs[i], manager->dirs, is_attached ? manager->dir_count : 0,
+                         has_replica_in, manager);
+    }
+}
+
+struct unopened_search {
+    const struct image *image;
+    struct log_dir *dir;
+};
+
+static void hold_unopened(void *ctx, const char *topic, int32_t partition, const struct uuid *id)
+{
+    const struct unopened_search *search = ctx;
+    if (held_topic_exists(search->image, id)) {
+        held_logs_add(search->dir, topic, partition, id, 0);
+    }
+}
+
+void held_replicas_catch_up(struct replica_manager *manager)
+{
+    for (int i = 0; i < manager->dir_count; i++) {
+        log_dir_each_unopened(manager->dirs[i], hold_unopened,
+                              &(struct unopened_search){manager->image, manager->dirs[i]});
+    }
+}
+
+static bool is_still_held(void *ctx, const struct log_dir *dir, const struct uuid *topic_id,
+                          int32_t partition)
+{
+    (void)dir;
+    (void)partition;
+    return held_topic_exists(((const struct replica_manager *)ctx)->image, topic_id);
+}
+
+void held_replicas_prune(struct replica_manager *manager)
+{
+    /* An update may have yet to create the replicas of an undeleted topic. */
+    bool is_current = manager->image != NULL && manager->update.image == NULL;
+    for (int i = 0; is_current && i < manager->dir_count; i++) {
+        held_logs_prune(manager->dirs[i], is_still_held);
+    }
+}
+
+struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, const char *topic,
+                                       const struct uuid *topic_id, int32_t partition)
+{
+    struct log_dir *found = NULL;
+    int64_t found_end = -1;
+    /* A directory that was offline may have a second, outdated copy. */
+    for (int i = 0; i < manager->dir_count; i++) {
+        int64_t end = held_logs_find(manager->dirs[i], topic, partition, topic_id);
+        if (end > found_end && !log_dir_failed(manager->dirs[i])) {
+            found = manager->dirs[i];
+            found_end = end;
+        }
+    }
+    return found;
+}
+
+struct loss_report {
+    struct replica_manager *manager;
+    struct arena *arena;
+    struct broker_heartbeat_request *request;
+    int32_t parts;
+};
+
+static bool report_if_lost(void *ctx, const struct stored_row *row)
+{
+    struct loss_report *report = ctx;
+    struct replica_manager *manager = report->manager;
+    struct held_topic topic;
+    struct held_topic_state state;
+    if (report->parts >= HELD_REPORT_PARTS) {
+        snprintf(manager->next_held_key, sizeof manager->next_held_key, "%s", row->key);
+        return false;
+    }
+    if (!held_topic_parse(row, report->arena, &topic) ||
+        !held_topic_get_state(manager->image, &topic, report->arena, &state)) {
+        return true;
+    }
+    const char *name = wire_str_dup(report->arena, topic.name);
+    struct broker_heartbeat_request_lost_topic lost = {.topic_id = topic.topic_id};
+    ITEMS_RESERVE(report->arena, lost.partitions, state.partitions.count);
+    for (int32_t i = 0; i < state.partitions.count; i++) {
+        const struct held_topic_state_partition *saved = &state.partitions.items[i];
+        if (ids_contain((struct image_ids){saved->complete.items, saved->complete.count},
+                        manager->config.broker_id) &&
+            held_replicas_find_dir(manager, name, &topic.topic_id, i) == NULL) {
+            lost.partitions.items[lost.partitions.count++] = i;
+        }
+    }
+    if (lost.partitions.count > 0) {
+        report->request->lost_topics.items[report->request->lost_topics.count++] = lost;
+    }
+    report->parts += topic.part_count;
+    return true;
+}
+
+void held_replicas_report_lost(struct replica_manager *manager, struct arena *arena,
+                               struct broker_heartbeat_request *request)
+{
+    if (manager->image != NULL && stored_table_count(manager->image, STORED_HELD_TOPICS) > 0 &&
+        !replicas_any_dir_offline(manager)) {
+        const char *from = arena_strdup(arena, manager->next_held_key);
+        manager->next_held_key[0] = '\0';
+        ITEMS_RESERVE(arena, request->lost_topics, HELD_REPORT_PARTS);
+        stored_table_each(manager->image, STORED_HELD_TOPICS, from, report_if_lost,
+                          &(struct loss_report){manager, arena, request, 0});
+    }
+}
+
+static bool abort_txns_below(struct replica *replica, int64_t below_offset)
+{
+    size_t count = log_producers(replica->log, NULL);
+    struct log_producer *producers = mem_array(count + 1, sizeof *producers);
+    struct log_append_result result = {0};
+    (void)log_producers(replica->log, producers);
+    FOR_EACH(producer, producers, count) {
+        if (producer->txn_first_offset < 0 || producer->txn_first_offset >= below_offset) {
+            continue;
+        }
+        struct bytes bytes = {0};
+        txn_marker_build(&(struct txn_marker){.producer_id = producer->id,
+                                              .producer_epoch = producer->epoch,
+                                              .coordinator_epoch = producer->coordinator_epoch,
+                                              .timestamp_ms = env_wall_ms(replica->manager->env)},
+                         &bytes);
+        struct buf *buf = buf_copy(bytes.data, bytes.size);
+        log_append_as_coordinator(replica->log, buf, 0, bytes.size, replica->leader_epoch, &result);
+        buf_unref(buf);
+        bytes_free(&bytes);
+        if (result.error != KAFKA_NONE) {
+            break;
+        }
+        replica_log_line(replica, LOGGER_WARN,
+                         "%s-%d: aborted the transaction that producer %lld began at offset %lld, "
+                         "because it had no outcome when the topic was deleted",
+                         replica->topic, replica->key.partition, (long long)producer->id,
+                         (long long)producer->txn_first_offset);
+    }
+    mem_free(producers);
+    return result.error == KAFKA_NONE;
+}
+
+void held_replicas_abort_txns(struct replica *replica)
+{
+    const struct log *log = replica->log;
+    /* A damaged range may hide the marker of a transaction that seems open. */
+    if (!replica->may_have_orphan_txns || !replica->leading || !log_last_stable_known(log) ||
+        log_damage_count(log) > 0) {
+        return;
+    }
+    int32_t epoch = held_topic_undelete_epoch(replica->manager->image, &replica->key.topic_id);
+    int64_t end = -1;
+    if (epoch > 0) {
+        log_end_of_epoch(log, epoch - 1, &epoch, &end);
+    }
+    /* Once the log starts after the undelete, an earlier offset does not show a transaction's age.
+     */
+    replica->may_have_orphan_txns =
+        (end > log_start(log) || end == log_assigned_end(log)) && !abort_txns_below(replica, end);
+}

@@ -1,0 +1,28 @@
+/* The replicas of deleted topics whose data is held (metadata/held_topics.h). */
+#ifndef BROKER_REPLICA_HELD_REPLICAS_H
+#define BROKER_REPLICA_HELD_REPLICAS_H
+
+#include "broker/log/dir/held_logs.h"
+#include "broker/metadata/held_topics.h"
+#include "broker/replica/replica.h"
+
+/* Checks the next few held topics, and lists the replicas that this broker should have but lacks.
+ */
+void held_replicas_report_lost(struct replica_manager *manager, struct arena *arena,
+                               struct broker_heartbeat_request *request);
+
+/* The rest is private to the replica module. */
+
+void held_replicas_attach(struct replica_manager *manager, bool is_attached);
+/* Holds the directories of the topics that were deleted while this broker was down. */
+void held_replicas_catch_up(struct replica_manager *manager);
+/* Erases the held logs that neither a held topic nor a replica needs. */
+void held_replicas_prune(struct replica_manager *manager);
+/* Returns the online directory that holds the partition, or is about to, or else NULL. */
+struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, const char *topic,
+                                       const struct uuid *topic_id, int32_t partition);
+/* On a leader, aborts the transactions that were open when the topic was deleted. Their
+ * coordinators have skipped the partition. Call it before each append, and periodically. */
+void held_replicas_abort_txns(struct replica *replica);
+
+#endif

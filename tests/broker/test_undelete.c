@@ -1,0 +1,479 @@
+/* Undoing the deletion of topic "t", on simulated brokers. */
+#include "broker/controller/controller_internal.h"
+#include "broker/metadata/held_topics.h"
+#include "broker/server/server_internal.h"
+#include "tests/broker/share_consumer_fixture.h"
+#include "tests/broker/tiered_fixture.h"
+
+#define RETENTION  "deleted.topic.retention.ms"
+#define OFFSETS    "__consumer_offsets"
+#define ALTER(...) alter((struct alter_deleted_topic_request){.topic_id = __VA_ARGS__})
+
+static struct txn_fixture *f;
+static struct three_brokers *t;
+static struct uuid id;
+
+static struct image *image(void)
+{
+    return brokers_get(t, 1)->broker->image;
+}
+
+static void start_on(struct three_brokers *cluster)
+{
+    t = cluster;
+    f = txn_fixture_new_on(t);
+    id = image_topic_by_name(image(), "t")->id;
+}
+
+static void start(int count)
+{
+    start_on(three_brokers_new(1, count));
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    txn_fixture_free(f);
+    return 0;
+}
+
+static void *call(int16_t key, int16_t version, const void *request)
+{
+    return call_leader(f, OFFSETS, key, version, request);
+}
+
+static int16_t alter(struct alter_deleted_topic_request request)
+{
+    const struct alter_deleted_topic_response *response =
+        call(WIRE_ALTER_DELETED_TOPIC, 0, &request);
+    assert_int_equal(response->error_code != 0, response->error_message.size > 0);
+    brokers_run(t, 3000);
+    return response->error_code;
+}
+
+static const struct list_deleted_topics_response *list(const char *name)
+{
+    return call(WIRE_LIST_DELETED_TOPICS, 0, &(struct list_deleted_topics_request){wire_str(name)});
+}
+
+static void delete_topic(void)
+{
+    brokers_delete_topic(t, "t");
+    brokers_run(t, 1000);
+}
+
+static int64_t read_from(int64_t offset)
+{
+    return brokers_read(t, brokers_leader(t, "t"), "t", offset);
+}
+
+static void commit(int64_t offset)
+{
+    struct offset_commit_request *request = request_new(WIRE_OFFSET_COMMIT, &f->arena);
+    request->group_id = wire_str("g");
+    ITEMS_NEW(&f->arena, request->topics, 1)->name = wire_str("t");
+    ITEMS_NEW(&f->arena, request->topics.items->partitions, 1)->committed_offset = offset;
+    const struct offset_commit_response *response = call(WIRE_OFFSET_COMMIT, 8, request);
+    assert_int_equal(response->topics.items->partitions.items->error_code, 0);
+}
+
+static int32_t topics_with_offsets(void)
+{
+    struct offset_fetch_request request = {.group_id = wire_str("g"), .topics.count = -1};
+    return ((const struct offset_fetch_response *)call(WIRE_OFFSET_FETCH, 7, &request))
+        ->topics.count;
+}
+
+static void note_held_dir(void *found, const char *path, const uint8_t *data, size_t size)
+{
+    (void)data;
+    (void)size;
+    if (strstr(path, "/t-0.") != NULL && strstr(path, "-delete/") != NULL) {
+        *(char **)found = arena_printf(&f->arena, "%.*s", (int)(strrchr(path, '/') - path), path);
+    }
+}
+
+static const char *held_dir(int32_t broker_id)
+{
+    char *found = NULL;
+    sim_disk_walk(brokers_get(t, broker_id)->node, "/data", note_held_dir, &found);
+    return found;
+}
+
+static void remove_held_dir(int32_t broker_id)
+{
+    sim_disk_remove(brokers_get(t, broker_id)->node, held_dir(broker_id));
+}
+
+static void cycle_power(void)
+{
+    brokers_cycle_power(t);
+    brokers_run(t, 8000);
+}
+
+static void test_brings_back_records_configs_and_offsets(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    brokers_set_topic_config(t, "t", "segment.ms", "123456");
+    brokers_produce(t, "t", 10);
+    delete_records(&(struct share_fixture){.txn = f, .cluster = t}, 3);
+    commit(7);
+    delete_topic();
+    assert_null(brokers_partition(t, 1, "t"));
+    assert_int_equal(stable_offset(f), -1);
+    assert_int_equal(topics_with_offsets(), 0);
+    cycle_power();
+    const struct list_deleted_topics_response_topic *held = list("t")->topics.items;
+    assert_true(uuid_equal(&held->topic_id, &id) &&
+                wire_str_is(held->deleted_by, "User:ANONYMOUS"));
+    assert_int_equal(held->expires_ms - held->deleted_ms, 86400000);
+    assert_int_equal(held->lost_partition_count, 0);
+    assert_int_equal(ALTER(id, .validate_only = true), 0);
+    assert_null(brokers_partition(t, 1, "t"));
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(ALTER(id), 0);
+        brokers_await_isr(t, 1, "t", 3);
+        assert_int_equal(read_from(3), 7);
+        assert_int_equal(read_from(2), -KAFKA_OFFSET_OUT_OF_RANGE);
+        assert_int_equal(stable_offset(f), 7);
+        EXPECT(image_config_value(image(), IMAGE_RESOURCE_TOPIC, "t", "segment.ms"), "123456");
+        cycle_power();
+    }
+    assert_int_equal(ALTER(id, .purge = true), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+}
+
+static void test_replaces_a_newer_topic(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    brokers_produce(t, "t", 10);
+    commit(7);
+    delete_topic();
+    struct uuid newer = brokers_create_topic(t, "t");
+    assert_int_equal(stable_offset(f), -1);
+    commit(0);
+    assert_int_equal(topics_with_offsets(), 1);
+    cycle_power();
+    assert_int_equal(ALTER(id), KAFKA_TOPIC_ALREADY_EXISTS);
+    assert_int_equal(ALTER(id, .replace = true), 0);
+    assert_int_equal(read_from(0), 10);
+    assert_int_equal(stable_offset(f), 7);
+    assert_int_equal(ALTER(newer, .replace = true), 0); /* It was never written. */
+    assert_int_equal(read_from(0), 0);
+    assert_int_equal(stable_offset(f), 0);
+    brokers_set_topic_config(t, "t", RETENTION, "0");
+    assert_int_equal(ALTER(id, .replace = true), KAFKA_INVALID_REQUEST);
+    assert_non_null(image_topic_by_id(image(), &newer));
+}
+
+static void test_a_broker_that_missed_the_deletion_holds_its_replica(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    brokers_reassign(t, "t", (int32_t[]){3}, 1);
+    brokers_run(t, 3000);
+    brokers_produce(t, "t", 10);
+    brokers_kill(t, 3);
+    brokers_run(t, 8000);
+    delete_topic();
+    brokers_start(t, 3);
+    brokers_create_topic(t, "t");
+    brokers_produce(t, "t", 1);
+    assert_int_equal(ALTER(id, .replace = true), 0);
+    assert_int_equal(read_from(0), 10);
+}
+
+/* The controller does not learn of the loss before the undelete. */
+static void test_only_a_complete_replica_leads(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    brokers_reassign(t, "t", (int32_t[]){3, 2}, 2);
+    brokers_run(t, 3000);
+    brokers_produce(t, "t", 10);
+    delete_topic();
+    brokers_stop(t, 3);
+    remove_held_dir(3);
+    sim_disk_hang(brokers_get(t, 2)->node, ~0U, "/t-0", 200000000);
+    brokers_run(t, 5000);
+    assert_int_equal(ALTER(id), 0);
+    brokers_start(t, 3);
+    brokers_run(t, 5000);
+    assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
+    brokers_kill(t, 2);
+    brokers_start(t, 2);
+    brokers_await_isr(t, 1, "t", 2);
+    assert_int_equal(read_from(0), 10);
+}
+
+static void test_a_short_replica_needs_an_unclean_election(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    brokers_set_topic_config(t, "t", "remote.storage.enable", "false"); /* It stays listed. */
+    brokers_produce(t, "t", 4);
+    brokers_stop(t, 3);
+    brokers_run(t, 5000);
+    brokers_produce(t, "t", 6);
+    delete_topic();
+    brokers_start(t, 3);
+    for (int32_t i = 1; i <= 2; i++) {
+        remove_held_dir(i);
+        cycle_power();
+        assert_int_equal(list("t")->topics.items->lost_partition_count, i - 1);
+    }
+    assert_int_equal(ALTER(id), KAFKA_REPLICA_NOT_AVAILABLE);
+    assert_int_equal(ALTER(id, .allow_lost = true), 0);
+    assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
+    assert_int_equal(brokers_elect_unclean(t, 1, "t"), 0);
+    brokers_await_isr(t, 1, "t", 3);
+    assert_int_equal(read_from(0), 4);
+}
+
+static void test_a_sole_replica_that_was_removed_by_hand_stays_offline(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    brokers_produce(t, "t", 10);
+    delete_topic();
+    remove_held_dir(1);
+    assert_int_equal(ALTER(id), 0);
+    assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
+    cycle_power();
+    assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
+}
+
+static void test_works_without_eligible_leader_replicas(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    struct update_features_request *request = request_new(WIRE_UPDATE_FEATURES, &f->arena);
+    ITEMS_NEW(&f->arena, request->feature_updates, 1)->feature =
+        wire_str("eligible.leader.replicas.version");
+    request->feature_updates.items->upgrade_type = 2;
+    call(WIRE_UPDATE_FEATURES, 1, request);
+    brokers_produce(t, "t", 10);
+    delete_topic();
+    assert_false(elr_enabled(image()));
+    brokers_stop(t, 3);
+    brokers_run(t, 5000);
+    assert_int_equal(ALTER(id), 0);
+    brokers_await_isr(t, 1, "t", 2);
+    brokers_produce(t, "t", 1);
+    assert_int_equal(read_from(0), 11);
+}
+
+static void test_reclaims_space_from_another_directory_before_refusing_a_write(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    const char *other = "u";
+    brokers_create_topic(t, other);
+    while (brokers_in_second_dir(t, 1, other) == brokers_in_second_dir(t, 1, "t")) {
+        other = arena_printf(&f->arena, "%su", other);
+        brokers_create_topic(t, other);
+    }
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(brokers_produce_bytes(t, 1, "t", 500000), 0);
+    }
+    delete_topic();
+    brokers_set_free_space(t, 1, 800000);
+    brokers_run(t, 20000);
+    assert_int_equal(list("t")->topics.count, 1);
+    assert_int_equal(brokers_produce_bytes(t, 1, other, 900000), 0);
+    assert_int_equal(brokers_produce_bytes(t, 1, other, 900000), 0);
+    assert_int_equal(brokers_produce_bytes(t, 1, other, 900000), KAFKA_KAFKA_STORAGE_ERROR);
+    brokers_run(t, 3000);
+    assert_int_equal(list("t")->topics.count, 0);
+    assert_int_equal(ALTER(id, .allow_lost = true), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+}
+
+static void test_expiry_erases_files_and_offsets(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    brokers_set_topic_config(t, "t", RETENTION, "20000");
+    brokers_produce(t, "t", 1);
+    commit(1);
+    delete_topic();
+    cycle_power();
+    assert_non_null(held_dir(1));
+    int64_t end = replica_high_watermark(brokers_replica(t, 1, OFFSETS));
+    brokers_run(t, 13000);
+    assert_null(held_dir(1));
+    assert_int_equal(stored_table_count(image(), STORED_HELD_PARTS), 0);
+    assert_int_equal(replica_high_watermark(brokers_replica(t, 1, OFFSETS)), end + 1);
+}
+
+static void test_the_cluster_setting_is_the_maximum(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    brokers_set_topic_config(t, "t", RETENTION, "999999999999");
+    assert_int_equal(list("t")->retention_ms, 86400000);
+    assert_int_equal(list(OFFSETS)->retention_ms, 0);
+    delete_topic();
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", RETENTION, "0");
+    brokers_run(t, 2000);
+    assert_false(held_topic_exists(image(), &id));
+}
+
+static void test_upgraded_and_mixed_clusters_hold_nothing(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    struct controller *controller = brokers_get(t, 1)->broker->controller;
+    struct record_list records = {0};
+    stored_table_put(&records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER, NULL);
+    assert_int_equal(controller_append(controller, &records, true), ERR_NONE);
+    assert_int_equal(list("t")->retention_ms, 0);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", RETENTION, "60000");
+    delete_topic();
+    assert_true(held_topic_exists(image(), &id));
+    struct register_broker_record older;
+    wire_defaults(&wire_register_broker_record, &older);
+    older.broker_id = 9;
+    record_list_add(&records, RECORD_REGISTER_BROKER, image_broker_record_version(image()), &older);
+    assert_int_equal(controller_append(controller, &records, true), ERR_NONE);
+    record_list_free(&records);
+    assert_int_equal(list(NULL)->retention_ms, 0);
+    assert_int_not_equal(ALTER(id), 0);
+    assert_false(held_topic_exists(image(), &id));
+}
+
+static void test_aborts_only_the_transaction_that_was_open(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    assert_int_equal(produce(f, 12, 0, 0), 0);
+    delete_topic();
+    assert_int_equal(end_txn(f, 5, 0, ABORT), 0);
+    EXPECT(txn_state(f), "CompleteAbort");
+    assert_int_equal(ALTER(id), 0);
+    assert_int_equal(list_committed(f, -1), 2);
+    assert_int_equal(produce(f, 12, 1, 0), 0);
+    cycle_power();
+    assert_int_equal(end_txn(f, 5, 1, COMMIT), 0);
+    EXPECT(txn_state(f), "CompleteCommit");
+    assert_int_equal(list_committed(f, -1), 4);
+    assert_int_equal(fetch_committed(f, 0)->aborted_transactions.count, 1);
+}
+
+static void test_keeps_the_state_of_share_groups(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    struct share_fixture *shares = share_fixture_new_on(f);
+    initialize_state(shares, &id, 5, 7);
+    delete_topic();
+    assert_int_equal(ALTER(id), 0);
+    assert_memory_equal(stored_state(shares), "7+", 2);
+    share_fixture_free(shares);
+}
+
+static void test_keeps_remote_segments_until_the_purge(void **state)
+{
+    (void)state;
+    start_on(tiered_brokers_new(1, ONE_BROKER, (const char *[]){RETENTION "=600000", NULL}));
+    delete_topic();
+    id = tiered_create_topic(t, "t");
+    brokers_produce(t, "t", 11);
+    tiered_await_local_start(t, 1, "t", 10);
+    delete_topic();
+    cycle_power();
+    assert_int_equal(ALTER(id), 0);
+    assert_int_equal(read_from(0), 11);
+    delete_topic();
+    assert_int_equal(ALTER(id, .purge = true), 0);
+    assert_null(tiered_find_object(t, "", ".log"));
+    assert_null(held_dir(1));
+}
+
+static void test_one_principal_cannot_displace_another(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    delete_topic();
+    struct record_list records = {0};
+    for (uint64_t i = 0; i < 7200; i++) {
+        struct held_topic held;
+        assert_true(held_topic_get(image(), &id, &f->arena, &held));
+        held.topic_id = uuid_from_number(1000 + i);
+        held.deleted_by = wire_str("User:careless");
+        held.deleted_offset++;
+        assert_true(held_topic_put(&records, &held, &(struct held_topic_state){0}, 1));
+    }
+    assert_int_equal(controller_append(brokers_get(t, 1)->broker->controller, &records, true),
+                     ERR_NONE);
+    record_list_free(&records);
+    brokers_run(t, 3000);
+    assert_int_equal(list(NULL)->topics.count, 6144);
+    assert_true(held_topic_exists(image(), &id));
+}
+
+static void keep_line(void *lines, const struct logger_record *record)
+{
+    bytes_printf(lines, "%s\n", record->message);
+}
+
+static void test_authorization_and_audit(void **state)
+{
+    (void)state;
+    start_on(three_brokers_new_with(
+        1, ONE_BROKER,
+        (const char *[]){
+            "super.users=User:ANONYMOUS",
+            "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            NULL}));
+    delete_topic();
+    static struct bytes lines;
+    struct logger *logger = brokers_get(t, 1)->broker->env->logger;
+    struct logger original = *logger;
+    *logger = (struct logger){.level = LOGGER_ERROR, .sink = keep_line, .ctx = &lines};
+    struct raw_conn *alice = raw_conn_new_as(brokers_get(t, 1), 9092, "alice");
+    static const int8_t rights[] = {ACL_CREATE, ACL_DESCRIBE, ACL_ALTER};
+    for (int i = 0; i < 3; i++) {
+        struct create_acls_request_creation acl = {ACL_CLUSTER,   wire_str("kafka-cluster"),
+                                                   ACL_LITERAL,   wire_str("User:alice"),
+                                                   wire_str("*"), rights[i],
+                                                   ACL_ALLOW};
+        call(WIRE_CREATE_ACLS, 3, &(struct create_acls_request){.creations = {&acl, 1}});
+        const struct list_deleted_topics_response *listed =
+            raw_conn_call(alice, WIRE_LIST_DELETED_TOPICS, 0,
+                          &(struct list_deleted_topics_request){WIRE_STR_NULL}, &f->arena);
+        assert_int_equal(listed->error_code, i < 1 ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : 0);
+        const struct alter_deleted_topic_response *altered =
+            raw_conn_call(alice, WIRE_ALTER_DELETED_TOPIC, 0,
+                          &(struct alter_deleted_topic_request){.topic_id = id}, &f->arena);
+        assert_int_equal(altered->error_code, i < 2 ? KAFKA_CLUSTER_AUTHORIZATION_FAILED : 0);
+    }
+    raw_conn_free(alice);
+    *logger = original;
+    assert_non_null(strstr((const char *)lines.data, "undeleted topic t with id"));
+    bytes_free(&lines);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(test_brings_back_records_configs_and_offsets, stop),
+        cmocka_unit_test_teardown(test_replaces_a_newer_topic, stop),
+        cmocka_unit_test_teardown(test_a_broker_that_missed_the_deletion_holds_its_replica, stop),
+        cmocka_unit_test_teardown(test_only_a_complete_replica_leads, stop),
+        cmocka_unit_test_teardown(test_a_short_replica_needs_an_unclean_election, stop),
+        cmocka_unit_test_teardown(test_a_sole_replica_that_was_removed_by_hand_stays_offline, stop),
+        cmocka_unit_test_teardown(test_works_without_eligible_leader_replicas, stop),
+        cmocka_unit_test_teardown(
+            test_reclaims_space_from_another_directory_before_refusing_a_write, stop),
+        cmocka_unit_test_teardown(test_expiry_erases_files_and_offsets, stop),
+        cmocka_unit_test_teardown(test_the_cluster_setting_is_the_maximum, stop),
+        cmocka_unit_test_teardown(test_upgraded_and_mixed_clusters_hold_nothing, stop),
+        cmocka_unit_test_teardown(test_aborts_only_the_transaction_that_was_open, stop),
+        cmocka_unit_test(test_keeps_the_state_of_share_groups),
+        cmocka_unit_test_teardown(test_keeps_remote_segments_until_the_purge, stop),
+        cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop),
+        cmocka_unit_test_teardown(test_authorization_and_audit, stop),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

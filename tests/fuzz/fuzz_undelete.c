@@ -1,0 +1,59 @@
+/* Fuzzes AlterDeletedTopic and ListDeletedTopics on a simulated broker.
+ *
+ * The input is a series of steps: a control byte, and the bodies of the two requests. The byte's
+ * low bits delete topic "t", create it, and choose a held topic's id. The others are a delay. */
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+#include "tests/broker/single_broker_fixture.h"
+
+enum { STEPS_MAX = 16, DELETES = 1, CREATES = 2, USES_HELD_ID = 4, DELAY_UNIT = 8 };
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* Returns false at the end of the input. */
+static bool run_step(struct raw_conn *conn, struct wire_in *in, struct arena *arena)
+{
+    uint8_t control = (uint8_t)wire_get_i8(in);
+    struct list_deleted_topics_request list;
+    struct alter_deleted_topic_request alter;
+    struct wire_str name = wire_str("t");
+    if (wire_decode(&wire_list_deleted_topics_request, 0, in, &list, arena) != ERR_NONE ||
+        wire_decode(&wire_alter_deleted_topic_request, 0, in, &alter, arena) != ERR_NONE) {
+        return false;
+    }
+    raw_conn_call(conn, WIRE_PRODUCE, 9, new_produce_request(arena, 1, 1), arena);
+    if (control & DELETES) {
+        raw_conn_call(
+            conn, WIRE_DELETE_TOPICS, 5,
+            &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 5000}, arena);
+    }
+    if ((control & CREATES) && image_topic_by_name(conn->server->broker->image, "t") == NULL) {
+        raw_conn_create_topic(conn, "t", NULL);
+    }
+    const struct list_deleted_topics_response *held =
+        raw_conn_call(conn, WIRE_LIST_DELETED_TOPICS, 0, &list, arena);
+    ASSERT(held->error_code == KAFKA_NONE);
+    if ((control & USES_HELD_ID) && held->topics.count > 0) {
+        alter.topic_id = held->topics.items[alter.topic_id.bytes[0] % held->topics.count].topic_id;
+    }
+    const struct alter_deleted_topic_response *altered =
+        raw_conn_call(conn, WIRE_ALTER_DELETED_TOPIC, 0, &alter, arena);
+    ASSERT(altered->error_code != KAFKA_UNKNOWN_SERVER_ERROR);
+    ASSERT((altered->error_code != KAFKA_NONE) == (altered->error_message.size > 0));
+    one_broker_run(conn->server, control / DELAY_UNIT);
+    return true;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct arena arena = {0};
+    struct one_broker *broker = one_broker_new(1, NULL);
+    struct raw_conn *conn = raw_conn_new(broker);
+    struct wire_in in = wire_in_of(data, size);
+    for (int i = 0; i < STEPS_MAX && run_step(conn, &in, &arena); i++) {
+    }
+    raw_conn_free(conn);
+    one_broker_free(broker);
+    arena_free(&arena);
+    return 0;
+}

@@ -1,0 +1,480 @@
+/* Deletes, creates again, undeletes and purges topics of one name, while it produces to them and
+ * commits their offsets. After the faults it undeletes each topic that is still held, and reads it.
+ *
+ * Invariants:
+ * - A leader has every acknowledged record of its topic, at its offset.
+ * - A topic has its own config and its own group offset, not those of another topic of that name.
+ * - Records are reported as lost, or need an unclean election, only after a fault of a disk.
+ * - Finally no broker keeps the files of a purged topic. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/log/log_internal.h"
+#include "broker/metadata/held_topics.h"
+#include "broker/server/server_internal.h"
+#include "common/base/assert.h"
+#include "common/base/mem.h"
+#include "common/wire/batch.h"
+#include "tests/sim/workloads/tiering.h"
+
+enum { TIMEOUT_MS = 1500, THINK_MS = 80, PARTITIONS = 2, RECORDS_MAX = 200, GENERATIONS_MAX = 64 };
+enum { OFFSETS_PER_GENERATION = 1000000 };
+
+static const char name[] = "undo"; /* of the topics and of the group */
+static const char marking_config[] = "delete.retention.ms";
+
+struct acked_record {
+    int32_t partition;
+    int64_t offset;
+    char value[24];
+};
+
+/* One of the topics that have had the name. */
+struct generation {
+    struct uuid id;
+    char config[24];
+    struct acked_record records[RECORDS_MAX];
+    int count;
+    int64_t ends[PARTITIONS];
+    bool was_unclean[PARTITIONS];
+    int64_t acked_commit;   /* 0 if there is none */
+    int64_t unknown_commit; /* the first commit that may still take effect, or 0 */
+    int verified;           /* the records that were read, and then 1 for the group offset */
+};
+
+struct undelete_workload {
+    struct actor actor;
+    bool in_flight;
+    bool had_disk_fault;
+    int pass;
+    int64_t serial;
+    struct generation generations[GENERATIONS_MAX];
+    int count;
+    struct acked_record record; /* of the request in flight */
+    const char *pending;        /* NULL if nothing is left to do */
+};
+
+static const struct image *image_of(const struct undelete_workload *w)
+{
+    return checker_committed_image(w->actor.simulation->checker);
+}
+
+static struct call *begin(struct undelete_workload *w, struct generation *g, int16_t key,
+                          int16_t version,
+                          void (*done)(struct call *call, const struct client_result *result))
+{
+    struct call *call = call_new(w->actor.client, key, version, done, w);
+    call->request.min_version = version;
+    call->extra = g;
+    w->in_flight = true;
+    return call;
+}
+
+static void send_to(struct call *call, struct cluster_target target)
+{
+    struct undelete_workload *w = call->ctx;
+    call_send(call, target, TIMEOUT_MS, sim_now_us(w->actor.simulation->sim));
+}
+
+/* The next step finds the outcome in the committed metadata. */
+static void on_changed(struct call *call, const struct client_result *result)
+{
+    (void)result;
+    ((struct undelete_workload *)call->ctx)->in_flight = false;
+}
+
+static void on_altered(struct call *call, const struct client_result *result)
+{
+    struct simulation *run = ((struct undelete_workload *)call->ctx)->actor.simulation;
+    const struct alter_deleted_topic_request *body = call->body;
+    const struct alter_deleted_topic_response *response = result->response;
+    on_changed(call, result);
+    if (result->error == ERR_NONE && response->error_code == KAFKA_UNKNOWN_SERVER_ERROR) {
+        report_violation(&run->status, "AlterDeletedTopic has generated an invalid record");
+    }
+    run->stats->undeletes += result->error == ERR_NONE && response->error_code == 0 && !body->purge;
+}
+
+static void alter(struct undelete_workload *w, const struct uuid *id, bool purge)
+{
+    struct simulation *run = w->actor.simulation;
+    struct call *call = begin(w, NULL, WIRE_ALTER_DELETED_TOPIC, 0, on_altered);
+    *(struct alter_deleted_topic_request *)call->body = (struct alter_deleted_topic_request){
+        .topic_id = *id,
+        .purge = purge,
+        .replace = true,
+        .allow_lost = run->recovering || random_chance(run, 20)};
+    faults_on_request(run);
+    send_to(call, cluster_any());
+}
+
+static void create_topic(struct undelete_workload *w)
+{
+    struct simulation *run = w->actor.simulation;
+    struct call *call = begin(w, NULL, WIRE_CREATE_TOPICS, 7, on_changed);
+    struct create_topics_request *body = call->body;
+    struct create_topics_request_topic *topic = ITEMS_NEW(&call->arena, body->topics, 1);
+    body->timeout_ms = TIMEOUT_MS;
+    topic->name = wire_str(name);
+    topic->num_partitions = PARTITIONS;
+    topic->replication_factor = (int16_t)run->replicas;
+    ITEMS_NEW(&call->arena, topic->configs, 2);
+    topic->configs.items[0].name = wire_str(marking_config);
+    topic->configs.items[0].value = wire_str(arena_printf(&call->arena, "%" PRId64, ++w->serial));
+    topic->configs.items[1].name = wire_str("segment.ms");
+    topic->configs.items[1].value = wire_str("400");
+    tiering_add_configs(run, &call->arena, topic);
+    send_to(call, cluster_any());
+}
+
+static void delete_topic(struct undelete_workload *w, struct generation *g)
+{
+    struct call *call = begin(w, g, WIRE_DELETE_TOPICS, 6, on_changed);
+    struct delete_topics_request *body = call->body;
+    body->timeout_ms = TIMEOUT_MS;
+    ITEMS_NEW(&call->arena, body->topics, 1)->name = WIRE_STR_NULL;
+    body->topics.items->topic_id = g->id;
+    faults_on_request(w->actor.simulation);
+    send_to(call, cluster_any());
+}
+
+static void on_produced(struct call *call, const struct client_result *result)
+{
+    struct undelete_workload *w = call->ctx;
+    struct generation *g = call->extra;
+    const struct produce_response *response = result->response;
+    w->in_flight = false;
+    if (result->error == ERR_NONE &&
+        response->responses.items->partition_responses.items->error_code == 0) {
+        w->record.offset = response->responses.items->partition_responses.items->base_offset;
+        g->records[g->count++] = w->record;
+        g->ends[w->record.partition] = w->record.offset + 1;
+    }
+}
+
+static void produce(struct undelete_workload *w, struct generation *g)
+{
+    w->record.partition = (int32_t)random_below(w->actor.simulation, PARTITIONS);
+    int32_t leader = image_partition_of(image_of(w), &g->id, w->record.partition)->leader;
+    if (leader < 0 || g->count == RECORDS_MAX) {
+        return;
+    }
+    struct call *call = begin(w, g, WIRE_PRODUCE, 13, on_produced);
+    struct produce_request *body = call->body;
+    struct batch_builder builder;
+    struct bytes bytes = {0};
+    int size = snprintf(w->record.value, sizeof w->record.value, "<undo %" PRId64 ">", ++w->serial);
+    batch_builder_init(&builder);
+    batch_builder_add(&builder, env_wall_ms(w->actor.env), (struct wire_bytes){NULL, -1},
+                      (struct wire_bytes){(const uint8_t *)w->record.value, size}, NULL, 0);
+    enum err error = batch_build(&builder, &bytes, NULL);
+    ASSERT(error == ERR_NONE);
+    body->acks = -1;
+    body->timeout_ms = TIMEOUT_MS / 2;
+    struct produce_request_topic *topic = ITEMS_NEW(&call->arena, body->topic_data, 1);
+    topic->topic_id = g->id;
+    ITEMS_NEW(&call->arena, topic->partition_data, 1)->index = w->record.partition;
+    topic->partition_data.items->records.data = arena_dup(&call->arena, bytes.data, bytes.size);
+    topic->partition_data.items->records.size = (int32_t)bytes.size;
+    bytes_free(&bytes);
+    batch_builder_free(&builder);
+    send_to(call, cluster_broker(leader));
+}
+
+static void on_committed(struct call *call, const struct client_result *result)
+{
+    struct undelete_workload *w = call->ctx;
+    struct generation *g = call->extra;
+    const struct offset_commit_request *body = call->body;
+    const struct offset_commit_response *response = result->response;
+    int64_t offset = body->topics.items->partitions.items->committed_offset;
+    w->in_flight = false;
+    if (result->error == ERR_NONE && response->topics.items->partitions.items->error_code == 0) {
+        g->acked_commit = offset;
+        return;
+    }
+    if (result->error != ERR_NONE && g->unknown_commit == 0) {
+        g->unknown_commit = offset;
+    }
+    sim_client_forget_coordinator(w->actor.client, name);
+}
+
+static void commit(struct undelete_workload *w, struct generation *g)
+{
+    struct call *call = begin(w, g, WIRE_OFFSET_COMMIT, 10, on_committed);
+    struct offset_commit_request *body = call->body;
+    body->group_id = wire_str(name);
+    ITEMS_NEW(&call->arena, body->topics, 1)->topic_id = g->id;
+    ITEMS_NEW(&call->arena, body->topics.items->partitions, 1)->committed_offset =
+        (g - w->generations) * OFFSETS_PER_GENERATION + ++w->serial;
+    send_to(call, cluster_coordinator(name));
+}
+
+/* These faults also lose the records of topics that were never deleted. */
+static bool may_lose_anything(const struct simulation *run)
+{
+    return run->may_have_lost_records && run->is_unsynced;
+}
+
+static void on_offset_fetched(struct call *call, const struct client_result *result)
+{
+    struct undelete_workload *w = call->ctx;
+    struct generation *g = call->extra;
+    const struct offset_fetch_response *response = result->response;
+    w->in_flight = false;
+    if (result->error != ERR_NONE || response->groups.items->error_code != 0 ||
+        response->groups.items->topics.items->partitions.items->error_code != 0 ||
+        !checker_coordinators_agreed(w->actor.simulation->checker)) {
+        sim_client_forget_coordinator(w->actor.client, name);
+        return;
+    }
+    int64_t offset = response->groups.items->topics.items->partitions.items->committed_offset;
+    int64_t lowest = g->unknown_commit > 0 && g->unknown_commit < g->acked_commit
+                         ? g->unknown_commit
+                         : g->acked_commit;
+    if ((lowest > 0 && offset < lowest && !may_lose_anything(w->actor.simulation)) ||
+        (offset >= 0 && offset / OFFSETS_PER_GENERATION != g - w->generations)) {
+        report_violation(&w->actor.simulation->status,
+                         "undelete: the group's offset is %" PRId64 ", but %" PRId64
+                         " was committed",
+                         offset, g->acked_commit);
+    }
+    g->verified++;
+}
+
+static void verify_offset(struct undelete_workload *w, struct generation *g)
+{
+    struct call *call = begin(w, g, WIRE_OFFSET_FETCH, 10, on_offset_fetched);
+    struct offset_fetch_request *body = call->body;
+    ITEMS_NEW(&call->arena, body->groups, 1)->group_id = wire_str(name);
+    body->groups.items->member_id = WIRE_STR_NULL;
+    body->groups.items->member_epoch = -1;
+    ITEMS_NEW(&call->arena, body->groups.items->topics, 1)->topic_id = g->id;
+    ITEMS_NEW(&call->arena, body->groups.items->topics.items->partition_indexes, 1);
+    send_to(call, cluster_coordinator(name));
+}
+
+static void on_fetched(struct call *call, const struct client_result *result)
+{
+    struct undelete_workload *w = call->ctx;
+    struct generation *g = call->extra;
+    const struct fetch_response *response = result->response;
+    w->in_flight = false;
+    if (result->error != ERR_NONE || response->responses.count == 0 ||
+        response->responses.items->partitions.items->records.size <= 0) {
+        return;
+    }
+    const struct wire_records *records = &response->responses.items->partitions.items->records;
+    if (memmem(records->data, (size_t)records->size, w->record.value, strlen(w->record.value)) ==
+        NULL) {
+        report_violation(&w->actor.simulation->status,
+                         "undelete: %s-%d lacks %s at offset %" PRId64, name, w->record.partition,
+                         w->record.value, w->record.offset);
+    }
+    g->verified++;
+    actor_after(&w->actor, 1);
+}
+
+static void verify_record(struct undelete_workload *w, struct generation *g)
+{
+    w->record = g->records[g->verified];
+    const struct image_partition *state =
+        image_partition_of(image_of(w), &g->id, w->record.partition);
+    if (g->was_unclean[w->record.partition] || may_lose_anything(w->actor.simulation)) {
+        g->verified++;
+    } else if (state->leader >= 0) {
+        struct call *call = begin(w, g, WIRE_FETCH, 13, on_fetched);
+        struct fetch_request *body = call->body;
+        body->max_wait_ms = 200;
+        body->min_bytes = 1;
+        ITEMS_NEW(&call->arena, body->topics, 1)->topic_id = g->id;
+        struct fetch_request_partition *part =
+            ITEMS_NEW(&call->arena, body->topics.items->partitions, 1);
+        wire_struct_defaults(&wire_struct_fetch_request_partition, part);
+        part->partition = w->record.partition;
+        part->current_leader_epoch = state->leader_epoch;
+        part->fetch_offset = w->record.offset;
+        part->partition_max_bytes = 1; /* one batch */
+        send_to(call, cluster_broker(state->leader));
+    }
+}
+
+static void note_loss(struct undelete_workload *w, const struct generation *g, int32_t index,
+                      const char *how)
+{
+    if (g->ends[index] > 0 && !w->had_disk_fault) {
+        report_violation(&w->actor.simulation->status,
+                         "undelete: %s-%d %s, but no disk has had a fault", name, index, how);
+    }
+}
+
+static void check_held(struct undelete_workload *w, const struct generation *g)
+{
+    struct arena arena = {0};
+    struct held_topic topic;
+    struct held_topic_state state;
+    bool is_held = held_topic_get(image_of(w), &g->id, &arena, &topic) &&
+                   held_topic_get_state(image_of(w), &topic, &arena, &state);
+    for (int32_t i = 0; is_held && i < PARTITIONS; i++) {
+        bool has_replica = false;
+        FOR_EACH_ITEM(id, state.partitions.items[i].complete) {
+            has_replica |= *id >= 0;
+        }
+        if (!has_replica) {
+            note_loss(w, g, i, "is listed as lost");
+        }
+    }
+    arena_free(&arena);
+}
+
+/* Returns the generation that has the name, or NULL. */
+static struct generation *check_live(struct undelete_workload *w)
+{
+    struct simulation *run = w->actor.simulation;
+    const struct image_topic *topic = image_topic_by_name(image_of(w), name);
+    if (topic == NULL) {
+        return NULL;
+    }
+    const char *config =
+        image_config_value(image_of(w), IMAGE_RESOURCE_TOPIC, name, marking_config);
+    struct generation *g = w->generations;
+    while (g < w->generations + w->count && !uuid_equal(&g->id, &topic->id)) {
+        g++;
+    }
+    if (g == w->generations + w->count && config != NULL) {
+        ASSERT(w->count < GENERATIONS_MAX);
+        w->count++;
+        g->id = topic->id;
+        snprintf(g->config, sizeof g->config, "%s", config);
+    }
+    if (config == NULL || strcmp(config, g->config) != 0) {
+        report_violation(&run->status, "undelete: the topic has lost its config");
+    }
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        const struct image_partition *state = topic->partitions[i];
+        const struct server *server = state->leader > 0 ? &run->servers[state->leader - 1] : NULL;
+        const struct replica *leader =
+            server != NULL && server->broker != NULL && server->broker->replicas != NULL
+                ? replicas_find(server->broker->replicas, &g->id, i)
+                : NULL;
+        if (state->clean_since_epoch > 0 && !g->was_unclean[i]) {
+            g->was_unclean[i] = true;
+            note_loss(w, g, i, "has needed an unclean election");
+        }
+        if (leader != NULL && replica_check(leader, state->leader_epoch, true) == KAFKA_NONE &&
+            !g->was_unclean[i] && !may_lose_anything(run) &&
+            log_end(replica_log(leader)) < g->ends[i]) {
+            report_violation(&run->status,
+                             "undelete: broker %d leads %s-%d without offset %" PRId64,
+                             state->leader, name, i, g->ends[i] - 1);
+        }
+    }
+    return g;
+}
+
+static bool purge_row(void *ctx, const struct stored_row *row)
+{
+    struct uuid id;
+    bool is_valid = uuid_parse(row->key, &id);
+    ASSERT(is_valid);
+    alter(ctx, &id, true);
+    return false;
+}
+
+static void find_held_file(void *found, const char *path, const uint8_t *data, size_t size)
+{
+    (void)data;
+    (void)size;
+    *(bool *)found |= strstr(path, ".held") != NULL;
+}
+
+/* Returns what remains to be done, or NULL. */
+static const char *wind_up(struct undelete_workload *w, struct generation *live)
+{
+    struct simulation *run = w->actor.simulation;
+    if (live != NULL && live->verified <= live->count) {
+        (live->verified < live->count ? verify_record : verify_offset)(w, live);
+        return live->verified < live->count ? "a record cannot be read"
+                                            : "the offset cannot be read";
+    }
+    FOR_EACH(g, w->generations, w->count) {
+        if (g->verified <= g->count && held_topic_exists(image_of(w), &g->id)) {
+            alter(w, &g->id, false);
+            return "a topic cannot be undeleted";
+        }
+    }
+    stored_table_each(image_of(w), STORED_HELD_TOPICS, "", purge_row, w);
+    bool has_files = false;
+    for (int i = 0; i < run->broker_count && !w->in_flight && w->pending != NULL; i++) {
+        if (!server_is_absent(&run->servers[i])) {
+            sim_disk_walk(run->servers[i].node,
+                          run->servers[i].disk.has_lost_dir ? SERVER_METADATA_DIR : "/data",
+                          find_held_file, &has_files);
+        }
+    }
+    return has_files || stored_table_count(image_of(w), STORED_HELD_PARTS) > 0
+               ? "a deleted topic is not purged"
+               : NULL;
+}
+
+static void step(struct actor *actor)
+{
+    struct undelete_workload *w = CONTAINER_OF(actor, struct undelete_workload, actor);
+    struct simulation *run = actor->simulation;
+    actor_within(actor, THINK_MS);
+    FOR_EACH(server, run->servers, run->broker_count) {
+        w->had_disk_fault |= server->disk.was_full || server->disk.failed > 0 ||
+                             server->disk.capacity_bytes > 0 || server->data_losses > 0;
+    }
+    struct generation *live = check_live(w);
+    struct generation *other = &w->generations[random_below(run, w->count)];
+    int64_t what = random_below(run, 100);
+    check_held(w, other);
+    if (w->in_flight) {
+        return;
+    }
+    if (w->pass != run->final_crash_done && live != NULL) {
+        live->verified = 0;
+    }
+    w->pass = run->final_crash_done;
+    if (run->recovering) {
+        w->pending = wind_up(w, live);
+    } else if (held_topic_exists(image_of(w), &other->id) && what < (live == NULL ? 20 : 4)) {
+        alter(w, &other->id, random_chance(run, 8));
+    } else if (live == NULL) {
+        if ((what >= 95 || w->count == 0) && w->count < GENERATIONS_MAX / 8) {
+            create_topic(w);
+        }
+    } else {
+        (what >= 92 ? delete_topic : what >= 75 ? commit : produce)(w, live);
+    }
+}
+
+static bool finished(struct actor *actor)
+{
+    const struct undelete_workload *w = CONTAINER_OF(actor, struct undelete_workload, actor);
+    return w->pending == NULL && w->pass == actor->simulation->final_crash_done;
+}
+
+static void describe(struct actor *actor, char *out, size_t size)
+{
+    const char *pending = CONTAINER_OF(actor, struct undelete_workload, actor)->pending;
+    snprintf(out, size, "%s", pending != NULL ? pending : "a request is in flight");
+}
+
+static void undelete_free(struct actor *actor)
+{
+    actor_fini(actor);
+    mem_free(CONTAINER_OF(actor, struct undelete_workload, actor));
+}
+
+struct actor *undelete_workload_new(struct simulation *run)
+{
+    static const struct actor_ops ops = {
+        .step = step, .finished = finished, .describe = describe, .free = undelete_free};
+    struct undelete_workload *w = mem_zalloc(sizeof *w);
+    w->pending = "the topics have not been verified";
+    actor_init(&w->actor, &ops, run, "undelete");
+    return &w->actor;
+}
