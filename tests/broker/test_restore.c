@@ -311,6 +311,41 @@ static void a_gap_is_refused_unless_one_side_is_chosen(void **state)
     send_restore(KAFKA_RESOURCE_NOT_FOUND);
 }
 
+static void either_side_of_a_damaged_batch_can_be_downloaded(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    request_download();
+    const char *key = old_log_key(SEGMENT);
+    sim_store_peek(f.cluster->sim, key)->data[100] ^= 1;
+    request.on_gap = RESTORE_GAP_KEEP_BEFORE;
+    assert_contains(restore()->partitions.items->omission, key);
+    assert_int_equal(read_from("t", 0), SEGMENT);
+    request.on_gap = RESTORE_GAP_KEEP_AFTER;
+    request.name = wire_str("u");
+    const restored_partition *status = restore()->partitions.items;
+    assert_contains(status->omission, key);
+    assert_int_equal(status->start_offset, 2 * SEGMENT);
+    assert_int_equal(read_from("u", 2 * SEGMENT), 2 * SEGMENT);
+}
+
+static void a_replaced_leader_cannot_report(void **state)
+{
+    (void)state;
+    replace_cluster(ONE_BROKER);
+    const restored_topic *status = restore();
+    struct update_restore_request report = {
+        .topic_id = status->topic_id,
+        .leader_epoch = status->first_leader_epoch - 1,
+        .partition_row = wire_str(restores_format_partition(*status->partitions.items, &f.arena))};
+    struct raw_conn *conn = raw_conn_new_at(brokers_get(f.cluster, 1), 9093);
+    const struct update_restore_response *response =
+        raw_conn_call(conn, WIRE_UPDATE_RESTORE, 0, &report, &f.arena);
+    raw_conn_free(conn);
+    assert_int_equal(response->error_code, KAFKA_FENCED_LEADER_EPOCH);
+}
+
 /* The transaction begins at offset 0 with epoch 1, and its marker is not backed up. */
 static void lose_cluster_after_commit(void)
 {
@@ -422,6 +457,8 @@ int main(void)
         RESTORE_TEST(a_download_survives_a_failover_while_clients_wait),
         RESTORE_TEST(a_topic_opens_only_once_its_followers_have_the_log),
         RESTORE_TEST(a_gap_is_refused_unless_one_side_is_chosen),
+        RESTORE_TEST(either_side_of_a_damaged_batch_can_be_downloaded),
+        RESTORE_TEST(a_replaced_leader_cannot_report),
         RESTORE_TEST(a_known_outcome_holds_and_a_live_producer_may_have_the_same_id),
         RESTORE_TEST(a_transaction_that_is_cut_is_aborted_and_reported),
         RESTORE_TEST(a_download_obeys_the_fetch_quota),

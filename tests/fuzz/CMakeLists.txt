@@ -24,6 +24,8 @@ fuzz_target(fuzz_acl SOURCES fuzz_acl.c USES acl)
 fuzz_target(fuzz_batch SOURCES fuzz_batch.c USES log wire)
 fuzz_target(fuzz_metadata_record SOURCES fuzz_metadata_record.c USES metadata_inspect metadata wire base)
 fuzz_target(fuzz_undelete SOURCES fuzz_undelete.c ../broker/single_broker_fixture.c USES server simenv PkgConfig::CMOCKA)
+fuzz_target(fuzz_restore SOURCES fuzz_restore.c ../broker/tiered_fixture.c ../broker/three_broker_fixture.c
+            ../broker/single_broker_fixture.c USES server simenv PkgConfig::CMOCKA)
 fuzz_target(fuzz_sasl SOURCES fuzz_sasl.c USES server)
 fuzz_target(fuzz_self_healing SOURCES fuzz_self_healing.c ../broker/node_fixture.c ../broker/single_broker_fixture.c
             USES server simenv PkgConfig::CMOCKA)

@@ -52,11 +52,21 @@ static void finish_loading(struct partition_restore *r)
     if (has_pending_writes(log)) {
         return;
     }
-    log_advance_start(log, MIN(status->start_offset, log_end(log)));
+    log_advance_start(log, MIN(status->start_offset, status->end_offset));
     r->target.log_changed(r->target.replica, true);
     log_end_of_epoch(log, r->topic.first_leader_epoch - 1, &(int32_t){0}, &status->end_offset);
     status->restored_bytes = status->total_bytes;
-    status->omission = wire_str(arena_strdup(&r->arena, r->attempt.plan.omission));
+    status->start_offset = log_start(log);
+    const struct restore_plan *plan = &r->attempt.plan;
+    status->omission = wire_str(arena_strdup(&r->arena, plan->omission));
+    if (r->topic.on_gap != RESTORE_GAP_FAIL &&
+        (status->start_offset > plan->description.log_start_offset ||
+         status->end_offset < plan->description.end_offset)) {
+        status->omission =
+            wire_str(arena_printf(&r->arena, "restored only part of offsets %lld to %lld; %s",
+                                  (long long)plan->description.log_start_offset,
+                                  (long long)plan->description.end_offset - 1, plan->omission));
+    }
     ITEMS_RESERVE(&r->arena, status->aborted, RESTORE_LISTED_TRANSACTIONS);
     (void)log_each_aborted_txn(log, status->end_offset, INT64_MAX, list_aborted, r);
     bool is_whole = status->aborted_count == 0 && status->omission.size == 0;
@@ -142,16 +152,38 @@ static enum err download_block(struct partition_restore *r, const struct remote_
                                                key, NULL) == ERR_NONE) {
         err_wrap(&a->text, "object %s", key);
     }
-    return e;
+    a->found_damage = e == ERR_CORRUPT && r->topic.on_gap != RESTORE_GAP_FAIL;
+    return a->found_damage ? ERR_NONE : e;
 }
 
 static void download_segments(struct partition_restore *r);
+
+/* Applies on_gap to damage inside an object, which the plan cannot have seen. */
+static void omit_damaged(struct partition_restore *r, int64_t segment_end)
+{
+    struct restore_attempt *a = &r->attempt;
+    a->plan.omission = arena_printf(&a->arena, "%s%s%.600s", a->text.text,
+                                    a->plan.omission[0] != 0 ? "; " : "", a->plan.omission);
+    if (r->topic.on_gap == RESTORE_GAP_KEEP_AFTER) {
+        log_truncate_fully(r->target.log, segment_end);
+        r->target.log_changed(r->target.replica, false);
+        restore_continue(r, download_segments);
+    } else {
+        a->plan.description.open_transactions.count = 0;
+        r->status.end_offset = log_assigned_end(r->target.log);
+        restore_continue(r, end_transactions);
+    }
+}
 
 static void append_block(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
     struct log *log = r->target.log;
     int64_t valid_end = a->plan.description.segments.items[a->next_index].valid_end;
+    if (a->found_damage) {
+        omit_damaged(r, valid_end);
+        return;
+    }
     size_t first = 0;
     size_t at = 0;
     struct batch batch;
@@ -308,8 +340,11 @@ static void apply_plan(struct partition_restore *r)
     log_truncate(log, log_assigned_end(log)); /* Drops the leader epochs without records. */
     if (log_last_epoch(log) >= r->topic.first_leader_epoch) {
         /* The markers have begun, so the records that the source has added since do not count. */
-        r->status.start_offset = log_start(log);
-        r->status.end_offset = 0;
+        log_end_of_epoch(log, r->topic.first_leader_epoch - 1, &(int32_t){0},
+                         &r->status.end_offset);
+        if (r->status.end_offset != source->end_offset) {
+            a->plan.description.open_transactions.count = 0;
+        }
         restore_continue(r, end_transactions);
     } else if (source->leader_epoch >= r->topic.first_leader_epoch) {
         a->error = ERR_FAIL(&a->text, ERR_STALE,

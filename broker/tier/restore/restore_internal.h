@@ -32,6 +32,7 @@ struct restore_attempt {
     struct follower_state_load *state_load;
     struct object_scan scan;
     struct slice batches;
+    bool found_damage; /* In that block. `text` explains it, and on_gap accepts it. */
     struct backup_cluster cluster;
     enum err error; /* Of the last job. */
     struct err_text text;
