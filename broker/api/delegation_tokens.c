@@ -8,6 +8,7 @@
 #include "broker/config/sasl_config.h"
 #include "broker/controller/controller.h"
 #include "broker/metadata/security_entries.h"
+#include "common/base/str.h"
 #include "common/sasl/delegation_token.h"
 #include "common/wire/principal_text.h"
 
@@ -73,11 +74,6 @@ struct token_listing {
     const char *last_id;
 };
 
-static int compare_principals(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Returns true if one of the sorted principals owns, requested or may renew the token. */
 static bool involves_any(const struct image_token *token, const char *const *principals,
                          size_t count)
@@ -86,7 +82,7 @@ static bool involves_any(const struct image_token *token, const char *const *pri
         const char *party = i == -2   ? token->owner
                             : i == -1 ? token->requester
                                       : token->renewers[i];
-        if (bsearch(&party, principals, count, sizeof *principals, compare_principals) != NULL) {
+        if (bsearch(&party, principals, count, sizeof *principals, str_compare_elements) != NULL) {
             return true;
         }
     }
@@ -169,7 +165,7 @@ void api_describe_delegation_token(struct request *request)
                 principal_text_join(&request->arena, body->owners.items[i].principal_type,
                                     body->owners.items[i].principal_name);
         }
-        qsort(listing.owners, listing.owner_count, sizeof *listing.owners, compare_principals);
+        qsort(listing.owners, listing.owner_count, sizeof *listing.owners, str_compare_elements);
     }
     request->state = arena_dup(&request->arena, &listing, sizeof listing);
     request_run_in_slices(request, list_next_token);

@@ -5,6 +5,7 @@
 
 #include "broker/api/handlers.h"
 #include "broker/metadata/security_entries.h"
+#include "common/base/str.h"
 #include "common/sasl/mechanism.h"
 
 void api_authenticate(struct request *request)
@@ -22,11 +23,6 @@ static bool collect_user(void *ctx, const struct image_entry *entry)
     struct user_names *names = ctx;
     names->items[names->count++] = entry->scram.user;
     return true;
-}
-
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
 static void describe_user(struct request *request, const char *user,
@@ -62,7 +58,7 @@ static void list_credentials(struct request *request, void *message)
     for (int32_t i = 0; i < body->users.count; i++) {
         names.items[names.count++] = wire_str_dup(&request->arena, body->users.items[i].name);
     }
-    qsort(names.items, names.count, sizeof *names.items, compare_names);
+    qsort(names.items, names.count, sizeof *names.items, str_compare_elements);
     API_ARRAY(request, response->results, names.count);
     int32_t count = 0;
     for (size_t i = 0; i < names.count; i++) {

@@ -6,20 +6,10 @@
 
 #include "broker/config/config_loader.h"
 #include "broker/config/group_config.h"
+#include "common/base/str.h"
 #include "common/sasl/mechanism.h"
 
 #define JAAS_FILE_SETTING "java.security.auth.login.config"
-
-static inline bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
-static inline bool ends_with(const char *text, const char *suffix)
-{
-    return strlen(text) >= strlen(suffix) &&
-           strcmp(text + strlen(text) - strlen(suffix), suffix) == 0;
-}
 
 enum { TOPIC_SYNONYMS_MAX = 3 };
 

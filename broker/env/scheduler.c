@@ -4,6 +4,7 @@
  * A round is the turns between two polls for I/O. While nobody waits and the round has time left, a
  * request starts in the callback that delivers it, and no queue is touched. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/env/scheduler_internal.h"
 #include "common/base/assert.h"
@@ -23,11 +24,6 @@ enum {
     SIMULATED_TURN_US = 50,
     SIMULATED_CHECK_US = SCHEDULER_TURN_US / 4
 };
-
-static int64_t max_of(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* Reads the stopwatch. The simulator has none, so there the clock advances by `simulated_us`. */
 static int64_t read_clock_us(struct scheduler *scheduler, int64_t simulated_us)
@@ -137,9 +133,8 @@ void scheduler_charge_quota(const struct scheduler_client *client, int64_t cpu_u
 static void limit_credit(struct scheduler_client *client)
 {
     struct tenant *tenant = client->tenant;
-    client->virtual_us = max_of(client->virtual_us, tenant->turns.virtual_us - CREDIT_US);
-    tenant->virtual_us =
-        max_of(tenant->virtual_us, tenant->scheduler->tenants.virtual_us - CREDIT_US);
+    client->virtual_us = MAX(client->virtual_us, tenant->turns.virtual_us - CREDIT_US);
+    tenant->virtual_us = MAX(tenant->virtual_us, tenant->scheduler->tenants.virtual_us - CREDIT_US);
 }
 
 static void begin_turn(struct scheduler_client *client, const char *activity, int64_t start_us)
@@ -156,8 +151,8 @@ static void begin_turn(struct scheduler_client *client, const char *activity, in
         return;
     }
     limit_credit(client);
-    tenant->turns.virtual_us = max_of(tenant->turns.virtual_us, client->virtual_us);
-    scheduler->tenants.virtual_us = max_of(scheduler->tenants.virtual_us, tenant->virtual_us);
+    tenant->turns.virtual_us = MAX(tenant->turns.virtual_us, client->virtual_us);
+    scheduler->tenants.virtual_us = MAX(scheduler->tenants.virtual_us, tenant->virtual_us);
     if (tenant->id != scheduler->last_tenant_id && client != scheduler->background) {
         if (scheduler->last_tenant_id != 0) {
             scheduler->shared_until_ms = env_now_ms(scheduler->env) + SHARED_MS;

@@ -11,6 +11,7 @@
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/format/journal_file.h"
 #include "broker/quorum/quorum.h"
+#include "common/base/str.h"
 
 /* The lock also keeps the node from starting during the check. A directory without the file has
  * never been opened, or is a partial copy. */
@@ -185,11 +186,6 @@ static void verify_journal(struct verify *v)
     bytes_free(&bytes);
 }
 
-static int compare_names(const void *left, const void *right)
-{
-    return strcmp(*(const char *const *)left, *(const char *const *)right);
-}
-
 static void find_missing_partitions(struct verify *v, const struct listing *dirs)
 {
     const char *reported = "";
@@ -197,7 +193,7 @@ static void find_missing_partitions(struct verify *v, const struct listing *dirs
         const char *name = v->manifest[i].partition;
         if (v->manifest[i].entry.size > 0 && strcmp(name, reported) != 0 &&
             (dirs->count == 0 ||
-             bsearch(&name, dirs->names, dirs->count, sizeof name, compare_names) == NULL)) {
+             bsearch(&name, dirs->names, dirs->count, sizeof name, str_compare_elements) == NULL)) {
             verify_report(v, INSPECT_DAMAGED, (struct verify_file){name, NULL},
                           "start the node, which copies the partition from its leader. If it has "
                           "no other replica, restore the directory from a backup first.",

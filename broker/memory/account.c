@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/env/env.h"
 #include "common/base/assert.h"
@@ -88,16 +89,6 @@ struct memory_account {
     char name[];
 };
 
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t larger(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static bool is_unowned(const struct memory_account *account)
 {
     return account->name[0] == '\0';
@@ -107,7 +98,7 @@ static int64_t reserve_used_by(const struct memory_account *account, enum pool_i
 {
     return is_unowned(account)
                ? 0
-               : smaller(account->pool_bytes[id], account->budget->pools[id].allowance_bytes);
+               : MIN(account->pool_bytes[id], account->budget->pools[id].allowance_bytes);
 }
 
 static void add_bytes(struct memory_account *account, enum memory_use use, int64_t bytes)
@@ -276,7 +267,7 @@ void memory_charge_set(struct memory_charge *charge, struct memory_account *acco
 int64_t memory_default_budget(int64_t usable_bytes)
 {
     const int64_t usual_bytes = (int64_t)2 << 30;
-    return usable_bytes > 0 ? larger(usable_bytes / 4, smaller(usable_bytes / 2, usual_bytes))
+    return usable_bytes > 0 ? MAX(usable_bytes / 4, MIN(usable_bytes / 2, usual_bytes))
                             : usual_bytes;
 }
 
@@ -288,11 +279,11 @@ static void set_pool_limit(struct memory_budget *budget, enum pool_id id, int64_
     if (id < POOL_BACKLOG && fraction > 0.5) {
         fraction = 0.5; /* Other accounts need memory for large requests too. */
     }
-    pool->limit_bytes = larger(bytes, 2 * min_bytes);
-    pool->share_bytes = larger((int64_t)((double)bytes * fraction), min_bytes);
+    pool->limit_bytes = MAX(bytes, 2 * min_bytes);
+    pool->share_bytes = MAX((int64_t)((double)bytes * fraction), min_bytes);
     pool->reserve_bytes = pool->limit_bytes / 8;
     pool->allowance_bytes =
-        larger(pool->reserve_bytes / 32, smaller(pool->reserve_bytes / 4, ALLOWANCE_MIN_BYTES));
+        MAX(pool->reserve_bytes / 32, MIN(pool->reserve_bytes / 4, ALLOWANCE_MIN_BYTES));
     pool->reserve_used_bytes = 0;
     for (struct memory_account *each = budget->accounts; each != NULL; each = each->hh.next) {
         pool->reserve_used_bytes += reserve_used_by(each, id);
@@ -301,12 +292,11 @@ static void set_pool_limit(struct memory_budget *budget, enum pool_id id, int64_
 
 static void set_limits(struct memory_budget *budget, struct memory_limits limits)
 {
-    int64_t total = limits.budget_bytes = smaller(limits.budget_bytes, INT64_MAX / 4);
+    int64_t total = limits.budget_bytes = MIN(limits.budget_bytes, INT64_MAX / 4);
     int64_t queued = limits.request_bytes > 0 ? limits.request_bytes : total;
-    int64_t requests = limits.request_bytes = smaller(queued, total / 4);
-    int64_t backlog = smaller(queued, total / 8);
-    limits.share_bytes =
-        limits.share_bytes > 0 ? smaller(limits.share_bytes, total) : total / 4 * 3;
+    int64_t requests = limits.request_bytes = MIN(queued, total / 4);
+    int64_t backlog = MIN(queued, total / 8);
+    limits.share_bytes = limits.share_bytes > 0 ? MIN(limits.share_bytes, total) : total / 4 * 3;
     budget->limits = limits;
     /* The last sixteenth is for the requests that network threads read ahead. */
     set_pool_limit(budget, POOL_PRODUCE, requests / 32 * 15, 0);

@@ -10,6 +10,8 @@
  * Under load a follower never reaches the log end offset. It counts as caught up at the time of its
  * previous fetch once it has all that the leader had then (Kafka's
  * Replica.updateFetchStateOrThrow). */
+#include <sys/param.h>
+
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
@@ -47,17 +49,12 @@ void session_clock_unref(struct session_clock *clock)
     }
 }
 
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 static void detach_clock(struct follower *follower)
 {
     if (follower->clock != NULL) {
         int64_t fetch_ms = follower->clock->last_fetch_ms;
-        follower->last_caught_up_ms = later(follower->last_caught_up_ms, fetch_ms);
-        follower->last_fetch_ms = later(follower->last_fetch_ms, fetch_ms);
+        follower->last_caught_up_ms = MAX(follower->last_caught_up_ms, fetch_ms);
+        follower->last_fetch_ms = MAX(follower->last_fetch_ms, fetch_ms);
         session_clock_unref(follower->clock);
         follower->clock = NULL;
     }
@@ -143,13 +140,13 @@ struct follower *followers_find(const struct replica *replica, int32_t id)
 static int64_t caught_up_at(const struct follower *follower)
 {
     const struct session_clock *clock = follower->clock;
-    return clock != NULL ? later(follower->last_caught_up_ms, clock->last_fetch_ms)
+    return clock != NULL ? MAX(follower->last_caught_up_ms, clock->last_fetch_ms)
                          : follower->last_caught_up_ms;
 }
 
 int64_t follower_last_fetch_ms(const struct follower *follower)
 {
-    return later(caught_up_at(follower), follower->last_fetch_ms);
+    return MAX(caught_up_at(follower), follower->last_fetch_ms);
 }
 
 bool follower_lags(const struct replica *replica, const struct follower *follower)
@@ -289,7 +286,7 @@ static void record_fetch(struct replica *replica, struct follower *follower,
     int64_t behind_since_ms = -1;
     if (fetch->fetch_offset < leader_end) {
         behind_since_ms = follower->behind_since_ms >= 0
-                              ? later(follower->behind_since_ms, follower->last_caught_up_ms)
+                              ? MAX(follower->behind_since_ms, follower->last_caught_up_ms)
                               : now;
     }
     if (follower->end != fetch->fetch_offset || follower->behind_since_ms != behind_since_ms) {

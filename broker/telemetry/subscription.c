@@ -5,6 +5,7 @@
 
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
+#include "common/base/str.h"
 
 static bool note_existence(void *ctx, const struct image_configs *configs)
 {
@@ -51,11 +52,6 @@ static bool add_subscription(void *ctx, const struct image_configs *configs)
     return true;
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Equals Kafka's id, unless Kafka's hash set lists several prefixes in another order. */
 static int32_t id_of(const struct telemetry_subscription *subscription,
                      const struct uuid *instance_id)
@@ -86,7 +82,7 @@ struct telemetry_subscription telemetry_subscription_of(const struct image *imag
     if (all.has_all) {
         metrics[count++] = "*";
     } else if (all.count > 0) {
-        qsort(all.prefixes, all.count, sizeof *all.prefixes, by_text);
+        qsort(all.prefixes, all.count, sizeof *all.prefixes, str_compare_elements);
         for (size_t i = 0; i < all.count; i++) {
             if (i == 0 || strcmp(all.prefixes[i - 1], all.prefixes[i]) != 0) {
                 metrics[count++] = all.prefixes[i];

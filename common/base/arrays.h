@@ -49,7 +49,18 @@
         item##_found;                                                                              \
     })
 #define ARRAY_ANY(item, items, count, condition) (ARRAY_FIND(item, items, count, condition) != NULL)
+#define ARRAY_ALL(item, items, count, condition) (!ARRAY_ANY(item, items, count, !(condition)))
 #define ARRAY_CONTAINS(items, count, value)      ARRAY_ANY(element_, items, count, *element_ == (value))
+
+/* Evaluates to the sum of `value` over the elements, as a `type`. */
+#define ARRAY_SUM(type, item, items, count, value)                                                 \
+    ({                                                                                             \
+        type item##_sum = 0;                                                                       \
+        FOR_EACH(item, items, count) {                                                             \
+            item##_sum += (value);                                                                 \
+        }                                                                                          \
+        item##_sum;                                                                                \
+    })
 
 /* Finds by binary search the first index in [0, count) for which `condition` is false, or `count`
  * if there is none. The condition refers to `index`, and must stay false for all later indexes. */

@@ -3,6 +3,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -119,11 +120,6 @@ const struct setting_def *settings_table_resolve(const struct settings_table *ta
 
 enum { NEAREST_MAX_BYTES = 96 };
 
-static size_t min_size(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Returns the Levenshtein distance, counting a swap of adjacent characters as one edit. Neither
  * name may be longer than NEAREST_MAX_BYTES. */
 static size_t edit_distance(const char *a, size_t a_size, const char *b, size_t b_size)
@@ -140,9 +136,9 @@ static size_t edit_distance(const char *a, size_t a_size, const char *b, size_t 
         now[0] = i;
         for (size_t j = 1; j <= b_size; j++) {
             size_t change = last[j - 1] + (a[i - 1] != b[j - 1]);
-            now[j] = min_size(min_size(last[j], now[j - 1]) + 1, change);
+            now[j] = MIN(MIN(last[j], now[j - 1]) + 1, change);
             if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) {
-                now[j] = min_size(now[j], before[j - 2] + 1);
+                now[j] = MIN(now[j], before[j - 2] + 1);
             }
         }
         size_t *spare = before;

@@ -85,4 +85,17 @@ static inline void list_splice(struct list *to, struct list *from)
     for (type *item = NULL;                                                                        \
          !list_empty(head) && (item = CONTAINER_OF(list_pop(head), type, member), true);)
 
+/* Evaluates to the first `item` of the list for which `condition` holds, or to NULL. */
+#define LIST_FIND(item, head, type, member, condition)                                             \
+    ({                                                                                             \
+        type *item##_found = NULL;                                                                 \
+        LIST_FOREACH_ENTRY(item, head, type, member) {                                             \
+            if (condition) {                                                                       \
+                item##_found = item;                                                               \
+                break;                                                                             \
+            }                                                                                      \
+        }                                                                                          \
+        item##_found;                                                                              \
+    })
+
 #endif

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/base/str.h"
+
 static const char *unless_empty(const char *value)
 {
     return value != NULL && value[0] != '\0' ? value : NULL;
@@ -58,14 +60,9 @@ struct kerberos_login kerberos_login_copy(const struct kerberos_login *login, st
         copy_text(arena, login->ticket_cache), copy_text(arena, login->service)};
 }
 
-static bool texts_equal(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 bool kerberos_login_equal(const struct kerberos_login *a, const struct kerberos_login *b)
 {
-    return a->uses_keytab == b->uses_keytab && texts_equal(a->principal, b->principal) &&
-           texts_equal(a->keytab, b->keytab) && texts_equal(a->ticket_cache, b->ticket_cache) &&
-           texts_equal(a->service, b->service);
+    return a->uses_keytab == b->uses_keytab && str_equal(a->principal, b->principal) &&
+           str_equal(a->keytab, b->keytab) && str_equal(a->ticket_cache, b->ticket_cache) &&
+           str_equal(a->service, b->service);
 }

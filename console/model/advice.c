@@ -3,6 +3,8 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "common/base/str.h"
+
 void advice_quote(struct bytes *out, const char *word)
 {
     static const char plain[] =
@@ -46,11 +48,6 @@ void advice_add(char out[TEXT_MAX], const char *format, ...)
         out[used] = '\0';
     }
     va_end(values);
-}
-
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
 void advice_print(const char *text, const char *options, FILE *to)

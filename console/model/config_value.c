@@ -5,16 +5,12 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/str.h"
+
 struct unit {
     int64_t factor;
     const char *name;
 };
-
-static bool ends_with(const char *text, const char *suffix)
-{
-    size_t size = strlen(text);
-    return size >= strlen(suffix) && strcmp(text + size - strlen(suffix), suffix) == 0;
-}
 
 enum config_unit config_value_unit(const char *name)
 {

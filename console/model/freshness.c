@@ -1,5 +1,7 @@
 #include "console/model/freshness.h"
 
+#include <sys/param.h>
+
 int64_t model_age_ms(const struct model *m, int64_t read_ms)
 {
     int64_t now_ms = model_now_ms(m);
@@ -16,11 +18,6 @@ bool model_sample_is_stale(const struct model *m, int64_t read_ms)
     return model_age_ms(m, read_ms) > MODEL_UNRESPONSIVE_MS + m->sweep_ms;
 }
 
-static int64_t earlier(int64_t a_ms, int64_t b_ms)
-{
-    return b_ms < a_ms ? b_ms : a_ms;
-}
-
 int64_t model_oldest_lag_age_ms(const struct model *m)
 {
     int64_t oldest_ms = model_now_ms(m);
@@ -29,18 +26,18 @@ int64_t model_oldest_lag_age_ms(const struct model *m)
             for (int k = 0; p->leader != MODEL_NO_BROKER && k < p->replica_count; k++) {
                 const struct model_broker *b = model_find_broker(m, p->replicas[k].broker);
                 if (b != NULL && b->alive) {
-                    oldest_ms = earlier(oldest_ms, p->replicas[k].sampled_ms);
+                    oldest_ms = MIN(oldest_ms, p->replicas[k].sampled_ms);
                 }
             }
         }
     }
     FOR_EACH(g, m->groups, m->group_count) {
         if (g->offsets_state != MODEL_UNAUTHORIZED) {
-            oldest_ms = earlier(oldest_ms, g->offsets_read_ms);
+            oldest_ms = MIN(oldest_ms, g->offsets_read_ms);
         }
         for (int i = 0; i < g->offset_count; i++) {
             if (model_known(g->offsets[i].end_offset)) {
-                oldest_ms = earlier(oldest_ms, g->offsets[i].ends_read_ms);
+                oldest_ms = MIN(oldest_ms, g->offsets[i].ends_read_ms);
             }
         }
     }

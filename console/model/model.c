@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/str.h"
 #include "common/base/utf8.h"
 #include "console/model/fields.h"
 #include "console/model/group_type.h"
@@ -339,17 +340,12 @@ struct model_group *model_find_group(const struct model *m, const char *group)
     return find(&key, m->groups, m->group_count, sizeof key, by_group);
 }
 
-static bool same_name(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 struct model_settings *model_find_settings_of(const struct model *m,
                                               const struct model_settings *key)
 {
     for (int i = 0; i < m->settings_count; i++) {
         struct model_settings *s = &m->settings[i];
-        if (same_name(s->topic, key->topic) && same_name(s->group, key->group) &&
+        if (str_equal(s->topic, key->topic) && str_equal(s->group, key->group) &&
             s->loggers == key->loggers && s->subscription == key->subscription &&
             (key->topic != NULL || key->group != NULL || s->broker == key->broker)) {
             return s;

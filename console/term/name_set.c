@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "common/base/mem.h"
+#include "common/base/str.h"
 
 enum {
     MAX_WORDS = 16,
@@ -45,11 +46,6 @@ void name_set_add(struct name_set *set, const char *name)
     }
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
 /* In sorted order, the names that share a prefix are adjacent. */
 static void find_common_prefix(struct name_set *set)
 {
@@ -72,7 +68,7 @@ void name_set_finish(struct name_set *set)
 {
     size_t kept = 0;
     if (set->count > 1) {
-        qsort(set->names, set->count, sizeof *set->names, compare_names);
+        qsort(set->names, set->count, sizeof *set->names, str_compare_elements);
     }
     for (size_t i = 0; i < set->count; i++) {
         if (kept > 0 && strcmp(set->names[kept - 1], set->names[i]) == 0) {

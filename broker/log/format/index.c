@@ -89,31 +89,18 @@ bool index_full(const struct segment_index *index, int32_t segment_index_bytes)
            index->time_count + 1 >= limit / TIME_ENTRY_BYTES;
 }
 
-static void put_u32(uint8_t *to, uint32_t value)
-{
-    uint32_t be = htobe32(value);
-    memcpy(to, &be, sizeof be);
-}
-
-static int32_t get_i32(const uint8_t *from)
-{
-    uint32_t be = 0;
-    memcpy(&be, from, sizeof be);
-    return (int32_t)be32toh(be);
-}
-
 void index_encode(const struct segment_index *index, struct bytes *offsets, struct bytes *times)
 {
     for (size_t i = 0; i < index->offset_count; i++) {
         uint8_t *to = bytes_extend(offsets, OFFSET_ENTRY_BYTES);
-        put_u32(to, (uint32_t)index->offsets[i].relative_offset);
-        put_u32(to + 4, (uint32_t)index->offsets[i].position);
+        wire_store_be(to, (uint32_t)index->offsets[i].relative_offset, 4);
+        wire_store_be(to + 4, (uint32_t)index->offsets[i].position, 4);
     }
     for (size_t i = 0; i < index->time_count; i++) {
         uint8_t *to = bytes_extend(times, TIME_ENTRY_BYTES);
         uint64_t be = htobe64((uint64_t)index->times[i].timestamp);
         memcpy(to, &be, sizeof be);
-        put_u32(to + 8, (uint32_t)index->times[i].relative_offset);
+        wire_store_be(to + 8, (uint32_t)index->times[i].relative_offset, 4);
     }
 }
 
@@ -139,7 +126,8 @@ static enum err decode_offsets(struct segment_index *index, const struct bytes *
     int32_t last_position = -1;
     for (size_t i = 0; i < count; i++) {
         const uint8_t *at = in->data + i * OFFSET_ENTRY_BYTES;
-        struct index_offset entry = {get_i32(at), get_i32(at + 4)};
+        struct index_offset entry = {(int32_t)wire_load_be(at, 4),
+                                     (int32_t)wire_load_be(at + 4, 4)};
         if (i > 0 && entry.relative_offset == 0 && entry.position == 0) {
             break; /* The rest of the file is the zero padding that Kafka preallocates. */
         }
@@ -173,7 +161,7 @@ static enum err decode_times(struct segment_index *index, const struct bytes *in
         const uint8_t *at = in->data + i * TIME_ENTRY_BYTES;
         uint64_t be = 0;
         memcpy(&be, at, sizeof be);
-        struct index_time entry = {(int64_t)be64toh(be), get_i32(at + 8)};
+        struct index_time entry = {(int64_t)be64toh(be), (int32_t)wire_load_be(at + 8, 4)};
         if (i > 0 && entry.timestamp == 0 && entry.relative_offset == 0) {
             break;
         }

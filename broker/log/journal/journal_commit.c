@@ -7,6 +7,7 @@
  * Failure modes: whatever the journal cannot take is committed by syncing the segments: large
  * appends, new segment files, and everything while the ring or the file cache is full. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/log/log_internal.h"
 #include "common/base/assert.h"
@@ -178,11 +179,6 @@ static void add_entry(const struct log *log, struct bytes *content, struct journ
     journal_commit_add(content, &entry);
 }
 
-static int64_t min_offset(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 void journal_add_item(struct log *log, struct sync_item *item)
 {
     struct journal_member *member = &log_activate(log)->journal;
@@ -197,8 +193,8 @@ void journal_add_item(struct log *log, struct sync_item *item)
         add_entry(log, content, entry_of(&item->write));
         append_batches(content, &item->write);
     }
-    member->first_offset = min_offset(member->first_offset, log->durable);
-    member->next_first_offset = min_offset(member->next_first_offset, log->durable);
+    member->first_offset = MIN(member->first_offset, log->durable);
+    member->next_first_offset = MIN(member->next_first_offset, log->durable);
     if (list_empty(&member->node)) {
         list_push(&log->dir->journal.logs, &member->node);
         log->dir->journal.log_count++;

@@ -9,6 +9,7 @@
 
 #include "common/base/mem.h"
 #include "common/base/properties.h"
+#include "common/base/str.h"
 #include "common/providers/config_providers.h"
 #include "common/sasl/secret_text.h"
 #include "common/secrets/secrets.h"
@@ -36,11 +37,6 @@ struct loader {
     struct bytes ignored; /* The names that the console does not know. */
     struct bytes unused;  /* The names that security.protocol leaves unused. */
 };
-
-static bool has_prefix(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
 
 static struct entry *find_entry(const struct loader *l, const char *name)
 {
@@ -153,7 +149,7 @@ static void note_unknown(struct loader *l, const struct entry *entry)
     bool is_name = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789._-") == strlen(name);
     if (!is_name || name[0] == '\0') {
         /* Like Java, the reader takes a byte order mark for three ISO 8859-1 letters. */
-        bool has_mark = has_prefix(name, "\u00ef\u00bb\u00bf");
+        bool has_mark = starts_with(name, "\u00ef\u00bb\u00bf");
         bytes_printf(&l->ignored, ", line %s%s", strrchr(entry->origin, ':') + 1,
                      has_mark ? " (save the file without a byte order mark)" : "");
         return;
@@ -182,9 +178,9 @@ static enum err apply_entry(struct loader *l, const struct entry *entry, struct 
         int size = (int)(strrchr(entry->origin, ':') - entry->origin);
         found_secret(l, arena_printf(&l->arena, "%.*s", size, entry->origin), name);
     }
-    if ((has_prefix(name, "ssl.") && !client_config_uses(l->settings, "SSL")) ||
-        (has_prefix(name, "sasl.") && !client_config_uses(l->settings, "SASL")) ||
-        (has_prefix(name, "security.providers") &&
+    if ((starts_with(name, "ssl.") && !client_config_uses(l->settings, "SSL")) ||
+        (starts_with(name, "sasl.") && !client_config_uses(l->settings, "SASL")) ||
+        (starts_with(name, "security.providers") &&
          strcmp(settings_string(l->settings, "security.protocol"), "PLAINTEXT") == 0)) {
         bytes_printf(&l->unused, ", %s", name);
         return ERR_NONE;
@@ -211,7 +207,7 @@ static void check_secret_files(struct loader *l)
         found_secret(l, settings_string(l->settings, names[i]), names[i]);
     }
     const char *url = settings_string(l->settings, "sasl.oauthbearer.token.endpoint.url");
-    if (url != NULL && has_prefix(url, "file:")) {
+    if (url != NULL && starts_with(url, "file:")) {
         found_secret(l, url + strlen("file:"), NULL);
     }
 }

@@ -38,16 +38,6 @@ void apply_part_status(struct model *draft, enum model_part_id part, const char 
     p->error = arena_printf(&draft->arena, "%s: %s", what, kafka_error_name(error_code));
 }
 
-static bool contains(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The initial value of model_replica.added. */
 enum { ADDED_LISTINGS = 4 };
 
@@ -85,10 +75,10 @@ void apply_reassignments(struct model *draft, const struct list_partition_reassi
             struct model_partition *p = model_find_partition(draft, topic, from->partition_index);
             for (int k = 0; p != NULL && k < p->replica_count; k++) {
                 struct model_replica *replica = &p->replicas[k];
-                replica->adding = contains(from->adding_replicas.items, from->adding_replicas.count,
-                                           replica->broker);
-                replica->removing = contains(from->removing_replicas.items,
-                                             from->removing_replicas.count, replica->broker);
+                replica->adding = ARRAY_CONTAINS(from->adding_replicas.items,
+                                                 from->adding_replicas.count, replica->broker);
+                replica->removing = ARRAY_CONTAINS(from->removing_replicas.items,
+                                                   from->removing_replicas.count, replica->broker);
             }
         }
     }
@@ -104,8 +94,8 @@ void apply_eligible_leaders(struct model *draft, const struct describe_topic_par
             struct model_partition *p = model_find_partition(draft, topic, from->partition_index);
             for (int k = 0; p != NULL && k < p->replica_count; k++) {
                 p->replicas[k].eligible =
-                    contains(from->eligible_leader_replicas.items,
-                             from->eligible_leader_replicas.count, p->replicas[k].broker);
+                    ARRAY_CONTAINS(from->eligible_leader_replicas.items,
+                                   from->eligible_leader_replicas.count, p->replicas[k].broker);
             }
         }
     }
@@ -177,7 +167,7 @@ static void read_partition(struct model *draft, struct model_partition *p,
         p->replica_count = 0;
         for (int32_t i = 0; i < count; i++) {
             /* Plans rely on each broker appearing once. */
-            if (!contains(from->replica_nodes.items, i, from->replica_nodes.items[i])) {
+            if (!ARRAY_CONTAINS(from->replica_nodes.items, i, from->replica_nodes.items[i])) {
                 r[p->replica_count++].broker = from->replica_nodes.items[i];
             }
         }
@@ -185,10 +175,10 @@ static void read_partition(struct model *draft, struct model_partition *p,
     }
     for (int i = 0; i < p->replica_count; i++) {
         struct model_replica *r = &p->replicas[i];
-        r->in_sync = contains(from->isr_nodes.items, from->isr_nodes.count, r->broker);
+        r->in_sync = ARRAY_CONTAINS(from->isr_nodes.items, from->isr_nodes.count, r->broker);
         r->eligible = r->eligible && !r->in_sync;
         r->offline =
-            contains(from->offline_replicas.items, from->offline_replicas.count, r->broker);
+            ARRAY_CONTAINS(from->offline_replicas.items, from->offline_replicas.count, r->broker);
     }
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "common/base/str.h"
 #include "console/cluster/responses/group_update.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/topology.h"
@@ -181,11 +182,6 @@ static struct model_member read_member(struct model *draft,
     return m;
 }
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static int count_processes(const struct model_group *g)
 {
     struct arena scratch = {0};
@@ -194,7 +190,7 @@ static int count_processes(const struct model_group *g)
     for (int i = 0; i < g->member_count; i++) {
         ids[i] = g->members[i].process_id;
     }
-    qsort(ids, (size_t)g->member_count, sizeof *ids, by_text);
+    qsort(ids, (size_t)g->member_count, sizeof *ids, str_compare_elements);
     for (int i = 0; i < g->member_count; i++) {
         count += i == 0 || strcmp(ids[i], ids[i - 1]) != 0;
     }
