@@ -91,9 +91,7 @@ static void detach(struct fetch *fetch, bool has_responded)
     list_splice(&fetch->todo, &set->due);
     list_splice(&set->due, &fetch->todo);
     list_splice(&set->due, &fetch->served);
-    struct list *node;
-    while ((node = list_pop(&fetch->touched)) != NULL) {
-        struct fetch_part *part = CONTAINER_OF(node, struct fetch_part, touched);
+    LIST_DRAIN(part, &fetch->touched, struct fetch_part, touched) {
         if (!has_responded && fetch_part_changed(part)) {
             fetch_part_queue(part);
         }

@@ -45,9 +45,7 @@ static const uint8_t *key_of(const struct fetch_set *set, struct bytes *buffer,
 
 static struct fetch_part *find(struct fetch_set *set, const uint8_t *key, size_t size)
 {
-    struct fetch_part *part = NULL;
-    HASH_FIND(hh, set->parts, key, size, part);
-    return part;
+    return HASH_GET(set->parts, key, size);
 }
 
 static int64_t part_bytes(size_t key_size)
@@ -99,11 +97,8 @@ static void part_free(struct fetch_part *part)
 
 void fetch_set_free(struct fetch_set *set)
 {
-    struct fetch_part *part = NULL;
-    struct fetch_part *next = NULL;
     ASSERT(set->fetch == NULL);
-    HASH_ITER(hh, set->parts, part, next)
-    {
+    HASH_FOREACH(part, set->parts) {
         part_free(part);
     }
     session_clock_unref(set->pulse);

@@ -15,8 +15,7 @@ static void select_partitions(struct fetch_set *set, struct list *checked, struc
         }
         return;
     }
-    LIST_FOREACH(node, checked) {
-        struct fetch_part *part = CONTAINER_OF(node, struct fetch_part, touched);
+    LIST_FOREACH_ENTRY(part, checked, struct fetch_part, touched) {
         if (fetch_part_changed(part)) {
             bytes_append(chosen, &part, sizeof(struct fetch_part *));
         }

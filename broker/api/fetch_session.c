@@ -89,8 +89,7 @@ static void session_free(struct fetch_session *session)
 static void free_ended_sessions(struct turn *turn)
 {
     struct fetch_sessions *cache = CONTAINER_OF(turn, struct fetch_sessions, free_turn);
-    LIST_FOREACH(node, &cache->ended) {
-        struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);
+    LIST_FOREACH_ENTRY(session, &cache->ended, struct fetch_session, used) {
         if (!fetch_set_free_slice(&session->set, cache->env)) {
             scheduler_request_turn(cache->env, NULL, turn);
             return;
@@ -168,9 +167,7 @@ int32_t fetch_session_id(const struct fetch_session *session)
 
 static struct fetch_session *find(struct fetch_sessions *cache, int32_t id)
 {
-    struct fetch_session *session = NULL;
-    HASH_FIND_INT(cache->by_id, &id, session);
-    return session;
+    return HASH_GET(cache->by_id, &id, sizeof id);
 }
 
 static bool may_replicate(const struct request *request)
@@ -228,8 +225,7 @@ static void expire_idle_sessions(struct env_timer *timer)
     struct fetch_sessions *cache = CONTAINER_OF(timer, struct fetch_sessions, sweep);
     struct memory_usage usage = memory_budget_usage(cache->env, MEMORY_FETCH_SESSIONS);
     bool is_large = usage.bytes > LARGE_CACHE_BYTES || usage.bytes > usage.share_bytes / 4;
-    LIST_FOREACH(node, &cache->used) {
-        struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);
+    LIST_FOREACH_ENTRY(session, &cache->used, struct fetch_session, used) {
         if (session->priority.privileged
                 ? is_idle_for(cache, session, FOLLOWER_IDLE_MS)
                 : is_large && is_idle_for(cache, session, EVICT_AFTER_MS)) {
@@ -244,9 +240,7 @@ static void expire_idle_sessions(struct env_timer *timer)
 static struct session_owner *find_owner(const struct fetch_sessions *cache,
                                         const struct memory_account *account)
 {
-    struct session_owner *owner = NULL;
-    HASH_FIND_PTR(cache->owners, &account, owner);
-    return owner;
+    return HASH_GET(cache->owners, &account, sizeof account);
 }
 
 /* Returns the number of slots that may be in use after the owner, which may be NULL, takes one. */
@@ -264,8 +258,7 @@ static struct fetch_session *find_victim(struct fetch_sessions *cache,
 {
     int64_t now = env_now_ms(cache->env);
     struct fetch_session *victim = NULL;
-    LIST_FOREACH(node, &cache->used) {
-        struct fetch_session *session = CONTAINER_OF(node, struct fetch_session, used);
+    LIST_FOREACH_ENTRY(session, &cache->used, struct fetch_session, used) {
         if (is_idle_for(cache, session, EVICT_AFTER_MS)) {
             return session;
         }

@@ -93,8 +93,7 @@ struct api_seen {
 
 bool api_seen(struct request *request, struct api_seen **set, const void *what)
 {
-    struct api_seen *seen = NULL;
-    HASH_FIND_PTR(*set, &what, seen);
+    struct api_seen *seen = HASH_GET(*set, &what, sizeof what);
     if (seen != NULL) {
         return true;
     }

@@ -175,8 +175,7 @@ static bool select_candidates(struct socket_server *server, struct list *out)
     size_t count = 0;
     size_t capacity = 0;
     bool is_one_account = true;
-    LIST_FOREACH(node, &server->backlogs.conns) {
-        struct conn *conn = CONTAINER_OF(node, struct conn, backlog.node);
+    LIST_FOREACH_ENTRY(conn, &server->backlogs.conns, struct conn, backlog.node) {
         if (conn->backlog.measured_bytes > 0 && !has_room(conn) && !is_exempt(conn)) {
             struct candidate candidate = {conn, account_bytes(conn), count};
             *MEM_PUSH(items, count, capacity) = candidate;

@@ -58,9 +58,7 @@ static void drop_request(struct request *request)
  * handler's request is left for decode_and_dispatch() to free. */
 static void drop_requests(struct conn *conn)
 {
-    struct list *node;
-    while ((node = list_pop(&conn->requests)) != NULL) {
-        struct request *request = CONTAINER_OF(node, struct request, node);
+    LIST_DRAIN(request, &conn->requests, struct request, node) {
         connection_metrics_set_response_queued(conn, request, false);
         if (request == conn->handling && !request->completed) {
             conn->orphaned = request;

@@ -97,9 +97,7 @@ bool connection_limits_can_accept(struct node_listener *listener)
 static struct address_count *find_address(const struct socket_server *server,
                                           const struct env_peer *peer)
 {
-    struct address_count *address = NULL;
-    HASH_FIND_STR(server->address_counts, peer->host, address);
-    return address;
+    return HASH_GET(server->address_counts, peer->host, strlen(peer->host));
 }
 
 /* These are measured values for an idle connection, rounded up. */

@@ -200,8 +200,7 @@ static void admit_waiters(struct request_memory *memory, struct use_state *use)
     list_init(&served);
     LIST_FOREACH(queue_node, &use->blocked) {
         struct request_queue *queue = CONTAINER_OF(queue_node, struct request_queue, node);
-        LIST_FOREACH(node, &queue->waiters) {
-            struct conn *conn = CONTAINER_OF(node, struct conn, memory.waiter);
+        LIST_FOREACH_ENTRY(conn, &queue->waiters, struct conn, memory.waiter) {
             if (!admit_waiter(memory, &conn->memory)) {
                 break;
             }
@@ -219,8 +218,7 @@ static void admit_waiters(struct request_memory *memory, struct use_state *use)
 static void sweep(struct env_timer *timer)
 {
     struct request_memory *memory = CONTAINER_OF(timer, struct request_memory, sweep_timer);
-    LIST_FOREACH(node, &memory->retained) {
-        struct held_frame *held = CONTAINER_OF(node, struct held_frame, node);
+    LIST_FOREACH_ENTRY(held, &memory->retained, struct held_frame, node) {
         struct conn *blocked = held->blocked;
         if (is_frame_in_use(held)) {
             schedule_sweep_for(memory, held);
@@ -243,8 +241,7 @@ static void sweep(struct env_timer *timer)
  * requests reuses the same memory. */
 static void free_oldest_retained(struct request_memory *memory)
 {
-    LIST_FOREACH(node, &memory->retained) {
-        struct held_frame *held = CONTAINER_OF(node, struct held_frame, node);
+    LIST_FOREACH_ENTRY(held, &memory->retained, struct held_frame, node) {
         if (is_frame_in_use(held) || held->blocked != NULL) {
             break;
         }
@@ -436,8 +433,7 @@ static bool waits_only_for_broker(const struct conn *conn, const struct request 
         (conn->deferred == latest && conn->request_count == 1)) {
         return true;
     }
-    LIST_FOREACH(node, &conn->requests) {
-        const struct request *request = CONTAINER_OF(node, struct request, node);
+    LIST_FOREACH_ENTRY(request, &conn->requests, const struct request, node) {
         if (!request->completed && request->header.api_key != WIRE_PRODUCE) {
             return false;
         }

@@ -112,8 +112,7 @@ static void close_idle(struct env_timer *timer)
         return; /* The idle timeout is disabled. */
     }
     int64_t next_ms = env_deadline_ms(now_ms, max_idle_ms);
-    LIST_FOREACH(node, &server->conns) {
-        struct conn *conn = CONTAINER_OF(node, struct conn, node);
+    LIST_FOREACH_ENTRY(conn, &server->conns, struct conn, node) {
         if (now_ms - conn->used_ms < max_idle_ms) {
             next_ms = env_deadline_ms(conn->used_ms, max_idle_ms);
             break;
@@ -146,8 +145,7 @@ void socket_server_close(struct socket_server *server)
         }
     }
     env_timer_cancel(server->env, &server->idle_conns);
-    LIST_FOREACH(node, &server->conns) {
-        struct conn *conn = CONTAINER_OF(node, struct conn, node);
+    LIST_FOREACH_ENTRY(conn, &server->conns, struct conn, node) {
         env_conn id = conn->id;
         conn_discard(conn);
         env_close(server->env, id, true);

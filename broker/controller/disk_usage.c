@@ -83,10 +83,7 @@ void replica_sizes_free(struct replica_sizes *sizes)
 /* Removes the entries whose broker epoch has ended, or all of them if `image` is NULL. */
 static void remove_outdated(struct disk_usage *usage, const struct image *image)
 {
-    struct usage_entry *entry = NULL;
-    struct usage_entry *next = NULL;
-    HASH_ITER(hh, usage->brokers, entry, next)
-    {
+    HASH_FOREACH(entry, usage->brokers) {
         const struct image_broker *broker =
             image != NULL ? image_broker(image, entry->broker_id) : NULL;
         if (broker == NULL || broker->epoch != entry->broker_epoch) {
@@ -107,8 +104,7 @@ void disk_usage_clear(struct disk_usage *usage)
 
 static struct usage_entry *find_entry(const struct disk_usage *usage, int32_t id, int64_t epoch)
 {
-    struct usage_entry *entry = NULL;
-    HASH_FIND(hh, usage->brokers, &id, sizeof id, entry);
+    struct usage_entry *entry = HASH_GET(usage->brokers, &id, sizeof id);
     return entry != NULL && entry->broker_epoch == epoch ? entry : NULL;
 }
 

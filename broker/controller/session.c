@@ -3,9 +3,7 @@
 
 struct session *session_of(struct controller *controller, int32_t broker_id)
 {
-    struct session *session = NULL;
-    HASH_FIND(hh, controller->sessions, &broker_id, sizeof broker_id, session);
-    return session;
+    return HASH_GET(controller->sessions, &broker_id, sizeof broker_id);
 }
 
 int64_t session_end_ms(const struct controller *controller, const struct session *session)

@@ -376,8 +376,7 @@ static void on_resume(struct env_post *post)
     if (controller->task == NULL) {
         tasks_finish(controller);
         /* The scheduler decides which client goes next. */
-        LIST_FOREACH(node, &controller->client_tasks) {
-            struct controller_task *task = CONTAINER_OF(node, struct controller_task, node);
+        LIST_FOREACH_ENTRY(task, &controller->client_tasks, struct controller_task, node) {
             scheduler_request_turn(controller->env, task->call->scheduler_client, &task->turn);
         }
     } else if (!list_empty(&controller->node_tasks)) {

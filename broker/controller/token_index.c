@@ -54,9 +54,7 @@ int64_t token_index_weigh(const struct image_token *token)
 
 static struct requester *find_requester(const struct token_index *index, const char *name)
 {
-    struct requester *requester = NULL;
-    HASH_FIND(hh, index->requesters, name, strlen(name), requester);
-    return requester;
+    return HASH_GET(index->requesters, name, strlen(name));
 }
 
 static struct indexed_token *find_token(const struct token_index *index, struct wire_bytes hmac,
@@ -163,10 +161,7 @@ void token_index_free(struct token_index *index)
     if (index == NULL) {
         return;
     }
-    struct indexed_token *token;
-    struct indexed_token *next;
-    HASH_ITER(hh, index->tokens, token, next)
-    {
+    HASH_FOREACH(token, index->tokens) {
         remove_token(index, token);
     }
     while (index->invalid_count > 0) {

@@ -68,8 +68,7 @@ bool name_set_add_partition(struct name_set *set, const struct uuid *topic_id, i
 
 bool name_set_has(const struct name_set *set, const void *data, size_t size)
 {
-    struct name_set_member *member = NULL;
-    HASH_FIND(hh, set->members, data, (unsigned)size, member);
+    struct name_set_member *member = HASH_GET(set->members, data, size);
     return member != NULL;
 }
 

@@ -125,8 +125,7 @@ bool scheduler_drain(struct env *env, void (*drained)(void *ctx), void *ctx)
 
 void client_jobs_abandon(struct scheduler *scheduler)
 {
-    LIST_FOREACH(node, &scheduler->jobs) {
-        struct client_job *job = CONTAINER_OF(node, struct client_job, node);
+    LIST_FOREACH_ENTRY(job, &scheduler->jobs, struct client_job, node) {
         job->client->tenant->has_job_on_worker = false;
         job->is_on_worker = false;
         list_remove(&job->queue_node);

@@ -22,9 +22,8 @@ void sync_tracker_init(struct sync_tracker *tracker, const struct sync_monitor *
 void sync_tracker_clear(struct sync_tracker *tracker)
 {
     ASSERT(list_empty(&tracker->calls));
-    struct list *node;
-    while ((node = list_pop(&tracker->failures)) != NULL) {
-        mem_free(CONTAINER_OF(node, struct sync_failure, node));
+    LIST_DRAIN(failure, &tracker->failures, struct sync_failure, node) {
+        mem_free(failure);
     }
 }
 
@@ -35,8 +34,7 @@ static bool is_same_target(struct sync_target a, struct sync_target b)
 
 static struct sync_failure *find_failure(struct sync_tracker *tracker, struct sync_target target)
 {
-    LIST_FOREACH(node, &tracker->failures) {
-        struct sync_failure *failure = CONTAINER_OF(node, struct sync_failure, node);
+    LIST_FOREACH_ENTRY(failure, &tracker->failures, struct sync_failure, node) {
         if (is_same_target(failure->target, target)) {
             return failure;
         }
@@ -60,8 +58,7 @@ static void record_failure(struct sync_tracker *tracker, struct sync_target targ
 static bool has_call_before(struct sync_tracker *tracker, struct sync_target target,
                             uint64_t sequence)
 {
-    LIST_FOREACH(node, &tracker->calls) {
-        const struct sync_call *call = CONTAINER_OF(node, struct sync_call, node);
+    LIST_FOREACH_ENTRY(call, &tracker->calls, const struct sync_call, node) {
         if (call->sequence < sequence && is_same_target(call->target, target)) {
             return true;
         }

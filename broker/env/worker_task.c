@@ -30,8 +30,7 @@ void *env_task_new(size_t size, struct list *tasks, const struct env_task_ops *o
 
 void env_tasks_free(struct list *tasks)
 {
-    while (!list_empty(tasks)) {
-        struct env_task *task = CONTAINER_OF(list_pop(tasks), struct env_task, node);
+    LIST_DRAIN(task, tasks, struct env_task, node) {
         task->ops->release(task);
         mem_free(task);
     }

@@ -78,8 +78,7 @@ static struct delta_topic *topic_entry(struct image_delta *delta, const struct u
 {
     ASSERT(name != NULL);
     struct image_delta_state *state = state_of(delta);
-    struct delta_topic *topic = NULL;
-    HASH_FIND(hh, state->by_id, id, sizeof *id, topic);
+    struct delta_topic *topic = HASH_GET(state->by_id, id, sizeof *id);
     if (topic != NULL) {
         return topic;
     }

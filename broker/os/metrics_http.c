@@ -259,8 +259,7 @@ static void on_connection(void *ctx, struct MHD_Connection *connection, void **s
 /* Resumes the waiting clients with `snapshot`, or with an error if it is NULL. */
 static void resume_clients(struct metrics_http *http, struct snapshot *snapshot)
 {
-    LIST_FOREACH(node, &http->clients) {
-        struct client *client = CONTAINER_OF(node, struct client, node);
+    LIST_FOREACH_ENTRY(client, &http->clients, struct client, node) {
         if (client->is_suspended) {
             client->is_suspended = false;
             client->snapshot = snapshot;
@@ -274,12 +273,7 @@ static void resume_clients(struct metrics_http *http, struct snapshot *snapshot)
 
 static bool has_waiting_client(const struct metrics_http *http)
 {
-    LIST_FOREACH(node, &http->clients) {
-        if (CONTAINER_OF(node, struct client, node)->is_suspended) {
-            return true;
-        }
-    }
-    return false;
+    return LIST_FIND(client, &http->clients, struct client, node, client->is_suspended) != NULL;
 }
 
 static void request_scrape(struct metrics_http *http)

@@ -64,8 +64,7 @@ static bool server_has_closed(const struct relay *relay)
 /* The HTTP server has fewer connections than there are relays, so it has finished with some. */
 static void close_oldest_finished(struct metrics_tls *tls)
 {
-    LIST_FOREACH(node, &tls->relays) {
-        struct relay *relay = CONTAINER_OF(node, struct relay, node);
+    LIST_FOREACH_ENTRY(relay, &tls->relays, struct relay, node) {
         if (server_has_closed(relay)) {
             close_relay(tls, relay);
             return;
@@ -92,8 +91,7 @@ static void accept_client(struct metrics_tls *tls, struct os_tls_context *contex
         close(fd);
         return;
     }
-    LIST_FOREACH(node, &tls->relays) {
-        struct relay *earlier = CONTAINER_OF(node, struct relay, node);
+    LIST_FOREACH_ENTRY(earlier, &tls->relays, struct relay, node) {
         earlier->plaintext_fd = earlier->plaintext_fd == pair[1] ? -1 : earlier->plaintext_fd;
     }
     struct relay *relay = mem_zalloc(sizeof *relay);
@@ -207,8 +205,7 @@ int metrics_tls_run(struct metrics_tls *tls, struct os_tls_context *context, int
     if (now_ms >= tls->accept_at_ms) {
         fds[count++] = (struct pollfd){.fd = tls->listen_fd, .events = POLLIN};
     }
-    LIST_FOREACH(node, &tls->relays) {
-        struct relay *relay = CONTAINER_OF(node, struct relay, node);
+    LIST_FOREACH_ENTRY(relay, &tls->relays, struct relay, node) {
         if (now_ms > relay->deadline_ms || !advance_relay(tls, relay)) {
             close_relay(tls, relay);
             continue;
@@ -226,8 +223,7 @@ int metrics_tls_run(struct metrics_tls *tls, struct os_tls_context *context, int
 
 bool metrics_tls_has_certificate(const struct metrics_tls *tls, int fd)
 {
-    LIST_FOREACH(node, &tls->relays) {
-        const struct relay *relay = CONTAINER_OF(node, struct relay, node);
+    LIST_FOREACH_ENTRY(relay, &tls->relays, const struct relay, node) {
         if (relay->plaintext_fd == fd) {
             return relay->has_certificate;
         }

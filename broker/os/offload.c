@@ -133,9 +133,7 @@ static void return_to_loop(struct offloaded_conn *conn, struct net_conn *net)
     struct os_conn *owner = conn->on_loop.conn;
     remove_conn(conn);
     bool is_open = os_conn_attach(owner, net);
-    struct list *node;
-    while ((node = list_pop(&conn->on_loop.held_commands)) != NULL) {
-        struct network_command *command = CONTAINER_OF(node, struct network_command, node);
+    LIST_DRAIN(command, &conn->on_loop.held_commands, struct network_command, node) {
         ASSERT(command->kind == COMMAND_SEND || command->kind == COMMAND_SET_INSPECTOR);
         for (int i = 0; command->kind == COMMAND_SEND && i < command->piece_count; i++) {
             if (is_open) {

@@ -307,9 +307,8 @@ void os_workers_deliver(struct os *os)
     pthread_mutex_lock(&os->done_lock);
     list_splice(&batch, &os->done);
     pthread_mutex_unlock(&os->done_lock);
-    struct list *node;
-    while ((node = list_pop(&batch)) != NULL) {
-        os_job_complete(os, CONTAINER_OF(node, struct env_job, node));
+    LIST_DRAIN(job, &batch, struct env_job, node) {
+        os_job_complete(os, job);
     }
 }
 
@@ -361,8 +360,7 @@ static void pools_end(struct os_thread_pool *pools, int count)
 static struct os_disk *find_or_add_disk(struct os *os, const char *dir_path)
 {
     int number = 0;
-    LIST_FOREACH(node, &os->disks) {
-        struct os_disk *disk = CONTAINER_OF(node, struct os_disk, node);
+    LIST_FOREACH_ENTRY(disk, &os->disks, struct os_disk, node) {
         if (strcmp(disk->path, dir_path) == 0) {
             return disk;
         }
@@ -402,8 +400,7 @@ void os_file_job_submit(struct os *os, const struct env_file *file, struct env_j
     const char *path = os_file_path(file);
     struct os_thread_pool *pools = os->pools;
     size_t longest = 0;
-    LIST_FOREACH(node, &os->disks) {
-        struct os_disk *disk = CONTAINER_OF(node, struct os_disk, node);
+    LIST_FOREACH_ENTRY(disk, &os->disks, struct os_disk, node) {
         size_t length = strlen(disk->path);
         if (length > longest && strncmp(path, disk->path, length) == 0 && path[length] == '/') {
             longest = length;
@@ -430,8 +427,7 @@ void os_workers_end(struct os *os)
     ASSERT(os->outstanding == 0);
     pools_end(os->pools, OS_POOLS);
     os_http_close_connections(); /* This thread runs the jobs if no other can be started. */
-    LIST_FOREACH(node, &os->disks) {
-        struct os_disk *disk = CONTAINER_OF(node, struct os_disk, node);
+    LIST_FOREACH_ENTRY(disk, &os->disks, struct os_disk, node) {
         pools_end(disk->pools, ENV_WORKERS);
         mem_free(disk->path);
         mem_free(disk);

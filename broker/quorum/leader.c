@@ -177,9 +177,7 @@ static int64_t local_durable_end(const struct quorum *quorum)
  * fetches from the middle of it. */
 static int64_t round_down_to_batch(const struct quorum *quorum, int64_t end)
 {
-    LIST_FOREACH(node, &quorum->listener.cache) {
-        const struct quorum_cached_batch *cached =
-            CONTAINER_OF(node, struct quorum_cached_batch, node);
+    LIST_FOREACH_ENTRY(cached, &quorum->listener.cache, const struct quorum_cached_batch, node) {
         if (cached->last_offset >= end) {
             return cached->base_offset < end ? cached->base_offset : end;
         }
@@ -189,9 +187,7 @@ static int64_t round_down_to_batch(const struct quorum *quorum, int64_t end)
 
 static void record_commit_times(const struct quorum *quorum, int64_t new_high_watermark)
 {
-    LIST_FOREACH(node, &quorum->listener.cache) {
-        const struct quorum_cached_batch *cached =
-            CONTAINER_OF(node, struct quorum_cached_batch, node);
+    LIST_FOREACH_ENTRY(cached, &quorum->listener.cache, const struct quorum_cached_batch, node) {
         if (cached->last_offset >= new_high_watermark) {
             return;
         }

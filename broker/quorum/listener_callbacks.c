@@ -28,9 +28,7 @@ void quorum_pause_delivery(struct quorum *quorum, bool is_paused)
 
 void quorum_clear_batch_cache(struct quorum *quorum)
 {
-    struct list *node;
-    while ((node = list_pop(&quorum->listener.cache)) != NULL) {
-        struct quorum_cached_batch *cached = CONTAINER_OF(node, struct quorum_cached_batch, node);
+    LIST_DRAIN(cached, &quorum->listener.cache, struct quorum_cached_batch, node) {
         buf_unref(cached->buf);
         mem_free(cached);
     }
@@ -39,9 +37,7 @@ void quorum_clear_batch_cache(struct quorum *quorum)
 const struct quorum_cached_batch *quorum_find_cached_batch(const struct quorum *quorum,
                                                            int64_t offset)
 {
-    LIST_FOREACH(node, &quorum->listener.cache) {
-        const struct quorum_cached_batch *cached =
-            CONTAINER_OF(node, struct quorum_cached_batch, node);
+    LIST_FOREACH_ENTRY(cached, &quorum->listener.cache, const struct quorum_cached_batch, node) {
         if (cached->base_offset == offset) {
             return cached;
         }

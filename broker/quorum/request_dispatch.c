@@ -52,8 +52,7 @@ void quorum_requests_free(struct quorum *quorum)
                             &quorum->requests.unsynced_votes, &quorum->requests.voter_changes,
                             &quorum->requests.completed};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        LIST_FOREACH(node, lists[i]) {
-            struct quorum_pending *pending = CONTAINER_OF(node, struct quorum_pending, node);
+        LIST_FOREACH_ENTRY(pending, lists[i], struct quorum_pending, node) {
             pending->reading = false;
             free_request(pending);
         }
@@ -91,8 +90,7 @@ void quorum_respond_when_durable(struct quorum_pending *pending)
 
 void quorum_send_durable_votes(struct quorum *quorum)
 {
-    LIST_FOREACH(node, &quorum->requests.unsynced_votes) {
-        struct quorum_pending *pending = CONTAINER_OF(node, struct quorum_pending, node);
+    LIST_FOREACH_ENTRY(pending, &quorum->requests.unsynced_votes, struct quorum_pending, node) {
         if (pending->state_sequence <= quorum->state_file.durable_sequence) {
             quorum_respond(pending);
         }
@@ -101,8 +99,7 @@ void quorum_send_durable_votes(struct quorum *quorum)
 
 void quorum_reject_pending_votes(struct quorum *quorum)
 {
-    LIST_FOREACH(node, &quorum->requests.unsynced_votes) {
-        struct quorum_pending *pending = CONTAINER_OF(node, struct quorum_pending, node);
+    LIST_FOREACH_ENTRY(pending, &quorum->requests.unsynced_votes, struct quorum_pending, node) {
         ASSERT(pending->call->api_key == WIRE_VOTE);
         struct vote_response *response = pending->call->response;
         response->topics.items[0].partitions.items[0].vote_granted = false;

@@ -552,8 +552,7 @@ static bool is_overdue(const struct fetcher *fetcher, int64_t at_ms)
 struct fetch_activity fetchers_activity(const struct replica_manager *manager, int32_t source)
 {
     struct fetch_activity activity = {.responded_ms = INT64_MIN, .progress_ms = INT64_MIN};
-    LIST_FOREACH(node, &manager->fetchers) {
-        const struct fetcher *fetcher = CONTAINER_OF(node, struct fetcher, node);
+    LIST_FOREACH_ENTRY(fetcher, &manager->fetchers, const struct fetcher, node) {
         if (fetcher->source != source) {
             continue;
         }
@@ -570,8 +569,7 @@ struct fetch_activity fetchers_activity(const struct replica_manager *manager, i
 
 void fetchers_restart_overdue(struct replica_manager *manager, int32_t source, int64_t at_ms)
 {
-    LIST_FOREACH(node, &manager->fetchers) {
-        struct fetcher *fetcher = CONTAINER_OF(node, struct fetcher, node);
+    LIST_FOREACH_ENTRY(fetcher, &manager->fetchers, struct fetcher, node) {
         if (fetcher->source != source || !is_overdue(fetcher, at_ms)) {
             continue;
         }
@@ -669,8 +667,7 @@ static enum rpc_channel channel_of(const struct replica *replica)
 static struct fetcher *find_or_create_fetcher(struct replica_manager *manager, int32_t source,
                                               enum rpc_channel channel)
 {
-    LIST_FOREACH(node, &manager->fetchers) {
-        struct fetcher *fetcher = CONTAINER_OF(node, struct fetcher, node);
+    LIST_FOREACH_ENTRY(fetcher, &manager->fetchers, struct fetcher, node) {
         if (fetcher->source == source && fetcher->channel == channel) {
             return fetcher;
         }
@@ -751,8 +748,7 @@ void fetcher_move(struct replica *replica)
 
 void fetchers_stop(struct replica_manager *manager)
 {
-    struct list *node;
-    while ((node = list_pop(&manager->fetchers)) != NULL) {
-        fetcher_free(CONTAINER_OF(node, struct fetcher, node));
+    LIST_DRAIN(fetcher, &manager->fetchers, struct fetcher, node) {
+        fetcher_free(fetcher);
     }
 }

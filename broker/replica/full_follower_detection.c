@@ -94,8 +94,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         }
     }
     int logged = 0;
-    LIST_FOREACH(node, &query->manager->full_followers.watched) {
-        struct replica *replica = CONTAINER_OF(node, struct replica, lag_node);
+    LIST_FOREACH_ENTRY(replica, &query->manager->full_followers.watched, struct replica, lag_node) {
         struct follower *follower = followers_find(replica, call->broker_id);
         if (follower != NULL && is_full(follower) && rejected) {
             follower->fault = FOLLOWER_NO_FAULT; /* The leader can no longer learn of free space. */
@@ -108,8 +107,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
 
 static struct space_query *find_or_add_query(struct replica_manager *manager, int32_t broker_id)
 {
-    LIST_FOREACH(node, &manager->full_followers.queries) {
-        struct space_query *query = CONTAINER_OF(node, struct space_query, node);
+    LIST_FOREACH_ENTRY(query, &manager->full_followers.queries, struct space_query, node) {
         if (query->call.broker_id == broker_id) {
             return query;
         }
@@ -155,8 +153,7 @@ static void on_timer(struct env_timer *timer)
             list_remove(node);
         }
     }
-    LIST_FOREACH(node, &manager->full_followers.queries) {
-        struct space_query *query = CONTAINER_OF(node, struct space_query, node);
+    LIST_FOREACH_ENTRY(query, &manager->full_followers.queries, struct space_query, node) {
         if (!query->sent) {
             query->sent = true;
             query->request.topics.count = (int32_t)query->topic_count;
@@ -190,8 +187,7 @@ void full_followers_init(struct replica_manager *manager)
 void full_followers_stop(struct replica_manager *manager)
 {
     env_timer_cancel(manager->env, &manager->full_followers.timer);
-    LIST_FOREACH(node, &manager->full_followers.queries) {
-        struct space_query *query = CONTAINER_OF(node, struct space_query, node);
+    LIST_FOREACH_ENTRY(query, &manager->full_followers.queries, struct space_query, node) {
         rpc_cancel(&query->call);
         query_free(query);
     }

@@ -385,8 +385,7 @@ static void on_timer(struct env_timer *timer)
     struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, recoveries.timer);
     int64_t now = env_now_ms(manager->env);
     bool any_waiting = false;
-    LIST_FOREACH(node, &manager->recoveries.active) {
-        struct leader_recovery *recovery = CONTAINER_OF(node, struct leader_recovery, node);
+    LIST_FOREACH_ENTRY(recovery, &manager->recoveries.active, struct leader_recovery, node) {
         const struct replica *replica = recovery->replica;
         check_recovery(recovery, now); /* This may free the recovery. */
         any_waiting = any_waiting || !replica->leading;

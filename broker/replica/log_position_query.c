@@ -147,8 +147,7 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
 
 static struct position_query *find_or_create_query(struct replica_manager *manager, int32_t id)
 {
-    LIST_FOREACH(node, &manager->recoveries.queries) {
-        struct position_query *query = CONTAINER_OF(node, struct position_query, node);
+    LIST_FOREACH_ENTRY(query, &manager->recoveries.queries, struct position_query, node) {
         if (query->broker_id == id) {
             return query;
         }
@@ -178,8 +177,8 @@ static void fill_request(struct position_query *query,
     struct offset_for_leader_epoch_request_topic *topic = NULL;
     request->topics.items = arena_array(&query->arena, count, sizeof *request->topics.items);
     request->topics.count = 0;
-    LIST_FOREACH(node, &query->manager->recoveries.active) {
-        const struct leader_recovery *recovery = CONTAINER_OF(node, struct leader_recovery, node);
+    LIST_FOREACH_ENTRY(recovery, &query->manager->recoveries.active, const struct leader_recovery,
+                       node) {
         const struct replica *replica = recovery->replica;
         struct recovery_peer *peer = peer_to_ask(recovery, query->broker_id);
         if (peer == NULL) {
@@ -232,9 +231,7 @@ void log_position_query_send(struct replica_manager *manager, int32_t id)
 
 void log_position_queries_stop(struct replica_manager *manager)
 {
-    struct list *node;
-    while ((node = list_pop(&manager->recoveries.queries)) != NULL) {
-        struct position_query *query = CONTAINER_OF(node, struct position_query, node);
+    LIST_DRAIN(query, &manager->recoveries.queries, struct position_query, node) {
         if (query->number != 0) {
             rpc_cancel(&query->call);
         }

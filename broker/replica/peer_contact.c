@@ -90,9 +90,7 @@ static int32_t contact_timeout_ms(const struct replica_manager *manager)
 
 static struct peer *find_peer(const struct replica_manager *manager, int32_t id)
 {
-    struct peer *peer = NULL;
-    HASH_FIND(hh, manager->contacts.by_id, &id, sizeof id, peer);
-    return peer;
+    return HASH_GET(manager->contacts.by_id, &id, sizeof id);
 }
 
 /* Returns NULL if detection is off, or if `id` is not another registered broker. */
@@ -336,10 +334,7 @@ static void end_review(struct replica_manager *manager)
 static void on_tick(struct env_timer *timer)
 {
     struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, contacts.timer);
-    struct peer *peer;
-    struct peer *next;
-    HASH_ITER(hh, manager->contacts.by_id, peer, next)
-    {
+    HASH_FOREACH(peer, manager->contacts.by_id) {
         const struct image_broker *broker = replicas_broker(manager, peer->id);
         if (broker == NULL) {
             remove_peer(manager, peer);
@@ -414,10 +409,7 @@ void peer_contacts_stop(struct replica_manager *manager)
 {
     env_timer_cancel(manager->env, &manager->contacts.timer);
     replica_scan_cancel(&manager->contacts.review);
-    struct peer *peer;
-    struct peer *next;
-    HASH_ITER(hh, manager->contacts.by_id, peer, next)
-    {
+    HASH_FOREACH(peer, manager->contacts.by_id) {
         remove_peer(manager, peer);
     }
 }

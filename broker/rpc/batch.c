@@ -152,8 +152,7 @@ static struct batch_queue *queue_for(const struct rpc_entry *entry)
     struct rpc_batcher *batcher = entry->batcher;
     const struct rpc_entry_type *type = entry->type;
     struct wire_str lane = type->lane != NULL ? type->lane(entry) : wire_str("");
-    LIST_FOREACH(node, &batcher->remote_queues) {
-        struct batch_queue *queue = CONTAINER_OF(node, struct batch_queue, node);
+    LIST_FOREACH_ENTRY(queue, &batcher->remote_queues, struct batch_queue, node) {
         if (queue->call.broker_id == entry->broker_id && queue->type == type &&
             wire_str_is(lane, queue->lane)) {
             return queue;
@@ -229,8 +228,7 @@ static void on_flush(struct env_post *post)
     while ((next = list_pop(&unrouted)) != NULL) {
         route(entry_of(next));
     }
-    LIST_FOREACH(node, &batcher->remote_queues) {
-        struct batch_queue *queue = CONTAINER_OF(node, struct batch_queue, node);
+    LIST_FOREACH_ENTRY(queue, &batcher->remote_queues, struct batch_queue, node) {
         if (list_empty(&queue->sent) && list_empty(&queue->waiting)) {
             free_queue(queue);
         } else if (list_empty(&queue->sent)) {
@@ -253,8 +251,7 @@ static bool has_moved_entry(struct batch_queue *queue)
 static void on_check_routes(struct env_post *post)
 {
     struct rpc_batcher *batcher = CONTAINER_OF(post, struct rpc_batcher, check_routes);
-    LIST_FOREACH(node, &batcher->remote_queues) {
-        struct batch_queue *queue = CONTAINER_OF(node, struct batch_queue, node);
+    LIST_FOREACH_ENTRY(queue, &batcher->remote_queues, struct batch_queue, node) {
         if (has_moved_entry(queue)) {
             rpc_cancel(&queue->call);
             on_response(&queue->call,
@@ -289,9 +286,7 @@ void *rpc_enqueue(struct rpc_batcher *batcher, const struct rpc_entry_type *type
 
 void rpc_cancel_entries(struct list *owner)
 {
-    struct list *node;
-    while ((node = list_pop(owner)) != NULL) {
-        struct rpc_entry *entry = CONTAINER_OF(node, struct rpc_entry, owner_node);
+    LIST_DRAIN(entry, owner, struct rpc_entry, owner_node) {
         if (entry->queue == NULL) {
             free_entry(entry);
         } else if (entry->queue->is_local) {

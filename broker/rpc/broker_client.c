@@ -60,9 +60,7 @@ static void conn_free(struct rpc_connection *conn)
 static void on_cleanup(struct env_post *post)
 {
     struct broker_client *client = CONTAINER_OF(post, struct broker_client, cleanup);
-    struct list *node;
-    while ((node = list_pop(&client->retired)) != NULL) {
-        struct rpc_connection *conn = CONTAINER_OF(node, struct rpc_connection, node);
+    LIST_DRAIN(conn, &client->retired, struct rpc_connection, node) {
         struct err_text why;
         err_set(&why, "broker %" PRId32 " is no longer at %s:%u", conn->broker_id, conn->host,
                 (unsigned)conn->port);
@@ -87,8 +85,7 @@ static void retire(struct broker_client *client, struct rpc_connection *conn)
 static struct rpc_connection *conn_find(const struct broker_client *client,
                                         const struct rpc_call *call)
 {
-    LIST_FOREACH(node, &client->conns) {
-        struct rpc_connection *conn = CONTAINER_OF(node, struct rpc_connection, node);
+    LIST_FOREACH_ENTRY(conn, &client->conns, struct rpc_connection, node) {
         if (conn->broker_id == call->broker_id && conn->channel == call->channel &&
             (list_empty(&conn->calls) || !first_call(&conn->calls)->is_superseded)) {
             return conn;
@@ -275,8 +272,7 @@ void broker_client_close(struct rpc *rpc)
     client->is_closed = true;
     cancel_all(&client->other_calls);
     list_splice(&client->conns, &client->retired);
-    LIST_FOREACH(node, &client->conns) {
-        struct rpc_connection *conn = CONTAINER_OF(node, struct rpc_connection, node);
+    LIST_FOREACH_ENTRY(conn, &client->conns, struct rpc_connection, node) {
         cancel_all(&conn->calls);
         conn_free(conn);
     }

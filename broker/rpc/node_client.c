@@ -338,9 +338,8 @@ struct node_client *node_client_new(struct env *env, const struct channel_config
 
 static void free_requests(struct list *list)
 {
-    struct list *node;
-    while ((node = list_pop(list)) != NULL) {
-        mem_free(CONTAINER_OF(node, struct queued_request, node));
+    LIST_DRAIN(request, list, struct queued_request, node) {
+        mem_free(request);
     }
 }
 
@@ -378,8 +377,7 @@ void node_client_send(struct node_client *client, const struct client_request *r
 
 static void cancel_in(struct list *list, const void *ctx)
 {
-    LIST_FOREACH(node, list) {
-        struct queued_request *request = CONTAINER_OF(node, struct queued_request, node);
+    LIST_FOREACH_ENTRY(request, list, struct queued_request, node) {
         if (request->original.ctx == ctx) {
             request->cancelled = true;
         }

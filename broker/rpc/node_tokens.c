@@ -30,8 +30,7 @@ static void free_token(struct node_token *token)
 
 static struct node_token *find_token(const struct channel_config *channel)
 {
-    LIST_FOREACH(node, &tokens) {
-        struct node_token *token = CONTAINER_OF(node, struct node_token, node);
+    LIST_FOREACH_ENTRY(token, &tokens, struct node_token, node) {
         if (token->settings == channel->settings &&
             strcasecmp(token->listener, channel->listener) == 0) {
             return token;
@@ -154,8 +153,7 @@ enum err node_tokens_check(const struct broker_settings *settings, struct err_te
 
 void node_tokens_free(const struct broker_settings *settings)
 {
-    LIST_FOREACH(node, &tokens) {
-        struct node_token *token = CONTAINER_OF(node, struct node_token, node);
+    LIST_FOREACH_ENTRY(token, &tokens, struct node_token, node) {
         if (token->settings == settings) {
             free_token(token);
         }

@@ -63,8 +63,7 @@ static void free_failure(struct topic_creator *creator, struct failed_creation *
 static void remember_failure(const struct pending_creation *topic, struct wire_str message)
 {
     struct topic_creator *creator = topic->creator;
-    struct failed_creation *failure = NULL;
-    HASH_FIND_STR(creator->failures, topic->name, failure);
+    struct failed_creation *failure = HASH_GET(creator->failures, topic->name, strlen(topic->name));
     if (failure != NULL || HASH_COUNT(creator->failures) == FAILURES_MAX) {
         free_failure(creator, failure != NULL ? failure : creator->failures);
     }
@@ -81,8 +80,7 @@ static void remember_failure(const struct pending_creation *topic, struct wire_s
 
 const char *topic_creator_last_error(const struct topic_creator *creator, const char *name)
 {
-    struct failed_creation *failure = NULL;
-    HASH_FIND_STR(creator->failures, name, failure);
+    struct failed_creation *failure = HASH_GET(creator->failures, name, strlen(name));
     return failure != NULL && env_now_ms(creator->env) < failure->expiry_ms ? failure->message
                                                                             : NULL;
 }
@@ -202,8 +200,8 @@ static const void *build_request(struct pending_creation *topic,
 
 void topic_creator_create(struct topic_creator *creator, const struct topic_creation *creation)
 {
-    struct pending_creation *topic = NULL;
-    HASH_FIND_STR(creator->pending, creation->name, topic);
+    struct pending_creation *topic =
+        HASH_GET(creator->pending, creation->name, strlen(creation->name));
     /* No client may hold up the creation of an internal topic by filling the limit. */
     bool is_full =
         creator->pending_bytes >= PENDING_MAX_BYTES && find_internal_topic(creation->name) == NULL;
@@ -246,11 +244,8 @@ void topic_creator_stop(struct topic_creator *creator)
     if (creator == NULL) {
         return;
     }
-    struct pending_creation *topic;
-    struct pending_creation *next;
     creator->is_stopped = true;
-    HASH_ITER(hh, creator->pending, topic, next)
-    {
+    HASH_FOREACH(topic, creator->pending) {
         free_pending(topic);
     }
 }
@@ -260,11 +255,8 @@ void topic_creator_free(struct topic_creator *creator)
     if (creator == NULL) {
         return;
     }
-    struct failed_creation *failure;
-    struct failed_creation *next;
     topic_creator_stop(creator);
-    HASH_ITER(hh, creator->failures, failure, next)
-    {
+    HASH_FOREACH(failure, creator->failures) {
         free_failure(creator, failure);
     }
     mem_free(creator);

@@ -160,8 +160,7 @@ struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const st
             bytes_append(key, names[type], strlen(names[type]) + 1);
         }
     }
-    struct usage *usage = NULL;
-    HASH_FIND(hh, quotas->by_key, key->data, (unsigned)key->size, usage);
+    struct usage *usage = HASH_GET(quotas->by_key, key->data, key->size);
     if (usage == NULL) {
         evict(quotas, BUCKETS_MAX_BYTES, now_ms);
         usage = mem_zalloc(sizeof *usage + key->size);

@@ -37,9 +37,7 @@ struct endpoint_check {
 
 static struct endpoint_check *find_check(const struct broker *broker, int32_t broker_id)
 {
-    struct endpoint_check *check = NULL;
-    HASH_FIND(hh, broker->endpoint_checks, &broker_id, sizeof broker_id, check);
-    return check;
+    return HASH_GET(broker->endpoint_checks, &broker_id, sizeof broker_id);
 }
 
 static void disconnect(struct endpoint_check *check)
@@ -244,10 +242,7 @@ const struct image_endpoint *endpoint_reachability_lookup(const struct broker *b
 
 void endpoint_reachability_stop(struct broker *broker)
 {
-    struct endpoint_check *check = NULL;
-    struct endpoint_check *next = NULL;
-    HASH_ITER(hh, broker->endpoint_checks, check, next)
-    {
+    HASH_FOREACH(check, broker->endpoint_checks) {
         free_check(check);
     }
 }

@@ -143,8 +143,7 @@ static void connect_probe(struct liveness_probe *probe)
 static struct liveness_probe *find_probe(const struct broker *broker,
                                          const struct image_broker *peer)
 {
-    LIST_FOREACH(node, &broker->probes) {
-        struct liveness_probe *probe = CONTAINER_OF(node, struct liveness_probe, node);
+    LIST_FOREACH_ENTRY(probe, &broker->probes, struct liveness_probe, node) {
         if (probe->broker_id == peer->id && probe->broker_epoch == peer->epoch) {
             return probe;
         }

@@ -66,8 +66,7 @@ void acquire_reset(struct share_partition *p)
 static void trim(struct shares *shares)
 {
     int64_t expired_ms = env_now_ms(shares->env) - READ_AHEAD_EXPIRY_MS;
-    LIST_FOREACH(node, &shares->read_aheads) {
-        struct share_partition *p = CONTAINER_OF(node, struct share_partition, ahead.node);
+    LIST_FOREACH_ENTRY(p, &shares->read_aheads, struct share_partition, ahead.node) {
         bool has_expired = p->ahead.used_ms <= expired_ms;
         if (!has_expired && shares->read_ahead_bytes <= READ_AHEAD_TOTAL_BYTES) {
             break;
@@ -199,8 +198,7 @@ static void on_read(struct replica_read *read)
 {
     struct share_partition *p = read->log.ctx;
     end_read(p);
-    LIST_FOREACH(node, &p->users) {
-        struct share_session_part *part = CONTAINER_OF(node, struct share_session_part, user_node);
+    LIST_FOREACH_ENTRY(part, &p->users, struct share_session_part, user_node) {
         if (!list_empty(&part->due)) { /* Its request may have paused for this read. */
             (void)share_session_wake(part);
         }

@@ -39,9 +39,7 @@ static void wake_all(struct share_partition *p)
 
 static void complete(struct list *acknowledgements, int16_t error)
 {
-    struct list *node;
-    while ((node = list_pop(acknowledgements)) != NULL) {
-        struct share_acknowledgement *each = CONTAINER_OF(node, struct share_acknowledgement, node);
+    LIST_DRAIN(each, acknowledgements, struct share_acknowledgement, node) {
         each->error = error;
         each->message = error == KAFKA_NONE
                             ? NULL
@@ -336,8 +334,7 @@ static void offer_records(struct share_partition *p)
     if (p->ahead.read != NULL) {
         return;
     }
-    LIST_FOREACH(node, &p->users) {
-        struct share_session_part *part = CONTAINER_OF(node, struct share_session_part, user_node);
+    LIST_FOREACH_ENTRY(part, &p->users, struct share_session_part, user_node) {
         if (part->offer != p->offer) {
             part->offer = p->offer;
             if (share_session_wake(part)) {
@@ -438,9 +435,7 @@ static void on_replica_changed(struct replica_watch *watch)
 static struct share_partition *find(const struct share_group *group,
                                     const struct share_partition_key *key)
 {
-    struct share_partition *p = NULL;
-    HASH_FIND(hh, group->partitions, key, sizeof *key, p);
-    return p;
+    return HASH_GET(group->partitions, key, sizeof *key);
 }
 
 static struct share_partition *partition_new(const struct share_session_part *part)

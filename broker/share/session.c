@@ -95,9 +95,7 @@ bool share_session_wake(struct share_session_part *part)
 static struct share_session_part *find_part(const struct share_session *session,
                                             const struct share_partition_key *key)
 {
-    struct share_session_part *part = NULL;
-    HASH_FIND(hh, session->parts, key, sizeof *key, part);
-    return part;
+    return HASH_GET(session->parts, key, sizeof *key);
 }
 
 bool share_session_add(struct share_session *session, const struct share_partition_key *key)
@@ -138,10 +136,7 @@ void share_session_forget(struct share_session *session, const struct share_part
 
 static void remove_parts(struct share_session *session, bool releases)
 {
-    struct share_session_part *part = NULL;
-    struct share_session_part *next = NULL;
-    HASH_ITER(hh, session->parts, part, next)
-    {
+    HASH_FOREACH(part, session->parts) {
         if (releases && part->partition != NULL) {
             share_partition_release(part->partition, session->owner);
         }
@@ -281,9 +276,8 @@ int16_t share_session_attach(struct shares *shares, const struct share_session_k
 static void close_disconnected(struct turn *turn)
 {
     struct shares *shares = CONTAINER_OF(turn, struct shares, close_disconnected);
-    struct list *node;
-    while ((node = list_pop(&shares->disconnected)) != NULL) {
-        share_session_close(CONTAINER_OF(node, struct share_session, connection_node));
+    LIST_DRAIN(session, &shares->disconnected, struct share_session, connection_node) {
+        share_session_close(session);
         if (scheduler_turn_is_over(shares->env)) {
             scheduler_request_turn(shares->env, NULL, turn);
             return;

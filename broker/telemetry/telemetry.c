@@ -69,10 +69,7 @@ static void remove_instance(struct telemetry *telemetry, struct instance *instan
 static void sweep(struct env_timer *timer)
 {
     struct telemetry *telemetry = CONTAINER_OF(timer, struct telemetry, sweep);
-    struct instance *instance;
-    struct instance *next;
-    HASH_ITER(hh, telemetry->instances, instance, next)
-    {
+    HASH_FOREACH(instance, telemetry->instances) {
         if (instance->expires_ms <= env_now_ms(telemetry->env)) {
             remove_instance(telemetry, instance);
         }
@@ -150,8 +147,7 @@ static struct instance *renew_instance(struct telemetry *telemetry,
                                        const struct telemetry_client *client)
 {
     const struct instance_key key = {client->account, client->instance_id};
-    struct instance *instance;
-    HASH_FIND(hh, telemetry->instances, &key, sizeof key, instance);
+    struct instance *instance = HASH_GET(telemetry->instances, &key, sizeof key);
     bool is_new = instance == NULL;
     if (is_new && (instance = add_instance(telemetry, &key, client)) == NULL) {
         return NULL;

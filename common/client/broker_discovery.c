@@ -164,8 +164,7 @@ static void metadata_done(void *ctx, const struct client_result *result)
         c->dirty = true;
         return;
     }
-    LIST_FOREACH(node, &c->waiting) {
-        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+    LIST_FOREACH_ENTRY(pending, &c->waiting, struct pending_request, node) {
         if (pending->needs_metadata && error != ERR_NONE) {
             pending_fail(pending, error, code, why.text);
         }
@@ -192,8 +191,7 @@ static void request_metadata(struct cluster *c, int64_t now_ms)
 
 struct coordinator *discovery_get_coordinator(struct cluster *c, const char *group)
 {
-    struct coordinator *co = NULL;
-    HASH_FIND_STR(c->coordinators, group, co);
+    struct coordinator *co = HASH_GET(c->coordinators, group, strlen(group));
     if (co == NULL) {
         co = mem_zalloc(sizeof *co);
         co->cluster = c;
@@ -245,8 +243,7 @@ static const void *build_find_coordinator(void *ctx, int16_t version)
 
 static void fail_group(const struct coordinator *co, enum err error, int16_t code, const char *why)
 {
-    LIST_FOREACH(node, &co->cluster->waiting) {
-        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+    LIST_FOREACH_ENTRY(pending, &co->cluster->waiting, struct pending_request, node) {
         if (pending->coordinator == co) {
             pending_fail(pending, error, code, why);
         }

@@ -57,9 +57,7 @@ static void pending_free(struct pending_request *pending)
 
 static void free_requests(struct cluster *c, struct list *requests)
 {
-    struct list *node;
-    while ((node = list_pop(requests)) != NULL) {
-        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+    LIST_DRAIN(pending, requests, struct pending_request, node) {
         if (heap_node_linked(&pending->due)) {
             heap_remove(&c->due, &pending->due);
         }
@@ -137,9 +135,7 @@ void pending_fail(struct pending_request *pending, enum err error, int16_t kafka
  * these requests reached a broker, so their results have not_sent set. */
 static void complete_failed(struct cluster *c)
 {
-    struct list *node;
-    while ((node = list_pop(&c->failed)) != NULL) {
-        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+    LIST_DRAIN(pending, &c->failed, struct pending_request, node) {
         struct client_result result = {.error = pending->error,
                                        .error_message = pending->why,
                                        .not_sent = true,
@@ -269,8 +265,7 @@ int64_t cluster_next_deadline(const struct cluster *c)
 
 void cluster_forget_coordinator(struct cluster *c, const char *group)
 {
-    struct coordinator *co = NULL;
-    HASH_FIND_STR(c->coordinators, group, co);
+    struct coordinator *co = HASH_GET(c->coordinators, group, strlen(group));
     if (co != NULL) {
         co->broker_id = -1;
     }
@@ -313,8 +308,7 @@ bool cluster_unreachable(const struct cluster *c, struct err_text *text)
 
 bool cluster_auth_failed(const struct cluster *c)
 {
-    LIST_FOREACH(node, &c->links) {
-        const struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
+    LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
         if ((link->bootstrap || link->known) && !link->auth_failed) {
             return false;
         }

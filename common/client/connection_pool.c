@@ -22,8 +22,7 @@ static const struct client_conn_events conn_events = {.send = on_send, .ready = 
 
 struct cluster_link *link_get(struct cluster *c, const char *host, uint16_t port)
 {
-    LIST_FOREACH(node, &c->links) {
-        struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
+    LIST_FOREACH_ENTRY(link, &c->links, struct cluster_link, node) {
         if (link->port == port && strcmp(link->host, host) == 0) {
             return link;
         }
@@ -134,8 +133,7 @@ void links_describe_errors(const struct cluster *c, struct err_text *text)
 {
     struct bytes all = {0};
     int count = 0;
-    LIST_FOREACH(node, &c->links) {
-        const struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
+    LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
         if (!is_candidate(link)) {
             continue;
         }
@@ -158,8 +156,7 @@ void links_describe_errors(const struct cluster *c, struct err_text *text)
 static void fail_if_all_tried(struct cluster *c, enum err error)
 {
     int64_t oldest_ms = INT64_MAX;
-    LIST_FOREACH(node, &c->links) {
-        const struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
+    LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
         if (link->state == LINK_READY || (is_candidate(link) && !link->tried)) {
             return;
         }
@@ -170,8 +167,7 @@ static void fail_if_all_tried(struct cluster *c, enum err error)
     c->unreachable = true;
     struct err_text why;
     links_describe_errors(c, &why);
-    LIST_FOREACH(node, &c->waiting) {
-        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+    LIST_FOREACH_ENTRY(pending, &c->waiting, struct pending_request, node) {
         if (pending->kind == CLUSTER_ANY && pending->created_ms <= oldest_ms) {
             pending_fail(pending, error, 0, why.text);
         }
@@ -221,8 +217,7 @@ static void link_record_failure(struct cluster_link *link, enum link_state previ
     link->auth_failed =
         denied || (error == ERR_UNSUPPORTED && !was_ready && c->options.create_sasl != NULL);
     discovery_on_disconnect(link);
-    LIST_FOREACH(node, &c->waiting) {
-        struct pending_request *pending = CONTAINER_OF(node, struct pending_request, node);
+    LIST_FOREACH_ENTRY(pending, &c->waiting, struct pending_request, node) {
         if (pending->link == link) {
             pending_fail(pending, error, 0, link->why.text);
         }
@@ -291,8 +286,7 @@ void cluster_link_frame(struct cluster_link *link, struct buf *frame, int64_t no
 struct cluster_link *links_least_loaded(struct cluster *c)
 {
     struct cluster_link *best = NULL;
-    LIST_FOREACH(node, &c->links) {
-        struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
+    LIST_FOREACH_ENTRY(link, &c->links, struct cluster_link, node) {
         if (link->state == LINK_READY && is_candidate(link) &&
             (best == NULL ||
              client_conn_outstanding(link->conn) < client_conn_outstanding(best->conn))) {
@@ -314,8 +308,7 @@ void links_connect_any(struct cluster *c, int64_t now_ms)
     struct cluster_link *next = NULL;
     bool busy = false;
     size_t count = 0;
-    LIST_FOREACH(node, &c->links) {
-        struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
+    LIST_FOREACH_ENTRY(link, &c->links, struct cluster_link, node) {
         busy = busy || link->state == LINK_CONNECTING || link->state == LINK_HANDSHAKING;
         count += link->bootstrap;
         if ((next == NULL || is_preferred(link)) && is_candidate(link) && !link->tried &&
@@ -361,8 +354,7 @@ static void link_tick(struct cluster_link *link, int64_t now_ms)
 
 void links_tick(struct cluster *c, int64_t now_ms)
 {
-    LIST_FOREACH(node, &c->links) {
-        struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
+    LIST_FOREACH_ENTRY(link, &c->links, struct cluster_link, node) {
         link_tick(link, now_ms);
         if (is_retired(link)) {
             link_free(link);
@@ -378,8 +370,7 @@ static int64_t earlier(int64_t a, int64_t b)
 int64_t links_next_deadline(const struct cluster *c)
 {
     int64_t due = INT64_MAX;
-    LIST_FOREACH(node, &c->links) {
-        const struct cluster_link *link = CONTAINER_OF(node, struct cluster_link, node);
+    LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
         if (link->state == LINK_CONNECTING) {
             due = earlier(due, link->deadline_ms);
         } else if (link->state == LINK_IDLE) {

@@ -260,9 +260,7 @@ static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *list
     struct net *net = lookup->net;
     list_remove(&lookup->node);
     /* The owner of a failed connection may close others that wait here. */
-    while (!list_empty(&lookup->connectors)) {
-        struct net_connector *d =
-            CONTAINER_OF(list_pop(&lookup->connectors), struct net_connector, node);
+    LIST_DRAIN(d, &lookup->connectors, struct net_connector, node) {
         ASSERT(d->conn->state == NET_RESOLVING);
         d->lookup = NULL;
         if (status != 0 || list == NULL) {
@@ -281,8 +279,7 @@ static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *list
 /* Returns the host's pending lookup, or starts one. Returns NULL with a libuv error in *rc. */
 static struct lookup *look_up(struct net *net, const char *host, int *rc)
 {
-    LIST_FOREACH(node, &net->lookups) {
-        struct lookup *pending = CONTAINER_OF(node, struct lookup, node);
+    LIST_FOREACH_ENTRY(pending, &net->lookups, struct lookup, node) {
         if (strcmp(pending->host, host) == 0) {
             return pending;
         }

@@ -26,9 +26,7 @@ void net_schedule(struct net_conn *c)
 
 static void free_dead(struct net *net)
 {
-    struct list *node;
-    while ((node = list_pop(&net->dead)) != NULL) {
-        struct net_conn *c = CONTAINER_OF(node, struct net_conn, node);
+    LIST_DRAIN(c, &net->dead, struct net_conn, node) {
         ASSERT(c->state == NET_DEAD && c->socket == NULL);
         mem_free(c);
     }
@@ -44,9 +42,8 @@ static void on_prepare(uv_prepare_t *prepare)
     struct list now;
     list_init(&now);
     list_splice(&now, &net->ready);
-    struct list *node;
-    while ((node = list_pop(&now)) != NULL) {
-        net_conn_run(CONTAINER_OF(node, struct net_conn, ready));
+    LIST_DRAIN(conn, &now, struct net_conn, ready) {
+        net_conn_run(conn);
     }
     /* An owner may have deferred work in response to an event, so the loop must not block yet. */
     if (list_empty(&net->ready) && !net->notified) {
@@ -195,8 +192,7 @@ void net_drain(struct net *net, int64_t limit_ms)
     ASSERT(!net->draining);
     net->draining = true;
     net_listeners_stop(net);
-    LIST_FOREACH(node, &net->conns) {
-        struct net_conn *c = CONTAINER_OF(node, struct net_conn, node);
+    LIST_FOREACH_ENTRY(c, &net->conns, struct net_conn, node) {
         if (c->state == NET_OPEN && c->queued > 0) {
             c->closed_by_owner = true;
             net_deadline_set(net, &c->deadline, limit_ms);

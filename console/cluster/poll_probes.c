@@ -55,8 +55,7 @@ static void probe_free(struct probe *probe)
 
 static struct probe *find_probe(const struct poll *p, int32_t broker)
 {
-    LIST_FOREACH(node, &p->probes) {
-        struct probe *probe = CONTAINER_OF(node, struct probe, link);
+    LIST_FOREACH_ENTRY(probe, &p->probes, struct probe, link) {
         if (probe->broker == broker) {
             return probe;
         }
@@ -178,8 +177,7 @@ static int64_t oldest_request_ms(const struct poll *p, int32_t broker)
     if (probe != NULL && probe->kind != PROBE_OF_POLL && clock_ms() - oldest_ms < PAUSE_LONG_MS) {
         oldest_ms = 0;
     }
-    LIST_FOREACH(node, &p->calls) {
-        const struct call *c = CONTAINER_OF(node, struct call, link);
+    LIST_FOREACH_ENTRY(c, &p->calls, const struct call, link) {
         /* This request waits for the share coordinator, on a connection of its own. */
         if (c->broker == broker && c->api->key != WIRE_DESCRIBE_SHARE_GROUP_OFFSETS) {
             oldest_ms = oldest_ms == 0 ? c->sent_ms : MIN(oldest_ms, c->sent_ms);
@@ -192,8 +190,7 @@ static int64_t oldest_request_ms(const struct poll *p, int32_t broker)
  * any request to a large cluster. Metadata may have gone to any broker. */
 static bool has_expensive_request(const struct poll *p, int32_t broker)
 {
-    LIST_FOREACH(node, &p->calls) {
-        const struct call *c = CONTAINER_OF(node, struct call, link);
+    LIST_FOREACH_ENTRY(c, &p->calls, const struct call, link) {
         if ((c->broker == broker || c->api->key == WIRE_METADATA) &&
             (c->api->key == WIRE_FETCH || poll_partition_count(p) > POLL_MIN_BUDGET)) {
             return true;
@@ -205,8 +202,7 @@ static bool has_expensive_request(const struct poll *p, int32_t broker)
 static void on_tick(uv_timer_t *timer)
 {
     struct poll *p = timer->data;
-    LIST_FOREACH(node, &p->probes) {
-        struct probe *probe = CONTAINER_OF(node, struct probe, link);
+    LIST_FOREACH_ENTRY(probe, &p->probes, struct probe, link) {
         const struct model_broker *b = model_find_broker(p->draft, probe->broker);
         if (p->paused || b == NULL || !b->alive || broker_pauses_of(b)->is_self_reported ||
             probe->sent_ms != 0 || !admin_client_is_connected(p->client, b->id)) {
@@ -236,8 +232,7 @@ static void schedule_ticks(struct poll *p)
 void poll_send_probes(struct poll *p)
 {
     schedule_ticks(p);
-    LIST_FOREACH(node, &p->probes) {
-        struct probe *probe = CONTAINER_OF(node, struct probe, link);
+    LIST_FOREACH_ENTRY(probe, &p->probes, struct probe, link) {
         if (probe->sent_ms == 0 && model_find_broker(p->draft, probe->broker) == NULL) {
             probe_free(probe);
         }

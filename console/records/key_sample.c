@@ -21,8 +21,7 @@ struct key_tally {
 
 static struct key_count *count_record(struct key_tally **table, struct tally_id id, int64_t bytes)
 {
-    struct key_tally *tally = NULL;
-    HASH_FIND(hh, *table, &id, sizeof id, tally);
+    struct key_tally *tally = HASH_GET(*table, &id, sizeof id);
     if (tally == NULL) {
         tally = mem_zalloc(sizeof *tally);
         tally->id = id;

@@ -11,8 +11,7 @@ enum { STEP_NS = 10 * 1000 * 1000 };
 /* Works on the oldest response. Returns false if there is none. */
 static bool process_response(struct scanner *s)
 {
-    LIST_FOREACH(node, &s->requests) {
-        struct scan_request *request = CONTAINER_OF(node, struct scan_request, link);
+    LIST_FOREACH_ENTRY(request, &s->requests, struct scan_request, link) {
         if (s->processing == NULL && request->frame != NULL) {
             s->processing = request;
         }

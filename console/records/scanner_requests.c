@@ -487,12 +487,8 @@ static void send_request(struct scanner *s, int first)
 
 static bool is_busy(struct scanner *s, int32_t broker)
 {
-    LIST_FOREACH(node, &s->requests) {
-        if (CONTAINER_OF(node, struct scan_request, link)->broker == broker) {
-            return true;
-        }
-    }
-    return false;
+    return LIST_FIND(request, &s->requests, struct scan_request, link, request->broker == broker) !=
+           NULL;
 }
 
 void scanner_send_requests(struct scanner *s)

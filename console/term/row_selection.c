@@ -65,10 +65,7 @@ void row_selection_set(struct marks *m, const char *name, int64_t number, bool m
 
 static void drop_unseen(struct marks *m, unsigned round)
 {
-    struct mark *mark;
-    struct mark *next;
-    HASH_ITER(hh, m->set, mark, next)
-    {
+    HASH_FOREACH(mark, m->set) {
         if (mark->seen != round) {
             drop(m, mark);
         }

@@ -11,8 +11,7 @@ struct healing_broker *healing_broker_of(struct healing *healing, int32_t id)
     if (id < 0) {
         return &healing->no_broker;
     }
-    struct healing_broker *broker = NULL;
-    HASH_FIND(hh, healing->brokers, &id, sizeof id, broker);
+    struct healing_broker *broker = HASH_GET(healing->brokers, &id, sizeof id);
     if (broker == NULL) {
         broker = mem_zalloc(sizeof *broker);
         broker->id = id;
@@ -118,8 +117,7 @@ void healing_brokers_observe(struct healing *healing)
     int32_t failed_count = 0;
     int64_t usable_count = 0;
     int64_t replica_count = 0;
-    for (struct healing_broker *broker = healing->brokers, *next; broker != NULL; broker = next) {
-        next = broker->hh.next;
+    HASH_FOREACH(broker, healing->brokers) {
         if (broker->replica_count == 0 && image_broker(image, broker->id) == NULL) {
             remove_broker(healing, broker);
             continue;

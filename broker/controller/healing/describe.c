@@ -99,8 +99,7 @@ static void add_moves(struct healing *healing, struct api_call *call)
     struct describe_self_healing_response *response = call->response;
     int32_t limit = healing->goals != NULL ? MIN(MAX(request->max_moves, 0), LISTED_MOVES_MAX) : 0;
     ALLOCATE(response->moves, (size_t)limit);
-    LIST_FOREACH(node, &healing->moves) {
-        const struct move *move = CONTAINER_OF(node, struct move, node);
+    LIST_FOREACH_ENTRY(move, &healing->moves, const struct move, node) {
         const struct image_partition *partition =
             move_running_partition(healing->controller->image, move);
         if (partition != NULL && response->moves.count < limit) {

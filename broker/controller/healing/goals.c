@@ -16,9 +16,7 @@ enum {
 
 struct goal *goal_find(const struct healing *healing, struct goal_id id)
 {
-    struct goal *goal = NULL;
-    HASH_FIND(hh, healing->goals, &id, sizeof id, goal);
-    return goal;
+    return HASH_GET(healing->goals, &id, sizeof id);
 }
 
 static int compare_goals(const struct goal *a, const struct goal *b)
@@ -405,8 +403,7 @@ void goals_store(struct healing *healing)
 {
     bool is_balancing = false;
 
-    for (struct goal *goal = healing->goals, *next; goal != NULL; goal = next) {
-        next = goal->hh.next;
+    HASH_FOREACH(goal, healing->goals) {
         row_write_goal(healing->controller->image, goal->id, goal->is_stored ? &goal->row : NULL,
                        &healing->records);
         is_balancing |= trigger_balances(goal->id.trigger) && goal->is_stored && goal->is_wanted;

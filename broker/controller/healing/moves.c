@@ -166,8 +166,7 @@ static void report_stall(struct healing *healing, struct goal *owner, const stru
 
 void moves_observe(struct healing *healing)
 {
-    LIST_FOREACH(node, &healing->moves) {
-        struct move *move = CONTAINER_OF(node, struct move, node);
+    LIST_FOREACH_ENTRY(move, &healing->moves, struct move, node) {
         struct goal *goal = goal_of(healing, move->goal);
         const struct image_partition *partition =
             move_running_partition(healing->controller->image, move);

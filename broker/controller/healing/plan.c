@@ -58,8 +58,7 @@ struct plan_job {
 
 static struct counted_broker *broker_of(struct plan_job *job, int32_t id)
 {
-    struct counted_broker *broker = NULL;
-    HASH_FIND(hh, job->brokers, &id, sizeof id, broker);
+    struct counted_broker *broker = HASH_GET(job->brokers, &id, sizeof id);
     if (broker == NULL) {
         broker = arena_alloc(&job->arena, sizeof *broker);
         broker->input.id = id;

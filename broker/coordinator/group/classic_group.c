@@ -83,8 +83,7 @@ static bool list_subscriptions(const struct group *base, struct string_set *topi
         return group->member_count == 0;
     }
     struct wire_bytes last = {0};
-    LIST_FOREACH(node, &group->members) {
-        const struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
         const struct member_protocol *protocol = member_protocol(member, group->protocol_name);
         if (protocol == NULL || !add_topics(topics, protocol, &last)) {
             return false;
@@ -109,8 +108,7 @@ static void free_membership(struct group *base, int16_t error)
 {
     struct classic_group *group = base->membership;
     group->state = GROUP_DEAD;
-    LIST_FOREACH(node, &group->members) {
-        struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, struct member, node) {
         group_respond_join(member, error);
         group_respond_sync(member, error);
         member_free(member);
@@ -145,8 +143,7 @@ static void describe_members(const struct group *base, struct coordinator_call *
     out->members.items =
         arena_array(call->arena, (size_t)group->member_count, sizeof *out->members.items);
     int32_t i = 0;
-    LIST_FOREACH(node, &group->members) {
-        const struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
         __typeof__(&out->members.items[0]) to = &out->members.items[i++];
         to->member_id = coordinator_call_str(call, member->id);
         to->group_instance_id = coordinator_call_str(call, member->instance_id);

@@ -83,8 +83,7 @@ static void fill_members(const struct classic_group *group, struct coordinator_c
     response->members.items =
         arena_array(call->arena, (size_t)group->member_count, sizeof *response->members.items);
     int32_t i = 0;
-    LIST_FOREACH(node, &group->members) {
-        const struct member *other = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(other, &group->members, const struct member, node) {
         const struct member_protocol *chosen = member_protocol(other, group->protocol_name);
         ASSERT(chosen != NULL);
         response->members.items[i].member_id = coordinator_call_str(call, other->id);
@@ -136,8 +135,7 @@ static void complete_join(struct classic_group *group);
 static int32_t longest_rebalance_ms(const struct classic_group *group)
 {
     int32_t longest = 0;
-    LIST_FOREACH(node, &group->members) {
-        const struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
         if (member->rebalance_timeout_ms > longest) {
             longest = member->rebalance_timeout_ms;
         }
@@ -160,8 +158,7 @@ void group_rebalance(struct classic_group *group, const char *reason)
     }
     bool was_empty = group->state == GROUP_EMPTY;
     group->storing_assignment = false;
-    LIST_FOREACH(node, &group->members) {
-        struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, struct member, node) {
         if (group->state == GROUP_COMPLETING_REBALANCE) {
             /* Discard the interrupted rebalance's assignment, which may not have reached
              * __consumer_offsets. */
@@ -193,8 +190,7 @@ void group_rebalance(struct classic_group *group, const char *reason)
 
 static bool all_members_joined(const struct classic_group *group)
 {
-    LIST_FOREACH(node, &group->members) {
-        const struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
         if (!member->joining) {
             return false;
         }
@@ -208,8 +204,7 @@ static bool all_members_joined(const struct classic_group *group)
 static const struct member *choose_leader(const struct classic_group *group)
 {
     const struct member *first = NULL;
-    LIST_FOREACH(node, &group->members) {
-        const struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
         if (!member->joining) {
             continue;
         }
@@ -223,8 +218,7 @@ static const struct member *choose_leader(const struct classic_group *group)
 
 static void remove_absent_members(struct classic_group *group)
 {
-    LIST_FOREACH(node, &group->members) {
-        struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, struct member, node) {
         if (!member->joining && member->instance_id == NULL) {
             logger_info(
                 env_logger(group->shard->service->env),
@@ -276,8 +270,7 @@ static void complete_join(struct classic_group *group)
     logger_info(env_logger(service->env),
                 "group %s: formed generation %d (members: %d, protocol: %s)", group->id,
                 group->generation, group->member_count, group->protocol_name);
-    LIST_FOREACH(node, &group->members) {
-        struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, struct member, node) {
         ASSERT(member->joining || member->instance_id != NULL);
         ASSERT(member->sync == NULL);
         member->joining = false;
@@ -302,8 +295,7 @@ void group_try_complete_join(struct classic_group *group)
 static void expire_pending_syncs(struct classic_group *group)
 {
     bool removed = false;
-    LIST_FOREACH(node, &group->members) {
-        struct member *member = CONTAINER_OF(node, struct member, node);
+    LIST_FOREACH_ENTRY(member, &group->members, struct member, node) {
         if (!member->synced) {
             group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
             member_free(member);

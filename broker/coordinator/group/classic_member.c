@@ -45,11 +45,7 @@ static void recharge_member(struct member *member)
 
 struct member *member_find(struct classic_group *group, struct wire_str id)
 {
-    struct member *member = NULL;
-    if (id.size >= 0) {
-        HASH_FIND(hh, group->members_by_id, id.data, (unsigned)id.size, member);
-    }
-    return member;
+    return id.size >= 0 ? HASH_GET(group->members_by_id, id.data, id.size) : NULL;
 }
 
 static void set_id(struct member *member, const char *id)
@@ -132,9 +128,7 @@ struct protocol_count {
 static struct protocol_count *find_protocol_count(const struct classic_group *group,
                                                   const char *name, size_t size)
 {
-    struct protocol_count *count = NULL;
-    HASH_FIND(hh, group->protocols, name, (unsigned)size, count);
-    return count;
+    return HASH_GET(group->protocols, name, size);
 }
 
 static int64_t protocol_count_bytes(struct wire_str name)
@@ -328,11 +322,7 @@ void member_renew_session(struct member *member)
 
 struct pending_member *pending_find(struct classic_group *group, struct wire_str id)
 {
-    struct pending_member *pending = NULL;
-    if (id.size > 0) {
-        HASH_FIND(hh, group->pending_members, id.data, (unsigned)id.size, pending);
-    }
-    return pending;
+    return id.size > 0 ? HASH_GET(group->pending_members, id.data, id.size) : NULL;
 }
 
 static size_t pending_size(const char *id)

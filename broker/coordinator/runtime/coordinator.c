@@ -7,8 +7,7 @@ enum { TIMER_RETRY_MS = 500 };
 struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,
                                                int16_t *error)
 {
-    struct coordinator_shard *shard = NULL;
-    HASH_FIND(hh, coordinator->shards, &partition, sizeof partition, shard);
+    struct coordinator_shard *shard = HASH_GET(coordinator->shards, &partition, sizeof partition);
     *error = shard == NULL                   ? KAFKA_NOT_COORDINATOR
              : shard->state == SHARD_LOADING ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS
                                              : KAFKA_NONE;
@@ -167,8 +166,7 @@ static void unload_shard(struct coordinator *coordinator, struct coordinator_sha
 
 void coordinator_resign(struct coordinator *coordinator, int32_t partition)
 {
-    struct coordinator_shard *shard = NULL;
-    HASH_FIND(hh, coordinator->shards, &partition, sizeof partition, shard);
+    struct coordinator_shard *shard = HASH_GET(coordinator->shards, &partition, sizeof partition);
     if (shard != NULL) {
         logger_debug(env_logger(coordinator->env), "resigning as the coordinator for %s-%d",
                      coordinator->machine->topic, partition);

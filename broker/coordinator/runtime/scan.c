@@ -41,8 +41,7 @@ void *shard_scan_next(struct shard_scan *scan)
 
 void shard_scans_skip(struct coordinator_shard *shard, const void *item)
 {
-    LIST_FOREACH(node, &shard->scans) {
-        struct shard_scan *scan = CONTAINER_OF(node, struct shard_scan, node);
+    LIST_FOREACH_ENTRY(scan, &shard->scans, struct shard_scan, node) {
         if (item == scan->current) {
             shard_scan_next(scan);
         } else if (item == scan->last) {
@@ -53,8 +52,7 @@ void shard_scans_skip(struct coordinator_shard *shard, const void *item)
 
 void shard_interrupt_scans(struct coordinator_shard *shard)
 {
-    LIST_FOREACH(node, &shard->scans) {
-        struct shard_scan *scan = CONTAINER_OF(node, struct shard_scan, node);
+    LIST_FOREACH_ENTRY(scan, &shard->scans, struct shard_scan, node) {
         shard_scan_end(scan);
         scan->interrupted = true;
     }

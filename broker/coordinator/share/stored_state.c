@@ -12,9 +12,7 @@ enum { RECORD_SHARE_SNAPSHOT = 0, RECORD_SHARE_UPDATE = 1 };
 
 struct stored_state *stored_state_find(struct share_shard *shard, struct wire_str key)
 {
-    struct stored_state *state = NULL;
-    HASH_FIND(hh, shard->states, key.data, (unsigned)key.size, state);
-    return state;
+    return HASH_GET(shard->states, key.data, key.size);
 }
 
 int64_t stored_state_bytes(size_t key_size, int32_t batch_count)

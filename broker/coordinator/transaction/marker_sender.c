@@ -30,9 +30,8 @@ struct marker_entry {
 
 static void resume_calls(struct txn_completion *completion)
 {
-    struct list *node;
-    while ((node = list_pop(&completion->delayed_calls)) != NULL) {
-        env_post(completion->txn->shard->service->env, CONTAINER_OF(node, struct env_post, node));
+    LIST_DRAIN(post, &completion->delayed_calls, struct env_post, node) {
+        env_post(completion->txn->shard->service->env, post);
     }
 }
 

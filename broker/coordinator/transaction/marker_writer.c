@@ -27,8 +27,7 @@ static void cancel_writes(struct coordinator_call *call)
 {
     struct marker_writes *writes = call->state;
     env_timer_cancel(writes->service->env, &writes->timeout);
-    LIST_FOREACH(node, &writes->pending) {
-        struct marker_write *write = CONTAINER_OF(node, struct marker_write, node);
+    LIST_FOREACH_ENTRY(write, &writes->pending, struct marker_write, node) {
         replica_append_cancel(&write->append);
         audit_write(writes->service->env, &write->audit, false);
         *write->error = KAFKA_REQUEST_TIMED_OUT;

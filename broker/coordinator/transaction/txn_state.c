@@ -103,11 +103,7 @@ struct txn_shard *txn_find_shard(struct transactions *service, struct wire_str i
 
 struct transaction *txn_find(struct txn_shard *shard, struct wire_str id)
 {
-    struct transaction *txn = NULL;
-    if (shard != NULL) {
-        HASH_FIND(hh, shard->txns, id.data, (unsigned)id.size, txn);
-    }
-    return txn;
+    return shard != NULL ? HASH_GET(shard->txns, id.data, id.size) : NULL;
 }
 
 int64_t txn_bytes(size_t id_size, struct txn_partitions partitions)

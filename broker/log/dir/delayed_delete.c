@@ -151,8 +151,7 @@ void dir_remove_segment_later(struct log_dir *dir, const char *path, int64_t del
 
 void dir_run_deletions_now(struct log_dir *dir)
 {
-    LIST_FOREACH(node, &dir->deletions) {
-        struct removal *removal = CONTAINER_OF(node, struct removal, node);
+    LIST_FOREACH_ENTRY(removal, &dir->deletions, struct removal, node) {
         env_timer_set(dir->env, &removal->timer, env_now_ms(dir->env));
     }
 }

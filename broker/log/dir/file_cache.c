@@ -72,8 +72,7 @@ void file_cache_evict(struct segment *segment)
  * none. */
 static bool close_oldest(struct log_dir *dir)
 {
-    LIST_FOREACH(node, &dir->files.idle) {
-        struct segment *segment = CONTAINER_OF(node, struct segment, lru);
+    LIST_FOREACH_ENTRY(segment, &dir->files.idle, struct segment, lru) {
         if (!env_file_shared(segment->file)) {
             file_cache_evict(segment);
             return true;
@@ -210,8 +209,7 @@ static void close_idle_files(struct env_timer *timer)
 {
     struct log_dir *dir = CONTAINER_OF(timer, struct log_dir, files.idle_timer);
     sendfile_tracker_sweep(dir);
-    LIST_FOREACH(node, &dir->files.idle) {
-        struct segment *segment = CONTAINER_OF(node, struct segment, lru);
+    LIST_FOREACH_ENTRY(segment, &dir->files.idle, struct segment, lru) {
         if (segment->idle) {
             file_cache_evict(segment);
         } else {

@@ -114,8 +114,7 @@ bool remnants_add(struct list *remnants, const char *name, const struct uuid *to
 enum err remnants_load(struct list *remnants, struct env_fs *fs, const char *dir_path,
                        struct err_text *text)
 {
-    LIST_FOREACH(node, remnants) {
-        struct remnant *remnant = CONTAINER_OF(node, struct remnant, node);
+    LIST_FOREACH_ENTRY(remnant, remnants, struct remnant, node) {
         struct bytes path = {0};
         struct bytes content = {0};
         bytes_printf(&path, "%s/%s/partition.metadata", dir_path, remnant->name);
@@ -140,8 +139,7 @@ enum err remnants_load(struct list *remnants, struct env_fs *fs, const char *dir
 
 bool remnants_contain(const struct list *remnants, const char *topic, int32_t partition)
 {
-    LIST_FOREACH(node, remnants) {
-        const struct remnant *remnant = CONTAINER_OF(node, struct remnant, node);
+    LIST_FOREACH_ENTRY(remnant, remnants, const struct remnant, node) {
         if (remnant->partition == partition && strcmp(remnant->topic, topic) == 0) {
             return true;
         }
@@ -151,9 +149,8 @@ bool remnants_contain(const struct list *remnants, const char *topic, int32_t pa
 
 void remnants_free(struct list *remnants)
 {
-    struct list *node;
-    while ((node = list_pop(remnants)) != NULL) {
-        mem_free(CONTAINER_OF(node, struct remnant, node));
+    LIST_DRAIN(remnant, remnants, struct remnant, node) {
+        mem_free(remnant);
     }
 }
 
@@ -243,8 +240,7 @@ static bool belongs_to(const struct remnant *remnant, const struct uuid *topic_i
 int log_dir_remnants(const struct log_dir *dir, const struct uuid *topic_id, int32_t partition)
 {
     int kinds = 0;
-    LIST_FOREACH(node, &dir->remnants) {
-        const struct remnant *remnant = CONTAINER_OF(node, struct remnant, node);
+    LIST_FOREACH_ENTRY(remnant, &dir->remnants, const struct remnant, node) {
         kinds |= belongs_to(remnant, topic_id, partition) ? (int)remnant->kind : 0;
     }
     return kinds;
@@ -253,8 +249,7 @@ int log_dir_remnants(const struct log_dir *dir, const struct uuid *topic_id, int
 void log_dir_remove_remnants(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
                              bool keep_data)
 {
-    LIST_FOREACH(node, &dir->remnants) {
-        struct remnant *remnant = CONTAINER_OF(node, struct remnant, node);
+    LIST_FOREACH_ENTRY(remnant, &dir->remnants, struct remnant, node) {
         if (belongs_to(remnant, topic_id, partition)) {
             remove_listed(dir, remnant, keep_data);
         }
@@ -266,8 +261,7 @@ void log_dir_prune_remnants(struct log_dir *dir,
                                               int32_t partition),
                             void *ctx)
 {
-    LIST_FOREACH(node, &dir->remnants) {
-        struct remnant *remnant = CONTAINER_OF(node, struct remnant, node);
+    LIST_FOREACH_ENTRY(remnant, &dir->remnants, struct remnant, node) {
         if (!is_hosted(ctx, &remnant->topic_id, remnant->partition)) {
             remove_listed(dir, remnant, false);
         }

@@ -28,8 +28,7 @@ static void unpin(struct segment *segment)
 
 void sendfile_tracker_sweep(struct log_dir *dir)
 {
-    LIST_FOREACH(node, &dir->files.pinned) {
-        struct segment *segment = CONTAINER_OF(node, struct segment, pin_node);
+    LIST_FOREACH_ENTRY(segment, &dir->files.pinned, struct segment, pin_node) {
         if (!env_file_shared(segment->file)) {
             unpin(segment);
         }

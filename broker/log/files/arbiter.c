@@ -85,8 +85,7 @@ bool arbiter_admits(const struct log *log, enum log_access access, const struct 
 
 static void cancel_yielding_claims(struct log *log, enum log_access access)
 {
-    LIST_FOREACH(node, &log->activity->arbiter.claims) {
-        struct log_claim *claim = CONTAINER_OF(node, struct log_claim, node);
+    LIST_FOREACH_ENTRY(claim, &log->activity->arbiter.claims, struct log_claim, node) {
         if (rules[access].cancels & 1U << claim->access) {
             claim->cancel(log, claim);
         }
@@ -107,8 +106,7 @@ bool arbiter_request(struct log *log, enum log_access access, const struct segme
 void arbiter_report_change(struct log *log, int64_t base_offset)
 {
     log->files_version++;
-    LIST_FOREACH(node, &log->activity->arbiter.claims) {
-        struct log_claim *claim = CONTAINER_OF(node, struct log_claim, node);
+    LIST_FOREACH_ENTRY(claim, &log->activity->arbiter.claims, struct log_claim, node) {
         claim->changed_from = base_offset < claim->changed_from ? base_offset : claim->changed_from;
     }
 }

@@ -154,8 +154,7 @@ static void check_time_entries(struct derived_check *check, const struct batch *
 
 static struct checked_producer *find_or_add_producer(struct derived_check *check, int64_t id)
 {
-    struct checked_producer *producer = NULL;
-    HASH_FIND(hh, check->producers, &id, sizeof id, producer);
+    struct checked_producer *producer = HASH_GET(check->producers, &id, sizeof id);
     if (producer == NULL) {
         producer = mem_alloc(sizeof *producer);
         *producer =

@@ -135,8 +135,7 @@ static struct journal_entry entry_of(const struct segment_write *write)
 
 static void append_batches(struct bytes *out, const struct segment_write *write)
 {
-    LIST_FOREACH(node, &write->batches) {
-        const struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
+    LIST_FOREACH_ENTRY(pending, &write->batches, const struct pending_batch, node) {
         bytes_append(out, pending->buf->data + pending->at, pending->batch.size);
     }
 }

@@ -342,8 +342,7 @@ static void truncate_run(struct task *task, struct env_fs *fs)
 
 static void replay_deferred(struct log *log)
 {
-    LIST_FOREACH(node, &log->truncation->deferred) {
-        struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
+    LIST_FOREACH_ENTRY(pending, &log->truncation->deferred, struct pending_batch, node) {
         if (pending->batch.producer_id >= 0) {
             struct producer_append append =
                 producer_append_of(&pending->batch, pending->buf->data + pending->at);
@@ -585,8 +584,7 @@ static int64_t batch_start(const struct log *log, int64_t offset)
     }
     const struct list *lists[2] = {&log->activity->writer.batches, &log->truncation->deferred};
     for (int i = 0; i < 2; i++) {
-        LIST_FOREACH(node, lists[i]) {
-            const struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
+        LIST_FOREACH_ENTRY(pending, lists[i], const struct pending_batch, node) {
             int64_t base = pending->batch.base_offset;
             if (base < offset && base + pending->batch.last_offset_delta >= offset) {
                 return base;

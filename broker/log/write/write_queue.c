@@ -48,8 +48,7 @@ static void pending_free(struct dir_appends *appends, struct pending_batch *pend
 
 void pending_batches_drop(struct log_dir *dir, struct list *batches, int64_t offset)
 {
-    LIST_FOREACH(node, batches) {
-        struct pending_batch *pending = CONTAINER_OF(node, struct pending_batch, node);
+    LIST_FOREACH_ENTRY(pending, batches, struct pending_batch, node) {
         if (batch_last_offset(&pending->batch) >= offset) {
             pending_free(&dir->appends, pending);
         }

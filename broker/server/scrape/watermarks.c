@@ -34,9 +34,7 @@ struct leader_query {
 
 static struct watermark_topic *find_topic(const struct watermarks *all, struct wire_str name)
 {
-    struct watermark_topic *topic = NULL;
-    HASH_FIND(hh, all->topics, name.data, (unsigned)name.size, topic);
-    return topic;
+    return HASH_GET(all->topics, name.data, name.size);
 }
 
 const struct watermark *watermarks_request(struct scrape *scrape, const struct image_topic *topic,

@@ -33,8 +33,7 @@ static int *reads_of(struct transaction_scan *s, const char *topic, int32_t part
 
 static struct scanned_producer *find_producer(const struct transaction_scan *s, int64_t id)
 {
-    struct producer_index *entry;
-    HASH_FIND(hh, s->by_id, &id, sizeof id, entry);
+    struct producer_index *entry = HASH_GET(s->by_id, &id, sizeof id);
     return entry == NULL ? NULL : &entry->producer;
 }
 

@@ -199,9 +199,7 @@ static bool read_name(struct protobuf_pool *pool, const char *scope, struct wire
 
 static struct named_type *find_type(const struct protobuf_pool *pool, const void *name, size_t size)
 {
-    struct named_type *found;
-    HASH_FIND(hh, pool->types, name, size, found);
-    return found;
+    return HASH_GET(pool->types, name, size);
 }
 
 /* A second type of the same name is valid but cannot be found. */
@@ -334,8 +332,7 @@ static bool add_messages(struct protobuf_pool *pool, struct protobuf_type *outer
 
 static struct file_name *find_file(struct protobuf_pool *pool, struct wire_bytes name, bool create)
 {
-    struct file_name *file;
-    HASH_FIND(hh, pool->files, name.data, (size_t)name.size, file);
+    struct file_name *file = HASH_GET(pool->files, name.data, (size_t)name.size);
     if (file == NULL && create) {
         file = arena_alloc(&pool->memory.arena, sizeof *file);
         HASH_ADD_KEYPTR(hh, pool->files, name.data, (size_t)name.size, file);

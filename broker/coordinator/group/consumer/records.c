@@ -84,12 +84,9 @@ struct current_assignment consumer_read_current(struct modern_group *group, cons
 struct resolved_regex *consumer_regex_find(const struct modern_group *group,
                                            struct wire_str pattern)
 {
-    struct resolved_regex *regex = NULL;
-    if (group != NULL && pattern.size > 0) {
-        HASH_FIND(hh, consumer_group_of(group)->regexes, pattern.data, (unsigned)pattern.size,
-                  regex);
-    }
-    return regex;
+    return group != NULL && pattern.size > 0
+               ? HASH_GET(consumer_group_of(group)->regexes, pattern.data, pattern.size)
+               : NULL;
 }
 
 int64_t consumer_regex_bytes(struct wire_str pattern, struct name_list topics)

@@ -33,9 +33,7 @@ struct resolution {
 
 static struct resolution_queue *find_queue(const struct groups *service, struct wire_str group_id)
 {
-    struct resolution_queue *queue = NULL;
-    HASH_FIND(hh, service->resolutions, group_id.data, (unsigned)group_id.size, queue);
-    return queue;
+    return HASH_GET(service->resolutions, group_id.data, group_id.size);
 }
 
 static void run_heartbeat(struct coordinator_call *call)

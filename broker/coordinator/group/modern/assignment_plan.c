@@ -79,9 +79,7 @@ static int compare_numbers(const void *left, const void *right)
 
 static struct subscribed_topic *find_topic(const struct subscriptions *s, struct wire_str name)
 {
-    struct subscribed_topic *found = NULL;
-    HASH_FIND(hh, s->topics, name.data, (unsigned)name.size, found);
-    return found;
+    return HASH_GET(s->topics, name.data, name.size);
 }
 
 /* Returns NULL if the topic does not exist. */

@@ -10,11 +10,7 @@ struct modern_group *modern_group_find(const struct modern_protocol *protocol,
 
 struct modern_member *modern_member_find(const struct modern_group *group, struct wire_str id)
 {
-    struct modern_member *member = NULL;
-    if (group != NULL && id.size > 0) {
-        HASH_FIND(hh, group->members, id.data, (unsigned)id.size, member);
-    }
-    return member;
+    return group != NULL && id.size > 0 ? HASH_GET(group->members, id.data, id.size) : NULL;
 }
 
 struct modern_member *modern_member_find_static(const struct modern_group *group,

@@ -102,8 +102,7 @@ static void number_processes(const struct assignment_plan *plan, struct task_ass
     } *table = NULL, *processes = mem_array((size_t)plan->member_count, sizeof *processes);
     for (int32_t m = 0; m < plan->member_count; m++) {
         struct wire_str id = ((const streams_metadata *)plan->members[m].metadata)->process_id;
-        struct process *process;
-        HASH_FIND(hh, table, id.data, (unsigned)id.size, process);
+        struct process *process = HASH_GET(table, id.data, id.size);
         if (process == NULL) {
             process = &processes[m];
             process->number = assignment->process_count++;
