@@ -110,8 +110,7 @@ int16_t access_delete_topic(struct request *request, void *element)
 void access_hide_topic_configs(struct request *request, void *message)
 {
     struct create_topics_response *response = message;
-    for (int32_t i = 0; i < response->topics.count; i++) {
-        struct create_topics_response_topic *topic = &response->topics.items[i];
+    FOR_EACH_MUTABLE(topic, response->topics.items, response->topics.count) {
         if (topic->error_code == KAFKA_NONE &&
             !api_is_allowed(request, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, topic->name)) {
             topic->topic_config_error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;

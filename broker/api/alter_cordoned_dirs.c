@@ -112,9 +112,7 @@ bool api_reject_invalid_cordon(struct request *request)
     const struct incremental_alter_configs_request *body = request->body;
     struct validation validation = {.request = request};
     int16_t error = KAFKA_NONE;
-    for (int32_t i = 0; i < body->resources.count; i++) {
-        const struct incremental_alter_configs_request_resource *resource =
-            &body->resources.items[i];
+    FOR_EACH_ITEM(resource, body->resources) {
         for (int32_t k = 0; error == KAFKA_NONE && k < resource->configs.count; k++) {
             int8_t operation = resource->configs.items[k].config_operation;
             if (resource->resource_type == IMAGE_RESOURCE_BROKER &&
@@ -137,8 +135,7 @@ void api_alter_configs(struct request *request)
     const struct alter_configs_request *body = request->body;
     struct validation validation = {.request = request};
     int16_t error = KAFKA_NONE;
-    for (int32_t i = 0; i < body->resources.count; i++) {
-        const struct alter_configs_request_resource *resource = &body->resources.items[i];
+    FOR_EACH_ITEM(resource, body->resources) {
         for (int32_t k = 0; error == KAFKA_NONE && k < resource->configs.count; k++) {
             if (resource->resource_type == IMAGE_RESOURCE_BROKER &&
                 wire_str_is(resource->configs.items[k].name, KEY)) {

@@ -96,8 +96,7 @@ static void wait_on(struct delete_part *part, struct replica *replica)
 
 static void cancel_waits(struct delete_records *operation)
 {
-    for (int32_t i = 0; i < operation->part_count; i++) {
-        struct delete_part *part = &operation->parts[i];
+    FOR_EACH_MUTABLE(part, operation->parts, operation->part_count) {
         if (part->waiting) {
             replica_watch_cancel(&part->watch);
             part->waiting = false;

@@ -19,8 +19,7 @@ struct listing {
 static int16_t read_filter(struct listing *listing, const char **why)
 {
     const struct describe_client_quotas_request *body = listing->request->body;
-    for (int32_t i = 0; i < body->components.count; i++) {
-        const struct describe_client_quotas_request_component *c = &body->components.items[i];
+    FOR_EACH_ITEM(c, body->components) {
         enum image_quota_type type = image_quota_type_of(c->entity_type);
         if (type == IMAGE_QUOTA_TYPES) {
             *why = "the filter has an unknown entity type; use user, client-id or ip";

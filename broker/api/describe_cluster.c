@@ -63,8 +63,7 @@ static void describe_unformatted(struct fill *fill)
     response->controller_id = fill->request->api->broker_id;
     API_ARRAY(fill->request, response->brokers, voters->count);
     response->brokers.count = 0;
-    for (size_t i = 0; i < voters->count; i++) {
-        const struct voter *voter = &voters->items[i];
+    FOR_EACH(voter, voters->items, voters->count) {
         struct image_endpoint endpoint = {.host = voter->host, .port = voter->port};
         add(fill, voter->id, &endpoint, NULL, false);
     }

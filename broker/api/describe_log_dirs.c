@@ -39,7 +39,7 @@ static int by_name(const void *a, const void *b)
     const struct requested_partition *x = a;
     const struct requested_partition *y = b;
     int order = x->topic == y->topic ? 0 : strcmp(x->topic->name, y->topic->name);
-    return order != 0 ? order : (x->index > y->index) - (x->index < y->index);
+    return order != 0 ? order : COMPARE(x->index, y->index);
 }
 
 static void sort_requested(struct request *request, struct listing *listing)
@@ -53,10 +53,7 @@ static void sort_requested(struct request *request, struct listing *listing)
                 (struct requested_partition){topic, body->topics.items[i].partitions.items[j]};
         }
     }
-    if (listing->requested.count > 1) {
-        qsort(listing->requested.items, (size_t)listing->requested.count,
-              sizeof *listing->requested.items, by_name);
-    }
+    ARRAY_SORT(listing->requested.items, listing->requested.count, by_name);
 }
 
 /* Moves to the next partition in topic and partition order. Returns false after the last one. */

@@ -57,8 +57,7 @@ static int64_t part_bytes(size_t key_size)
 int64_t fetch_set_bytes_for(const struct fetch_request *body, bool by_id)
 {
     int64_t bytes = 0;
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        const struct fetch_request_topic *topic = &body->topics.items[i];
+    FOR_EACH_ITEM(topic, body->topics) {
         size_t name_size = topic->topic.size > 0 ? (size_t)topic->topic.size : 0;
         bytes += topic->partitions.count *
                  part_bytes(sizeof(int32_t) + (by_id ? sizeof topic->topic_id : name_size));
@@ -158,10 +157,8 @@ void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
 {
     struct bytes buffer = {0};
     ASSERT(set->fetch == NULL);
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        const struct fetch_request_topic *topic = &body->topics.items[i];
-        for (int32_t k = 0; k < topic->partitions.count; k++) {
-            const struct fetch_request_partition *requested = &topic->partitions.items[k];
+    FOR_EACH_ITEM(topic, body->topics) {
+        FOR_EACH_ITEM(requested, topic->partitions) {
             const uint8_t *key =
                 key_of(set, &buffer, topic->topic, &topic->topic_id, requested->partition);
             struct fetch_part *part = find(set, key, buffer.size);
@@ -193,9 +190,7 @@ void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
 {
     struct bytes buffer = {0};
     ASSERT(set->fetch == NULL);
-    for (int32_t i = 0; i < body->forgotten_topics_data.count; i++) {
-        __typeof__(&body->forgotten_topics_data.items[0]) topic =
-            &body->forgotten_topics_data.items[i];
+    FOR_EACH_ITEM(topic, body->forgotten_topics_data) {
         for (int32_t k = 0; k < topic->partitions.count; k++) {
             const uint8_t *key =
                 key_of(set, &buffer, topic->topic, &topic->topic_id, topic->partitions.items[k]);

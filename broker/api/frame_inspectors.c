@@ -18,8 +18,7 @@ static void summarize_batches(struct buf *frame, const struct produce_request *r
 {
     size_t budget =
         frame->size < BUDGET_MAX / BUDGET_PER_BYTE ? frame->size * BUDGET_PER_BYTE : BUDGET_MAX;
-    for (int32_t i = 0; i < request->topic_data.count; i++) {
-        const struct produce_request_topic *topic = &request->topic_data.items[i];
+    FOR_EACH_ITEM(topic, request->topic_data) {
         for (int32_t j = 0; j < topic->partition_data.count; j++) {
             const struct wire_records *records = &topic->partition_data.items[j].records;
             if (records->size <= 0) {
@@ -82,8 +81,7 @@ void inspect_fetch_response(const struct env *env, struct buf *frame, int versio
         wire_get_response_header(&in, WIRE_FETCH, (int16_t)version, &correlation_id) == ERR_NONE &&
         wire_decode_within(&wire_fetch_response, (int16_t)version, &in, &response, &arena,
                            DECODED_MAX_BYTES) == ERR_NONE) {
-        for (int32_t i = 0; i < response.responses.count; i++) {
-            const struct fetch_response_response *topic = &response.responses.items[i];
+        FOR_EACH_ITEM(topic, response.responses) {
             for (int32_t j = 0; j < topic->partitions.count; j++) {
                 verify_checksums(frame, &topic->partitions.items[j].records);
             }

@@ -96,8 +96,7 @@ static void add_leader_hints(struct produce *produce)
 static bool failed_on_isolated_leader(const struct produce *produce)
 {
     struct replica_manager *replicas = produce->request->api->replicas;
-    for (int32_t i = 0; i < produce->part_count; i++) {
-        const struct produce_part *part = &produce->parts[i];
+    FOR_EACH(part, produce->parts, produce->part_count) {
         if (part->out->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER &&
             replicas_leader_is_isolated(replicas, &part->topic_id, part->out->index)) {
             return true;
@@ -202,8 +201,7 @@ static void on_appended(struct replica_append *append)
 
 static void cancel_appends(struct produce *produce, int16_t error)
 {
-    for (int32_t i = 0; i < produce->part_count; i++) {
-        struct produce_part *part = &produce->parts[i];
+    FOR_EACH_MUTABLE(part, produce->parts, produce->part_count) {
         if (part->waiting) {
             replica_append_cancel(&part->append);
             part->waiting = false;
@@ -218,8 +216,7 @@ static void cancel_appends(struct produce *produce, int16_t error)
 
 static bool all_written_locally(const struct produce *produce)
 {
-    for (int32_t i = 0; i < produce->part_count; i++) {
-        const struct produce_part *part = &produce->parts[i];
+    FOR_EACH(part, produce->parts, produce->part_count) {
         if (part->waiting && !replica_append_is_local_done(&part->append)) {
             return false;
         }
@@ -594,8 +591,7 @@ static void create_parts(struct produce *produce)
 static int16_t collect_transactional(struct produce *produce)
 {
     struct txn_verification *verification = &produce->verification;
-    for (int32_t i = 0; i < produce->part_count; i++) {
-        struct produce_part *part = &produce->parts[i];
+    FOR_EACH_MUTABLE(part, produce->parts, produce->part_count) {
         const struct wire_records *records = &part->in->records;
         struct batch batch;
         if (records->size <= 0 ||
@@ -629,8 +625,7 @@ static void on_verified(struct txn_verification *verification)
 {
     struct produce *produce = CONTAINER_OF(verification, struct produce, verification);
     struct request *request = produce->request;
-    for (int32_t i = 0; i < produce->part_count; i++) {
-        struct produce_part *part = &produce->parts[i];
+    FOR_EACH_MUTABLE(part, produce->parts, produce->part_count) {
         int16_t error = part->verified != NULL ? part->verified->error : part->append.error;
         if (error == KAFKA_COORDINATOR_NOT_AVAILABLE ||
             (error == KAFKA_CONCURRENT_TRANSACTIONS && verification->level != TXN_CLIENT_V2)) {

@@ -65,8 +65,7 @@ static void make_pieces(struct request *request, struct wire_out *out)
         arena_array(&request->arena, 2 * out->splice_count + 1, sizeof *request->pieces);
     int n = 0;
     size_t at = 0;
-    for (size_t i = 0; i < out->splice_count; i++) {
-        const struct wire_splice *splice = &out->splices[i];
+    FOR_EACH(splice, out->splices, out->splice_count) {
         const struct api_range *range = splice->splice;
         size_t splice_at = splice->at - BUF_HEADER_BYTES;
         ASSERT(splice_at >= at && range->size == (uint32_t)splice->size);

@@ -130,7 +130,7 @@ static int compare_results(const void *left, const void *right)
     if (order != 0 || a->key.partition != b->key.partition) {
         return order != 0 ? order : a->key.partition < b->key.partition ? -1 : 1;
     }
-    return (a->position > b->position) - (a->position < b->position);
+    return COMPARE(a->position, b->position);
 }
 
 /* Sorts the results and leaves one for each partition. A fetch's result is the latest one, and
@@ -446,9 +446,7 @@ static const char *check_batches(const struct share_call *call,
 {
     int8_t max_type = call->body->is_renew_ack ? SHARE_ACK_RENEW : SHARE_ACK_REJECT;
     int64_t previous = -1;
-    for (int32_t i = 0; i < partition->acknowledgement_batches.count; i++) {
-        const struct share_fetch_request_acknowledgement_batch *batch =
-            &partition->acknowledgement_batches.items[i];
+    FOR_EACH_ITEM(batch, partition->acknowledgement_batches) {
         int32_t count = batch->acknowledge_types.count;
         if (batch->first_offset < previous || batch->last_offset < batch->first_offset) {
             return "the acknowledged offsets must be in ascending order";
@@ -494,8 +492,7 @@ static void acknowledge(struct share_call *call, const struct share_partition_ke
 static bool update_session(struct share_call *call)
 {
     const struct share_fetch_request *body = call->body;
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        const struct share_fetch_request_topic *topic = &body->topics.items[i];
+    FOR_EACH_ITEM(topic, body->topics) {
         for (int32_t k = 0; k < topic->partitions.count; k++) {
             struct share_partition_key key = {topic->topic_id,
                                               topic->partitions.items[k].partition_index};
@@ -536,10 +533,8 @@ static void use_session(struct share_call *call)
     call->lock_duration_ms = share_session_settings(call->session)->record_lock_duration_ms;
     call->fetches = is_fetch && body->max_records > 0 && body->max_bytes > 0 &&
                     !share_session_is_empty(call->session);
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        const struct share_fetch_request_topic *topic = &body->topics.items[i];
-        for (int32_t k = 0; k < topic->partitions.count; k++) {
-            const struct share_fetch_request_partition *partition = &topic->partitions.items[k];
+    FOR_EACH_ITEM(topic, body->topics) {
+        FOR_EACH_ITEM(partition, topic->partitions) {
             struct share_partition_key key = {topic->topic_id, partition->partition_index};
             acknowledge(call, &key, partition);
         }

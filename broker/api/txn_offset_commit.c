@@ -35,8 +35,7 @@ static void on_cancel(struct request *request)
 static bool names_existing_partition(const struct request *request)
 {
     const struct txn_offset_commit_request *body = request->body;
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        const struct txn_offset_commit_request_topic *in = &body->topics.items[i];
+    FOR_EACH_ITEM(in, body->topics) {
         const struct image_topic *topic = api_topic(request->api->image, in->name, &in->topic_id);
         for (int32_t j = 0; topic != NULL && j < in->partitions.count; j++) {
             int32_t partition = in->partitions.items[j].partition_index;

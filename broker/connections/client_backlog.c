@@ -164,7 +164,7 @@ static int compare_candidates(const void *left, const void *right)
     if (a->conn->backlog.measured_bytes != b->conn->backlog.measured_bytes) {
         return a->conn->backlog.measured_bytes > b->conn->backlog.measured_bytes ? -1 : 1;
     }
-    return a->position < b->position ? -1 : a->position > b->position;
+    return COMPARE(a->position, b->position);
 }
 
 /* Moves the connections whose accounts are at their limit to `out`, those of the largest account
@@ -182,9 +182,7 @@ static bool select_candidates(struct socket_server *server, struct list *out)
             is_one_account = is_one_account && conn->account == items[0].conn->account;
         }
     }
-    if (count > 0) {
-        qsort(items, count, sizeof *items, compare_candidates);
-    }
+    ARRAY_SORT(items, count, compare_candidates);
     for (size_t i = 0; i < count; i++) {
         list_remove(&items[i].conn->backlog.node);
         list_push(out, &items[i].conn->backlog.node);

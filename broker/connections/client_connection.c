@@ -178,8 +178,7 @@ void conn_update_pause(struct conn *conn)
 static size_t response_size(const struct request *request)
 {
     size_t size = 0;
-    for (int i = 0; i < request->piece_count; i++) {
-        const struct env_send_part *piece = &request->pieces[i];
+    FOR_EACH(piece, request->pieces, request->piece_count) {
         size += piece->file != NULL ? piece->size : piece->bytes.size;
     }
     return size;

@@ -430,8 +430,7 @@ static size_t config_bytes(const struct image *image, const struct resource *res
     for (int32_t i = 0; stored != NULL && i < stored->count; i++) {
         size += strlen(stored->items[i].key) + strlen(stored->items[i].value);
     }
-    for (int32_t i = 0; i < resource->entry_count; i++) {
-        const struct entry *entry = &resource->entries[i];
+    FOR_EACH(entry, resource->entries, resource->entry_count) {
         if (entry->operation != DELETE || entry->key.size > ORDINARY_KEY_BYTES_MAX) {
             size +=
                 (size_t)entry->key.size + (entry->value.size > 0 ? (size_t)entry->value.size : 0);

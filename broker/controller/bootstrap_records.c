@@ -35,8 +35,7 @@ void bootstrap_records(struct controller *controller, struct record_list *record
     wire_defaults(&wire_begin_transaction_record, &begin);
     begin.name = wire_str("Bootstrap records");
     record_list_add(records, RECORD_BEGIN_TRANSACTION, 0, &begin);
-    for (size_t i = 0; i < controller->config.feature_count; i++) {
-        const struct controller_feature *feature = &controller->config.features[i];
+    FOR_EACH(feature, controller->config.features, controller->config.feature_count) {
         if (feature->bootstrap_level == 0) {
             continue;
         }

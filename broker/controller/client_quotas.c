@@ -32,8 +32,7 @@ int16_t mutation_quota_charge(const struct api_call *call, int32_t partitions,
 static bool read_entity(struct alteration *a, struct arena *arena)
 {
     struct image_quota_entity *entity = &a->entity;
-    for (int32_t i = 0; i < a->entry->entity.count; i++) {
-        const struct alter_client_quotas_request_entity *part = &a->entry->entity.items[i];
+    FOR_EACH_ITEM(part, a->entry->entity) {
         enum image_quota_type type = image_quota_type_of(part->entity_type);
         if (type == IMAGE_QUOTA_TYPES || entity->has[type] || part->entity_name.size == 0) {
             return false;
@@ -121,8 +120,7 @@ static void add_records(struct controller *controller, const struct api_call *ca
         parts[i].entity_type = a->entry->entity.items[i].entity_type;
         parts[i].entity_name = a->entry->entity.items[i].entity_name;
     }
-    for (int32_t i = 0; i < a->entry->ops.count; i++) {
-        const struct alter_client_quotas_request_op *op = &a->entry->ops.items[i];
+    FOR_EACH_ITEM(op, a->entry->ops) {
         const char *key = wire_str_dup(call->arena, op->key);
         const struct image_quota *old = image_quota(controller->image, &a->entity, key);
         if (op->remove ? old == NULL : old != NULL && old->value == op->value) {

@@ -22,14 +22,12 @@ static int compare_partitions(const void *left, const void *right)
     const struct replica_size *a = left;
     const struct replica_size *b = right;
     int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+    return order != 0 ? order : COMPARE(a->partition, b->partition);
 }
 
 void replica_sizes_sort(struct replica_sizes *sizes)
 {
-    if (sizes->count > 1) {
-        qsort(sizes->items, sizes->count, sizeof *sizes->items, compare_partitions);
-    }
+    ARRAY_SORT(sizes->items, sizes->count, compare_partitions);
 }
 
 /* Returns the number of the partition's entries, which begin at *first. */
@@ -37,8 +35,7 @@ static int32_t find_entries(const struct replica_sizes *sizes, struct replica_si
                             const struct replica_size **first)
 {
     const struct replica_size *at =
-        sizes->count > 0 ? bsearch(&key, sizes->items, sizes->count, sizeof key, compare_partitions)
-                         : NULL;
+        ARRAY_SEARCH(&key, sizes->items, sizes->count, compare_partitions);
     if (at == NULL) {
         return 0;
     }

@@ -280,8 +280,7 @@ static struct node_client *client_for_leader(struct controller_client *client, i
     if (!quorum_leader_endpoint(client->quorum, NULL, &at)) {
         return NULL;
     }
-    for (size_t i = 0; i < client->conn_count; i++) {
-        const struct controller_connection *connection = &client->conns[i];
+    FOR_EACH(connection, client->conns, client->conn_count) {
         if (connection->id == leader && connection->port == at.port &&
             connection->forwards == forwards && strcmp(connection->host, at.host) == 0) {
             return connection->peer;

@@ -66,9 +66,7 @@ static void propose_changes(struct proposal *proposal, const struct request *req
                             const char *node)
 {
     const struct incremental_alter_configs_request *body = request->body;
-    for (int32_t i = 0; i < body->resources.count; i++) {
-        const struct incremental_alter_configs_request_resource *resource =
-            &body->resources.items[i];
+    FOR_EACH_ITEM(resource, body->resources) {
         bool is_own = resource->resource_type == IMAGE_RESOURCE_BROKER &&
                       wire_str_is(resource->resource_name, node);
         for (int32_t k = 0; is_own && k < resource->configs.count; k++) {
@@ -88,8 +86,7 @@ static void propose_replacement(struct proposal *proposal, const struct request 
     const struct alter_configs_request *body = request->body;
     const struct image_configs *current =
         image_configs(request->api->image, IMAGE_RESOURCE_BROKER, node);
-    for (int32_t i = 0; i < body->resources.count; i++) {
-        const struct alter_configs_request_resource *resource = &body->resources.items[i];
+    FOR_EACH_ITEM(resource, body->resources) {
         if (resource->resource_type != IMAGE_RESOURCE_BROKER ||
             !wire_str_is(resource->resource_name, node)) {
             continue;

@@ -69,7 +69,7 @@ static int compare_lines(const void *left, const void *right)
 {
     const struct checkpoint_line *a = left;
     const struct checkpoint_line *b = right;
-    int order = (a->partition > b->partition) - (a->partition < b->partition);
+    int order = COMPARE(a->partition, b->partition);
     return order != 0 ? order : strcmp(a->topic, b->topic);
 }
 
@@ -99,10 +99,7 @@ static void read_checkpoints(struct verify *v)
                           "directory.";
         }
         lost_count += verify_text_file(v, file, kind) == CHECKED_LOST;
-        if (checkpoints[i]->count > 0) {
-            qsort(checkpoints[i]->lines, checkpoints[i]->count, sizeof *checkpoints[i]->lines,
-                  compare_lines);
-        }
+        ARRAY_SORT(checkpoints[i]->lines, checkpoints[i]->count, compare_lines);
     }
 }
 
@@ -138,9 +135,7 @@ static int compare_listed(const void *left, const void *right)
     const struct listed_segment *a = left;
     const struct listed_segment *b = right;
     int order = strcmp(a->partition, b->partition);
-    return order != 0 ? order
-                      : (a->entry.base_offset > b->entry.base_offset) -
-                            (a->entry.base_offset < b->entry.base_offset);
+    return order != 0 ? order : COMPARE(a->entry.base_offset, b->entry.base_offset);
 }
 
 static void read_shutdown_state(struct verify *v)
@@ -156,9 +151,7 @@ static void read_shutdown_state(struct verify *v)
         manifest_parse(&manifest, clean_shutdown_parse(marker.data, marker.size), on_manifest_entry,
                        v);
     }
-    if (v->manifest_count > 0) {
-        qsort(v->manifest, v->manifest_count, sizeof *v->manifest, compare_listed);
-    }
+    ARRAY_SORT(v->manifest, v->manifest_count, compare_listed);
     bytes_free(&marker);
     bytes_free(&manifest);
 }

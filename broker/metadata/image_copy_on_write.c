@@ -264,8 +264,7 @@ struct configs_node *configs_unshare(struct image *image, enum image_resource ty
         return node;
     }
     struct configs_node *copy = configs_new(type, name, size);
-    for (int32_t i = 0; i < node->pub.count; i++) {
-        const struct image_config *item = &node->items[i];
+    FOR_EACH(item, node->items, node->pub.count) {
         configs_set(copy, item->key, strlen(item->key), item->value, strlen(item->value));
     }
     pmap_value_unref(*slot);

@@ -28,6 +28,7 @@
 
 #include "broker/env/http.h"
 #include "broker/os/os_internal.h"
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -543,9 +544,7 @@ static enum err fs_list(struct env_fs *fs, const char *path,
     }
     enum err e = size == 0 ? ERR_NONE : errno_error(text, "read directory", path);
     close(fd);
-    if (count > 0) {
-        qsort(entries, count, sizeof *entries, by_name);
-    }
+    ARRAY_SORT(entries, count, by_name);
     for (size_t i = 0; i < count; i++) {
         if (e == ERR_NONE) {
             each(ctx, entries[i].name, entries[i].is_dir);

@@ -26,8 +26,7 @@ const struct log_damage *quorum_damage_at(const struct quorum *quorum, int64_t o
 
 bool quorum_covers_damage(const struct quorum *quorum, int64_t end_offset)
 {
-    for (size_t i = 0; i < quorum->snapshots.count; i++) {
-        const struct quorum_snapshot *snapshot = &quorum->snapshots.items[i];
+    FOR_EACH_ITEM(snapshot, quorum->snapshots) {
         if (snapshot->damaged && snapshot->id.end_offset <= end_offset) {
             return true;
         }
@@ -310,8 +309,7 @@ void quorum_on_snapshot_damaged(struct quorum *quorum, uint64_t serial, const ch
     if (quorum->closing || quorum->failed) {
         return;
     }
-    for (size_t i = 0; i < quorum->snapshots.count; i++) {
-        struct quorum_snapshot *snapshot = &quorum->snapshots.items[i];
+    FOR_EACH_MUTABLE(snapshot, quorum->snapshots.items, quorum->snapshots.count) {
         if (snapshot->serial == serial && !snapshot->damaged) {
             snapshot->damaged = true;
             logger_error(env_logger(quorum->env),

@@ -36,8 +36,7 @@ static int16_t validate_upgrade(const struct quorum *quorum, int16_t level, stru
         err_set(text, "kraft.version cannot be downgraded");
         return KAFKA_INVALID_UPDATE_VERSION;
     }
-    for (int32_t i = 0; i < quorum->leader.reported_voters->count; i++) {
-        const struct quorum_voter *voter = &quorum->leader.reported_voters->voters[i];
+    FOR_EACH(voter, quorum->leader.reported_voters->voters, quorum->leader.reported_voters->count) {
         if (uuid_is_zero(&voter->directory_id) || voter->endpoint_count == 0) {
             err_set(text,
                     "voter %" PRId32 " has not reported its directory ID and listeners; check that "

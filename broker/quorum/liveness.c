@@ -69,8 +69,7 @@ int64_t quorum_last_fetch_ms(const struct quorum *quorum, int32_t id)
             last_ms = quorum->peers[i].last_contact_ms;
         }
     }
-    for (int32_t i = 0; i < quorum->leader.observer_count; i++) {
-        const struct quorum_observer *observer = &quorum->leader.observers[i];
+    FOR_EACH(observer, quorum->leader.observers, quorum->leader.observer_count) {
         if (observer->id == id && observer->fetched_at_ms > last_ms) {
             last_ms = observer->fetched_at_ms;
         }

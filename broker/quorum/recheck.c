@@ -76,8 +76,7 @@ static const struct quorum_snapshot *next_snapshot(const struct quorum *quorum)
 {
     uint64_t min_serial = quorum->recheck.serial + (quorum->recheck.at > 0 ? 0 : 1);
     const struct quorum_snapshot *next = NULL;
-    for (size_t i = 0; i < quorum->snapshots.count; i++) {
-        const struct quorum_snapshot *snapshot = &quorum->snapshots.items[i];
+    FOR_EACH_ITEM(snapshot, quorum->snapshots) {
         if (!snapshot->damaged && snapshot->serial >= min_serial &&
             (next == NULL || snapshot->serial < next->serial)) {
             next = snapshot;

@@ -48,8 +48,7 @@ void quorum_expire_observers(struct quorum *quorum)
 struct quorum_observer *quorum_find_observer(struct quorum *quorum, int32_t id,
                                              const struct uuid *directory_id)
 {
-    for (int32_t i = 0; i < quorum->leader.observer_count; i++) {
-        struct quorum_observer *observer = &quorum->leader.observers[i];
+    FOR_EACH_MUTABLE(observer, quorum->leader.observers, quorum->leader.observer_count) {
         if (observer->id == id && uuid_equal(&observer->progress.directory_id, directory_id)) {
             return observer;
         }

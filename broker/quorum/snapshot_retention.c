@@ -41,8 +41,7 @@ const struct quorum_snapshot *quorum_snapshot_newest_intact(const struct quorum 
 struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
                                              struct quorum_snapshot_id id)
 {
-    for (size_t i = 0; i < quorum->snapshots.count; i++) {
-        struct quorum_snapshot *snapshot = &quorum->snapshots.items[i];
+    FOR_EACH_MUTABLE(snapshot, quorum->snapshots.items, quorum->snapshots.count) {
         if (snapshot->id.end_offset == id.end_offset && snapshot->id.epoch == id.epoch) {
             return snapshot;
         }

@@ -40,8 +40,7 @@ int64_t replica_low_watermark(const struct replica *replica)
 {
     ASSERT(replica->leading && replica->log != NULL);
     int64_t low = log_durable_start(replica->log);
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_ITEM(follower, replica->followers) {
         const struct image_broker *broker = replicas_broker(replica->manager, follower->id);
         if (follower->log_start < low && broker != NULL && !broker->fenced) {
             low = follower->log_start;

@@ -180,8 +180,7 @@ static void handle_partition(const struct fetch_call *call, const struct uuid *t
 static void handle_partitions(const struct fetch_call *call, const struct client_result *result)
 {
     const struct fetch_response *response = result->response;
-    for (int32_t i = 0; i < response->responses.count; i++) {
-        const struct fetch_response_response *topic = &response->responses.items[i];
+    FOR_EACH_ITEM(topic, response->responses) {
         for (int32_t k = 0; k < topic->partitions.count; k++) {
             handle_partition(call, &topic->topic_id, &topic->partitions.items[k], result->frame);
         }

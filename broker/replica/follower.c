@@ -268,9 +268,7 @@ follower_probe_listed_offset(const struct probe *probe, const struct client_resu
     }
     *reason = "the partition is missing from the ListOffsets response";
     for (int32_t i = 0; i < response->topics.count; i++) {
-        for (int32_t k = 0; k < response->topics.items[i].partitions.count; k++) {
-            const struct list_offsets_response_partition *part =
-                &response->topics.items[i].partitions.items[k];
+        FOR_EACH_ITEM(part, response->topics.items[i].partitions) {
             if (part->partition_index == probe->replica->key.partition) {
                 *reason = kafka_error_name(part->error_code);
                 return part->error_code == KAFKA_NONE ? part : NULL;

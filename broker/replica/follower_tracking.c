@@ -81,8 +81,7 @@ void replica_detach_session(struct replica *replica, const struct session_clock 
 
 void followers_on_log_growth(struct replica *replica)
 {
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
         if (follower->end < log_end(replica->log)) {
             detach_clock(follower);
             full_followers_watch(replica);
@@ -195,8 +194,7 @@ int64_t followers_min_end(const struct replica *replica)
 {
     ASSERT(replica->leading);
     int64_t end = replica_local_end(replica);
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_ITEM(follower, replica->followers) {
         /* The high watermark also waits for a caught-up follower that is not in the ISR yet.
          * Otherwise, on a busy partition, the follower might never reach the high watermark and so
          * never join the ISR. */

@@ -126,8 +126,7 @@ static bool query_stalled_followers(struct replica *replica)
 {
     int64_t now_ms = env_now_ms(replica->manager->env);
     bool keep_watching = false;
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_ITEM(follower, replica->followers) {
         if (!is_full(follower) && !is_behind_in_isr(replica, follower)) {
             continue;
         }

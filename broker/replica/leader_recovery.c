@@ -110,8 +110,7 @@ static struct recovery_peer *choose_source(const struct leader_recovery *recover
 {
     struct image_ids elr = partition_of(recovery->replica)->elr;
     struct recovery_peer *best = NULL;
-    for (int32_t i = 0; i < recovery->peer_count; i++) {
-        struct recovery_peer *peer = &recovery->peers[i];
+    FOR_EACH_MUTABLE(peer, recovery->peers, recovery->peer_count) {
         if (!should_copy_from(recovery->replica, peer)) {
             continue;
         }
@@ -229,8 +228,7 @@ static bool is_awaited(const struct leader_recovery *recovery, const struct reco
 static const struct recovery_peer *find_unanswered(const struct leader_recovery *recovery,
                                                    bool awaited, int64_t now)
 {
-    for (int32_t i = 0; i < recovery->peer_count; i++) {
-        const struct recovery_peer *peer = &recovery->peers[i];
+    FOR_EACH(peer, recovery->peers, recovery->peer_count) {
         if (awaited ? is_awaited(recovery, peer, now) : is_unanswered(recovery->replica, peer)) {
             return peer;
         }

@@ -64,8 +64,7 @@ void move_throttle_charge(struct move_throttle *throttle, int64_t rate, int64_t 
     }
     own->charged_ms = now_ms;
     double earliest_ms = (double)(now_ms - BURST_MS);
-    for (int i = 0; i < MOVE_THROTTLE_BUCKETS; i++) {
-        struct move_bucket *bucket = &throttle->buckets[i];
+    FOR_EACH_MUTABLE(bucket, throttle->buckets, MOVE_THROTTLE_BUCKETS) {
         if (bucket->rate >= rate) {
             bucket->repaid_ms = bucket->repaid_ms > earliest_ms ? bucket->repaid_ms : earliest_ms;
             bucket->repaid_ms += 1000.0 * (double)bytes / (double)bucket->rate;

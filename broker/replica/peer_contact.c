@@ -295,8 +295,7 @@ static bool update_follower(struct replica *replica, struct follower *follower)
 static bool needs_another_leader(const struct replica *replica)
 {
     int32_t reachable = replica->isr.count;
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_ITEM(follower, replica->followers) {
         reachable -= follower->fault == FOLLOWER_UNREACHABLE && isr_has(replica, follower->id);
     }
     return reachable < replica_min_isr(replica) && replica->isr.count >= replica_min_isr(replica);

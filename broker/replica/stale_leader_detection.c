@@ -41,8 +41,7 @@ static bool has_recent_isr_fetch(const struct replica *replica, int64_t now)
     const struct isolation *isolation = &replica->manager->isolation;
     int64_t since_ms = now - isolation->session_ms;
     since_ms = since_ms > isolation->stale_before_ms ? since_ms : isolation->stale_before_ms;
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_ITEM(follower, replica->followers) {
         if (isr_has(replica, follower->id) && follower_last_fetch_ms(follower) > since_ms) {
             return true;
         }

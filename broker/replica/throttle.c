@@ -55,7 +55,7 @@ static int compare_partitions(const void *left, const void *right)
 {
     long a = *(const long *)left;
     long b = *(const long *)right;
-    return (a > b) - (a < b);
+    return COMPARE(a, b);
 }
 
 void throttle_parse_list(const char *text, int32_t broker_id, struct throttled_partitions *out)
@@ -70,16 +70,13 @@ void throttle_parse_list(const char *text, int32_t broker_id, struct throttled_p
             *MEM_PUSH(out->items, out->count, out->capacity) = partition;
         }
     }
-    if (out->count > 1) {
-        qsort(out->items, out->count, sizeof *out->items, compare_partitions);
-    }
+    ARRAY_SORT(out->items, out->count, compare_partitions);
 }
 
 bool throttle_list_has(const struct throttled_partitions *list, int32_t partition)
 {
     long key = partition;
-    return list->all || (list->count > 0 && bsearch(&key, list->items, list->count, sizeof key,
-                                                    compare_partitions) != NULL);
+    return list->all || (ARRAY_SEARCH(&key, list->items, list->count, compare_partitions) != NULL);
 }
 
 void throttle_load_rates(struct replica_manager *manager)

@@ -75,8 +75,7 @@ struct voter_query *voter_query_new(struct env *env, const struct broker_setting
     query->channel = &settings->controller_channel;
     query->events = events;
     query->ctx = ctx;
-    for (size_t i = 0; i < settings->voters.count; i++) {
-        const struct voter *voter = &settings->voters.items[i];
+    FOR_EACH_ITEM(voter, settings->voters) {
         if (voter->id != settings->node_id || events->includes_own_id) {
             add_target(query, voter->id, voter->host, voter->port);
         }

@@ -234,8 +234,7 @@ static void on_cleanup(struct env_post *post)
 static struct peer *find_slot(struct quorum_client *peers, int32_t id)
 {
     struct peer *slot = &peers->peers[0];
-    for (int32_t i = 0; i < PEERS_MAX; i++) {
-        struct peer *peer = &peers->peers[i];
+    FOR_EACH_MUTABLE(peer, peers->peers, PEERS_MAX) {
         if (peer->client != NULL && peer->id == id) {
             return peer;
         }

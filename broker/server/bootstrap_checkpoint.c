@@ -80,8 +80,7 @@ bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *reco
         return false;
     }
     broker->bootstrap = image_clone(records->image);
-    for (size_t i = 0; i < broker->feature_count; i++) {
-        struct controller_feature *feature = &broker->features[i];
+    FOR_EACH_MUTABLE(feature, broker->features, broker->feature_count) {
         feature->bootstrap_level = image_feature_level(records->image, feature->name);
     }
     return true;

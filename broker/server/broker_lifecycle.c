@@ -162,8 +162,7 @@ static void fill_listeners(struct broker *broker, struct broker_registration_req
     struct arena *arena = &broker->registration.request.arena;
     request->listeners.items = arena_array(arena, (size_t)broker->sockets.listener_count,
                                            sizeof *request->listeners.items);
-    for (int i = 0; i < broker->sockets.listener_count; i++) {
-        const struct node_listener *listener = &broker->sockets.listeners[i];
+    FOR_EACH(listener, broker->sockets.listeners, broker->sockets.listener_count) {
         if (listener->kind == API_BROKER) {
             int32_t n = request->listeners.count++;
             request->listeners.items[n].name = wire_str(listener->name);
@@ -208,8 +207,7 @@ static void fill_online_dirs(struct broker *broker, struct broker_registration_r
 static int64_t previous_epoch(const struct broker *broker)
 {
     int64_t epoch = broker->found[0].intact_broker_epoch;
-    for (int i = 0; i < broker->dir_count; i++) {
-        const struct log_dir_open_result *found = &broker->found[i];
+    FOR_EACH(found, broker->found, broker->dir_count) {
         if (found->error != ERR_NONE || found->intact_broker_epoch != epoch) {
             return -1;
         }

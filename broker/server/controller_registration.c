@@ -43,8 +43,7 @@ static int32_t fill_listeners(struct broker *broker,
     struct arena *arena = &broker->controller_registration.request.arena;
     request->listeners.items = arena_array(arena, (size_t)broker->sockets.listener_count + 1,
                                            sizeof *request->listeners.items);
-    for (int i = 0; i < broker->sockets.listener_count; i++) {
-        const struct node_listener *listener = &broker->sockets.listeners[i];
+    FOR_EACH(listener, broker->sockets.listeners, broker->sockets.listener_count) {
         if (listener->kind == API_CONTROLLER) {
             int32_t n = request->listeners.count++;
             request->listeners.items[n].name = wire_str(listener->name);

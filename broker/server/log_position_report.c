@@ -82,9 +82,7 @@ int64_t log_position_report_prepare(struct broker *broker,
         return interval_ms;
     }
     self->positions = mem_array((size_t)response->wanted_positions.count, sizeof *self->positions);
-    for (int32_t i = 0; i < response->wanted_positions.count; i++) {
-        const struct broker_heartbeat_response_wanted_position *wanted =
-            &response->wanted_positions.items[i];
+    FOR_EACH_ITEM(wanted, response->wanted_positions) {
         const struct replica *replica =
             replicas_find(broker->replicas, &wanted->topic_id, wanted->partition);
         self->position_count += replica != NULL &&

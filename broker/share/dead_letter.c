@@ -300,7 +300,7 @@ static bool add_letter(struct build_job *job, struct batch_builder *builder,
         text_header("__dlq.errors.message", range->ended_by == SHARE_ACK_REJECT
                                                 ? "Offset rejected by client."
                                                 : "Offset delivery count exceeded the threshold.")};
-    batch_builder_add(builder, job->now_ms, key, value, headers, sizeof headers / sizeof *headers);
+    batch_builder_add(builder, job->now_ms, key, value, headers, ARRAY_LENGTH(headers));
     return true;
 }
 
@@ -310,8 +310,7 @@ static void build(void *ctx)
     struct source_cursor cursor = {0};
     struct batch_builder builder;
     batch_builder_init(&builder);
-    for (size_t i = 0; i < job->ranges.count; i++) {
-        const struct in_flight_range *range = &job->ranges.items[i];
+    FOR_EACH_ITEM(range, job->ranges) {
         for (int64_t at = range->first_offset; at < range->end_offset && at < job->end_offset;
              at++) {
             if (!add_letter(job, &builder, range, at, find_record(job, &cursor, at))) {
@@ -423,7 +422,7 @@ static void create_topic(struct dead_letters *letters)
     topic_creator_create(shares->config.topic_creator,
                          &(struct topic_creation){.name = letters->topic,
                                                   .configs = configs,
-                                                  .config_count = sizeof configs / sizeof *configs,
+                                                  .config_count = ARRAY_LENGTH(configs),
                                                   .requester = requester.text,
                                                   .error_ttl_ms = CREATION_ERROR_TTL_MS});
     const char *error = topic_creator_last_error(shares->config.topic_creator, letters->topic);

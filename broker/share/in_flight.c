@@ -118,8 +118,7 @@ void in_flight_load(struct in_flight *records, int64_t start_offset,
     int64_t offset = start_offset;
     ASSERT(start_offset >= 0 && records->ranges.items == NULL);
     *records = (struct in_flight){start_offset, start_offset, {0}};
-    for (int32_t i = 0; i < batch_count; i++) {
-        const struct share_state_batch *batch = &batches[i];
+    FOR_EACH(batch, batches, batch_count) {
         if (batch->first_offset < offset || batch->last_offset < batch->first_offset ||
             batch->last_offset == INT64_MAX || batch->delivery_count < 0) {
             continue;
@@ -444,8 +443,7 @@ int64_t in_flight_release(struct in_flight *records, const struct in_flight_acto
                           int64_t now_ms)
 {
     int64_t count = 0;
-    for (size_t i = 0; i < records->ranges.count; i++) {
-        struct in_flight_range *range = &records->ranges.items[i];
+    FOR_EACH_MUTABLE(range, records->ranges.items, records->ranges.count) {
         if (range->state == SHARE_ACQUIRED &&
             (range->owner == actor->owner || range->lock_until_ms <= now_ms)) {
             end_delivery(range, actor, SHARE_ACK_RELEASE);
@@ -461,8 +459,7 @@ struct share_state_batch *in_flight_begin_write(struct in_flight *records, int32
     struct share_state_batch *batches = NULL;
     size_t used = 0;
     size_t capacity = 0;
-    for (size_t i = 0; i < records->ranges.count; i++) {
-        struct in_flight_range *range = &records->ranges.items[i];
+    FOR_EACH_MUTABLE(range, records->ranges.items, records->ranges.count) {
         ASSERT(range->write != IN_FLIGHT_SENT);
         if (range->write == IN_FLIGHT_QUEUED) {
             range->write = IN_FLIGHT_SENT;
@@ -477,8 +474,7 @@ struct share_state_batch *in_flight_begin_write(struct in_flight *records, int32
 
 void in_flight_end_write(struct in_flight *records, bool is_stored)
 {
-    for (size_t i = 0; i < records->ranges.count; i++) {
-        struct in_flight_range *range = &records->ranges.items[i];
+    FOR_EACH_MUTABLE(range, records->ranges.items, records->ranges.count) {
         if (range->write == IN_FLIGHT_SENT && !is_stored) {
             range->write = IN_FLIGHT_QUEUED;
         } else if (range->write == IN_FLIGHT_SENT) {

@@ -323,8 +323,7 @@ bool acl_index_allows_any(const struct acl_index *index, const struct acl_action
 {
     const struct sorted *patterns = index->patterns[action->resource_type];
     for (int kind = WILDCARD; kind >= EXACT; kind--) {
-        for (size_t i = 0; i < patterns[kind].count; i++) {
-            const struct slot *slot = &patterns[kind].slots[i];
+        FOR_EACH(slot, patterns[kind].slots, patterns[kind].count) {
             struct search search = {.action = action};
             apply_pattern(&search, slot->value);
             if (search.decision.outcome != ACL_ALLOWED) {

@@ -103,8 +103,7 @@ static void apply_metadata(struct cluster *c, const struct metadata_response *r)
     if (r->brokers.count > 0) { /* a starting broker may list no brokers; keep the old table then */
         clear_broker_table(c);
     }
-    for (int32_t i = 0; i < r->brokers.count; i++) {
-        const struct metadata_response_broker *b = &r->brokers.items[i];
+    FOR_EACH_ITEM(b, r->brokers) {
         put_broker(c, b->node_id, b->host, b->port, b->rack);
     }
     update_cluster_ids(c, r->cluster_id, r->controller_id);
@@ -119,8 +118,7 @@ static void apply_describe_cluster(struct cluster *c, const struct describe_clus
     if (r->brokers.count > 0) {
         clear_broker_table(c);
     }
-    for (int32_t i = 0; i < r->brokers.count; i++) {
-        const struct describe_cluster_response_broker *b = &r->brokers.items[i];
+    FOR_EACH_ITEM(b, r->brokers) {
         if (!b->is_fenced) {
             put_broker(c, b->broker_id, b->host, b->port, b->rack);
         }

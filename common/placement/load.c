@@ -4,6 +4,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "common/base/arrays.h"
 #include "common/placement/planner.h"
 
 enum {
@@ -15,7 +16,7 @@ static int compare_ids(const void *a, const void *b)
 {
     int32_t x = ((const struct node *)a)->broker->id;
     int32_t y = ((const struct node *)b)->broker->id;
-    return (x > y) - (x < y);
+    return COMPARE(x, y);
 }
 
 static int index_of(const struct planner *p, int32_t id)
@@ -67,7 +68,7 @@ static void load_brokers(struct planner *p)
     for (int i = 0; i < p->node_count; i++) {
         p->nodes[i].broker = &p->cluster->brokers[i];
     }
-    qsort(p->nodes, (size_t)p->node_count, sizeof *p->nodes, compare_ids);
+    ARRAY_SORT(p->nodes, p->node_count, compare_ids);
     for (int i = 0; i < p->node_count; i++) {
         struct node *n = &p->nodes[i];
         const struct placement_broker *b = n->broker;
@@ -107,8 +108,7 @@ static void expect_departure(struct planner *p, const struct item *it, int at, b
 static bool is_stalled(const struct planner *p, const struct placement_partition *partition)
 {
     bool stalled = partition->leader < 0;
-    for (int i = 0; i < partition->replica_count; i++) {
-        const struct placement_replica *r = &partition->replicas[i];
+    FOR_EACH(r, partition->replicas, partition->replica_count) {
         int broker = index_of(p, r->broker);
         stalled |= r->adding && (r->lost || broker == NONE || !p->nodes[broker].broker->alive);
     }
@@ -131,8 +131,7 @@ static void load_partition(struct planner *p, struct item *it)
     it->space_bytes = (from->size_bytes < 0 ? p->mean_size_bytes : (double)from->size_bytes) +
                       (double)MAX(from->bytes_per_second, 0) * PLACEMENT_GROWTH_SECONDS;
     bool reassigning = false;
-    for (int i = 0; i < from->replica_count; i++) {
-        const struct placement_replica *r = &from->replicas[i];
+    FOR_EACH(r, from->replicas, from->replica_count) {
         int broker = index_of(p, r->broker);
         reassigning |= r->adding || r->removing;
         if (broker == NONE || has_replica(it, broker)) {

@@ -235,8 +235,7 @@ static void set_default(const struct wire_field *f, void *at)
 static const struct wire_field *field_of_tag(const struct decoder *d,
                                              const struct wire_struct *type, uint64_t tag)
 {
-    for (int i = 0; i < type->count; i++) {
-        const struct wire_field *f = &type->fields[i];
+    FOR_EACH(f, type->fields, type->count) {
         if (wire_field_is_tagged(f, d->version) && (uint64_t)f->tag == tag &&
             wire_field_exists(f, d->version)) {
             return f;
@@ -283,8 +282,7 @@ static void get_struct(struct decoder *d, const struct wire_struct *type, void *
 {
     uint8_t *base = to;
     ASSERT(to != NULL && d->in->at <= d->in->end);
-    for (int i = 0; i < type->count; i++) {
-        const struct wire_field *f = &type->fields[i];
+    FOR_EACH(f, type->fields, type->count) {
         if (!wire_field_exists(f, d->version) || wire_field_is_tagged(f, d->version)) {
             set_default(f, base + f->offset);
         } else {

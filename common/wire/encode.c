@@ -216,8 +216,7 @@ static const struct wire_field *next_tagged_field(const struct wire_struct *type
                                                   int16_t after)
 {
     const struct wire_field *next = NULL;
-    for (int i = 0; i < type->count; i++) {
-        const struct wire_field *f = &type->fields[i];
+    FOR_EACH(f, type->fields, type->count) {
         if (wire_field_is_tagged(f, version) && f->tag > after &&
             (next == NULL || f->tag < next->tag)) {
             next = f;
@@ -229,8 +228,7 @@ static const struct wire_field *next_tagged_field(const struct wire_struct *type
 static void put_tags(struct encoder *e, const struct wire_struct *type, const uint8_t *from)
 {
     uint64_t count = 0;
-    for (int i = 0; i < type->count; i++) {
-        const struct wire_field *f = &type->fields[i];
+    FOR_EACH(f, type->fields, type->count) {
         count += wire_field_is_tagged(f, e->version) && !wire_field_is_default(f, from + f->offset);
     }
     wire_put_uvarint(e->out, count);
@@ -258,8 +256,7 @@ static void put_struct(struct encoder *e, const struct wire_struct *type, const 
 {
     const uint8_t *base = from;
     ASSERT(from != NULL);
-    for (int i = 0; i < type->count; i++) {
-        const struct wire_field *f = &type->fields[i];
+    FOR_EACH(f, type->fields, type->count) {
         if (!wire_field_exists(f, e->version)) {
             if (!(f->flags & WIRE_IGNORABLE) && !wire_field_is_default(f, base + f->offset)) {
                 fail_unsupported(e, f);

@@ -220,7 +220,7 @@ static int16_t count_errors(const struct wire_struct *type, int16_t version, con
                             int64_t *counts, int size)
 {
     int16_t last = 0;
-    for (const struct wire_field *f = type->fields; f < type->fields + type->count; f++) {
+    FOR_EACH(f, type->fields, type->count) {
         const void *at = from + f->offset;
         if (f->kind == WIRE_KIND_I16 && wire_field_exists(f, version) &&
             (strcmp(f->name, "error_code") == 0 || strcmp(f->name, "partition_error_code") == 0)) {
@@ -255,9 +255,8 @@ static void copy_field(const struct wire_field *to_field, void *to,
 static void copy_struct(const struct wire_struct *to_type, char *to,
                         const struct wire_struct *from_type, const char *from, struct arena *arena)
 {
-    for (const struct wire_field *t = to_type->fields; t < to_type->fields + to_type->count; t++) {
-        for (int i = 0; i < from_type->count; i++) {
-            const struct wire_field *f = &from_type->fields[i];
+    FOR_EACH(t, to_type->fields, to_type->count) {
+        FOR_EACH(f, from_type->fields, from_type->count) {
             if (strcmp(t->name, f->name) == 0) {
                 copy_field(t, to + t->offset, f, from + f->offset, arena);
                 break;

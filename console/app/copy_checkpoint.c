@@ -16,14 +16,12 @@ static int compare_positions(const void *left, const void *right)
 {
     const struct record_position *a = left;
     const struct record_position *b = right;
-    return a->index != b->index ? (a->index > b->index) - (a->index < b->index)
-                                : (a->offset > b->offset) - (a->offset < b->offset);
+    return a->index != b->index ? COMPARE(a->index, b->index) : COMPARE(a->offset, b->offset);
 }
 
 bool copy_checkpoint_contains(const struct copy_checkpoint *c, struct record_position position)
 {
-    return c->copied_count > 0 && bsearch(&position, c->copied, c->copied_count, sizeof position,
-                                          compare_positions) != NULL;
+    return ARRAY_SEARCH(&position, c->copied, c->copied_count, compare_positions) != NULL;
 }
 
 static json_t *encode(const struct copy_checkpoint *c, const struct query *q)
@@ -120,9 +118,7 @@ static bool decode(struct copy_checkpoint *c, json_t *document, struct query *q)
         *MEM_PUSH(c->copied, c->copied_count, c->copied_capacity) =
             (struct record_position){(int)first, second};
     }
-    if (c->copied_count > 0) {
-        qsort(c->copied, c->copied_count, sizeof *c->copied, compare_positions);
-    }
+    ARRAY_SORT(c->copied, c->copied_count, compare_positions);
     return true;
 }
 

@@ -122,8 +122,7 @@ static enum model_health confirm_health(const struct options *o, const struct mo
  * accepts the short history of a broker that has just started. */
 static bool lacks_pause_history(const struct options *o, const struct model *m)
 {
-    for (int i = 0; i < m->broker_count; i++) {
-        const struct model_broker *b = &m->brokers[i];
+    FOR_EACH(b, m->brokers, m->broker_count) {
         if (broker_pauses_need_samples(m, b) &&
             !(o->wait_healthy && broker_pauses_of(b)->is_self_reported)) {
             return true;

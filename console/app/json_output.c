@@ -20,8 +20,7 @@
 static json_t *encode_entries(struct field_value value, bool is_map)
 {
     json_t *all = is_map ? json_object() : json_array();
-    for (int64_t i = 0; i < value.number; i++) {
-        const struct field_entry *e = &value.entries[i];
+    FOR_EACH(e, value.entries, value.number) {
         json_t *one = e->text != NULL ? json_text_encode(e->text) : journal_number(e->number);
         if (is_map) {
             journal_set(all, e->name, one);
@@ -369,7 +368,7 @@ static json_t *loads_of(const struct action_plan *plan)
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to)
 {
     static const char *const results[] = {"done", "refused", "invalid", "unknown", "drift"};
-    ASSERT(status >= 0 && status < (int)(sizeof results / sizeof *results));
+    ASSERT(status >= 0 && status < (int)ARRAY_LENGTH(results));
     bool ended = a->state == ACTION_OUTCOME;
     /* There is no plan to print if the action never started, for example because its topic was not
      * found. */

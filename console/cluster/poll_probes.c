@@ -257,8 +257,7 @@ void poll_send_probes(struct poll *p)
 
 void poll_note_overdue_requests(struct poll *p)
 {
-    for (int i = 0; i < p->draft->broker_count; i++) {
-        struct model_broker *b = &p->draft->brokers[i];
+    FOR_EACH_MUTABLE(b, p->draft->brokers, p->draft->broker_count) {
         int64_t sent_ms = oldest_request_ms(p, b->id);
         broker_status_set(p->draft, b)->waiting_ms =
             sent_ms == 0 ? 0 : MAX(clock_ms() - sent_ms, 1);

@@ -278,8 +278,7 @@ bool poll_is_unchanged(const struct poll *p, enum model_part_id part)
 /* Makes the log directories count as just read. Their lists of replicas are not kept up to date. */
 static void confirm_log_dirs(struct poll *p, int64_t now_ms)
 {
-    for (int i = 0; i < p->draft->broker_count; i++) {
-        struct model_broker *b = &p->draft->brokers[i];
+    FOR_EACH_MUTABLE(b, p->draft->brokers, p->draft->broker_count) {
         if (b->alive && !poll_watches_log_dirs(p, b->id)) {
             b->dirs_read_ms = now_ms;
             for (int k = 0; k < b->dir_count; k++) {

@@ -71,9 +71,7 @@ static int request_producers(struct poll *p, struct partition_set *set)
 {
     struct list_offsets_builder by_leader = {0};
     int count = 0;
-    if (set->count > 1) {
-        qsort(set->items, set->count, sizeof *set->items, by_position);
-    }
+    ARRAY_SORT(set->items, set->count, by_position);
     for (size_t i = 0; i < set->count; i++) {
         const struct model_partition *part = set->items[i];
         if (i == 0 || part != set->items[i - 1]) {
@@ -181,7 +179,7 @@ static void request_listing(struct poll *p, int32_t broker)
         struct call *c = new_call(p, broker, WIRE_LIST_TRANSACTIONS, on_listing);
         struct list_transactions_request *r = c->request;
         r->state_filters.items = arena_dup(&c->arena, active, sizeof active);
-        r->state_filters.count = s->omit_idle ? sizeof active / sizeof *active : 0;
+        r->state_filters.count = s->omit_idle ? ARRAY_LENGTH(active) : 0;
         poll_call_send(c, 0);
     }
     if (s->count > 0 && (!shown || s->omit_idle)) {

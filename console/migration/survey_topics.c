@@ -117,9 +117,7 @@ void survey_topics(const struct survey *s, struct metadata_response *metadata)
     size_t count = (size_t)metadata->topics.count;
     struct describe_configs_request_resource *resources =
         arena_array(s->arena, count, sizeof *resources);
-    if (count > 0) {
-        qsort(metadata->topics.items, count, sizeof *metadata->topics.items, compare_topics);
-    }
+    ARRAY_SORT(metadata->topics.items, count, compare_topics);
     for (size_t i = 0; i < count; i++) {
         const struct metadata_response_topic *topic = &metadata->topics.items[i];
         resources[i] = (struct describe_configs_request_resource){.resource_type = MIGRATION_TOPIC,

@@ -198,8 +198,7 @@ static void expire(struct model *draft, struct model_broker *b)
 void broker_status_update(struct model *draft, const struct model *previous)
 {
     measure_followers(draft, previous);
-    for (int i = 0; i < draft->broker_count; i++) {
-        struct model_broker *b = &draft->brokers[i];
+    FOR_EACH_MUTABLE(b, draft->brokers, draft->broker_count) {
         expire(draft, b);
         broker_pauses_update(draft, b);
         if (broker_status_of(b)->read_ms == 0) {

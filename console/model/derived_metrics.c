@@ -55,8 +55,7 @@ static void derive_group(const struct model *m, struct model_group *g)
 {
     const struct model_topic *topic = NULL;
     struct field_value unassigned = value_number(0);
-    for (int i = 0; i < g->offset_count; i++) {
-        struct model_offset *o = &g->offsets[i];
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         const struct model_topic *previous_topic = topic;
         const struct model_partition *p = model_consumed_partition(m, o, &topic);
         if (topic != previous_topic) {
@@ -97,8 +96,7 @@ static void flag_idle_brokers(struct model *m)
         leaders += m->brokers[i].leaders;
         roles += m->brokers[i].leader_roles;
     }
-    for (int i = 0; i < m->broker_count; i++) {
-        struct model_broker *b = &m->brokers[i];
+    FOR_EACH_MUTABLE(b, m->brokers, m->broker_count) {
         bool empty = b->replicas == 0 && leaders >= m->broker_count;
         bool evacuated =
             b->replicas > b->leaders && b->leader_roles == 0 && roles >= m->broker_count;
@@ -117,8 +115,7 @@ static void flag_internal_topics(struct model *m)
     for (int i = 0; i < m->broker_count && wanted < DEFAULT_REPLICAS; i++) {
         wanted += m->brokers[i].alive || m->brokers[i].fenced;
     }
-    for (int i = 0; i < m->topic_count; i++) {
-        struct model_topic *t = &m->topics[i];
+    FOR_EACH_MUTABLE(t, m->topics, m->topic_count) {
         t->advised_replicas = 0;
         for (int j = 0; t->internal && j < t->partition_count; j++) {
             int replicas = t->partitions[j].replica_count;
@@ -149,8 +146,7 @@ void model_derive(struct model *draft)
     }
     for (int i = 0; !draft->has_same_layout && i < draft->topic_count; i++) {
         draft->topics[i].is_idle = false;
-        for (int j = 0; j < draft->topics[i].partition_count; j++) {
-            struct model_partition *p = &draft->topics[i].partitions[j];
+        FOR_EACH_MUTABLE(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
             derive_partition(draft, p);
             if (draft->unreachable_ms != 0 || p->leader == MODEL_NO_BROKER ||
                 (any_silent && is_silent(draft, p->leader))) {
@@ -172,8 +168,7 @@ void model_derive(struct model *draft)
     FOR_EACH(v, draft->quorum.nodes, draft->quorum.node_count) {
         leader_end = v->node == draft->quorum.leader ? v->end_offset : leader_end;
     }
-    for (int i = 0; i < draft->quorum.node_count; i++) {
-        struct model_voter *v = &draft->quorum.nodes[i];
+    FOR_EACH_MUTABLE(v, draft->quorum.nodes, draft->quorum.node_count) {
         v->lag = lag_behind(leader_end, v->end_offset);
     }
     draft->derived = true;

@@ -75,8 +75,7 @@ static void check_leader(struct search *s, const struct model_partition *p, int6
 static void check_partition(struct search *s, const struct model_partition *p)
 {
     check_leader(s, p, p->high_watermark);
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
+    FOR_EACH(r, p->replicas, p->replica_count) {
         const struct model_broker *b = model_find_broker(s->m, r->broker);
         if (b != NULL && b->alive) {
             check_broker(s, b);

@@ -48,8 +48,7 @@ void group_flag_outages(struct model *draft)
     FOR_EACH(b, draft->brokers, draft->broker_count) {
         has_failure = has_failure || b->out_of_sync > 0 || !model_broker_responds(draft, b->id);
     }
-    for (int i = 0; i < draft->group_count; i++) {
-        struct model_group *g = &draft->groups[i];
+    FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
         g->in_outage =
             has_failure && g->member_count > 0 && (!can_commit(draft, g) || !can_fetch(draft, g));
         g->outage_ms = g->in_outage ? model_now_ms(draft) : g->outage_ms;

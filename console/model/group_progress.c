@@ -429,16 +429,14 @@ static enum model_progress evaluate_uncommitted(struct model *draft, const struc
 static void excuse_busy_members(struct model_group *g)
 {
     bool *is_busy = mem_array((size_t)g->member_count + 1, sizeof *is_busy);
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
+    FOR_EACH(o, g->offsets, g->offset_count) {
         if (o->member >= 0 && o->member < g->member_count && o->history != NULL &&
             o->progress != MODEL_STALLED &&
             g->offsets_read_ms - o->history->backlog_commit_ms < stall_limit_ms(g, o->history)) {
             is_busy[o->member] = true;
         }
     }
-    for (int i = 0; i < g->offset_count; i++) {
-        struct model_offset *o = &g->offsets[i];
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         if (o->progress == MODEL_STALLED && o->member >= 0 && o->member < g->member_count &&
             is_busy[o->member]) {
             o->progress = MODEL_FALLS_BEHIND;
@@ -454,8 +452,7 @@ static void sum_offsets(struct model_group *g)
     bool all_rates = true;
     g->rate_milli = MODEL_UNKNOWN;
     g->progress = MODEL_PROGRESS_UNKNOWN;
-    for (int i = 0; i < g->offset_count; i++) {
-        const struct model_offset *o = &g->offsets[i];
+    FOR_EACH(o, g->offsets, g->offset_count) {
         g->progress = MAX(g->progress, o->progress);
         g->rate_milli = model_sum(g->rate_milli, o->rate_milli);
         all_statuses = all_statuses && !is_uncommitted(g, o);
@@ -493,8 +490,7 @@ void group_progress_update(struct model *draft, struct model_group *g,
                            const struct model_group *previous)
 {
     update_histories(draft, g, previous);
-    for (int i = 0; i < g->offset_count; i++) {
-        struct model_offset *o = &g->offsets[i];
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         o->progress = is_sampled(o)          ? evaluate(g, o)
                       : is_uncommitted(g, o) ? evaluate_uncommitted(draft, g, o, previous)
                                              : MODEL_PROGRESS_UNKNOWN;

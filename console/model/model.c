@@ -154,14 +154,14 @@ static int by_broker(const void *a, const void *b)
 {
     const struct model_broker *x = a;
     const struct model_broker *y = b;
-    return (x->id > y->id) - (x->id < y->id);
+    return COMPARE(x->id, y->id);
 }
 
 static int by_partition(const void *a, const void *b)
 {
     const struct model_partition *x = a;
     const struct model_partition *y = b;
-    return (x->partition > y->partition) - (x->partition < y->partition);
+    return COMPARE(x->partition, y->partition);
 }
 
 static int by_group(const void *a, const void *b)
@@ -178,7 +178,7 @@ static int by_node(const void *a, const void *b)
     if (x->voter != y->voter) {
         return x->voter ? -1 : 1;
     }
-    return (x->node > y->node) - (x->node < y->node);
+    return COMPARE(x->node, y->node);
 }
 
 static int by_offset(const void *a, const void *b)
@@ -186,7 +186,7 @@ static int by_offset(const void *a, const void *b)
     const struct model_offset *x = a;
     const struct model_offset *y = b;
     int names = strcmp(x->topic, y->topic);
-    return names != 0 ? names : (x->partition > y->partition) - (x->partition < y->partition);
+    return names != 0 ? names : COMPARE(x->partition, y->partition);
 }
 
 static void sort(void *items, int count, size_t item_bytes,
@@ -208,8 +208,7 @@ void model_sort(struct model *draft)
     ASSERT(!draft->frozen);
     sort(draft->brokers, draft->broker_count, sizeof *draft->brokers, by_broker);
     sort(draft->topics, draft->topic_count, sizeof *draft->topics, by_topic);
-    for (int i = 0; i < draft->topic_count; i++) {
-        struct model_topic *t = &draft->topics[i];
+    FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
         sort(t->partitions, t->partition_count, sizeof *t->partitions, by_partition);
         link_partitions(t); /* Sorting has moved the topic. */
     }
@@ -343,8 +342,7 @@ struct model_group *model_find_group(const struct model *m, const char *group)
 struct model_settings *model_find_settings_of(const struct model *m,
                                               const struct model_settings *key)
 {
-    for (int i = 0; i < m->settings_count; i++) {
-        struct model_settings *s = &m->settings[i];
+    FOR_EACH_MUTABLE(s, m->settings, m->settings_count) {
         if (str_equal(s->topic, key->topic) && str_equal(s->group, key->group) &&
             s->loggers == key->loggers && s->subscription == key->subscription &&
             (key->topic != NULL || key->group != NULL || s->broker == key->broker)) {

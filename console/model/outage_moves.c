@@ -51,8 +51,7 @@ static void plan_moves(struct outage_report *r, const struct planning *input, st
     struct placement_goal goal = {PLACEMENT_SURVIVE, o->nodes, .broker_count = o->node_count};
     struct placement plan = placement_plan(&input->cluster, goal, arena);
     const struct planning_outcome *outcomes = planning_outcomes(input, &plan, scratch);
-    for (int i = 0; i < r->partition_count; i++) {
-        struct outage_partition_risk *risk = &r->partitions[i];
+    FOR_EACH_MUTABLE(risk, r->partitions, r->partition_count) {
         struct planning_outcome outcome = outcomes[index_of(input, o->model, risk->partition)];
         if (outcome.change != NULL) {
             risk->replicas = outcome.change->replicas;
@@ -88,8 +87,7 @@ void outage_plan_moves(struct outage_report *r, struct arena *arena)
     struct planning input = {0};
     struct outage with_quorum = *o;
     with_quorum.loses_quorum = false;
-    for (int i = 0; i < r->partition_count; i++) {
-        struct outage_partition_risk *risk = &r->partitions[i];
+    FOR_EACH_MUTABLE(risk, r->partitions, r->partition_count) {
         const struct model_partition *p = risk->partition;
         if (outage_predict(&with_quorum, p).effect == OUTAGE_NONE) {
             continue;

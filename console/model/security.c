@@ -28,9 +28,7 @@ static int compare_entries(const void *left, const void *right)
 void security_sort(struct security_list *list)
 {
     int kept = 0;
-    if (list->count > 1) {
-        qsort(list->items, (size_t)list->count, sizeof *list->items, compare_entries);
-    }
+    ARRAY_SORT(list->items, list->count, compare_entries);
     for (int i = 0; i < list->count; i++) {
         if (kept == 0 || compare_entries(&list->items[kept - 1], &list->items[i]) != 0) {
             list->items[kept++] = list->items[i];
@@ -42,9 +40,7 @@ void security_sort(struct security_list *list)
 const struct security_entry *security_find(struct security_list list,
                                            const struct security_entry *like)
 {
-    return list.count == 0
-               ? NULL
-               : bsearch(like, list.items, (size_t)list.count, sizeof *like, compare_entries);
+    return ARRAY_SEARCH(like, list.items, list.count, compare_entries);
 }
 
 /* Returns the index of the first entry whose principal sorts after the given one. */

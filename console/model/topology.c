@@ -103,8 +103,7 @@ static void derive_subtopology(const struct model *m, struct subtopology *s, con
 {
     int32_t tasks = count_tasks(m, s);
     bool has_one_input = topology_input_count(s) == 1;
-    for (int i = 0; i < s->topic_count; i++) {
-        struct topology_topic *t = &s->topics[i];
+    FOR_EACH_MUTABLE(t, s->topics, s->topic_count) {
         const struct model_topic *listed = model_find_topic(m, t->name);
         t->required = t->role == TOPIC_CHANGELOG ? tasks : t->declared;
         if (t->role == TOPIC_REPARTITION_SOURCE && t->declared == 0 && has_one_input &&

@@ -84,8 +84,7 @@ struct field_value totals_group_unread(const struct model_group *g)
 struct field_value totals_follower_lag(const struct model_partition *partitions, int count)
 {
     struct field_value worst = value_number(count > 0 ? MODEL_NONE : MODEL_UNKNOWN);
-    for (int i = 0; i < count; i++) {
-        const struct model_partition *p = &partitions[i];
+    FOR_EACH(p, partitions, count) {
         for (int j = 0; j < p->replica_count; j++) {
             if (p->replicas[j].broker != p->leader) {
                 value_raise(&worst, value_number(model_lag_of(p, &p->replicas[j]).records));
@@ -99,8 +98,7 @@ struct field_value totals_topic_size(const struct model *m, const struct model_t
 {
     struct field_value total = value_number(t->partition_count > 0 ? MODEL_NONE : MODEL_UNKNOWN);
     for (int i = 0; i < t->partition_count; i++) {
-        for (int j = 0; j < t->partitions[i].replica_count; j++) {
-            const struct model_replica *r = &t->partitions[i].replicas[j];
+        FOR_EACH(r, t->partitions[i].replicas, t->partitions[i].replica_count) {
             const struct model_broker *b = model_find_broker(m, r->broker);
             struct field_value size =
                 value_number(r->size_bytes == MODEL_NONE ? MODEL_UNKNOWN : r->size_bytes);

@@ -27,9 +27,7 @@ static int compare_events(const void *left, const void *right)
 
 static void sort_events(struct transaction_event *events, size_t count)
 {
-    if (count > 1) {
-        qsort(events, count, sizeof *events, compare_events);
-    }
+    ARRAY_SORT(events, count, compare_events);
 }
 
 /* Returns the index of the first event that sorts after the batch, or `count`. */
@@ -75,9 +73,7 @@ void batch_reader_init(struct batch_reader *r, const struct fetch_response_parti
         .stable_offset = data->last_stable_offset,
         .unread = wire_in_of(data->records.data,
                              data->records.size > 0 ? (size_t)data->records.size : 0)};
-    for (int32_t i = 0; i < data->aborted_transactions.count; i++) {
-        const struct fetch_response_aborted_transaction *aborted =
-            &data->aborted_transactions.items[i];
+    FOR_EACH_ITEM(aborted, data->aborted_transactions) {
         *MEM_PUSH(r->events, r->event_count, r->event_capacity) = (struct transaction_event){
             aborted->producer_id, aborted->first_offset, false, MESSAGE_ABORTED};
     }

@@ -152,8 +152,7 @@ void scanner_set_paused(struct scanner *s, bool paused)
     int64_t now_ms = (int64_t)uv_now(s->idle.loop);
     if (s->paused && !paused) {
         /* A partition is not retried during a pause, so the pause does not count as failing. */
-        for (int i = 0; i < s->partition_count; i++) {
-            struct scan_partition *p = &s->partitions[i];
+        FOR_EACH_MUTABLE(p, s->partitions, s->partition_count) {
             p->failing_since_ms = MIN(now_ms, p->failing_since_ms + now_ms - s->paused_ms);
         }
         scanner_wake(s);

@@ -63,8 +63,7 @@ void scan_partition_add_gap(struct scan_partition *p, const char *description)
 void scan_request_free(struct scan_request *request)
 {
     struct scanner *s = request->scanner;
-    for (int i = 0; i < s->partition_count; i++) {
-        struct scan_partition *p = &s->partitions[i];
+    FOR_EACH_MUTABLE(p, s->partitions, s->partition_count) {
         if (p->request == request) {
             p->request = NULL;
             if (p->has_range && p->next >= p->high_watermark) {

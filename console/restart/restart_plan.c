@@ -48,7 +48,7 @@ static int by_rack(const void *first, const void *second)
     const struct restart_node *a = first;
     const struct restart_node *b = second;
     int order = compare_racks(a, b);
-    return order != 0 ? order : (a->id > b->id) - (a->id < b->id);
+    return order != 0 ? order : COMPARE(a->id, b->id);
 }
 
 static void move_to_end(struct restart_plan *plan, int index)
@@ -62,7 +62,7 @@ static void move_to_end(struct restart_plan *plan, int index)
 /* The active controller fails over only once, and to a node that has been restarted already. */
 static void sort_nodes(struct restart_plan *plan, int32_t active_controller)
 {
-    qsort(plan->nodes, (size_t)plan->node_count, sizeof *plan->nodes, by_rack);
+    ARRAY_SORT(plan->nodes, plan->node_count, by_rack);
     int at = 0;
     while (at < plan->node_count && plan->nodes[at].id != active_controller) {
         at++;
@@ -123,8 +123,7 @@ void restart_plan_free(struct restart_plan *plan)
 struct restart_node *restart_plan_next(const struct restart_plan *plan, int32_t active_controller)
 {
     struct restart_node *next = NULL;
-    for (int i = 0; i < plan->node_count; i++) {
-        struct restart_node *node = &plan->nodes[i];
+    FOR_EACH_MUTABLE(node, plan->nodes, plan->node_count) {
         if (node->step == RESTART_PENDING) {
             next = next == NULL || next->id == active_controller ? node : next;
         } else if (node->step != RESTART_DONE) {

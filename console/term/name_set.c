@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "common/base/arrays.h"
 #include "common/base/mem.h"
 #include "common/base/str.h"
 
@@ -67,9 +68,7 @@ static void find_common_prefix(struct name_set *set)
 void name_set_finish(struct name_set *set)
 {
     size_t kept = 0;
-    if (set->count > 1) {
-        qsort(set->names, set->count, sizeof *set->names, str_compare_elements);
-    }
+    ARRAY_SORT(set->names, set->count, str_compare_elements);
     for (size_t i = 0; i < set->count; i++) {
         if (kept > 0 && strcmp(set->names[kept - 1], set->names[i]) == 0) {
             mem_free(set->names[i]);

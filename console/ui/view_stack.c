@@ -125,8 +125,7 @@ void view_stack_open_what_if(struct ui *ui)
             "select or mark brokers in the brokers view (2), or type :cluster what-if --rack RACK");
         return;
     }
-    for (size_t i = 0; i < t->row_count; i++) {
-        const struct row *row = &t->rows[i];
+    FOR_EACH(row, t->rows, t->row_count) {
         if (row_selection_count(&t->marks) == 0
                 ? row == selected
                 : row_selection_has(&t->marks, row->id.name, row->id.number)) {

@@ -122,11 +122,9 @@ static bool check_partitions(struct transactions *service, struct coordinator_ca
 static void fail_partitions(struct add_partitions_to_txn_response_transaction *out, int16_t error,
                             struct txn_partitions except)
 {
-    for (int32_t i = 0; i < out->topic_results.count; i++) {
-        struct add_partitions_to_txn_response_topic *topic = &out->topic_results.items[i];
-        for (int32_t j = 0; j < topic->results_by_partition.count; j++) {
-            struct add_partitions_to_txn_response_partition *result =
-                &topic->results_by_partition.items[j];
+    FOR_EACH_MUTABLE(topic, out->topic_results.items, out->topic_results.count) {
+        FOR_EACH_MUTABLE(result, topic->results_by_partition.items,
+                         topic->results_by_partition.count) {
             if (result->partition_error_code == KAFKA_NONE &&
                 txn_partitions_find(except, topic->name, result->partition_index) == NULL) {
                 result->partition_error_code = error;

@@ -24,7 +24,7 @@ static int compare_targets(const void *left, const void *right)
         return a->producer_id < b->producer_id ? -1 : 1;
     }
     int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+    return order != 0 ? order : COMPARE(a->partition, b->partition);
 }
 
 int64_t marker_memory_bytes(const struct marker_targets *targets)
@@ -35,9 +35,7 @@ int64_t marker_memory_bytes(const struct marker_targets *targets)
 static struct marker_target *find_target(const struct marker_targets *targets,
                                          const struct marker_target *key)
 {
-    return targets->count > 0
-               ? bsearch(key, targets->items, targets->count, sizeof *key, compare_targets)
-               : NULL;
+    return ARRAY_SEARCH(key, targets->items, targets->count, compare_targets);
 }
 
 struct marker_targets marker_memory_prepare(struct transaction *txn,
@@ -49,8 +47,7 @@ struct marker_targets marker_memory_prepare(struct transaction *txn,
     struct marker_target key = {.producer_id = txn->state.producer_id,
                                 .added_ms = env_now_ms(service->env)};
     int32_t present = 0;
-    for (int32_t i = 0; i < partitions.count; i++) {
-        const struct txn_partition *item = &partitions.items[i];
+    FOR_EACH_ITEM(item, partitions) {
         if (present < txn->partitions.count &&
             txn->partitions.items[present].partition == item->partition &&
             wire_str_equal(txn->partitions.items[present].topic, item->topic)) {
@@ -76,7 +73,7 @@ void marker_memory_add(struct transaction *txn, struct marker_targets *added)
         return;
     }
     struct marker_targets *all = &txn->marker_targets;
-    qsort(added->items, added->count, sizeof *added->items, compare_targets);
+    ARRAY_SORT(added->items, added->count, compare_targets);
     size_t old_left = all->count;
     all->count += added->count;
     all->items = mem_realloc(all->items, all->count * sizeof *all->items);

@@ -133,8 +133,7 @@ static void on_response(struct rpc_entry *base, const struct client_result *resu
         result->response != NULL ? "the response omits the transaction" : result->error_message;
     ASSERT(txn->completion != NULL && entry->marker.producer_id == txn->state.producer_id);
     ASSERT(entry->marker.producer_epoch == txn->state.producer_epoch);
-    for (int32_t i = 0; i < entry->marker.topics.count; i++) {
-        const struct write_txn_markers_request_topic *topic = &entry->marker.topics.items[i];
+    FOR_EACH_ITEM(topic, entry->marker.topics) {
         for (int32_t j = 0; j < topic->partition_indexes.count; j++) {
             struct txn_partition *partition = txn_partitions_find(
                 txn->partitions, topic->name, topic->partition_indexes.items[j]);

@@ -14,7 +14,7 @@ static int compare_partitions(const void *a, const void *b)
     int32_t common = x->topic.size < y->topic.size ? x->topic.size : y->topic.size;
     int order = common > 0 ? memcmp(x->topic.data, y->topic.data, (size_t)common) : 0;
     order = order != 0 ? order : x->topic.size - y->topic.size;
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
+    return order != 0 ? order : COMPARE(x->partition, y->partition);
 }
 
 void txn_partitions_sort(struct txn_partitions *partitions)
@@ -23,7 +23,7 @@ void txn_partitions_sort(struct txn_partitions *partitions)
     if (partitions->count < 2) {
         return;
     }
-    qsort(items, (size_t)partitions->count, sizeof *items, compare_partitions);
+    ARRAY_SORT(items, partitions->count, compare_partitions);
     int32_t kept = 1;
     for (int32_t i = 1; i < partitions->count; i++) {
         if (compare_partitions(&items[kept - 1], &items[i]) != 0) {
@@ -37,9 +37,7 @@ struct txn_partition *txn_partitions_find(struct txn_partitions partitions, stru
                                           int32_t partition)
 {
     struct txn_partition key = {.topic = topic, .partition = partition};
-    return partitions.count == 0 ? NULL
-                                 : bsearch(&key, partitions.items, (size_t)partitions.count,
-                                           sizeof key, compare_partitions);
+    return ARRAY_SEARCH(&key, partitions.items, partitions.count, compare_partitions);
 }
 
 int32_t txn_partitions_by_topic(struct txn_partitions partitions, struct arena *arena,

@@ -101,8 +101,7 @@ static bool send_request(struct txn_verification *v)
     size_t count = 0;
     size_t capacity = 0;
     ASSERT(list_empty(&v->requests)); /* A verification has one request at a time. */
-    for (int32_t i = 0; i < v->count; i++) {
-        struct txn_verified_partition *partition = &v->partitions[i];
+    FOR_EACH_MUTABLE(partition, v->partitions, v->count) {
         struct log_producer producer;
         struct replica *replica =
             partition->pending ? find_producer(v, partition, &producer, &partition->error) : NULL;
@@ -205,9 +204,7 @@ static struct results sort_results(const struct add_partitions_to_txn_response_t
     }
     txn_partitions_sort(&out.partitions);
     for (int32_t i = 0; i < result->topic_results.count; i++) {
-        for (int32_t j = 0; j < topics[i].results_by_partition.count; j++) {
-            const struct add_partitions_to_txn_response_partition *in =
-                &topics[i].results_by_partition.items[j];
+        FOR_EACH_ITEM(in, topics[i].results_by_partition) {
             const struct txn_partition *sorted =
                 txn_partitions_find(out.partitions, topics[i].name, in->partition_index);
             out.errors[sorted - out.partitions.items] = in->partition_error_code;
@@ -265,8 +262,7 @@ static void on_response(struct rpc_entry *entry, const struct client_result *rep
                         env_now_ms(service->env) - v->started_ms < service->config.add_retry_max_ms;
     bool backs_off = false;
     struct results results = sort_results(result, &entry->arena);
-    for (int32_t i = 0; i < v->count; i++) {
-        struct txn_verified_partition *partition = &v->partitions[i];
+    FOR_EACH_MUTABLE(partition, v->partitions, v->count) {
         if (partition->pending) {
             partition->error = find_error(v, &results, partition);
         }

@@ -16,8 +16,7 @@ static void check_member(const struct sync_member *member)
 static void round_release(struct task *task)
 {
     struct sync_round *round = CONTAINER_OF(task, struct sync_round, task);
-    for (size_t i = 0; i < round->item_count; i++) {
-        struct sync_item *item = &round->items[i];
+    FOR_EACH_MUTABLE(item, round->items, round->item_count) {
         segment_write_release(task->dir, &item->write);
         mem_free(item->path);
         bytes_free(&item->content);

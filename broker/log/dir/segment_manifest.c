@@ -40,8 +40,7 @@ void manifest_format(const struct log_dir *dir, int64_t broker_epoch, struct byt
     bytes_printf(out, "segment manifest 3, broker epoch %" PRId64 "\n", broker_epoch);
     char id[UUID_TEXT_BYTES];
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
-        for (size_t i = 0; i < entry->manifest_count; i++) {
-            const struct manifest_entry *k = &entry->manifest[i];
+        FOR_EACH(k, entry->manifest, entry->manifest_count) {
             bytes_printf(out,
                          "%s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64
                          " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 "\n",

@@ -45,8 +45,7 @@ static void append_field(struct bytes *out, int64_t value)
 void checkpoint_format(const struct checkpoint *c, struct bytes *out)
 {
     bytes_printf(out, "0\n%zu\n", c->count);
-    for (size_t i = 0; i < c->count; i++) {
-        const struct checkpoint_line *line = &c->lines[i];
+    FOR_EACH(line, c->lines, c->count) {
         bytes_append(out, line->topic, strlen(line->topic));
         append_field(out, line->partition);
         append_field(out, line->offset);

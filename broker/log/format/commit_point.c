@@ -147,7 +147,7 @@ static int by_name(const void *a, const void *b)
 {
     uint32_t x = ((const struct commit_point *)a)->name_crc;
     uint32_t y = ((const struct commit_point *)b)->name_crc;
-    return (x > y) - (x < y);
+    return COMPARE(x, y);
 }
 
 void commit_points_read(struct commit_points *out, struct env_fs *fs, const char *dir_path)
@@ -161,9 +161,7 @@ void commit_points_read(struct commit_points *out, struct env_fs *fs, const char
             *MEM_PUSH(out->items, out->count, out->capacity) = point;
         }
     }
-    if (out->count > 1) {
-        qsort(out->items, out->count, sizeof *out->items, by_name);
-    }
+    ARRAY_SORT(out->items, out->count, by_name);
     bytes_free(&content);
     mem_free(path);
 }
@@ -181,8 +179,7 @@ enum err commit_points_find(const struct commit_points *points, struct env_fs *f
                             struct err_text *text)
 {
     *out = commit_point_of(partition, 0, 0, NULL);
-    const struct commit_point *at =
-        points->count > 0 ? bsearch(out, points->items, points->count, sizeof *out, by_name) : NULL;
+    const struct commit_point *at = ARRAY_SEARCH(out, points->items, points->count, by_name);
     if (at == NULL) {
         return ERR_NONE;
     }

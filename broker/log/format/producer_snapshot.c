@@ -124,7 +124,7 @@ static int compare_offsets(const void *a, const void *b)
 {
     int64_t x = *(const int64_t *)a;
     int64_t y = *(const int64_t *)b;
-    return (x > y) - (x < y);
+    return COMPARE(x, y);
 }
 
 static void list_open_txns(struct producers *p)
@@ -136,9 +136,7 @@ static void list_open_txns(struct producers *p)
                 producer->txn_first_offset;
         }
     }
-    if (p->open.count > 1) {
-        qsort(p->open.first_offsets, p->open.count, sizeof(int64_t), compare_offsets);
-    }
+    ARRAY_SORT(p->open.first_offsets, p->open.count, compare_offsets);
 }
 
 enum err producers_restore(struct producers *p, const void *data, size_t size,

@@ -275,8 +275,7 @@ void journal_round_finish(struct sync_round *round)
     struct log_dir *dir = round->group->dir;
     struct journal *journal = &dir->journal;
     const struct journal_commit *commit = &round->commit;
-    for (size_t i = 0; i < round->item_count; i++) {
-        const struct sync_item *item = &round->items[i];
+    FOR_EACH(item, round->items, round->item_count) {
         log_activate(item->member->log)->journal.end_offset =
             item->write.succeeded ? item->write.end_offset : item->end_offset;
     }

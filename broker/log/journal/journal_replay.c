@@ -38,9 +38,8 @@ struct extent {
 static int compare_segments(const struct journal_entry *a, const struct journal_entry *b)
 {
     int order = strcmp(a->partition, b->partition);
-    order = order != 0 ? order : (a->marker > b->marker) - (a->marker < b->marker);
-    return order != 0 ? order
-                      : (a->base_offset > b->base_offset) - (a->base_offset < b->base_offset);
+    order = order != 0 ? order : COMPARE(a->marker, b->marker);
+    return order != 0 ? order : COMPARE(a->base_offset, b->base_offset);
 }
 
 static int by_position(const void *left, const void *right)
@@ -48,7 +47,7 @@ static int by_position(const void *left, const void *right)
     const struct journal_entry *a = left;
     const struct journal_entry *b = right;
     int order = compare_segments(a, b);
-    return order != 0 ? order : (a->position > b->position) - (a->position < b->position);
+    return order != 0 ? order : COMPARE(a->position, b->position);
 }
 
 static int by_partition(const void *name, const void *entry)
@@ -185,7 +184,7 @@ static enum err replay_segment(struct journal_replay *replay, struct segment_ent
 static enum err replay_content(struct journal_replay *replay, struct journal_content *content,
                                struct env_fs *fs, struct err_text *text)
 {
-    qsort(content->entries, content->count, sizeof *content->entries, by_position);
+    ARRAY_SORT(content->entries, content->count, by_position);
     drop_checkpointed(content, replay->recovery_points);
     const struct journal_entry *end = content->entries + content->count;
     struct segment_entries entries = {content->entries, content->entries};

@@ -115,7 +115,7 @@ static int by_offset(const void *a, const void *b)
 {
     int64_t x = *(const int64_t *)a;
     int64_t y = *(const int64_t *)b;
-    return x < y ? -1 : x > y;
+    return COMPARE(x, y);
 }
 
 static enum err list_names(struct load *load, struct env_fs *fs)
@@ -128,12 +128,8 @@ static enum err list_names(struct load *load, struct env_fs *fs)
     load->time_index_count = 0;
     load->lowest_index = INT64_MAX;
     enum err e = env_fs_list(fs, load->task.path, on_name, load, &load->task.text);
-    if (load->base_count > 1) {
-        qsort(load->bases, load->base_count, sizeof *load->bases, by_offset);
-    }
-    if (load->snapshot_count > 1) {
-        qsort(load->snapshots, load->snapshot_count, sizeof *load->snapshots, by_offset);
-    }
+    ARRAY_SORT(load->bases, load->base_count, by_offset);
+    ARRAY_SORT(load->snapshots, load->snapshot_count, by_offset);
     return e;
 }
 

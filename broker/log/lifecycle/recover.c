@@ -106,8 +106,7 @@ static void assign_damaged_epochs(struct load *load, struct segment_checker *che
     bool next_confirms_file =
         segment_checker_peek(checker, &next) &&
         next.partition_leader_epoch == epochs_at(&load->saved_epochs, next.base_offset);
-    for (size_t i = 0; i < load->saved_epochs.count; i++) {
-        const struct epoch_entry *saved = &load->saved_epochs.entries[i];
+    FOR_EACH(saved, load->saved_epochs.entries, load->saved_epochs.count) {
         if (saved->start_offset >= damage->first_offset &&
             saved->start_offset < damage->next_offset &&
             saved->epoch > epochs_last(&load->epochs) &&

@@ -188,8 +188,7 @@ static struct read_cursor *find_cursor(const struct log *log, const struct segme
     if (segment->read_cursors == NULL || log_is_truncating(log) || log_damage_count(log) > 0) {
         return NULL;
     }
-    for (size_t i = 0; i < READ_CURSORS; i++) {
-        struct read_cursor *cursor = &segment->read_cursors[i];
+    FOR_EACH_MUTABLE(cursor, segment->read_cursors, READ_CURSORS) {
         if (cursor->position > 0 && cursor->files_version == log->files_version &&
             batch_next_offset(&cursor->previous) == offset) {
             return cursor;

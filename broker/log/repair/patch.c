@@ -237,8 +237,7 @@ void patch_for_skip(struct patch *patch, const struct log_damage *range,
 {
     *patch =
         (struct patch){.first_offset = range->first_offset, .batches_end = range->first_offset};
-    for (size_t i = 0; i < producers->aborted.count; i++) {
-        const struct txn *txn = &producers->aborted.items[i];
+    FOR_EACH_ITEM(txn, producers->aborted) {
         if (txn->last_offset >= patch->batches_end && txn->last_offset < range->next_offset &&
             txn->producer_id >= 0) {
             patch->next_offset = txn->last_offset;

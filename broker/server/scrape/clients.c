@@ -26,8 +26,7 @@ static void add_listener(const struct node_listener *listener, struct samples *o
                 listener->accepted_count - listener->conn_count);
     samples_add(out, METRIC_FAILED_AUTHENTICATIONS, labels, listener->failed_authentications);
     int unknown = listener->conn_count;
-    for (int i = 0; i < LISTENER_SOFTWARE_MAX; i++) {
-        const struct software_count *entry = &listener->software[i];
+    FOR_EACH(entry, listener->software, LISTENER_SOFTWARE_MAX) {
         add_software(out, labels, entry->software.name, entry->software.version, entry->conn_count);
         unknown -= entry->conn_count;
     }

@@ -41,7 +41,7 @@ void scrape_add_traffic(struct scrape *scrape, const struct labels *labels, cons
         [COUNTER_FETCH_REQUESTS] = METRIC_FETCH_REQUESTS,
         [COUNTER_FAILED_FETCH_REQUESTS] = METRIC_FAILED_FETCH_REQUESTS,
     };
-    for (size_t i = 0; i < sizeof metrics / sizeof metrics[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(metrics); i++) {
         samples_add(scrape->samples, metrics[i], labels, values[i]);
     }
     scrape_add_remote_traffic(scrape, labels, values);
@@ -76,8 +76,7 @@ static void add_shares(const struct share_statistics *shares, struct samples *ou
 
 static void add_broker_info(const struct broker *broker, struct samples *out)
 {
-    for (int i = 0; i < broker->sockets.listener_count; i++) {
-        const struct node_listener *listener = &broker->sockets.listeners[i];
+    FOR_EACH(listener, broker->sockets.listeners, broker->sockets.listener_count) {
         if (listener->kind == API_BROKER && listener->listening) {
             bool is_ipv6 = strchr(listener->advertised_host, ':') != NULL;
             const char *address = arena_printf(&out->arena, "%s%s%s:%u", is_ipv6 ? "[" : "",

@@ -89,8 +89,7 @@ static void send_request(struct leader_query *query)
 static int16_t store_offsets(struct watermarks *all, const struct list_offsets_response *response)
 {
     int16_t error = KAFKA_NONE;
-    for (int32_t i = 0; i < response->topics.count; i++) {
-        const struct list_offsets_response_topic *in = &response->topics.items[i];
+    FOR_EACH_ITEM(in, response->topics) {
         struct watermark_topic *topic = find_topic(all, in->name);
         for (int32_t k = 0; topic != NULL && k < in->partitions.count; k++) {
             const struct list_offsets_response_partition *result = &in->partitions.items[k];

@@ -19,7 +19,7 @@ static struct journal_entry *summarize(struct journal_entry *full)
     const char **texts[] = {&r->kind,         &r->title,  &r->cluster_id, &r->user,
                             &r->group,        &r->topic,  &r->status,     &r->undone_by,
                             &r->irreversible, &r->parent, &r->undoes};
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(texts); i++) {
         *texts[i] = arena_strdup(&r->arena, *texts[i]);
     }
     journal_entry_free(full);
@@ -31,8 +31,7 @@ static enum err read_change(struct change_history *old, const char *root, const 
                             bool in_full, struct change *c, struct err_text *text)
 {
     *c = (struct change){.file_bytes = journal_file_bytes(root, id)};
-    for (int i = 0; i < old->count; i++) {
-        struct change *known = &old->changes[i];
+    FOR_EACH_MUTABLE(known, old->changes, old->count) {
         if (known->entry != NULL && known->file_bytes == c->file_bytes &&
             strcmp(known->entry->id, id) == 0) {
             *c = *known;

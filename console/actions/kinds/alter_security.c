@@ -119,8 +119,7 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
     action_resource_begin(plan, c->verb == SECURITY_SET ? c->entries.count : now.count);
     if (c->verb == SECURITY_SET) {
         security_sort(&c->entries);
-        for (const struct security_entry *e = c->entries.items;
-             e < c->entries.items + c->entries.count; e++) {
+        FOR_EACH(e, c->entries.items, c->entries.count) {
             if (alter_security_add_row(plan, m, e, e->value)->from_text != NULL &&
                 c->kind == SECURITY_USER) {
                 err_set(text, "%.300s already exists; use `user set-password` to change it",
@@ -441,8 +440,7 @@ static void add_quotas(struct bytes *out, const struct action *a)
             kafka_command_option(out, "--entity-name", security_unescape(&arena, name));
         }
     }
-    for (const struct action_row *row = a->plan.rows; row < a->plan.rows + a->plan.row_count;
-         row++) {
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         if (row->skip_reason == NULL) {
             list.items[list.count++] = (struct config_change){entry_of(row)->quota, row->to_text};
         }
@@ -461,8 +459,7 @@ static bool differ_only_in_operation(const struct acl *a, const struct acl *b)
 static void kafka_command(const struct action *a, struct bytes *out)
 {
     const struct acl *last = NULL;
-    for (const struct action_row *row = a->plan.rows; row < a->plan.rows + a->plan.row_count;
-         row++) {
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct security_entry *e = entry_of(row);
         if (e->kind == SECURITY_QUOTA) {
             add_quotas(out, a);

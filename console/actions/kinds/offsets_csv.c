@@ -14,7 +14,7 @@ static int compare_partitions(const struct partition_offset *x, const struct par
 {
     int order = x->group == NULL ? 0 : strcmp(x->group, y->group);
     order = order != 0 ? order : strcmp(x->topic, y->topic);
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
+    return order != 0 ? order : COMPARE(x->partition, y->partition);
 }
 
 static int compare_entries(const void *a, const void *b)
@@ -28,9 +28,7 @@ static int compare_entries(const void *a, const void *b)
 void offset_list_sort(struct offset_list *list)
 {
     int count = list->count;
-    if (count > 1) {
-        qsort(list->items, (size_t)count, sizeof *list->items, compare_entries);
-    }
+    ARRAY_SORT(list->items, count, compare_entries);
     list->count = 0;
     for (int i = 0; i < count; i++) {
         if (i + 1 == count || compare_partitions(&list->items[i], &list->items[i + 1]) != 0) {

@@ -256,8 +256,7 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
 {
     const struct survey *survey = spec->queried;
     plan->rows = arena_array(&plan->arena, (size_t)survey->count + 1, sizeof *plan->rows);
-    for (int i = 0; i < survey->count; i++) {
-        const struct partition_logs *logs = &survey->partitions[i];
+    FOR_EACH(logs, survey->partitions, survey->count) {
         const struct model_partition *p = model_find_partition(m, logs->topic, logs->partition);
         if (!is_current(logs, m, p) ||
             (find_opening(logs) != NULL && m->taken_ms - spec->now_ms < OPENING_WAIT_MS)) {

@@ -220,8 +220,7 @@ static enum batch_step track_moves(struct action *a, const struct model *m, char
 {
     const struct model_broker *b = model_find_broker(m, a->spec.broker);
     a->copy.moving = 0;
-    for (int i = 0; i < a->plan.row_count; i++) {
-        struct action_row *row = &a->plan.rows[i];
+    FOR_EACH_MUTABLE(row, a->plan.rows, a->plan.row_count) {
         struct replica_location at = dir_contents_locate(b, row->topic, row->partition);
         if (row->skip_reason != NULL || row->state != ACTION_ROW_PENDING) {
             continue;

@@ -73,8 +73,7 @@ static struct placement add_rows(struct action_plan *plan, const struct model *m
         }
     }
     int capacity = 1;
-    for (int i = 0; i < input.cluster.partition_count; i++) {
-        struct placement_partition *p = &input.partitions[i];
+    FOR_EACH_MUTABLE(p, input.partitions, input.cluster.partition_count) {
         p->selected =
             goal.topics != NULL ? goal.topics[p->topic] : &m->topics[p->topic] == goal.topic;
         capacity += p->selected;

@@ -80,10 +80,8 @@ static void read_epochs(struct action_query *q, const void *body, void *reader)
 {
     const struct fetch_response *response = body;
     bool has_advanced = false;
-    for (int32_t i = 0; i < response->responses.count; i++) {
-        const struct fetch_response_response *t = &response->responses.items[i];
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            const struct fetch_response_partition *part = &t->partitions.items[j];
+    FOR_EACH_ITEM(t, response->responses) {
+        FOR_EACH_ITEM(part, t->partitions) {
             struct replica_log *log = find_log(reader, t->topic, part->partition_index);
             if (is_searching(log)) {
                 narrow_search(log, part);
@@ -134,10 +132,8 @@ static void request_epochs(struct action_query *q, struct reader *r)
 static void read_ends(struct action_query *q, const void *body, void *reader)
 {
     const struct list_offsets_response *response = body;
-    for (int32_t i = 0; i < response->topics.count; i++) {
-        const struct list_offsets_response_topic *t = &response->topics.items[i];
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            const struct list_offsets_response_partition *part = &t->partitions.items[j];
+    FOR_EACH_ITEM(t, response->topics) {
+        FOR_EACH_ITEM(part, t->partitions) {
             struct replica_log *log = find_log(reader, t->name, part->partition_index);
             if (log != NULL) {
                 log->error = part->error_code;

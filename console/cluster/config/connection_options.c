@@ -315,8 +315,7 @@ void connection_options_apply(struct connection_options *c, struct cluster_optio
 static const struct address_mapping *find_mapping(const struct connection_options *c,
                                                   const char *host, uint16_t port)
 {
-    for (size_t i = 0; i < c->mapping_count; i++) {
-        const struct address_mapping *m = &c->mappings[i];
+    FOR_EACH(m, c->mappings, c->mapping_count) {
         if (strcasecmp(m->from.host, host) == 0 && (m->from.port == 0 || m->from.port == port)) {
             return m;
         }

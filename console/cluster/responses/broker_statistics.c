@@ -124,8 +124,7 @@ static void read_pauses(struct model *draft, struct model_broker *b,
         return;
     }
     pauses->known_since_ms = MAX(started_ms, 1);
-    for (int32_t i = 0; i < r->broker->pauses.count; i++) {
-        const struct describe_statistics_response_pause *from = &r->broker->pauses.items[i];
+    FOR_EACH_ITEM(from, r->broker->pauses) {
         if (from->ended_ms > c->pause_uptime_ms && from->ended_ms <= counter_of(r->uptime_ms)) {
             c->pause_uptime_ms = from->ended_ms;
             broker_pauses_add(pauses, started_ms + from->ended_ms, counter_of(from->length_ms));

@@ -45,10 +45,8 @@ enum { ADDED_LISTINGS = 4 };
 static void clear_reassignments(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
-        for (int j = 0; j < draft->topics[i].partition_count; j++) {
-            struct model_partition *p = &draft->topics[i].partitions[j];
-            for (int k = 0; k < p->replica_count; k++) {
-                struct model_replica *r = &p->replicas[k];
+        FOR_EACH_MUTABLE(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
+            FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
                 r->added = (uint8_t)(r->adding      ? ADDED_LISTINGS - 1
                                      : r->added > 0 ? r->added - 1
                                                     : 0);
@@ -173,8 +171,7 @@ static void read_partition(struct model *draft, struct model_partition *p,
         }
         keep_samples(p, &before);
     }
-    for (int i = 0; i < p->replica_count; i++) {
-        struct model_replica *r = &p->replicas[i];
+    FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
         r->in_sync = ARRAY_CONTAINS(from->isr_nodes.items, from->isr_nodes.count, r->broker);
         r->eligible = r->eligible && !r->in_sync;
         r->offline =
@@ -318,8 +315,7 @@ static void read_brokers(struct model *draft, const struct model *old,
 static void raise_isr_end_offsets(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
-        for (int j = 0; j < draft->topics[i].partition_count; j++) {
-            struct model_partition *p = &draft->topics[i].partitions[j];
+        FOR_EACH_MUTABLE(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
             for (int k = 0; k < p->replica_count && model_known(p->high_watermark); k++) {
                 struct model_replica *r = &p->replicas[k];
                 bool is_exact = r->reported && model_partition_is_reported(p);
@@ -344,8 +340,7 @@ static struct model_replica *high_watermark_holder(const struct model_partition 
         model_partition_fault(p) >= MODEL_UNDER_MIN_ISR) {
         return NULL;
     }
-    for (int i = 0; i < p->replica_count; i++) {
-        struct model_replica *r = &p->replicas[i];
+    FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
         if (r->in_sync && r->end_offset <= p->high_watermark) {
             if (holder != NULL) {
                 return NULL;
@@ -462,8 +457,7 @@ static void add_fenced_brokers(struct model *draft, const struct describe_cluste
 static void forget_unregistered(struct model *draft, const struct describe_cluster_response *r)
 {
     int kept = 0;
-    for (int i = 0; i < draft->broker_count; i++) {
-        struct model_broker *b = &draft->brokers[i];
+    FOR_EACH_MUTABLE(b, draft->brokers, draft->broker_count) {
         bool listed = !b->fenced || b->replicas > 0;
         for (int32_t j = 0; j < r->brokers.count && !listed; j++) {
             listed = r->brokers.items[j].broker_id == b->id;
@@ -678,7 +672,7 @@ void apply_features(struct model *draft, const struct api_versions_response *r, 
             }
         }
     }
-    qsort(draft->features, (size_t)count, sizeof *draft->features, compare_features);
+    ARRAY_SORT(draft->features, count, compare_features);
 }
 
 void apply_quorum(struct model *draft, const struct describe_quorum_response *r, int64_t now_ms)

@@ -77,9 +77,7 @@ void apply_group_listing(struct model *draft, struct group_listing *l,
             g->carried_over = true;
         }
     }
-    if (l->group_count > 1) {
-        qsort(l->groups, l->group_count, sizeof *l->groups, by_name);
-    }
+    ARRAY_SORT(l->groups, l->group_count, by_name);
     struct model_group *groups = model_set_groups(draft, (int)l->group_count);
     int count = 0;
     FOR_EACH(from, l->groups, l->group_count) {
@@ -542,7 +540,7 @@ static void read_subscriptions(struct model *draft, struct model_group *g,
             count += all[count].topic != NULL;
         }
     }
-    qsort(all, count, sizeof *all, by_topic);
+    ARRAY_SORT(all, count, by_topic);
     g->subscriptions = all;
     for (size_t i = 0; i < count; i++) {
         if (i == 0 || by_topic(&all[i], &all[g->subscription_count - 1]) != 0) {
@@ -684,8 +682,7 @@ static void add_reported_groups(struct model *draft, const struct describe_stati
 {
     const struct model old = *draft;
     int count = old.group_count;
-    for (int32_t i = 0; i < r->groups.count; i++) {
-        const struct describe_statistics_response_group *from = &r->groups.items[i];
+    FOR_EACH_ITEM(from, r->groups) {
         if (from->error_code == KAFKA_GROUP_ID_NOT_FOUND || from->group_id.size < 0 ||
             group_named(&old, from->group_id) != NULL) {
             continue;

@@ -27,14 +27,12 @@ static const char *check_brokers(const struct response_limits *limits, struct wi
 static const char *check_topics(const struct response_limits *limits,
                                 const struct metadata_response *r)
 {
-    for (int32_t i = 0; i < r->topics.count; i++) {
-        const struct metadata_response_topic *t = &r->topics.items[i];
+    FOR_EACH_ITEM(t, r->topics) {
         /* The broker repeats a requested name that it rejects. */
         if (t->name.size > NAME_BYTES && t->partitions.count > 0) {
             return "the response has a topic name that is too long";
         }
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            const struct metadata_response_partition *p = &t->partitions.items[j];
+        FOR_EACH_ITEM(p, t->partitions) {
             if (p->replica_nodes.count > limits->replicas ||
                 p->isr_nodes.count > limits->replicas ||
                 p->offline_replicas.count > limits->replicas) {
@@ -49,9 +47,7 @@ static const char *check_quorum(const struct response_limits *limits,
                                 const struct describe_quorum_response *r)
 {
     for (int32_t i = 0; i < r->topics.count; i++) {
-        for (int32_t j = 0; j < r->topics.items[i].partitions.count; j++) {
-            const struct describe_quorum_response_partition *p =
-                &r->topics.items[i].partitions.items[j];
+        FOR_EACH_ITEM(p, r->topics.items[i].partitions) {
             if (p->current_voters.count > limits->nodes || p->observers.count > limits->nodes) {
                 return TOO_MANY_NODES;
             }

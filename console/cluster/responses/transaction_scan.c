@@ -59,8 +59,7 @@ static struct scanned_producer *add_producer(struct transaction_scan *s, int64_t
 static struct scanned_partition *add_partition(struct scanned_producer *producer, const char *topic,
                                                int32_t partition)
 {
-    for (size_t i = 0; i < producer->count; i++) {
-        struct scanned_partition *p = &producer->partitions[i];
+    FOR_EACH_MUTABLE(p, producer->partitions, producer->count) {
         if (p->value.partition == partition && strcmp(p->value.topic, topic) == 0) {
             return p;
         }
@@ -243,7 +242,7 @@ static int by_partition(const void *a, const void *b)
     const struct transaction_partition *x = a;
     const struct transaction_partition *y = b;
     int topics = strcmp(x->topic, y->topic);
-    return topics != 0 ? topics : (x->partition > y->partition) - (x->partition < y->partition);
+    return topics != 0 ? topics : COMPARE(x->partition, y->partition);
 }
 
 /* Open and idle transactions share one order, so that rows do not move with every commit. */
@@ -261,15 +260,14 @@ static void finish_producer(struct transaction_scan *s, const struct model *m,
     struct model_transaction *t = &producer->value;
     t->status = transaction_state_is_active(t->state) ? TRANSACTION_OWNED : TRANSACTION_IDLE;
     t->partitions = arena_array(&s->arena, producer->count + 1, sizeof *t->partitions);
-    for (size_t i = 0; i < producer->count; i++) {
-        struct scanned_partition *p = &producer->partitions[i];
+    FOR_EACH_MUTABLE(p, producer->partitions, producer->count) {
         p->value.status = evaluate(s, m, producer, p);
         t->status = p->value.status > t->status ? p->value.status : t->status;
         if (p->value.status != TRANSACTION_IDLE) {
             t->partitions[t->partition_count++] = p->value;
         }
     }
-    qsort(t->partitions, (size_t)t->partition_count, sizeof *t->partitions, by_partition);
+    ARRAY_SORT(t->partitions, t->partition_count, by_partition);
 }
 
 static void name_blocking_transaction(struct model *draft, struct model_offset *o)
@@ -277,9 +275,7 @@ static void name_blocking_transaction(struct model *draft, struct model_offset *
     const struct transaction_partition key = {.topic = o->topic, .partition = o->partition};
     FOR_EACH_ITEM(t, draft->transactions) {
         const struct transaction_partition *p =
-            t->partition_count == 0 ? NULL
-                                    : bsearch(&key, t->partitions, (size_t)t->partition_count,
-                                              sizeof key, by_partition);
+            ARRAY_SEARCH(&key, t->partitions, t->partition_count, by_partition);
         if (p != NULL && p->first_offset == o->stable_offset) {
             struct model_backlog *backlog = model_set_backlog(draft, o);
             backlog->producer_id = t->producer_id;
@@ -312,7 +308,7 @@ void transaction_scan_finish(struct transaction_scan *s, struct model *draft)
             all.items[all.count++] = *t;
         }
     }
-    qsort(all.items, (size_t)all.count, sizeof *all.items, by_urgency);
+    ARRAY_SORT(all.items, all.count, by_urgency);
     fields_copy(&draft->arena, &transaction_list_fields, &all);
     draft->transactions = all;
     for (int i = 0; all.count > 0 && i < draft->group_count; i++) {

@@ -99,8 +99,7 @@ static int by_time(const void *a, const void *b)
     if (x->header.taken_ms != y->header.taken_ms) {
         return x->header.taken_ms < y->header.taken_ms ? -1 : 1;
     }
-    return x->file != y->file ? (x->file > y->file) - (x->file < y->file)
-                              : (x->at > y->at) - (x->at < y->at);
+    return x->file != y->file ? COMPARE(x->file, y->file) : COMPARE(x->at, y->at);
 }
 
 enum err recording_open(const char *path, struct recording **out, struct err_text *text)
@@ -131,7 +130,7 @@ enum err recording_open(const char *path, struct recording **out, struct err_tex
         return ERR_NOT_FOUND;
     }
     /* Sort the entries by time, because files overlap if two consoles recorded concurrently. */
-    qsort(t->entries, t->entry_count, sizeof *t->entries, by_time);
+    ARRAY_SORT(t->entries, t->entry_count, by_time);
     *out = t;
     return ERR_NONE;
 }

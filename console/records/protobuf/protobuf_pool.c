@@ -117,7 +117,7 @@ struct protobuf_pool *protobuf_pool_new(void)
                                             .is_repeated = !is_integer};
             }
         }
-        qsort(type->fields, type->field_count, sizeof *type->fields, compare_fields);
+        ARRAY_SORT(type->fields, type->field_count, compare_fields);
         protobuf_type_prepare(type, &pool->memory.arena);
     }
     return pool;
@@ -442,10 +442,7 @@ static int compare_declarations(const void *left, const void *right)
 /* Of several enum aliases or extensions with one number, the first is kept. */
 static void distribute_fields(struct protobuf_pool *pool)
 {
-    if (pool->declaration_count > 0) {
-        qsort(pool->declarations, pool->declaration_count, sizeof *pool->declarations,
-              compare_declarations);
-    }
+    ARRAY_SORT(pool->declarations, pool->declaration_count, compare_declarations);
     for (size_t i = 0; i < pool->declaration_count; i++) {
         struct protobuf_type *type = pool->declarations[i].owner;
         const struct protobuf_field *field = &pool->declarations[i].field;

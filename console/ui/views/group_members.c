@@ -101,10 +101,9 @@ static void load(struct view *v)
         return;
     }
     if (group_type_of(g)->has_topology) {
-        group_detail_set_columns(v, streams_columns,
-                                 sizeof streams_columns / sizeof *streams_columns);
+        group_detail_set_columns(v, streams_columns, ARRAY_LENGTH(streams_columns));
     } else {
-        group_detail_set_columns(v, columns, sizeof columns / sizeof *columns);
+        group_detail_set_columns(v, columns, ARRAY_LENGTH(columns));
     }
     const struct model_topology *t = topology_of(g);
     struct line *lines = arena_array(&v->arena, (size_t)g->member_count + 1, sizeof *lines);

@@ -117,8 +117,7 @@ static void rank(struct overview_ranking *r, const void *item, int64_t score)
 static void rank_objects(const struct view *v, struct overview *o)
 {
     const struct model *m = v->model;
-    for (int i = 0; i < m->broker_count; i++) {
-        const struct model_broker *b = &m->brokers[i];
+    FOR_EACH(b, m->brokers, m->broker_count) {
         /* If the panel may not fit every broker, those with problems come first. */
         int severity = !model_broker_responds(m, b->id) ? 2 : b->out_of_sync > 0;
         rank(&o->brokers, b, m->broker_count > OVERVIEW_MIN_BROKERS ? severity : 0);

@@ -39,8 +39,7 @@ void overview_load_busiest(struct view *v, struct overview_busiest *b)
 {
     const struct model_clients *clients = clients_of(v->model);
     b->partition = find_hot_partition(v->model);
-    for (int i = 0; i < clients->count; i++) {
-        const struct model_client *client = &clients->items[i];
+    FOR_EACH(client, clients->items, clients->count) {
         if (client->kind == CLIENT_APPLICATION && client_load(&client->rates) > 0) {
             b->client = b->client == NULL ? client : b->client;
             consider_writer(b, client);

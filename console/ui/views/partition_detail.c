@@ -190,9 +190,7 @@ static void load(struct view *v)
     if (!knows_clients(v, p)) {
         add_producers(v, p, &all);
     }
-    if (all.count > 0) {
-        qsort(all.items, all.count, sizeof *all.items, by_traffic);
-    }
+    ARRAY_SORT(all.items, all.count, by_traffic);
     v->extra = all.items;
     FOR_EACH_ITEM(participant, all) {
         const char *id = participant->client != NULL  ? participant->client->key
@@ -306,7 +304,7 @@ static void draw_keys(const struct view *v, struct screen *s, struct area area, 
     text_add(note, "%s recent records%s", TEXT_COUNT(sample->records),
              sample->problem[0] != '\0' ? ", some unreadable" : "");
     struct table t;
-    table_init(&t, key_columns, sizeof key_columns / sizeof *key_columns);
+    table_init(&t, key_columns, ARRAY_LENGTH(key_columns));
     for (int i = 0; i < sample->keys.count; i++) {
         table_add(&t, (struct row){{"", i}, &sample->keys.top[i], sample});
     }

@@ -160,8 +160,7 @@ static void load(struct view *v)
         }
     }
     if (has_tiered_rows) {
-        view_insert_columns(v, "size", tiering_columns,
-                            sizeof tiering_columns / sizeof *tiering_columns);
+        view_insert_columns(v, "size", tiering_columns, ARRAY_LENGTH(tiering_columns));
     }
 }
 

@@ -144,8 +144,7 @@ static void load(struct view *v)
     struct consumers *by_topic = find_consumers(v->model);
     v->extra = by_topic;
     if (tiering_is_used(v->model)) {
-        view_insert_columns(v, "size", tiering_columns,
-                            sizeof tiering_columns / sizeof *tiering_columns);
+        view_insert_columns(v, "size", tiering_columns, ARRAY_LENGTH(tiering_columns));
     }
     for (int i = 0; i < v->model->topic_count; i++) {
         const struct model_topic *t = &v->model->topics[i];

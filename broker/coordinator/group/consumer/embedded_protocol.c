@@ -43,9 +43,7 @@ bool embedded_subscription_decode(const struct groups *service, struct wire_byte
     metadata->subscribed_topic_names.count = topic_names_sort(in.topics.items, in.topics.count);
     metadata->subscribed_topic_regex = wire_str("");
     metadata->rack_id = in.rack_id.size > 0 ? in.rack_id : metadata->rack_id;
-    for (int32_t i = 0; i < in.owned_partitions.count; i++) {
-        const struct consumer_protocol_subscription_owned_partition *t =
-            &in.owned_partitions.items[i];
+    FOR_EACH_ITEM(t, in.owned_partitions) {
         add_existing(groups_find_topic(service, t->topic), t->partitions.items, t->partitions.count,
                      owned);
     }
@@ -61,9 +59,7 @@ bool embedded_assignment_decode(const struct groups *service, struct wire_bytes 
         (!decode(&wire_consumer_protocol_assignment, bytes, arena, &in) || in.user_data.size > 0)) {
         return false;
     }
-    for (int32_t i = 0; i < in.assigned_partitions.count; i++) {
-        const struct consumer_protocol_assignment_assigned_partition *t =
-            &in.assigned_partitions.items[i];
+    FOR_EACH_ITEM(t, in.assigned_partitions) {
         add_existing(groups_find_topic(service, t->topic), t->partitions.items, t->partitions.count,
                      assigned);
     }

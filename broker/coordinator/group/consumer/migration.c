@@ -101,8 +101,7 @@ static bool write_converted(const struct classic_group *group, struct modern_bat
     int32_t epoch = group->generation > EPOCH_INITIAL ? group->generation : EPOCH_INITIAL;
     modern_write_epoch(batch, epoch, 0);
     modern_write_assignment_epoch(batch, epoch, 0);
-    for (int32_t i = 0; i < u.count; i++) {
-        struct converted_member *member = &u.members[i];
+    FOR_EACH_MUTABLE(member, u.members, u.count) {
         if (valid) {
             reserve_reported(&u, member);
             *bytes += converted_bytes(&u, member);

@@ -34,9 +34,7 @@ static void put_racks(struct wire_out *out, const struct image *image, struct im
             *MEM_PUSH(racks, count, capacity) = wire_str(broker->rack);
         }
     }
-    if (count > 1) {
-        qsort(racks, count, sizeof *racks, topic_names_compare);
-    }
+    ARRAY_SORT(racks, count, topic_names_compare);
     for (size_t i = 0; i < count; i++) {
         put_number(out, (uint64_t)racks[i].size, 4);
         put_text(out, racks[i]);

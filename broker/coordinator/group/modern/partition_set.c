@@ -8,7 +8,7 @@ static int compare(const void *left, const void *right)
     const struct partition_id *a = left;
     const struct partition_id *b = right;
     int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+    return order != 0 ? order : COMPARE(a->partition, b->partition);
 }
 
 void partition_set_add(struct partition_set *set, struct partition_id id, int32_t epoch)
@@ -21,7 +21,7 @@ void partition_set_sort(struct partition_set *set)
     if (set->count == 0) {
         return;
     }
-    qsort(set->items, set->count, sizeof *set->items, compare);
+    ARRAY_SORT(set->items, set->count, compare);
     size_t kept = 1;
     for (size_t i = 1; i < set->count; i++) {
         if (compare(&set->items[kept - 1], &set->items[i]) != 0) {
@@ -40,8 +40,7 @@ void partition_set_free(struct partition_set *set)
 const struct partition_entry *partition_set_find(const struct partition_set *set,
                                                  struct partition_id id)
 {
-    return set->count > 0 ? bsearch(&id, set->items, set->count, sizeof *set->items, compare)
-                          : NULL;
+    return ARRAY_SEARCH(&id, set->items, set->count, compare);
 }
 
 /* Returns the number of entries whose topic ID compares below `bound`, which is 0 or 1. */

@@ -17,7 +17,7 @@ int32_t topic_names_sort(struct wire_str *names, int32_t count)
     if (count <= 0) {
         return 0;
     }
-    qsort(names, (size_t)count, sizeof *names, topic_names_compare);
+    ARRAY_SORT(names, count, topic_names_compare);
     int32_t kept = 1;
     for (int32_t i = 1; i < count; i++) {
         if (!wire_str_equal(names[kept - 1], names[i])) {
@@ -38,8 +38,7 @@ bool topic_names_equal(struct name_list a, struct name_list b)
 
 static bool contains(struct name_list names, struct wire_str name)
 {
-    return names.count > 0 && bsearch(&name, names.items, (size_t)names.count, sizeof name,
-                                      topic_names_compare) != NULL;
+    return ARRAY_SEARCH(&name, names.items, names.count, topic_names_compare) != NULL;
 }
 
 struct name_list modern_member_matches(const struct modern_member *member)

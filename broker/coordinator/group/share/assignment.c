@@ -98,8 +98,7 @@ static void give(struct pool *pool, struct recipient *r, size_t partition)
 static size_t keep_previous(struct pool *pool, size_t limit, size_t budget)
 {
     size_t kept = 0;
-    for (struct recipient *r = pool->recipients; r < pool->recipients + pool->recipient_count;
-         r++) {
+    FOR_EACH_MUTABLE(r, pool->recipients, pool->recipient_count) {
         for (; r->next_old < r->old_end && load_of(r) < limit && kept < budget; r->next_old++) {
             const struct partition_entry *entry =
                 partition_set_find(&pool->partitions, r->member->old_target[r->next_old].id);

@@ -156,10 +156,8 @@ static void plan_reset(struct offsets_change *c, const struct modern_group *grou
 static void add_reset_results(struct coordinator_call *call, const struct share_change *change)
 {
     struct alter_share_group_offsets_response *response = call->response;
-    for (int32_t t = 0; t < response->responses.count; t++) {
-        struct alter_share_group_offsets_response_topic *topic = &response->responses.items[t];
-        for (int32_t p = 0; p < topic->partitions.count; p++) {
-            struct alter_share_group_offsets_response_partition *out = &topic->partitions.items[p];
+    FOR_EACH_MUTABLE(topic, response->responses.items, response->responses.count) {
+        FOR_EACH_MUTABLE(out, topic->partitions.items, topic->partitions.count) {
             if (out->error_code == KAFKA_NONE) {
                 out->error_code = share_change_error(
                     change, (struct partition_id){topic->topic_id, out->partition_index});
@@ -228,8 +226,7 @@ static void plan_deletion(struct offsets_change *c, const struct modern_group *g
 static void add_deletion_results(struct coordinator_call *call, const struct share_change *change)
 {
     struct delete_share_group_offsets_response *response = call->response;
-    for (int32_t t = 0; t < response->responses.count; t++) {
-        struct delete_share_group_offsets_response_topic *out = &response->responses.items[t];
+    FOR_EACH_MUTABLE(out, response->responses.items, response->responses.count) {
         if (out->error_code == KAFKA_NONE) {
             out->error_code = share_change_error(change, (struct partition_id){out->topic_id, -1});
             out->error_message = wire_str(out->error_code != KAFKA_NONE ? FAILURE_MESSAGE : NULL);

@@ -40,8 +40,7 @@ static void describe_topology(struct coordinator_call *call, int32_t index,
                     wire_value_of(&wire_streams_group_topology_value, 0, &topology->record),
                     call->arena);
     struct streams_group_describe_response_topology *out = entry_at(call, index)->topology;
-    for (int32_t s = 0; s < out->subtopologies.count; s++) {
-        struct streams_group_describe_response_subtopology *sub = &out->subtopologies.items[s];
+    FOR_EACH_MUTABLE(sub, out->subtopologies.items, out->subtopologies.count) {
         sort_by_name(sub->source_topics.items, sub->source_topics.count, sizeof(struct wire_str));
         sort_by_name(sub->repartition_sink_topics.items, sub->repartition_sink_topics.count,
                      sizeof(struct wire_str));

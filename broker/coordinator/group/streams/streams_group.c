@@ -42,8 +42,7 @@ void streams_topology_refresh(struct topology *topology, const struct groups *se
         mem_array((size_t)topology->topic_count, sizeof(const struct image_topic *));
     size_t count = 0;
     bool changed = topology->topics_version == 0;
-    for (int32_t i = 0; i < topology->topic_count; i++) {
-        struct topology_topic *topic = &topology->topics[i];
+    FOR_EACH_MUTABLE(topic, topology->topics, topology->topic_count) {
         const struct image_topic *found = topic->is_source || topic->internal != NULL
                                               ? groups_find_topic(service, topic->name)
                                               : NULL;

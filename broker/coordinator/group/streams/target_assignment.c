@@ -118,8 +118,7 @@ static void add_targets(struct assignment_plan *plan, const struct task_assignme
 {
     const struct plan_input *input = plan->input;
     const int32_t *owner = assignment->owners;
-    for (int32_t s = 0; s < input->subtopology_count; s++) {
-        const struct planned_subtopology *sub = &input->subtopologies[s];
+    FOR_EACH(sub, input->subtopologies, input->subtopology_count) {
         for (int32_t partition = 0; partition < sub->task_count; partition++) {
             for (int32_t copy = 0; copy <= assignment->standby_count; copy++, owner++) {
                 if (*owner != TASK_UNASSIGNED) {

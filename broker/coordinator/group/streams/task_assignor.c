@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/base/min_heap.h"
@@ -87,7 +88,7 @@ static void follow_history(struct assignor *a, int64_t total)
     for (int32_t m = 0; m < in->member_count; m++) {
         spare -= a->members[m].task_count > share;
     }
-    for (const struct task_history *h = in->history; h < in->history + in->history_count; h++) {
+    FOR_EACH(h, in->history, in->history_count) {
         int32_t *vacancy = find_vacancy(a, h->task);
         int32_t load = a->members[h->member].task_count;
         if (vacancy != NULL && (load < share || (load == share && spare > 0)) &&
@@ -142,7 +143,7 @@ static int compare_history(const void *left, const void *right)
                                {a->task, b->task},
                                {b->offset, a->offset},
                                {a->member, b->member}};
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(keys); i++) {
         if (keys[i][0] != keys[i][1]) {
             return keys[i][0] < keys[i][1] ? -1 : 1;
         }
@@ -175,9 +176,7 @@ void task_assignor_run(struct task_assignment *in)
     for (size_t i = 0; i < entry_count; i++) {
         in->owners[i] = TASK_UNASSIGNED;
     }
-    if (in->history_count > 1) {
-        qsort(in->history, in->history_count, sizeof *in->history, compare_history);
-    }
+    ARRAY_SORT(in->history, in->history_count, compare_history);
     int64_t total = in->task_count;
     place_copies(&a, 0, 1, total);
     for (int32_t task = 0; task < in->task_count; task++) {

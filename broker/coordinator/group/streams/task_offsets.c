@@ -9,7 +9,7 @@ static int compare_tasks(const void *left, const void *right)
     const struct partition_id *a = &((const struct task_offset *)left)->task;
     const struct partition_id *b = &((const struct task_offset *)right)->task;
     int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
+    return order != 0 ? order : COMPARE(a->partition, b->partition);
 }
 
 bool task_offsets_read(const struct streams_group_heartbeat_request_task_offset *items,
@@ -22,7 +22,7 @@ bool task_offsets_read(const struct streams_group_heartbeat_request_task_offset 
         offsets->items[i] =
             (struct task_offset){task_of(key, items[i].partition, ROLE_ACTIVE), items[i].offset};
     }
-    qsort(offsets->items, offsets->count, sizeof *offsets->items, compare_tasks);
+    ARRAY_SORT(offsets->items, offsets->count, compare_tasks);
     for (size_t i = 1; i < offsets->count; i++) {
         if (compare_tasks(&offsets->items[i - 1], &offsets->items[i]) == 0) {
             return false;
@@ -64,8 +64,6 @@ int64_t task_offsets_find(const struct task_offsets *offsets, struct partition_i
 {
     struct task_offset key = {.task = task_as(task, ROLE_ACTIVE)};
     const struct task_offset *found =
-        offsets->count > 0
-            ? bsearch(&key, offsets->items, offsets->count, sizeof key, compare_tasks)
-            : NULL;
+        ARRAY_SEARCH(&key, offsets->items, offsets->count, compare_tasks);
     return found != NULL ? found->offset : 0;
 }

@@ -68,7 +68,7 @@ static bool store_record(struct topology *t, struct streams_group_topology_value
         t->subtopologies[i].spec = &record.subtopologies.items[i];
         t->subtopologies[i].key = subtopology_key(record.subtopologies.items[i].subtopology_id);
     }
-    qsort(t->subtopologies, count, sizeof *t->subtopologies, compare_keys);
+    ARRAY_SORT(t->subtopologies, count, compare_keys);
     record.subtopologies.items = mem_array(count, sizeof *record.subtopologies.items);
     for (size_t i = 0; i < count; i++) {
         record.subtopologies.items[i] = *t->subtopologies[i].spec;
@@ -109,9 +109,7 @@ static void list_topics(struct topology *t)
             *MEM_PUSH(names, count, capacity) = spec->state_changelog_topics.items[i].name;
         }
     }
-    if (count > 1) {
-        qsort(names, count, sizeof *names, compare_names);
-    }
+    ARRAY_SORT(names, count, compare_names);
     t->topics = arena_array(&t->arena, count, sizeof *t->topics);
     for (size_t i = 0; i < count; i++) {
         if (i == 0 || !wire_str_equal(names[i - 1], names[i])) {
@@ -175,9 +173,7 @@ static const char *find_subtopology_defect(const struct subtopology *sub)
             return "has a repartition topic with a negative partition count";
         }
     }
-    for (int32_t i = 0; i < spec->copartition_groups.count; i++) {
-        const struct streams_group_topology_value_copartition_group *group =
-            &spec->copartition_groups.items[i];
+    FOR_EACH_ITEM(group, spec->copartition_groups) {
         if (!are_indexes_below(group->source_topics.items, group->source_topics.count,
                                spec->source_topics.count) ||
             !are_indexes_below(group->repartition_source_topics.items,
@@ -193,14 +189,13 @@ static const char *find_subtopology_defect(const struct subtopology *sub)
  * writer. Returns a topic that this leaves without a count, or NULL. */
 static const struct topology_topic *size_repartition_topics(struct topology *t)
 {
-    for (struct topology_topic *topic = t->topics; topic < t->topics + t->topic_count; topic++) {
+    FOR_EACH_MUTABLE(topic, t->topics, t->topic_count) {
         topic->required_partitions = topic->is_repartition ? topic->internal->partitions : 0;
     }
     bool progressed = true;
     for (int pass = 0; progressed && pass < REPARTITION_PASSES_MAX; pass++) {
         progressed = false;
-        for (int32_t s = 0; s < t->subtopology_count; s++) {
-            struct subtopology *sub = &t->subtopologies[s];
+        FOR_EACH_MUTABLE(sub, t->subtopologies, t->subtopology_count) {
             sub->task_count = pass > 0 ? sub->task_count : 0;
             bool was_sized = sub->task_count > 0;
             for (int32_t i = 0; !was_sized && i < sub->input_count; i++) {
@@ -221,7 +216,7 @@ static const struct topology_topic *size_repartition_topics(struct topology *t)
             }
         }
     }
-    for (struct topology_topic *topic = t->topics; topic < t->topics + t->topic_count; topic++) {
+    FOR_EACH_MUTABLE(topic, t->topics, t->topic_count) {
         if (topic->is_repartition && topic->required_partitions == 0) {
             return topic;
         }
@@ -310,7 +305,7 @@ static const char *list_missing(const struct topology *t, bool sources, struct a
 {
     const char *names = NULL;
     int32_t count = 0;
-    for (struct topology_topic *topic = t->topics; topic < t->topics + t->topic_count; topic++) {
+    FOR_EACH_MUTABLE(topic, t->topics, t->topic_count) {
         if (topology_topic_is_missing(topic) && topic->is_source == sources &&
             ++count <= NAMES_SHOWN_MAX) {
             names = arena_printf(arena, "%s%s%.*s", count > 1 ? names : "", count > 1 ? ", " : "",
@@ -395,8 +390,7 @@ static bool count_tasks(struct topology *t, struct arena *arena)
 {
     int64_t total = 0;
     t->task_count = 0;
-    for (int32_t s = 0; s < t->subtopology_count; s++) {
-        struct subtopology *sub = &t->subtopologies[s];
+    FOR_EACH_MUTABLE(sub, t->subtopologies, t->subtopology_count) {
         sub->task_count = 0;
         for (int32_t i = 0; i < sub->input_count; i++) {
             int32_t count = partitions_of(sub->inputs[i]);
@@ -425,7 +419,7 @@ static bool count_tasks(struct topology *t, struct arena *arena)
 
 static bool check_internal_topics(struct topology *t, struct arena *arena)
 {
-    for (struct topology_topic *topic = t->topics; topic < t->topics + t->topic_count; topic++) {
+    FOR_EACH_MUTABLE(topic, t->topics, t->topic_count) {
         if (topic->internal != NULL && partitions_of(topic) != topic->required_partitions) {
             return set_status(
                 t, STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
@@ -452,8 +446,7 @@ static bool configure(struct topology *t, struct arena *arena)
     }
     const struct topology_topic *unsized = size_repartition_topics(t);
     ASSERT(unsized == NULL);
-    for (int32_t s = 0; s < t->subtopology_count; s++) {
-        const struct subtopology *sub = &t->subtopologies[s];
+    FOR_EACH(sub, t->subtopologies, t->subtopology_count) {
         for (int32_t i = 0; i < sub->spec->copartition_groups.count; i++) {
             if (!copartition(t, sub, &sub->spec->copartition_groups.items[i], arena)) {
                 return false;
