@@ -122,10 +122,8 @@ void api_alter_replica_log_dirs(struct request *request)
     int16_t denied = api_authorize(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
     denied = denied != KAFKA_NONE ? denied : api_admit_change(request);
     struct dir_changes changes = {.request = request, .requester = api_requester(request)};
-    int32_t count = 0;
-    for (int32_t i = 0; i < body->dirs.count; i++) {
-        count += body->dirs.items[i].topics.count;
-    }
+    int32_t count =
+        ARRAY_SUM(int32_t, item, body->dirs.items, body->dirs.count, item->topics.count);
     API_ARRAY(request, response->results, count);
     struct alter_replica_log_dirs_response_result *result = response->results.items;
     for (int32_t i = 0; i < body->dirs.count; i++) {

@@ -38,12 +38,9 @@ static bool is_requested(void *ctx, const char *name)
 {
     const struct describe_configs_request_resource *requested =
         ((struct collector *)ctx)->requested;
-    for (int32_t i = 0; i < requested->configuration_keys.count; i++) {
-        if (wire_str_is(requested->configuration_keys.items[i], name)) {
-            return true;
-        }
-    }
-    return requested->configuration_keys.count <= 0;
+    return ARRAY_ANY(key, requested->configuration_keys.items, requested->configuration_keys.count,
+                     wire_str_is(*key, name)) ||
+           requested->configuration_keys.count <= 0;
 }
 
 /* The settings may change before the response is encoded. */

@@ -196,12 +196,9 @@ static void describe_named(struct pages *pages)
 
 static bool lists_cursor_topic(const struct describe_topic_partitions_request *body)
 {
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        if (compare(body->topics.items[i].name, body->cursor->topic_name) == 0) {
-            return true;
-        }
-    }
-    return body->topics.count == 0;
+    return ARRAY_ANY(topic, body->topics.items, body->topics.count,
+                     compare(topic->name, body->cursor->topic_name) == 0) ||
+           body->topics.count == 0;
 }
 
 /* The response has no top-level error code, so each requested topic carries the error. */

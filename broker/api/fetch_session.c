@@ -312,10 +312,8 @@ static int32_t new_id(struct fetch_sessions *cache)
 
 static int32_t count_partitions(const struct fetch_request *body)
 {
-    int64_t count = 0;
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        count += body->topics.items[i].partitions.count;
-    }
+    int64_t count =
+        ARRAY_SUM(int64_t, topic, body->topics.items, body->topics.count, topic->partitions.count);
     return count < INT32_MAX ? (int32_t)count : INT32_MAX;
 }
 

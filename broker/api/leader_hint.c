@@ -20,12 +20,7 @@ struct api_leader api_leader_hint(const struct request *request, const struct uu
 
 static bool contains_broker(const struct api_leader_endpoint *list, int32_t count, int32_t id)
 {
-    for (int32_t i = 0; i < count; i++) {
-        if (list[i].id == id) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(item, list, count, item->id == id);
 }
 
 int32_t api_leader_endpoints(struct request *request, const struct api_leader *leaders,

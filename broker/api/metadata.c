@@ -146,12 +146,8 @@ static bool is_by_id(const struct metadata_request_topic *topic)
 static bool has_unsupported_id(const struct request *request)
 {
     const struct metadata_request *body = request->body;
-    for (int32_t i = 0; request->header.api_version < 12 && i < body->topics.count; i++) {
-        if (is_by_id(&body->topics.items[i])) {
-            return true;
-        }
-    }
-    return false;
+    return request->header.api_version < 12 &&
+           ARRAY_ANY(topic, body->topics.items, body->topics.count, is_by_id(topic));
 }
 
 static void fill_error(struct metadata_response_topic *out, struct wire_str name,

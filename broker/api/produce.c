@@ -96,13 +96,9 @@ static void add_leader_hints(struct produce *produce)
 static bool failed_on_isolated_leader(const struct produce *produce)
 {
     struct replica_manager *replicas = produce->request->api->replicas;
-    FOR_EACH(part, produce->parts, produce->part_count) {
-        if (part->out->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER &&
-            replicas_leader_is_isolated(replicas, &part->topic_id, part->out->index)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(part, produce->parts, produce->part_count,
+                     part->out->error_code == KAFKA_NOT_LEADER_OR_FOLLOWER &&
+                         replicas_leader_is_isolated(replicas, &part->topic_id, part->out->index));
 }
 
 static int16_t first_error(const struct produce *produce)
@@ -216,12 +212,8 @@ static void cancel_appends(struct produce *produce, int16_t error)
 
 static bool all_written_locally(const struct produce *produce)
 {
-    FOR_EACH(part, produce->parts, produce->part_count) {
-        if (part->waiting && !replica_append_is_local_done(&part->append)) {
-            return false;
-        }
-    }
-    return true;
+    return !ARRAY_ANY(part, produce->parts, produce->part_count,
+                      part->waiting && !replica_append_is_local_done(&part->append));
 }
 
 /* Handles the timeout of a Produce request. As in Kafka, it limits only the wait for replication.

@@ -3,6 +3,7 @@
 #include <strings.h>
 
 #include "broker/config/config_internal.h"
+#include "common/base/arrays.h"
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 
@@ -38,12 +39,7 @@ bool broker_settings_starts_early(const struct broker_settings *bs, const char *
         return broker_settings_is_controller_listener(bs, listener);
     }
     struct setting_list names = settings_list(bs->values, "early.start.listeners");
-    for (size_t i = 0; i < names.count; i++) {
-        if (strcasecmp(names.items[i], listener) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(name, names.items, names.count, strcasecmp(*name, listener) == 0);
 }
 
 static void check_super_users(const struct broker_settings *bs, struct config_report *report)

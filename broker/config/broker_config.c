@@ -6,6 +6,7 @@
 
 #include "broker/config/config_internal.h"
 #include "broker/config/settings_tables.h"
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -128,10 +129,6 @@ size_t broker_settings_list_ignored(const struct broker_settings *bs, struct byt
 
 bool broker_settings_is_controller_listener(const struct broker_settings *bs, const char *name)
 {
-    for (size_t i = 0; i < bs->controller_listeners.count; i++) {
-        if (strcasecmp(bs->controller_listeners.items[i], name) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(listener, bs->controller_listeners.items, bs->controller_listeners.count,
+                     strcasecmp(*listener, name) == 0);
 }

@@ -5,6 +5,7 @@
 
 #include "broker/config/config_internal.h"
 #include "broker/config/config_loader.h"
+#include "common/base/arrays.h"
 #include "common/base/mem.h"
 
 void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,
@@ -21,10 +22,8 @@ void config_report_add(struct config_report *report, enum config_severity severi
 
 bool config_report_check(struct config_report *report, enum err error, const struct err_text *text)
 {
-    bool is_new = error != ERR_NONE;
-    for (size_t i = 0; is_new && i < report->count; i++) {
-        is_new = strcmp(report->items[i].message.text, text->text) != 0;
-    }
+    bool is_new = error != ERR_NONE && ARRAY_ALL(item, report->items, report->count,
+                                                 strcmp(item->message.text, text->text) != 0);
     if (is_new) {
         config_report_add(report, CONFIG_ERROR, "%s", text->text);
     }

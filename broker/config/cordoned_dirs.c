@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/arrays.h"
 #include "common/base/mem.h"
 
 static size_t length_without_slashes(const char *path)
@@ -27,12 +28,7 @@ static int compare_paths(const void *left, const void *right)
 
 static bool has_path(struct setting_list list, const char *path)
 {
-    for (size_t i = 0; i < list.count; i++) {
-        if (compare_paths(&list.items[i], &path) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(item, list.items, list.count, compare_paths(item, &path) == 0);
 }
 
 bool cordoned_dirs_contain(const struct broker_settings *bs, const char *path)

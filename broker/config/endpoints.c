@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "broker/config/config_internal.h"
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -181,12 +182,7 @@ enum err endpoints_parse(struct setting_list listeners, const char *map, struct 
 
 const struct endpoint *endpoints_find(const struct endpoint_list *list, const char *name)
 {
-    for (size_t i = 0; i < list->count; i++) {
-        if (strcasecmp(list->items[i].name, name) == 0) {
-            return &list->items[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, list->items, list->count, strcasecmp(item->name, name) == 0);
 }
 
 void endpoints_free(struct endpoint_list *list)
@@ -244,12 +240,7 @@ enum err voters_parse(struct setting_list voters, struct voter_list *out, struct
 
 const struct voter *voters_find(const struct voter_list *list, int32_t id)
 {
-    for (size_t i = 0; i < list->count; i++) {
-        if (list->items[i].id == id) {
-            return &list->items[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, list->items, list->count, item->id == id);
 }
 
 void voters_free(struct voter_list *list)

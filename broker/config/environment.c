@@ -7,6 +7,7 @@
 
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
+#include "common/base/arrays.h"
 #include "common/base/properties.h"
 #include "common/sasl/jaas_variables.h"
 
@@ -42,10 +43,8 @@ static bool has_other_purpose(const char *variable)
     static const char *const PATTERNS[] = {"*_OPTS",     "*_LOG4J_*",     "KAFKA_JMX_*",
                                            "KAFKA_HOME", "KAFKA_VERSION", "KAFKA_DEBUG",
                                            "*_PORT",     "*_PORT_*",      "*_SERVICE_HOST"};
-    bool found = false;
-    for (size_t i = 0; i < sizeof PATTERNS / sizeof PATTERNS[0]; i++) {
-        found = found || fnmatch(PATTERNS[i], variable, 0) == 0;
-    }
+    bool found =
+        ARRAY_ANY(pattern, PATTERNS, ARRAY_LENGTH(PATTERNS), fnmatch(*pattern, variable, 0) == 0);
     for (size_t i = 0; i < sizeof SECRET_FILES / sizeof SECRET_FILES[0]; i++) {
         found = found || strcmp(SECRET_FILES[i].variable, variable) == 0;
     }

@@ -2,16 +2,12 @@
 
 #include <string.h>
 
+#include "common/base/arrays.h"
 #include "common/base/mem.h"
 
 struct config_entry *loader_find(const struct config_loader *loader, const char *name)
 {
-    for (size_t i = 0; i < loader->count; i++) {
-        if (strcmp(loader->entries[i].name, name) == 0) {
-            return &loader->entries[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(entry, loader->entries, loader->count, strcmp(entry->name, name) == 0);
 }
 
 void loader_put(struct config_loader *loader, struct config_entry entry)

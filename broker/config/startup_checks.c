@@ -14,6 +14,7 @@
 #include "broker/config/metrics_config.h"
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/tiered_topic_config.h"
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
@@ -99,10 +100,9 @@ static void find_controller_names(struct broker_settings *bs)
         return;
     }
     struct setting_list listeners = settings_list(bs->values, "listeners");
-    bool named = !(bs->roles & BROKER_ROLE_CONTROLLER);
-    for (size_t i = 0; i < listeners.count; i++) {
-        named = named || strncasecmp(listeners.items[i], "CONTROLLER://", 13) == 0;
-    }
+    bool named = !(bs->roles & BROKER_ROLE_CONTROLLER) ||
+                 ARRAY_ANY(listener, listeners.items, listeners.count,
+                           strncasecmp(*listener, "CONTROLLER://", 13) == 0);
     bs->controller_listeners =
         (struct setting_list){.items = DEFAULT_CONTROLLER_NAMES, .count = named ? 1 : 0};
 }
@@ -215,10 +215,8 @@ static enum err check_ports(struct broker_settings *bs, struct err_text *text)
 
 static enum err check_listener_roles(struct broker_settings *bs, struct err_text *text)
 {
-    size_t controllers = 0;
-    for (size_t i = 0; i < bs->listeners.count; i++) {
-        controllers += broker_settings_is_controller_listener(bs, bs->listeners.items[i].name);
-    }
+    size_t controllers = ARRAY_SUM(size_t, listener, bs->listeners.items, bs->listeners.count,
+                                   broker_settings_is_controller_listener(bs, listener->name));
     bool is_broker = (bs->roles & BROKER_ROLE_BROKER) != 0;
     bool is_controller = (bs->roles & BROKER_ROLE_CONTROLLER) != 0;
     struct setting_list names = bs->controller_listeners;

@@ -3,6 +3,7 @@
 
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
+#include "common/base/arrays.h"
 
 enum { TYPO_EDITS_MAX = 2 };
 
@@ -10,12 +11,7 @@ static bool is_security_setting(const char *name)
 {
     static const char *const WORDS[] = {"ssl.", "sasl.",      "security.",   "auth",
                                         ".acl", "principal.", "super.users", "encryption"};
-    for (size_t i = 0; i < sizeof WORDS / sizeof WORDS[0]; i++) {
-        if (strstr(name, WORDS[i]) != NULL) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(word, WORDS, ARRAY_LENGTH(WORDS), strstr(name, *word) != NULL);
 }
 
 /* Returns the setting that `name` almost certainly stands for, or NULL. A looser match would catch

@@ -10,6 +10,7 @@
 #include "broker/config/config_internal.h"
 #include "broker/config/sasl_config.h"
 #include "broker/config/subscription_config.h"
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/utf8.h"
 #include "common/sasl/secret_text.h"
@@ -37,12 +38,7 @@ static bool is_replica_list(const struct setting_value *value)
 
 static bool includes_classic(const struct setting_value *value)
 {
-    for (size_t i = 0; i < value->list.count; i++) {
-        if (strcmp(value->list.items[i], "classic") == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(item, value->list.items, value->list.count, strcmp(*item, "classic") == 0);
 }
 
 static bool is_offset_reset(const struct setting_value *value)

@@ -61,11 +61,8 @@ void client_backlog_set_input(struct conn *conn, int64_t bytes)
 
 static size_t response_bytes(const struct request *request)
 {
-    size_t bytes = 0;
-    for (int i = 0; i < request->piece_count; i++) {
-        bytes += sizeof request->pieces[i] + request->pieces[i].bytes.size;
-    }
-    return bytes;
+    return ARRAY_SUM(size_t, piece, request->pieces, request->piece_count,
+                     sizeof *piece + piece->bytes.size);
 }
 
 /* A partly sent response keeps all of its memory, which the queue's size does not show. */

@@ -177,11 +177,8 @@ void conn_update_pause(struct conn *conn)
 
 static size_t response_size(const struct request *request)
 {
-    size_t size = 0;
-    FOR_EACH(piece, request->pieces, request->piece_count) {
-        size += piece->file != NULL ? piece->size : piece->bytes.size;
-    }
-    return size;
+    return ARRAY_SUM(size_t, piece, request->pieces, request->piece_count,
+                     piece->file != NULL ? piece->size : piece->bytes.size);
 }
 
 /* Sends completed responses in request order, stopping at the first unfinished request. */

@@ -59,10 +59,8 @@ static struct capacity capacity_of(const struct node_listener *listener)
     struct capacity capacity = {INT32_MAX, SETTING};
     int descriptors = env_conns_max(server->env);
     if (!listener_is_reserved_for_nodes(listener)) {
-        int count = 0;
-        for (int i = 0; i < server->listener_count; i++) {
-            count += server->listeners[i].kind == API_BROKER ? server->listeners[i].conn_count : 0;
-        }
+        int count = ARRAY_SUM(int, item, server->listeners, server->listener_count,
+                              item->kind == API_BROKER ? item->conn_count : 0);
         restrict_capacity(&capacity, settings_int(values, SETTING) - count, SETTING);
         descriptors -= descriptors / NODE_RESERVE_DIVISOR;
     } else if (listener->kind == API_BROKER) {

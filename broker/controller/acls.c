@@ -77,10 +77,8 @@ static bool add_candidate(void *ctx, const struct image_entry *entry)
     }
     task_count_items(p->controller, (int64_t)(p->unnamed_count / COMPARISONS_PER_ITEM));
     const char *name = entry->acl.resource_name;
-    bool matches = false;
-    for (size_t i = 0; i < p->unnamed_count && !matches; i++) {
-        matches = acl_filter_matches(p->unnamed[i], &entry->acl);
-    }
+    bool matches =
+        ARRAY_ANY(item, p->unnamed, p->unnamed_count, acl_filter_matches(*item, &entry->acl));
     p->unnamed_matches += matches;
     bool is_pattern = entry->acl.pattern_type != ACL_LITERAL || strcmp(name, "*") == 0;
     if (matches || (is_pattern && p->includes_patterns) ||

@@ -320,10 +320,8 @@ static int16_t check_list_operation(struct change *change, const struct entry *e
 static int16_t apply_entries(struct change *change, const struct duplicates *duplicates,
                              const struct entry *entries, int32_t count)
 {
-    size_t bytes = 0;
-    for (int32_t i = 0; i < count; i++) {
-        bytes += entries[i].value.size > 0 ? (size_t)entries[i].value.size : 0;
-    }
+    size_t bytes = ARRAY_SUM(size_t, entry, entries, count,
+                             entry->value.size > 0 ? (size_t)entry->value.size : 0);
     int16_t error = check_resource(change, duplicates);
     error = error != 0 ? error : config_check_size(count, bytes, &change->text);
     for (int32_t i = 0; i < count && error == 0; i++) {

@@ -10,13 +10,10 @@ static bool all_dirs_cordoned(const struct image_broker *broker)
 {
     /* A cordoned directory that has failed is no longer in log_dirs, so the counts are not enough.
      */
-    for (int32_t i = 0; i < broker->log_dir_count; i++) {
-        if (!uuids_contain(broker->cordoned_log_dirs, broker->cordoned_log_dir_count,
-                           &broker->log_dirs[i])) {
-            return false;
-        }
-    }
-    return broker->log_dir_count > 0;
+    return ARRAY_ALL(
+               dir, broker->log_dirs, broker->log_dir_count,
+               uuids_contain(broker->cordoned_log_dirs, broker->cordoned_log_dir_count, dir)) &&
+           broker->log_dir_count > 0;
 }
 
 bool cordons_exclude_broker(const struct image *image, const struct image_broker *broker)

@@ -217,10 +217,8 @@ static const struct image_token *find_token(struct controller *controller, struc
 /* As in Kafka, neither the requester nor a super user may change a token unless it is a renewer. */
 static bool may_change(const struct image_token *token, const char *principal)
 {
-    bool is_renewer = false;
-    for (int32_t i = 0; i < token->renewer_count; i++) {
-        is_renewer = is_renewer || strcmp(token->renewers[i], principal) == 0;
-    }
+    bool is_renewer =
+        ARRAY_ANY(renewer, token->renewers, token->renewer_count, strcmp(*renewer, principal) == 0);
     return is_renewer || strcmp(token->owner, principal) == 0;
 }
 

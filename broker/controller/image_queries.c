@@ -27,12 +27,7 @@ int32_t ids_index_of(struct image_ids ids, int32_t id)
 
 bool ids_contain_all(struct image_ids ids, struct image_ids of)
 {
-    for (int32_t i = 0; i < of.count; i++) {
-        if (!ids_contain(ids, of.ids[i])) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(id, of.ids, of.count, ids_contain(ids, *id));
 }
 
 struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct image_ids excluded)
@@ -50,10 +45,5 @@ struct image_ids ids_without(struct arena *arena, struct image_ids ids, struct i
 
 bool uuids_contain(const struct uuid *ids, int32_t count, const struct uuid *id)
 {
-    for (int32_t i = 0; i < count; i++) {
-        if (uuid_equal(&ids[i], id)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(item, ids, count, uuid_equal(item, id));
 }

@@ -77,12 +77,7 @@ struct partition_change partition_change_of(struct controller *controller,
 
 static bool are_all_silent(const struct partition_change *change, struct image_ids ids)
 {
-    for (int32_t i = 0; i < ids.count; i++) {
-        if (!session_is_silent(change->controller, ids.ids[i])) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(id, ids.ids, ids.count, session_is_silent(change->controller, *id));
 }
 
 void partition_change_exclude(struct partition_change *change, int32_t broker_id)

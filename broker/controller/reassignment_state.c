@@ -23,11 +23,8 @@ bool is_reassigning(const struct image_partition *partition)
 
 int32_t reassign_target_count(const struct image_partition *partition)
 {
-    int32_t count = 0;
-    for (int32_t i = 0; i < partition->replicas.count; i++) {
-        count += !ids_contain(partition->removing, partition->replicas.ids[i]);
-    }
-    return count;
+    return ARRAY_SUM(int32_t, id, partition->replicas.ids, partition->replicas.count,
+                     !ids_contain(partition->removing, *id));
 }
 
 /* The only ISR member may have been restored from a copy, or be damaged, and need the replicas that

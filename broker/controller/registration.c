@@ -125,15 +125,12 @@ static bool replaces_same_process(const struct broker_registration_request *requ
                                   const struct image_broker *existing)
 {
     ASSERT(existing->id == request->broker_id);
-    bool same = existing->endpoint_count == request->listeners.count;
-    for (int32_t i = 0; i < existing->endpoint_count && same; i++) {
-        same = listens_at(request, &existing->endpoints[i]);
-    }
-    bool shares_directory = false;
-    for (int32_t i = 0; i < existing->log_dir_count && same && !shares_directory; i++) {
-        shares_directory =
-            uuids_contain(request->log_dirs.items, request->log_dirs.count, &existing->log_dirs[i]);
-    }
+    bool same = existing->endpoint_count == request->listeners.count &&
+                ARRAY_ALL(endpoint, existing->endpoints, existing->endpoint_count,
+                          listens_at(request, endpoint));
+    bool shares_directory =
+        same && ARRAY_ANY(dir, existing->log_dirs, existing->log_dir_count,
+                          uuids_contain(request->log_dirs.items, request->log_dirs.count, dir));
     return same && shares_directory;
 }
 

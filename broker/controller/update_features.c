@@ -47,12 +47,8 @@ static void reject_update(struct update *update, int16_t error, const char *reas
 static const struct controller_feature *feature_of(const struct update *update)
 {
     const struct controller_config *config = &update->controller->config;
-    for (size_t i = 0; i < config->feature_count; i++) {
-        if (strcmp(config->features[i].name, update->name) == 0) {
-            return &config->features[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(feature, config->features, config->feature_count,
+                      strcmp(feature->name, update->name) == 0);
 }
 
 static bool supports(const struct update *update, const struct image_feature_range *ranges,
@@ -117,12 +113,7 @@ static bool records_changed(int16_t below, int16_t up_to)
     static const int16_t levels[] = {METADATA_VERSION_3_7_IV2, METADATA_VERSION_4_0_IV1,
                                      METADATA_VERSION_4_3_IV0, METADATA_VERSION_4_4_IV1,
                                      METADATA_VERSION_4_4_IV2};
-    for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
-        if (below < levels[i] && levels[i] <= up_to) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(level, levels, ARRAY_LENGTH(levels), below < *level && *level <= up_to);
 }
 
 static void check_direction(struct update *update, int16_t current)

@@ -34,12 +34,8 @@ static bool is_same_target(struct sync_target a, struct sync_target b)
 
 static struct sync_failure *find_failure(struct sync_tracker *tracker, struct sync_target target)
 {
-    LIST_FOREACH_ENTRY(failure, &tracker->failures, struct sync_failure, node) {
-        if (is_same_target(failure->target, target)) {
-            return failure;
-        }
-    }
-    return NULL;
+    return LIST_FIND(failure, &tracker->failures, struct sync_failure, node,
+                     is_same_target(failure->target, target));
 }
 
 static void record_failure(struct sync_tracker *tracker, struct sync_target target, enum err error)
@@ -58,12 +54,8 @@ static void record_failure(struct sync_tracker *tracker, struct sync_target targ
 static bool has_call_before(struct sync_tracker *tracker, struct sync_target target,
                             uint64_t sequence)
 {
-    LIST_FOREACH_ENTRY(call, &tracker->calls, const struct sync_call, node) {
-        if (call->sequence < sequence && is_same_target(call->target, target)) {
-            return true;
-        }
-    }
-    return false;
+    return LIST_FIND(call, &tracker->calls, const struct sync_call, node,
+                     call->sequence < sequence && is_same_target(call->target, target)) != NULL;
 }
 
 void sync_tracker_begin(struct sync_tracker *tracker, struct env_fs *fs, struct sync_call *call,

@@ -147,12 +147,8 @@ static const struct coordinator_type {
 
 static const struct coordinator_type *find_coordinator_type(enum dump_decoder decoder, int16_t type)
 {
-    for (size_t i = 0; i < sizeof coordinator_types / sizeof coordinator_types[0]; i++) {
-        if (coordinator_types[i].decoder == decoder && coordinator_types[i].type == type) {
-            return &coordinator_types[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, coordinator_types, ARRAY_LENGTH(coordinator_types),
+                      item->decoder == decoder && item->type == type);
 }
 
 /* Since Kafka 4.4, a transaction's status appears by name. */

@@ -82,17 +82,7 @@ size_t log_first_unflushed(const struct log *log)
 
 size_t log_segment_index(const struct log *log, int64_t offset)
 {
-    size_t low = 0;
-    size_t high = log->segment_count;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        if (log->segments[mid]->end_offset <= offset) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    return low;
+    return BISECT(i, log->segment_count, log->segments[i]->end_offset <= offset);
 }
 
 size_t log_segment_by_base(const struct log *log, int64_t base_offset)

@@ -71,12 +71,7 @@ enum err apply_remove_topic(struct apply_ctx *ctx, const void *msg)
 static bool all_migrating(const struct uuid *directories, int32_t count)
 {
     struct uuid migrating = uuid_from_number(DIRECTORY_MIGRATING);
-    for (int32_t i = 0; i < count; i++) {
-        if (!uuid_equal(&directories[i], &migrating)) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(directory, directories, count, uuid_equal(directory, &migrating));
 }
 
 /* Returns the log directory ids for a partition's `count` replicas (KIP-858). This is the record's

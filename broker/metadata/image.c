@@ -159,12 +159,8 @@ const struct image_controller *image_controller(const struct image *image, int32
 const struct image_endpoint *image_broker_endpoint(const struct image_broker *broker,
                                                    const char *listener)
 {
-    for (int32_t i = 0; i < broker->endpoint_count; i++) {
-        if (strcmp(broker->endpoints[i].listener, listener) == 0) {
-            return &broker->endpoints[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(endpoint, broker->endpoints, broker->endpoint_count,
+                      strcmp(endpoint->listener, listener) == 0);
 }
 
 bool image_has_directory(const struct image_broker *broker, const struct uuid *directory)

@@ -94,12 +94,7 @@ static void partition_unref(const struct image_partition *partition)
 
 bool ids_contain(struct image_ids ids, int32_t id)
 {
-    for (int32_t i = 0; i < ids.count; i++) {
-        if (ids.ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_CONTAINS(ids.ids, ids.count, id);
 }
 
 struct ids_text ids_text(struct image_ids ids)

@@ -135,16 +135,7 @@ void delta_partition(struct image_delta *delta, const struct uuid *id, const cha
     }
     struct delta_topic *topic = topic_entry(delta, id, name);
     ASSERT(!topic->pub.deleted && partition >= 0);
-    size_t low = 0;
-    size_t high = (size_t)topic->pub.partition_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (topic->partitions[middle] < partition) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, (size_t)topic->pub.partition_count, topic->partitions[i] < partition);
     size_t count = (size_t)topic->pub.partition_count;
     if (low < count && topic->partitions[low] == partition) {
         return;

@@ -59,12 +59,7 @@ const struct internal_topic remote_log_metadata_topic = {
 
 const struct internal_topic *internal_topic_by_name(const char *name)
 {
-    for (int i = 0; i < INTERNAL_TOPIC_COUNT; i++) {
-        if (strcmp(name, internal_topics[i].name) == 0) {
-            return &internal_topics[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(topic, internal_topics, INTERNAL_TOPIC_COUNT, strcmp(name, topic->name) == 0);
 }
 
 int32_t coordinator_partition_for(struct wire_str key, int32_t count)

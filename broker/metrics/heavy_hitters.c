@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "common/base/arrays.h"
 #include "common/base/mem.h"
 
 struct heavy_hitter_set {
@@ -45,10 +46,7 @@ static struct heavy_hitter_set *set_of(struct heavy_hitters *table, uint64_t key
 /* Returns the way that a new key of `owner` would take, which is set->count for an unused one. */
 static int choose_way(const struct heavy_hitter_set *set, uint64_t owner, int64_t now_ms)
 {
-    int owned = 0;
-    for (int i = 0; i < set->count; i++) {
-        owned += set->entries[i]->owner == owner;
-    }
+    int owned = ARRAY_SUM(int, entry, set->entries, set->count, (*entry)->owner == owner);
     int chosen = set->count;
     int64_t lightest = INT64_MAX;
     if (owned < HEAVY_HITTER_WAYS / 2 && set->count < HEAVY_HITTER_WAYS) {

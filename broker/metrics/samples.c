@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/arrays.h"
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
 #include "common/base/utf8.h"
@@ -51,10 +52,7 @@ const struct labels *samples_label(struct samples *samples, const struct labels 
     size_t length = strlen(value);
     char *valid = mem_array(length + 1, 3);
     size_t size = utf8_convert(UTF8_STANDARD, value, length, UTF8_STANDARD, valid);
-    size_t escapes = 0;
-    for (size_t i = 0; i < size; i++) {
-        escapes += needs_escape(valid[i]);
-    }
+    size_t escapes = ARRAY_SUM(size_t, item, valid, size, needs_escape(*item));
     struct labels *labels = arena_alloc(&samples->arena, sizeof *labels + size + escapes + 1);
     labels->parent = parent;
     labels->name = name;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "broker/os/os_internal.h"
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 
 enum { MINCORE_PAGES = 1024, CACHESTAT = 451 };
@@ -33,10 +34,8 @@ static bool all_in_core(int fd, int64_t from, size_t pages, size_t page_bytes)
     if (map == MAP_FAILED) {
         return false;
     }
-    bool all = mincore(map, pages * page_bytes, residency) == 0;
-    for (size_t i = 0; all && i < pages; i++) {
-        all = (residency[i] & 1) != 0;
-    }
+    bool all = mincore(map, pages * page_bytes, residency) == 0 &&
+               ARRAY_ALL(item, residency, pages, (*item & 1) != 0);
     munmap(map, pages * page_bytes);
     return all;
 }

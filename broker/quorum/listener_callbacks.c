@@ -37,12 +37,8 @@ void quorum_clear_batch_cache(struct quorum *quorum)
 const struct quorum_cached_batch *quorum_find_cached_batch(const struct quorum *quorum,
                                                            int64_t offset)
 {
-    LIST_FOREACH_ENTRY(cached, &quorum->listener.cache, const struct quorum_cached_batch, node) {
-        if (cached->base_offset == offset) {
-            return cached;
-        }
-    }
-    return NULL;
+    return LIST_FIND(cached, &quorum->listener.cache, const struct quorum_cached_batch, node,
+                     cached->base_offset == offset);
 }
 
 static void complete_read(struct quorum *quorum)

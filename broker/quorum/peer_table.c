@@ -194,13 +194,8 @@ struct quorum_peer *quorum_add_peer(struct quorum *quorum, int32_t id,
 
 static bool is_local_endpoint(const struct quorum *quorum, const struct quorum_endpoint *at)
 {
-    for (int32_t i = 0; i < quorum->config.endpoint_count; i++) {
-        if (quorum->config.endpoints[i].port == at->port &&
-            strcmp(quorum->config.endpoints[i].host, at->host) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(endpoint, quorum->config.endpoints, quorum->config.endpoint_count,
+                     endpoint->port == at->port && strcmp(endpoint->host, at->host) == 0);
 }
 
 void quorum_peers_init(struct quorum *quorum)

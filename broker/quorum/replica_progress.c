@@ -48,12 +48,9 @@ void quorum_expire_observers(struct quorum *quorum)
 struct quorum_observer *quorum_find_observer(struct quorum *quorum, int32_t id,
                                              const struct uuid *directory_id)
 {
-    FOR_EACH_MUTABLE(observer, quorum->leader.observers, quorum->leader.observer_count) {
-        if (observer->id == id && uuid_equal(&observer->progress.directory_id, directory_id)) {
-            return observer;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(observer, quorum->leader.observers, quorum->leader.observer_count,
+                      observer->id == id &&
+                          uuid_equal(&observer->progress.directory_id, directory_id));
 }
 
 /* Returns a free slot, or the slot of the observer that fetched least recently. */

@@ -41,12 +41,8 @@ const struct quorum_snapshot *quorum_snapshot_newest_intact(const struct quorum 
 struct quorum_snapshot *quorum_snapshot_find(const struct quorum *quorum,
                                              struct quorum_snapshot_id id)
 {
-    FOR_EACH_MUTABLE(snapshot, quorum->snapshots.items, quorum->snapshots.count) {
-        if (snapshot->id.end_offset == id.end_offset && snapshot->id.epoch == id.epoch) {
-            return snapshot;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(snapshot, quorum->snapshots.items, quorum->snapshots.count,
+                      snapshot->id.end_offset == id.end_offset && snapshot->id.epoch == id.epoch);
 }
 
 /* Adds a snapshot to the list of snapshots on disk, which is sorted by end offset. It replaces a

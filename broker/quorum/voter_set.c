@@ -15,12 +15,7 @@ bool quorum_voter_key_matches(const struct quorum_voter *voter, int32_t id,
 
 const struct quorum_voter *quorum_set_find(const struct quorum_voter_set *set, int32_t id)
 {
-    for (int32_t i = 0; i < set->count; i++) {
-        if (set->voters[i].id == id) {
-            return &set->voters[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(voter, set->voters, set->count, voter->id == id);
 }
 
 static bool same_endpoint(const struct quorum_endpoint *a, const struct quorum_endpoint *b)
@@ -34,10 +29,8 @@ bool quorum_voter_equal(const struct quorum_voter *a, const struct quorum_voter 
                 a->min_version == b->min_version && a->max_version == b->max_version &&
                 a->endpoint_count == b->endpoint_count;
     for (int32_t i = 0; same && i < a->endpoint_count; i++) {
-        bool found = false;
-        for (int32_t k = 0; k < b->endpoint_count; k++) {
-            found = found || same_endpoint(&a->endpoints[i], &b->endpoints[k]);
-        }
+        bool found = ARRAY_ANY(endpoint, b->endpoints, b->endpoint_count,
+                               same_endpoint(&a->endpoints[i], endpoint));
         same = found;
     }
     return same;

@@ -128,12 +128,7 @@ void followers_rebuild(struct replica *replica, bool keep_progress)
 
 struct follower *followers_find(const struct replica *replica, int32_t id)
 {
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        if (replica->followers.items[i].id == id) {
-            return &replica->followers.items[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, replica->followers.items, replica->followers.count, item->id == id);
 }
 
 static int64_t caught_up_at(const struct follower *follower)
@@ -209,13 +204,8 @@ int64_t followers_min_end(const struct replica *replica)
 
 bool replica_awaits_followers(const struct replica *replica)
 {
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        if (replica->followers.items[i].end < 0 &&
-            isr_has(replica, replica->followers.items[i].id)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(item, replica->followers.items, replica->followers.count,
+                     item->end < 0 && isr_has(replica, item->id));
 }
 
 static bool reject_fetch(struct replica_fetch *fetch, int16_t error)

@@ -228,12 +228,9 @@ static bool is_awaited(const struct leader_recovery *recovery, const struct reco
 static const struct recovery_peer *find_unanswered(const struct leader_recovery *recovery,
                                                    bool awaited, int64_t now)
 {
-    FOR_EACH(peer, recovery->peers, recovery->peer_count) {
-        if (awaited ? is_awaited(recovery, peer, now) : is_unanswered(recovery->replica, peer)) {
-            return peer;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(peer, recovery->peers, recovery->peer_count,
+                      awaited ? is_awaited(recovery, peer, now)
+                              : is_unanswered(recovery->replica, peer));
 }
 
 /* The last known leader may have lost the partition's directory. It must not hand out the offsets

@@ -41,12 +41,8 @@ static bool has_recent_isr_fetch(const struct replica *replica, int64_t now)
     const struct isolation *isolation = &replica->manager->isolation;
     int64_t since_ms = now - isolation->session_ms;
     since_ms = since_ms > isolation->stale_before_ms ? since_ms : isolation->stale_before_ms;
-    FOR_EACH_ITEM(follower, replica->followers) {
-        if (isr_has(replica, follower->id) && follower_last_fetch_ms(follower) > since_ms) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(follower, replica->followers.items, replica->followers.count,
+                     isr_has(replica, follower->id) && follower_last_fetch_ms(follower) > since_ms);
 }
 
 bool replica_is_isolated(const struct replica *replica)

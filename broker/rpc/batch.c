@@ -119,12 +119,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
 
 static bool may_join(struct rpc_entry *const *entries, int32_t count, const struct rpc_entry *entry)
 {
-    for (int32_t i = 0; i < count; i++) {
-        if (entry->type->may_share == NULL || !entry->type->may_share(entries[i], entry)) {
-            return false;
-        }
-    }
-    return true;
+    return !ARRAY_ANY(item, entries, count,
+                      entry->type->may_share == NULL || !entry->type->may_share(*item, entry));
 }
 
 static void send_request(struct batch_queue *queue)

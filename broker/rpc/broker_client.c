@@ -85,13 +85,9 @@ static void retire(struct broker_client *client, struct rpc_connection *conn)
 static struct rpc_connection *conn_find(const struct broker_client *client,
                                         const struct rpc_call *call)
 {
-    LIST_FOREACH_ENTRY(conn, &client->conns, struct rpc_connection, node) {
-        if (conn->broker_id == call->broker_id && conn->channel == call->channel &&
-            (list_empty(&conn->calls) || !first_call(&conn->calls)->is_superseded)) {
-            return conn;
-        }
-    }
-    return NULL;
+    return LIST_FIND(conn, &client->conns, struct rpc_connection, node,
+                     conn->broker_id == call->broker_id && conn->channel == call->channel &&
+                         (list_empty(&conn->calls) || !first_call(&conn->calls)->is_superseded));
 }
 
 static struct rpc_connection *conn_new(struct broker_client *client, const struct rpc_call *call,

@@ -30,13 +30,9 @@ static void free_token(struct node_token *token)
 
 static struct node_token *find_token(const struct channel_config *channel)
 {
-    LIST_FOREACH_ENTRY(token, &tokens, struct node_token, node) {
-        if (token->settings == channel->settings &&
-            strcasecmp(token->listener, channel->listener) == 0) {
-            return token;
-        }
-    }
-    return NULL;
+    return LIST_FIND(token, &tokens, struct node_token, node,
+                     token->settings == channel->settings &&
+                         strcasecmp(token->listener, channel->listener) == 0);
 }
 
 static const char *find_setting_key(const void *ctx, const char *name)

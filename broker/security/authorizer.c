@@ -85,12 +85,8 @@ uint64_t authorizer_version(const struct authorizer *authorizer)
 
 bool authorizer_is_super_user(const struct authorizer *authorizer, const char *principal)
 {
-    for (size_t i = 0; i < authorizer->super_users.count; i++) {
-        if (strcmp(authorizer->super_users.items[i], principal) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(user, authorizer->super_users.items, authorizer->super_users.count,
+                     strcmp(*user, principal) == 0);
 }
 
 static enum acl_outcome decide(struct authorizer *authorizer, const struct acl_action *action)

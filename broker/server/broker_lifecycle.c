@@ -557,10 +557,7 @@ void broker_lifecycle_on_replicas_opened(struct broker *broker)
 
 void broker_lifecycle_report_failed_dirs(struct broker *broker)
 {
-    int failed = 0;
-    for (int i = 0; i < broker->dir_count; i++) {
-        failed += log_dir_failed(broker->dirs[i]);
-    }
+    int failed = ARRAY_SUM(int, dir, broker->dirs, broker->dir_count, log_dir_failed(*dir));
     if (failed > broker->registration.reported_failed_dirs) {
         broker_lifecycle_send_heartbeat(broker);
     }

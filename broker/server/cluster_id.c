@@ -100,12 +100,8 @@ static const char *new_cluster_id(const struct cluster_id_resolver *resolver)
 
 static bool lists_node(const struct describe_cluster_response *response, int32_t id)
 {
-    for (int32_t i = 0; i < response->brokers.count; i++) {
-        if (response->brokers.items[i].broker_id == id) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(broker, response->brokers.items, response->brokers.count,
+                     broker->broker_id == id);
 }
 
 /* Returns true if the response lists the same voter ids as this node's configuration. With
@@ -114,21 +110,15 @@ static bool lists_node(const struct describe_cluster_response *response, int32_t
 static bool lists_same_voters(const struct describe_cluster_response *response,
                               const struct voter_list *voters)
 {
-    bool same = (size_t)response->brokers.count == voters->count;
-    for (size_t i = 0; same && i < voters->count; i++) {
-        same = lists_node(response, voters->items[i].id);
-    }
-    return same;
+    return (size_t)response->brokers.count == voters->count &&
+           ARRAY_ALL(voter, voters->items, voters->count, lists_node(response, voter->id));
 }
 
 /* Returns true if a cluster id received from another node is safe to write to meta.properties. */
 static bool is_storable(struct wire_str id, size_t capacity)
 {
-    bool valid = id.size > 0 && (size_t)id.size < capacity;
-    for (int32_t i = 0; valid && i < id.size; i++) {
-        valid = (unsigned char)id.data[i] > ' ' && id.data[i] != '\\';
-    }
-    return valid;
+    return id.size > 0 && (size_t)id.size < capacity &&
+           ARRAY_ALL(item, id.data, id.size, (unsigned char)*item > ' ' && *item != '\\');
 }
 
 /* Stores a voter's state and cluster id from its DescribeCluster response in `report`. Returns NULL

@@ -84,11 +84,7 @@ bool hung_disks_has_metadata(const struct broker *broker)
 
 static bool has_hung_dir(const struct hung_disks *self)
 {
-    bool any = false;
-    for (int i = 0; i < self->broker->all_dir_count; i++) {
-        any = any || self->dirs[i].is_hung;
-    }
-    return any;
+    return ARRAY_ANY(dir, self->dirs, self->broker->all_dir_count, dir->is_hung);
 }
 
 /* Returns the index of the directory that a job works in, or -1. */

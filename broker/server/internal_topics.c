@@ -28,11 +28,8 @@ static int32_t fewest_replicas(const struct image_topic *topic)
 
 static bool may_affect(const struct image_delta *delta, const char *topic)
 {
-    bool affected = delta->broker_count > 0;
-    for (size_t i = 0; !affected && i < delta->topic_count; i++) {
-        affected = strcmp(delta->topics[i]->name, topic) == 0;
-    }
-    return affected;
+    return delta->broker_count > 0 ||
+           ARRAY_ANY(item, delta->topics, delta->topic_count, strcmp((*item)->name, topic) == 0);
 }
 
 void internal_topics_check_replication(struct broker *broker, const struct image_delta *delta)

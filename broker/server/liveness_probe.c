@@ -143,12 +143,8 @@ static void connect_probe(struct liveness_probe *probe)
 static struct liveness_probe *find_probe(const struct broker *broker,
                                          const struct image_broker *peer)
 {
-    LIST_FOREACH_ENTRY(probe, &broker->probes, struct liveness_probe, node) {
-        if (probe->broker_id == peer->id && probe->broker_epoch == peer->epoch) {
-            return probe;
-        }
-    }
-    return NULL;
+    return LIST_FIND(probe, &broker->probes, struct liveness_probe, node,
+                     probe->broker_id == peer->id && probe->broker_epoch == peer->epoch);
 }
 
 /* Restarts a running probe when the broker's heartbeat connection closes again, because the probe

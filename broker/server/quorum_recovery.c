@@ -194,12 +194,7 @@ static bool require_controller(void *ctx, const struct image_controller *control
 
 static bool has_survivor(const struct recovery *r, struct image_ids brokers)
 {
-    for (int32_t i = 0; i < brokers.count; i++) {
-        if (!contains(&r->lost, brokers.ids[i])) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(id, brokers.ids, brokers.count, !contains(&r->lost, *id));
 }
 
 static bool report_lost_partitions(void *ctx, const struct image_topic *topic)

@@ -126,15 +126,7 @@ static int compare_txns(const void *left, const void *right)
 static bool is_aborted(struct aborted_txns *txns, const struct batch *batch)
 {
     struct aborted_txn key = {batch->producer_id, batch_last_offset(batch), false};
-    size_t low = 0;
-    for (size_t high = txns->count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (compare_txns(&txns->items[middle], &key) <= 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, txns->count, compare_txns(&txns->items[i], &key) <= 0);
     if (low == 0 || txns->items[low - 1].producer_id != batch->producer_id) {
         return false;
     }
@@ -241,16 +233,7 @@ static void start_read(struct share_partition *p, struct replica *replica, int64
 /* Returns the index of the first batch that ends above `offset`. */
 static size_t batch_index(const struct read_ahead *ahead, int64_t offset)
 {
-    size_t low = 0;
-    for (size_t high = ahead->batch_count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (ahead->batches[middle].end_offset <= offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, ahead->batch_count, ahead->batches[i].end_offset <= offset);
 }
 
 static int64_t bytes_from(const struct read_ahead *ahead, int64_t offset)

@@ -499,10 +499,8 @@ static bool admit_ranges(const struct share_partition *p,
                          const struct share_fetch_request_acknowledgement_batch *batches,
                          int32_t batch_count)
 {
-    size_t added = 0;
-    for (int32_t i = 0; i < batch_count; i++) {
-        added += (size_t)batches[i].acknowledge_types.count + 1;
-    }
+    size_t added =
+        ARRAY_SUM(size_t, batch, batches, batch_count, (size_t)batch->acknowledge_types.count + 1);
     return p->records.ranges.count + added <= FREE_RANGES_TO_ACKNOWLEDGE ||
            memory_admit(p->charge.account, MEMORY_SHARE_PARTITIONS,
                         (int64_t)(added * sizeof(struct in_flight_range)));

@@ -47,17 +47,7 @@ static int compare(struct wire_str a, struct wire_str b)
 /* Returns the number of slots whose key is at most `key`. */
 static size_t upper_bound(const struct sorted *array, struct wire_str key)
 {
-    size_t low = 0;
-    size_t high = array->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (compare(array->slots[middle].key, key) <= 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, array->count, compare(array->slots[i].key, key) <= 0);
 }
 
 /* Returns the value of the slot before position `end` if that slot has this key, otherwise NULL. */

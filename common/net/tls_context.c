@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/net/tls_internal.h"
@@ -21,12 +22,7 @@ static bool is_disabled_in_java(const char *suite)
 {
     static const char *const PARTS[] = {"_anon_",  "_NULL_", "_RC4_",  "_DES_",
                                         "_DES40_", "_3DES_", "_ECDH_", "_SCSV"};
-    for (size_t i = 0; i < sizeof PARTS / sizeof PARTS[0]; i++) {
-        if (strstr(suite, PARTS[i]) != NULL) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(part, PARTS, ARRAY_LENGTH(PARTS), strstr(suite, *part) != NULL);
 }
 
 /* Sorts IANA cipher suite names into OpenSSL's separate lists for TLS 1.2 and TLS 1.3. */

@@ -1,5 +1,6 @@
 /* Chooses among the keys of a keystore, so that peers see the certificate that Kafka would present.
  * Source: Java's SunX509 key manager. Like its PKIX one, this avoids keys that cannot work. */
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/net/tls_internal.h"
@@ -76,10 +77,8 @@ static size_t rank_key(const struct tls_key *key, size_t key_count)
 static struct keys *take_keys(struct tls_store *store, bool allow_weak, struct err_text *why)
 {
     struct keys *keys = mem_zalloc(sizeof *keys + store->key_count * sizeof keys->items[0]);
-    bool has_current = false;
-    for (size_t i = 0; i < store->key_count; i++) {
-        has_current = has_current || is_current(store->keys[i].certificate);
-    }
+    bool has_current =
+        ARRAY_ANY(item, store->keys, store->key_count, is_current(item->certificate));
     for (size_t i = 0; i < store->key_count; i++) {
         struct tls_key *key = &store->keys[i];
         if (is_current(key->certificate) != has_current || !is_usable(key, allow_weak, why)) {
@@ -152,11 +151,8 @@ static int exempt_certificates(const SSL *ssl, const SSL_CTX *ctx, int operation
 /* A context has one key of each type, and a later one replaces an earlier one. */
 static bool install_server_keys(SSL_CTX *ctx, const struct keys *keys)
 {
-    bool has_server_key = false;
-    for (size_t i = 0; i < keys->count; i++) {
-        has_server_key =
-            has_server_key || net_tls_has_usage(keys->items[i].certificate, XKU_SSL_SERVER);
-    }
+    bool has_server_key = ARRAY_ANY(item, keys->items, keys->count,
+                                    net_tls_has_usage(item->certificate, XKU_SSL_SERVER));
     for (size_t i = keys->count; i > 0; i--) {
         const struct tls_key *key = &keys->items[i - 1];
         if (net_tls_has_usage(key->certificate, XKU_SSL_SERVER) == has_server_key &&

@@ -235,13 +235,9 @@ static void set_default(const struct wire_field *f, void *at)
 static const struct wire_field *field_of_tag(const struct decoder *d,
                                              const struct wire_struct *type, uint64_t tag)
 {
-    FOR_EACH(f, type->fields, type->count) {
-        if (wire_field_is_tagged(f, d->version) && (uint64_t)f->tag == tag &&
-            wire_field_exists(f, d->version)) {
-            return f;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(f, type->fields, type->count,
+                      wire_field_is_tagged(f, d->version) && (uint64_t)f->tag == tag &&
+                          wire_field_exists(f, d->version));
 }
 
 /* Reads tagged fields. Tags must be in ascending order, and unknown tags are skipped. */

@@ -202,12 +202,8 @@ bool wire_field_is_default(const struct wire_field *f, const uint8_t *at)
 
 static bool struct_is_default(const struct wire_struct *type, const uint8_t *at)
 {
-    for (int i = 0; i < type->count; i++) {
-        if (!wire_field_is_default(&type->fields[i], at + type->fields[i].offset)) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(field, type->fields, type->count,
+                     wire_field_is_default(field, at + field->offset));
 }
 
 /* Returns the tagged field with the lowest tag above `after`, or NULL. Private tags are large

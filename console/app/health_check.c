@@ -122,13 +122,9 @@ static enum model_health confirm_health(const struct options *o, const struct mo
  * accepts the short history of a broker that has just started. */
 static bool lacks_pause_history(const struct options *o, const struct model *m)
 {
-    FOR_EACH(b, m->brokers, m->broker_count) {
-        if (broker_pauses_need_samples(m, b) &&
-            !(o->wait_healthy && broker_pauses_of(b)->is_self_reported)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(b, m->brokers, m->broker_count,
+                     broker_pauses_need_samples(m, b) &&
+                         !(o->wait_healthy && broker_pauses_of(b)->is_self_reported));
 }
 
 /* Returns the result for the broker, group or cluster that the options select. */

@@ -308,10 +308,8 @@ static json_t *object_of(const struct action_row *row)
  * removes the leader's replica, because the controller then picks the new leader. */
 static int64_t leader_after(const struct action_row *row)
 {
-    bool stays = row->to_replicas.count == 0;
-    for (int i = 0; i < row->to_replicas.count; i++) {
-        stays = stays || row->to_replicas.ids[i] == row->after;
-    }
+    bool stays = row->to_replicas.count == 0 ||
+                 ARRAY_CONTAINS(row->to_replicas.ids, row->to_replicas.count, row->after);
     return stays ? row->after : MODEL_UNKNOWN;
 }
 

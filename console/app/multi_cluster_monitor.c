@@ -152,12 +152,8 @@ const struct view_contexts *multi_cluster_monitor_rows(const struct multi_cluste
 
 bool multi_cluster_monitor_all_reported(const struct multi_cluster_monitor *c)
 {
-    for (int i = 0; i < c->count; i++) {
-        if (c->clusters[i].completed.taken_ms == 0 && c->clusters[i].why[0] == '\0') {
-            return false;
-        }
-    }
-    return true;
+    return !ARRAY_ANY(cluster, c->clusters, c->count,
+                      cluster->completed.taken_ms == 0 && cluster->why[0] == '\0');
 }
 
 void multi_cluster_monitor_stop(struct multi_cluster_monitor *c)

@@ -25,11 +25,10 @@ struct selection {
 /* A request may name a partition only once, so another group's position waits for the next poll. */
 static void select_offset(struct selection *s, const struct model_offset *o)
 {
-    bool skip = s->count == MAX_PARTITIONS;
-    for (int i = 0; i < s->count && !skip; i++) {
-        skip =
-            s->offsets[i]->partition == o->partition && strcmp(s->offsets[i]->topic, o->topic) == 0;
-    }
+    bool skip =
+        s->count == MAX_PARTITIONS ||
+        ARRAY_ANY(offset, s->offsets, s->count,
+                  (*offset)->partition == o->partition && strcmp((*offset)->topic, o->topic) == 0);
     if (!skip) {
         s->offsets[s->count++] = o;
     }

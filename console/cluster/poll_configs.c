@@ -153,11 +153,8 @@ static void send_inherited_settings(struct poll *p)
 
 static bool wants_topic_settings(const struct poll *p, const struct model_topic *t)
 {
-    bool wanted = false;
-    for (int i = 0; i < p->scope.setting_count && !wanted; i++) {
-        wanted = model_topic_matches(t, p->scope.settings[i].name);
-    }
-    return wanted;
+    return ARRAY_ANY(setting, p->scope.settings, p->scope.setting_count,
+                     model_topic_matches(t, setting->name));
 }
 
 static void send_topic_settings(struct poll *p)
@@ -239,11 +236,8 @@ void poll_request_settings(struct poll *p)
 
 static bool wants_dir_contents(const struct poll *p, int32_t broker)
 {
-    bool wanted = p->scope.all_dir_contents;
-    for (int i = 0; i < p->scope.dir_contents_count; i++) {
-        wanted = wanted || p->scope.dir_contents[i] == broker;
-    }
-    return wanted;
+    return p->scope.all_dir_contents ||
+           ARRAY_CONTAINS(p->scope.dir_contents, p->scope.dir_contents_count, broker);
 }
 
 bool poll_watches_log_dirs(const struct poll *p, int32_t broker)

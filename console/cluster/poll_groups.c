@@ -194,12 +194,8 @@ static void send_share_offsets(struct poll *p, int32_t broker, const struct name
 
 bool poll_group_has_priority(const struct poll *p, const struct model_group *g)
 {
-    for (int i = 0; i < p->scope.group_count; i++) {
-        if (strcmp(p->scope.groups[i].name, g->group) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(group, p->scope.groups, p->scope.group_count,
+                     strcmp(group->name, g->group) == 0);
 }
 
 bool poll_samples_only_named_groups(const struct poll *p)

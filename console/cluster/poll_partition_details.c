@@ -18,10 +18,8 @@ void poll_request_eligible(struct poll *p)
     /* Only a partition whose ISR has shrunk can have eligible leaders outside it. */
     for (int i = 0; i < p->draft->topic_count && count < MAX_TOPICS; i++) {
         const struct model_topic *t = &p->draft->topics[i];
-        bool shrunk = false;
-        for (int j = 0; j < t->partition_count && !shrunk; j++) {
-            shrunk = model_in_sync_count(&t->partitions[j]) < t->partitions[j].replica_count;
-        }
+        bool shrunk = ARRAY_ANY(partition, t->partitions, t->partition_count,
+                                model_in_sync_count(partition) < partition->replica_count);
         if (shrunk) {
             names[count++] = t->name;
         }

@@ -55,12 +55,7 @@ static void probe_free(struct probe *probe)
 
 static struct probe *find_probe(const struct poll *p, int32_t broker)
 {
-    LIST_FOREACH_ENTRY(probe, &p->probes, struct probe, link) {
-        if (probe->broker == broker) {
-            return probe;
-        }
-    }
-    return NULL;
+    return LIST_FIND(probe, &p->probes, struct probe, link, probe->broker == broker);
 }
 
 static void send_versions(struct probe *probe, enum probe_kind kind);
@@ -190,13 +185,10 @@ static int64_t oldest_request_ms(const struct poll *p, int32_t broker)
  * any request to a large cluster. Metadata may have gone to any broker. */
 static bool has_expensive_request(const struct poll *p, int32_t broker)
 {
-    LIST_FOREACH_ENTRY(c, &p->calls, const struct call, link) {
-        if ((c->broker == broker || c->api->key == WIRE_METADATA) &&
-            (c->api->key == WIRE_FETCH || poll_partition_count(p) > POLL_MIN_BUDGET)) {
-            return true;
-        }
-    }
-    return false;
+    return LIST_FIND(c, &p->calls, const struct call, link,
+                     (c->broker == broker || c->api->key == WIRE_METADATA) &&
+                         (c->api->key == WIRE_FETCH ||
+                          poll_partition_count(p) > POLL_MIN_BUDGET)) != NULL;
 }
 
 static void on_tick(uv_timer_t *timer)
@@ -218,10 +210,8 @@ static void on_tick(uv_timer_t *timer)
 /* Only the users of the cluster's health need the ticks. */
 static void schedule_ticks(struct poll *p)
 {
-    bool is_needed = false;
-    for (int i = 0; i < p->draft->broker_count; i++) {
-        is_needed = is_needed || !broker_pauses_of(&p->draft->brokers[i])->is_self_reported;
-    }
+    bool is_needed = ARRAY_ANY(broker, p->draft->brokers, p->draft->broker_count,
+                               !broker_pauses_of(broker)->is_self_reported);
     if (is_needed && !p->on_demand && (p->scope.parts & MODEL_HEALTH_PARTS) == MODEL_HEALTH_PARTS) {
         uv_timer_start(&p->probe_timer, on_tick, TICK_MS, TICK_MS);
     } else {

@@ -65,12 +65,8 @@ void poll_statistics_free(struct statistics_poll *s)
 
 static struct statistics_source *find_source(const struct poll *p, int32_t broker)
 {
-    for (size_t i = 0; i < p->statistics.source_count; i++) {
-        if (p->statistics.sources[i].broker == broker) {
-            return &p->statistics.sources[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(source, p->statistics.sources, p->statistics.source_count,
+                      source->broker == broker);
 }
 
 static void forget_source(struct poll *p, struct statistics_source *s)
@@ -102,10 +98,8 @@ static int32_t wanted_sections(const struct poll *p)
 {
     /* A group's lag joins its commits with watermarks of the same poll. In a mixed cluster, some of
      * those wait for their turn, so the groups must take turns too. */
-    bool is_mixed = false;
-    for (size_t i = 0; i < p->statistics.source_count; i++) {
-        is_mixed = is_mixed || p->statistics.sources[i].is_refused;
-    }
+    bool is_mixed =
+        ARRAY_ANY(source, p->statistics.sources, p->statistics.source_count, source->is_refused);
     int32_t sections = poll_part_in_scope(p, MODEL_LOG_DIRS) ? STATISTICS_BROKER : 0;
     sections |= poll_part_in_scope(p, MODEL_OFFSETS) ? STATISTICS_PARTITIONS : 0;
     sections |= poll_part_in_scope(p, MODEL_MEMBERS) && !is_mixed ? STATISTICS_GROUPS : 0;

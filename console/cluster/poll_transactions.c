@@ -228,10 +228,9 @@ static void on_probe(struct call *c, const void *response)
 {
     const struct describe_transactions_request *request = c->request;
     const struct describe_transactions_response *r = response;
-    bool allowed = r->transaction_states.count == request->transactional_ids.count;
-    for (int32_t i = 0; i < r->transaction_states.count; i++) {
-        allowed = allowed && !is_authorization_error(r->transaction_states.items[i].error_code);
-    }
+    bool allowed = r->transaction_states.count == request->transactional_ids.count &&
+                   ARRAY_ALL(state, r->transaction_states.items, r->transaction_states.count,
+                             !is_authorization_error(state->error_code));
     if (poll_call_is_current(c)) {
         c->poll->transactions.scan.sees_all_ids = allowed;
     }

@@ -104,12 +104,7 @@ static void on_signal(uv_signal_t *handle, int number)
 /* Returns the handle that catches the signal, or NULL. A stopped handle has the number 0. */
 static uv_signal_t *find_signal(struct session *s, int number)
 {
-    for (int i = 0; i < s->signal_count; i++) {
-        if (s->signals[i].signum == number) {
-            return &s->signals[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(signal, s->signals, s->signal_count, signal->signum == number);
 }
 
 void session_catch_signal(struct session *s, int number)

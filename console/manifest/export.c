@@ -149,10 +149,8 @@ static int add_string(yaml_document_t *document, const char *text, size_t size)
 {
     static const char *const typed[] = {"y",   "n",    "yes",   "no",  "on",
                                         "off", "true", "false", "null"};
-    bool is_plain = isalpha((unsigned char)text[0]);
-    for (size_t i = 0; i < sizeof typed / sizeof *typed; i++) {
-        is_plain = is_plain && strcasecmp(text, typed[i]) != 0;
-    }
+    bool is_plain = isalpha((unsigned char)text[0]) &&
+                    ARRAY_ALL(item, typed, ARRAY_LENGTH(typed), strcasecmp(text, *item) != 0);
     return yaml_document_add_scalar(document, NULL, (const yaml_char_t *)text, (int)size,
                                     is_plain ? YAML_ANY_SCALAR_STYLE
                                              : YAML_DOUBLE_QUOTED_SCALAR_STYLE);

@@ -72,10 +72,7 @@ void broker_advice_add_for_down(const struct model *m, const struct model_broker
 {
     struct prospects prospects = {0};
     int id = (int)b->id;
-    int live_brokers = 0;
-    FOR_EACH(other, m->brokers, m->broker_count) {
-        live_brokers += other->alive;
-    }
+    int live_brokers = ARRAY_SUM(int, other, m->brokers, m->broker_count, other->alive);
     if (live_brokers == 0 || model_quorum_is_lost(m)) {
         return;
     }

@@ -87,12 +87,7 @@ struct diagnosis {
 
 static const struct model_dir *find_dir(const struct model_broker *b, enum model_reason_id reason)
 {
-    for (int i = 0; i < b->dir_count; i++) {
-        if (model_reason_of_dir(reason, &b->dirs[i])) {
-            return &b->dirs[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(dir, b->dirs, b->dir_count, model_reason_of_dir(reason, dir));
 }
 
 static enum fault fault_of(const struct model_broker *b)
@@ -355,12 +350,9 @@ static void add_quorum_cause(struct diagnosis *d)
 /* Returns true if the condition is a request that failed for lack of rights. */
 static bool is_hidden(const struct model *m, const struct model_reason *r)
 {
-    for (int i = 0; m->security.restricted && i < MODEL_PART_COUNT; i++) {
-        if (m->parts[i].state == MODEL_UNAUTHORIZED && m->parts[i].error == r->what) {
-            return true;
-        }
-    }
-    return false;
+    return m->security.restricted &&
+           ARRAY_ANY(part, m->parts, MODEL_PART_COUNT,
+                     part->state == MODEL_UNAUTHORIZED && part->error == r->what);
 }
 
 static void add_hidden_cause(struct diagnosis *d)

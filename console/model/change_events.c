@@ -153,10 +153,8 @@ static bool same_ids(const struct model_partition *a, const struct model_partiti
                      bool in_sync_only)
 {
     int in_a = 0;
-    int in_b = 0;
-    for (int i = 0; i < b->replica_count; i++) {
-        in_b += b->replicas[i].in_sync || !in_sync_only;
-    }
+    int in_b =
+        ARRAY_SUM(int, replica, b->replicas, b->replica_count, replica->in_sync || !in_sync_only);
     FOR_EACH(r, a->replicas, a->replica_count) {
         if (r->in_sync || !in_sync_only) {
             const struct model_replica *other = model_find_replica(b, r->broker);

@@ -69,10 +69,7 @@ const struct model_clients *clients_or_members(struct arena *arena, const struct
         return clients_of(m);
     }
     struct model_clients *all = arena_alloc(arena, sizeof *all);
-    size_t count = 0;
-    for (int i = 0; i < m->group_count; i++) {
-        count += (size_t)m->groups[i].member_count;
-    }
+    size_t count = ARRAY_SUM(size_t, group, m->groups, m->group_count, (size_t)group->member_count);
     all->omitted = client_rates_unknown();
     all->items = arena_array(arena, count, sizeof *all->items);
     FOR_EACH(g, m->groups, m->group_count) {

@@ -54,10 +54,7 @@ static int by_descending_load(const void *a, const void *b)
 /* Returns the load of the lightest partition that fits, or -1 if all of them do. */
 static int64_t lightest_load(const struct model_client *clients, int count, int max_partitions)
 {
-    size_t total = 0;
-    for (int i = 0; i < count; i++) {
-        total += (size_t)clients[i].partition_count;
-    }
+    size_t total = ARRAY_SUM(size_t, client, clients, count, (size_t)client->partition_count);
     if (total <= (size_t)max_partitions) {
         return -1;
     }
@@ -132,32 +129,19 @@ void clients_name(struct arena *arena, struct model_client *client)
 
 const struct model_client *clients_find(const struct model_clients *all, const char *key)
 {
-    for (int i = 0; i < all->count; i++) {
-        if (strcmp(all->items[i].key, key) == 0) {
-            return &all->items[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, all->items, all->count, strcmp(item->key, key) == 0);
 }
 
 const struct client_partition *client_find_partition(const struct model_client *client,
                                                      const char *topic, int32_t partition)
 {
-    FOR_EACH(p, client->partitions, client->partition_count) {
-        if (p->partition == partition && strcmp(p->topic, topic) == 0) {
-            return p;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(p, client->partitions, client->partition_count,
+                      p->partition == partition && strcmp(p->topic, topic) == 0);
 }
 
 static int count_live_brokers(const struct model *m)
 {
-    int alive = 0;
-    for (int i = 0; i < m->broker_count; i++) {
-        alive += m->brokers[i].alive;
-    }
-    return alive;
+    return ARRAY_SUM(int, broker, m->brokers, m->broker_count, broker->alive);
 }
 
 struct field_value clients_total(const struct model *m, int64_t sum)
@@ -263,23 +247,14 @@ bool clients_find_flood(const struct model_client *clients, int count, struct cl
 {
     static const enum client_measure measures[] = {CLIENT_BYTES_IN, CLIENT_BYTES_OUT,
                                                    CLIENT_REQUESTS};
-    for (size_t i = 0; i < sizeof measures / sizeof *measures; i++) {
-        if (find_flood_of(clients, count, positive(total.milli[measures[i]]), measures[i], out)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(measure, measures, ARRAY_LENGTH(measures),
+                     find_flood_of(clients, count, positive(total.milli[*measure]), *measure, out));
 }
 
 const struct client_flood *clients_flooding(const struct model *m, int32_t broker)
 {
     const struct model_clients *all = clients_of(m);
-    for (int i = 0; i < all->flood_count; i++) {
-        if (all->floods[i].broker == broker) {
-            return &all->floods[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(flood, all->floods, all->flood_count, flood->broker == broker);
 }
 
 const struct client_flood *client_flood_of(const struct model *m, const struct model_client *client)

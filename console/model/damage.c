@@ -44,12 +44,7 @@ int64_t damage_scrub_percent(const struct dir_integrity *v)
 
 bool damage_is_reported_by(const struct model_broker *b)
 {
-    for (int i = 0; b != NULL && i < b->dir_count; i++) {
-        if (b->dirs[i].integrity != NULL) {
-            return true;
-        }
-    }
-    return false;
+    return b != NULL && ARRAY_ANY(dir, b->dirs, b->dir_count, dir->integrity != NULL);
 }
 
 int64_t damage_count_unlisted(const struct model *m)
@@ -176,10 +171,8 @@ int damage_causes(const struct model *m, const struct model_reason *reason,
     int64_t remaining = reason->count;
     struct damage_cursor at = {0};
     for (const struct damaged_range *r; count < MAX_NAMED && (r = damage_next(m, &at)) != NULL;) {
-        bool is_new = damage_reason(r) == reason->id;
-        for (int i = 0; i < count; i++) {
-            is_new = is_new && !is_same_damage(named[i], r);
-        }
+        bool is_new = damage_reason(r) == reason->id &&
+                      ARRAY_ALL(item, named, count, !is_same_damage(*item, r));
         if (is_new) {
             named[count] = r;
             out[count] = blank;

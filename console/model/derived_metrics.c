@@ -231,11 +231,7 @@ const char *model_broker_state(const struct model_broker *b)
 
 int model_in_sync_count(const struct model_partition *p)
 {
-    int count = 0;
-    for (int i = 0; i < p->replica_count; i++) {
-        count += p->replicas[i].in_sync;
-    }
-    return count;
+    return ARRAY_SUM(int, replica, p->replicas, p->replica_count, replica->in_sync);
 }
 
 bool model_replica_is_missing(const struct model_replica *r)
@@ -245,31 +241,17 @@ bool model_replica_is_missing(const struct model_replica *r)
 
 bool model_under_replicated(const struct model_partition *p)
 {
-    for (int i = 0; i < p->replica_count; i++) {
-        if (model_replica_is_missing(&p->replicas[i])) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(replica, p->replicas, p->replica_count, model_replica_is_missing(replica));
 }
 
 int model_replication_factor(const struct model_partition *p)
 {
-    int count = 0;
-    for (int i = 0; i < p->replica_count; i++) {
-        count += !p->replicas[i].adding;
-    }
-    return count;
+    return ARRAY_SUM(int, replica, p->replicas, p->replica_count, !replica->adding);
 }
 
 bool model_is_reassigning(const struct model_partition *p)
 {
-    for (int i = 0; i < p->replica_count; i++) {
-        if (p->replicas[i].adding || p->replicas[i].removing) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(replica, p->replicas, p->replica_count, replica->adding || replica->removing);
 }
 
 enum model_fault model_partition_fault(const struct model_partition *p)

@@ -72,9 +72,6 @@ const struct model_dir *model_emptiest_dir(const struct model_broker *b,
 
 bool model_broker_is_cordoned(const struct model_broker *b)
 {
-    bool any = false;
-    for (int i = 0; i < b->dir_count; i++) {
-        any = any || b->dirs[i].cordoned;
-    }
+    bool any = ARRAY_ANY(dir, b->dirs, b->dir_count, dir->cordoned);
     return any && model_emptiest_dir(b, NULL, NULL) == NULL;
 }

@@ -44,10 +44,8 @@ static bool can_fetch(const struct model *m, const struct model_group *g)
 
 void group_flag_outages(struct model *draft)
 {
-    bool has_failure = false;
-    FOR_EACH(b, draft->brokers, draft->broker_count) {
-        has_failure = has_failure || b->out_of_sync > 0 || !model_broker_responds(draft, b->id);
-    }
+    bool has_failure = ARRAY_ANY(b, draft->brokers, draft->broker_count,
+                                 b->out_of_sync > 0 || !model_broker_responds(draft, b->id));
     FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
         g->in_outage =
             has_failure && g->member_count > 0 && (!can_commit(draft, g) || !can_fetch(draft, g));

@@ -507,12 +507,8 @@ void group_progress_update(struct model *draft, struct model_group *g,
 
 const struct model_offset *group_find_uncommitted(const struct model_group *g)
 {
-    for (int i = 0; i < g->offset_count; i++) {
-        if (is_uncommitted(g, &g->offsets[i]) && model_known(g->offsets[i].end_offset)) {
-            return &g->offsets[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(offset, g->offsets, g->offset_count,
+                      is_uncommitted(g, offset) && model_known(offset->end_offset));
 }
 
 bool group_has_unconsumed_writes(const struct model_group *g)

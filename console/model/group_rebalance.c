@@ -14,12 +14,7 @@ bool group_waits_for(const struct model_group *g, const struct model_member *mem
     if (!member->reconciling || member->epoch != g->assigned_epoch) {
         return member->reconciling;
     }
-    for (int i = 0; i < g->member_count; i++) {
-        if (g->members[i].epoch != g->assigned_epoch) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(item, g->members, g->member_count, item->epoch == g->assigned_epoch);
 }
 
 const struct model_member *group_name_awaited(const struct model_group *g, char out[TEXT_MAX])

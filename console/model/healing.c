@@ -15,24 +15,14 @@ bool model_stores_intents(const struct model *m)
 bool model_is_in_maintenance(const struct model *m, int32_t broker)
 {
     const struct model_healing *h = model_healing_of(m);
-    FOR_EACH(mark, h->marks, h->mark_count) {
-        if (mark->broker == broker) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(mark, h->marks, h->mark_count, mark->broker == broker);
 }
 
 const struct model_goal *model_find_goal(const struct model *m, enum healing_trigger trigger,
                                          int32_t broker)
 {
     const struct model_healing *h = model_healing_of(m);
-    FOR_EACH(g, h->goals, h->goal_count) {
-        if (g->trigger == trigger && g->broker == broker) {
-            return g;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(g, h->goals, h->goal_count, g->trigger == trigger && g->broker == broker);
 }
 
 char *model_goal_command(const char *verb, enum healing_trigger trigger, int32_t broker,

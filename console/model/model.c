@@ -243,12 +243,8 @@ struct model_broker *model_find_broker(const struct model *m, int32_t id)
 
 const struct model_voter *model_find_voter(const struct model *m, int32_t node)
 {
-    for (int i = 0; i < m->quorum.node_count; i++) {
-        if (m->quorum.nodes[i].voter && m->quorum.nodes[i].node == node) {
-            return &m->quorum.nodes[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, m->quorum.nodes, m->quorum.node_count,
+                      item->voter && item->node == node);
 }
 
 struct model_partition *model_coordinator_partition(const struct model *m, const char *topic,
@@ -325,12 +321,7 @@ struct model_partition *model_consumed_partition(const struct model *m,
 
 struct model_replica *model_find_replica(const struct model_partition *p, int32_t broker)
 {
-    for (int i = 0; i < p->replica_count; i++) {
-        if (p->replicas[i].broker == broker) {
-            return &p->replicas[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(replica, p->replicas, p->replica_count, replica->broker == broker);
 }
 
 struct model_group *model_find_group(const struct model *m, const char *group)
@@ -359,12 +350,7 @@ struct model_settings *model_find_settings(const struct model *m, const char *to
 
 const struct model_feature *model_find_feature(const struct model *m, const char *name)
 {
-    for (int i = 0; i < m->feature_count; i++) {
-        if (strcmp(m->features[i].name, name) == 0) {
-            return &m->features[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(feature, m->features, m->feature_count, strcmp(feature->name, name) == 0);
 }
 
 static int by_setting(const void *a, const void *b)

@@ -10,12 +10,7 @@
 
 bool outage_includes(const struct outage *o, int32_t node)
 {
-    for (int i = 0; i < o->node_count; i++) {
-        if (o->nodes[i] == node) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_CONTAINS(o->nodes, o->node_count, node);
 }
 
 bool outage_spares(const struct outage *o, int32_t broker)

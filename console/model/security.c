@@ -46,16 +46,7 @@ const struct security_entry *security_find(struct security_list list,
 /* Returns the index of the first entry whose principal sorts after the given one. */
 static int end_of_principal(struct security_list list, const char *principal)
 {
-    int low = 0;
-    for (int high = list.count; low < high;) {
-        int middle = low + (high - low) / 2;
-        if (strcmp(list.items[middle].principal, principal) <= 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, list.count, strcmp(list.items[i].principal, principal) <= 0);
 }
 
 struct security_list security_of_principal(struct security_list list, const char *principal)

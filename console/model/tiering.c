@@ -30,12 +30,8 @@ bool tiering_applies(const struct model_partition *p)
 
 bool tiering_is_used(const struct model *m)
 {
-    for (int i = 0; i < m->topic_count; i++) {
-        if (m->topics[i].partition_count > 0 && tiering_applies(m->topics[i].partitions)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(topic, m->topics, m->topic_count,
+                     topic->partition_count > 0 && tiering_applies(topic->partitions));
 }
 
 int64_t tiering_local_start(const struct model_partition *p)

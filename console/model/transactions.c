@@ -8,20 +8,14 @@
 
 int transaction_count_partitions(const struct model_transaction *t, enum transaction_status status)
 {
-    int count = 0;
-    for (int i = 0; i < t->partition_count; i++) {
-        count += t->partitions[i].status == status;
-    }
-    return count;
+    return ARRAY_SUM(int, partition, t->partitions, t->partition_count,
+                     partition->status == status);
 }
 
 int transactions_count(const struct model *m, enum transaction_status status)
 {
-    int count = 0;
-    for (int i = 0; i < m->transactions.count; i++) {
-        count += transaction_count_partitions(&m->transactions.items[i], status) > 0;
-    }
-    return count;
+    return ARRAY_SUM(int, transaction, m->transactions.items, m->transactions.count,
+                     transaction_count_partitions(transaction, status) > 0);
 }
 
 const struct model_transaction *transaction_find(const struct model *m, const char *name)

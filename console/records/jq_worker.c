@@ -85,11 +85,7 @@ static void set_limits(void)
 
 size_t jq_worker_body_bytes(const struct jq_request *request)
 {
-    size_t size = 0;
-    for (int part = 0; part < JQ_PART_COUNT; part++) {
-        size += request->sizes[part] > 0 ? (size_t)request->sizes[part] : 0;
-    }
-    return size;
+    return ARRAY_SUM(size_t, item, request->sizes, JQ_PART_COUNT, *item > 0 ? (size_t)*item : 0);
 }
 
 /* Ends the process if the console has gone. */

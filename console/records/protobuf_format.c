@@ -263,10 +263,8 @@ static const char *describe(const void *state, const struct schema_source *sourc
 {
     struct wire_bytes unused;
     const struct protobuf_type *type = select_message(state, data, &unused, error);
-    bool is_readable = source->file_count > 0;
-    for (int i = 0; i < source->file_count; i++) {
-        is_readable = is_readable && !is_descriptor(source->files[i].text);
-    }
+    bool is_readable = source->file_count > 0 && ARRAY_ALL(file, source->files, source->file_count,
+                                                           !is_descriptor(file->text));
     if (type != NULL && !is_readable) {
         protobuf_text_append(type, text);
     }

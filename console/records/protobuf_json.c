@@ -284,13 +284,9 @@ static const struct special_type {
 
 static const struct special_type *find_special_type(const struct protobuf_type *type)
 {
-    for (size_t i = 0; i < sizeof special_types / sizeof *special_types; i++) {
-        if (special_types[i].field_count == type->field_count &&
-            strcmp(special_types[i].name, type->name) == 0) {
-            return &special_types[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, special_types, ARRAY_LENGTH(special_types),
+                      item->field_count == type->field_count &&
+                          strcmp(item->name, type->name) == 0);
 }
 
 static bool put_any(struct decoder *d, const struct protobuf_message *m)

@@ -202,12 +202,7 @@ bool query_is_search(const struct query *q)
 
 bool query_has_term(const struct query *q, enum term_kind kind)
 {
-    for (int i = 0; i < q->term_count; i++) {
-        if (q->terms[i].kind == kind) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(term, q->terms, q->term_count, term->kind == kind);
 }
 
 bool query_covers_time(const struct query *q, int64_t timestamp_ms)
@@ -279,12 +274,7 @@ static bool term_matches(const struct query_term *term, const struct message *m)
 
 bool query_matches(const struct query *q, const struct message *m)
 {
-    for (int i = 0; i < q->term_count; i++) {
-        if (!term_matches(&q->terms[i], m)) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(term, q->terms, q->term_count, term_matches(term, m));
 }
 
 static void describe_position(struct position position, char out[TEXT_MAX])

@@ -135,11 +135,7 @@ struct restart_node *restart_plan_next(const struct restart_plan *plan, int32_t 
 
 int restart_plan_count_done(const struct restart_plan *plan)
 {
-    int count = 0;
-    for (int i = 0; i < plan->node_count; i++) {
-        count += plan->nodes[i].step == RESTART_DONE;
-    }
-    return count;
+    return ARRAY_SUM(int, node, plan->nodes, plan->node_count, node->step == RESTART_DONE);
 }
 
 static bool is_up(const struct restart_node *node, const struct model *m)
@@ -152,12 +148,8 @@ static bool is_up(const struct restart_node *node, const struct model *m)
 /* Returns true if the partition has all its replicas, so that waiting cannot improve it. */
 static bool is_at_full_strength(const struct model *m, const struct model_partition *p)
 {
-    for (int i = 0; i < p->replica_count; i++) {
-        if (!p->replicas[i].in_sync || !model_broker_responds(m, p->replicas[i].broker)) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(replica, p->replicas, p->replica_count,
+                     replica->in_sync && model_broker_responds(m, replica->broker));
 }
 
 /* The impact of restarting a node, by whether waiting can reduce it. */

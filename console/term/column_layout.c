@@ -8,10 +8,8 @@ enum { WIDE_WINDOW_CELLS = 160 };
 
 static int total_cells(const struct table *t)
 {
-    int total = 0;
-    for (int c = 0; c < t->column_count; c++) {
-        total += t->widths[c] > 0 ? t->widths[c] + LAYOUT_GAP_CELLS : 0;
-    }
+    int total = ARRAY_SUM(int, width, t->widths, t->column_count,
+                          *width > 0 ? *width + LAYOUT_GAP_CELLS : 0);
     return total > 0 ? total - LAYOUT_GAP_CELLS : 0;
 }
 

@@ -151,11 +151,7 @@ static bool could_be(const struct words *w, const char *other)
 
 static size_t count_candidates(const struct name_set *set, const struct words *w)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < set->count; i++) {
-        count += could_be(w, set->names[i]);
-    }
-    return count;
+    return ARRAY_SUM(size_t, name, set->names, set->count, could_be(w, *name));
 }
 
 /* Drops the words in the bytes [from, to) from left to right, until the name fits in `cells`. */

@@ -11,6 +11,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "common/base/arrays.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
 
@@ -69,12 +70,8 @@ bool tty_has_xterm_extensions(void)
     static const char *const kinds[] = {"xterm",     "tmux", "screen", "rxvt",
                                         "alacritty", "foot", "wezterm"};
     const char *term = getenv("TERM");
-    for (size_t i = 0; term != NULL && i < sizeof kinds / sizeof *kinds; i++) {
-        if (strncmp(term, kinds[i], strlen(kinds[i])) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return term != NULL &&
+           ARRAY_ANY(kind, kinds, ARRAY_LENGTH(kinds), strncmp(term, *kind, strlen(*kind)) == 0);
 }
 
 /* ON saves the window title and enables bracketed paste. OFF reverses both. */

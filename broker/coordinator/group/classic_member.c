@@ -298,12 +298,8 @@ bool member_protocols_equal(const struct member *member, const struct join_group
 
 const struct member_protocol *member_protocol(const struct member *member, const char *name)
 {
-    for (int32_t i = 0; i < member->protocol_count; i++) {
-        if (strcmp(member->protocols[i].name, name) == 0) {
-            return &member->protocols[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(protocol, member->protocols, member->protocol_count,
+                      strcmp(protocol->name, name) == 0);
 }
 
 void member_set_assignment(struct member *member, const uint8_t *data, int32_t size)

@@ -189,10 +189,8 @@ static struct results sort_results(const struct add_partitions_to_txn_response_t
                                    struct arena *arena)
 {
     const struct add_partitions_to_txn_response_topic *topics = result->topic_results.items;
-    size_t count = 0;
-    for (int32_t i = 0; i < result->topic_results.count; i++) {
-        count += (size_t)topics[i].results_by_partition.count;
-    }
+    size_t count = ARRAY_SUM(size_t, topic, topics, result->topic_results.count,
+                             (size_t)topic->results_by_partition.count);
     struct results out = {{arena_array(arena, count, sizeof(struct txn_partition)), 0},
                           arena_array(arena, count, sizeof(int16_t))};
     for (int32_t i = 0; i < result->topic_results.count; i++) {

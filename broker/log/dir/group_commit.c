@@ -82,12 +82,8 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
 
 static bool all_writes_succeeded(const struct sync_round *round)
 {
-    for (size_t i = 0; i < round->item_count; i++) {
-        if (round->items[i].write.segment != NULL && !round->items[i].write.succeeded) {
-            return false;
-        }
-    }
-    return true;
+    return !ARRAY_ANY(item, round->items, round->item_count,
+                      item->write.segment != NULL && !item->write.succeeded);
 }
 
 /* On a full disk the round syncs its files, like any other. */

@@ -139,12 +139,8 @@ enum err remnants_load(struct list *remnants, struct env_fs *fs, const char *dir
 
 bool remnants_contain(const struct list *remnants, const char *topic, int32_t partition)
 {
-    LIST_FOREACH_ENTRY(remnant, remnants, const struct remnant, node) {
-        if (remnant->partition == partition && strcmp(remnant->topic, topic) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return LIST_FIND(remnant, remnants, const struct remnant, node,
+                     remnant->partition == partition && strcmp(remnant->topic, topic) == 0) != NULL;
 }
 
 void remnants_free(struct list *remnants)

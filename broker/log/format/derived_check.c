@@ -283,12 +283,7 @@ bool derived_check_end(struct derived_check *check)
     if (check->complete) {
         check_completeness(check);
     }
-    for (int i = 0; i < DERIVED_FILES; i++) {
-        if (check->damage[i] != NULL) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(item, check->damage, DERIVED_FILES, *item == NULL);
 }
 
 void derived_check_free(struct derived_check *check)

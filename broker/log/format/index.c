@@ -46,32 +46,14 @@ void index_add_time(struct segment_index *index, int64_t base_offset, int64_t ti
 
 int32_t index_floor(const struct segment_index *index, int64_t base_offset, int64_t offset)
 {
-    size_t low = 0;
-    size_t high = index->offset_count;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        if (base_offset + index->offsets[mid].relative_offset <= offset) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
+    size_t low =
+        BISECT(i, index->offset_count, base_offset + index->offsets[i].relative_offset <= offset);
     return low == 0 ? 0 : index->offsets[low - 1].position;
 }
 
 size_t index_count_times_below(const struct segment_index *index, int64_t timestamp_ms)
 {
-    size_t low = 0;
-    size_t high = index->time_count;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        if (index->times[mid].timestamp < timestamp_ms) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    return low;
+    return BISECT(i, index->time_count, index->times[i].timestamp < timestamp_ms);
 }
 
 int64_t index_time_floor(const struct segment_index *index, int64_t base_offset,

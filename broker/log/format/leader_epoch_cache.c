@@ -85,31 +85,12 @@ int32_t epochs_last(const struct epochs *e)
 /* Counts the entries whose epoch is at most `epoch`. */
 static size_t count_up_to_epoch(const struct epochs *e, int32_t epoch)
 {
-    size_t low = 0;
-    size_t high = e->count;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        if (e->entries[mid].epoch <= epoch) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
-    return low;
+    return BISECT(i, e->count, e->entries[i].epoch <= epoch);
 }
 
 int32_t epochs_at(const struct epochs *e, int64_t offset)
 {
-    size_t low = 0;
-    size_t high = e->count;
-    while (low < high) {
-        size_t mid = low + (high - low) / 2;
-        if (e->entries[mid].start_offset <= offset) {
-            low = mid + 1;
-        } else {
-            high = mid;
-        }
-    }
+    size_t low = BISECT(i, e->count, e->entries[i].start_offset <= offset);
     return low == 0 ? -1 : e->entries[low - 1].epoch;
 }
 

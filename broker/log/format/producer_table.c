@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -113,15 +114,7 @@ size_t producer_table_page_of(const struct producer_table *table, int64_t id)
 /* Sets *at to the position that `id` has or would get, and returns true if it is present. */
 static bool search_page(const struct producer_page *page, int64_t id, int *at)
 {
-    int low = 0;
-    for (int high = page->count; low < high;) {
-        int middle = low + (high - low) / 2;
-        if (page->items[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    int low = BISECT(i, page->count, page->items[i].id < id);
     *at = low;
     return low < page->count && page->items[low].id == id;
 }

@@ -39,16 +39,7 @@ void txns_add(struct txns *t, const struct txn *txn)
 
 size_t txns_count_below(const struct txns *t, int64_t offset)
 {
-    size_t low = 0;
-    for (size_t high = t->count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (t->items[middle].last_offset < offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, t->count, t->items[i].last_offset < offset);
 }
 
 void txns_keep(struct txns *t, int64_t from, int64_t to)

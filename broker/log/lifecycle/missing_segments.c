@@ -106,13 +106,10 @@ static bool manifest_shows_loss(const struct load *load, size_t i)
  * one only if it is interrupted. */
 static bool index_shows_loss(const struct load *load, size_t i)
 {
-    for (size_t k = 0; load->swap_count == 0 && k < load->index_count; k++) {
-        if (load->indexed[k] > load->bases[i] && load->indexed[k] >= load->segments[i].end_offset &&
-            load->indexed[k] < load->bases[i + 1]) {
-            return true;
-        }
-    }
-    return false;
+    return load->swap_count == 0 &&
+           ARRAY_ANY(item, load->indexed, load->index_count,
+                     *item > load->bases[i] && *item >= load->segments[i].end_offset &&
+                         *item < load->bases[i + 1]);
 }
 
 static bool lacks_synced_records(const struct load *load, size_t i)
@@ -145,15 +142,7 @@ enum err load_replace_missing_after(struct load *load, struct env_fs *fs, size_t
 
 static bool has_segment(const struct load *load, int64_t base)
 {
-    size_t low = 0;
-    for (size_t high = load->base_count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (load->bases[middle] < base) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, load->base_count, load->bases[i] < base);
     return low < load->base_count && load->bases[low] == base;
 }
 

@@ -309,12 +309,7 @@ static enum err check_overlap(struct load *load, size_t i, bool trusted)
 
 static bool is_marked(const struct load *load, int64_t base_offset)
 {
-    for (size_t i = 0; i < load->marked_count; i++) {
-        if (load->marked[i] == base_offset) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_CONTAINS(load->marked, load->marked_count, base_offset);
 }
 
 static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, bool check,

@@ -538,11 +538,7 @@ void log_move_cancel(struct log_move *move)
 
 int64_t log_move_copied_bytes(const struct log_move *move)
 {
-    int64_t bytes = 0;
-    for (size_t i = 0; i < move->files.copy_count; i++) {
-        bytes += move->files.copies[i].bytes;
-    }
-    return bytes;
+    return ARRAY_SUM(int64_t, copy, move->files.copies, move->files.copy_count, copy->bytes);
 }
 
 int64_t log_move_end_offset(const struct log_move *move)

@@ -99,10 +99,7 @@ void producer_memory_recount(struct log *log)
         return;
     }
     struct producers *p = log_edit_producers(log);
-    size_t owned = 0;
-    for (size_t i = 0; i < p->owner_count; i++) {
-        owned += p->owners[i].aborted;
-    }
+    size_t owned = ARRAY_SUM(size_t, item, p->owners, p->owner_count, item->aborted);
     for (size_t i = 0; i < p->owner_count; i++) {
         struct producer_owner *owner = &p->owners[i];
         /* Aborted transactions do not record their owner. The unowned ones are the oldest and go

@@ -55,16 +55,7 @@ const struct log_damage *log_damage_at(const struct log *log, size_t index)
 /* Returns the index of the first range that ends above `offset`. */
 static size_t index_from(const struct log *log, int64_t offset)
 {
-    size_t low = 0;
-    for (size_t high = log_damage_count(log); low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (log->damage->entries[middle].range.next_offset <= offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, log_damage_count(log), log->damage->entries[i].range.next_offset <= offset);
 }
 
 const struct log_damage *log_damage_from(const struct log *log, int64_t offset)

@@ -221,10 +221,8 @@ static void add_quorum(const struct broker *broker, struct samples *out)
         return;
     }
     const struct quorum_voter_set *voters = quorum_voters(quorum);
-    bool is_observer = role == QUORUM_FOLLOWER;
-    for (int32_t i = 0; i < voters->count; i++) {
-        is_observer = is_observer && voters->voters[i].id != broker->node_id;
-    }
+    bool is_observer = role == QUORUM_FOLLOWER && ARRAY_ALL(voter, voters->voters, voters->count,
+                                                            voter->id != broker->node_id);
     samples_add(out, METRIC_QUORUM_STATE,
                 samples_label(out, NULL, "state", is_observer ? "observer" : states[role]), 1);
     samples_add(out, METRIC_QUORUM_LEADER, NULL, quorum_leader(quorum));

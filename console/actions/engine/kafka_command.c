@@ -110,10 +110,8 @@ static void add_reassignments(const struct action *a, enum action_phase phase, s
 {
     struct bytes moves = {0};
     if (list_partitions(&a->plan, phase, &moves) > 0) {
-        bool cancels = false;
-        FOR_EACH(row, a->plan.rows, a->plan.row_count) {
-            cancels |= row->skip_reason == NULL && row->to_replicas.count == 0;
-        }
+        bool cancels = ARRAY_ANY(row, a->plan.rows, a->plan.row_count,
+                                 row->skip_reason == NULL && row->to_replicas.count == 0);
         kafka_command_begin(out, a, "kafka-reassign-partitions.sh");
         bytes_printf(out, cancels ? " --cancel" : " --execute");
         if (cancels && a->spec.copy.keeps_throttles) {

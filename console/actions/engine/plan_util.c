@@ -242,10 +242,8 @@ const char *action_reassign_advice(int16_t code)
 
 void action_reserve_rows(struct action_plan *plan, const struct model *m)
 {
-    size_t count = 0;
-    for (int i = 0; i < m->topic_count; i++) {
-        count += (size_t)m->topics[i].partition_count;
-    }
+    size_t count =
+        ARRAY_SUM(size_t, topic, m->topics, m->topic_count, (size_t)topic->partition_count);
     plan->rows = arena_array(&plan->arena, count + 1, sizeof *plan->rows);
 }
 
@@ -293,12 +291,7 @@ void action_format_dirs(const struct action_row *r, char out[TEXT_MAX])
 
 bool action_brokers_contain(struct action_brokers b, int32_t broker)
 {
-    for (int i = 0; i < b.count; i++) {
-        if (b.ids[i] == broker) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_CONTAINS(b.ids, b.count, broker);
 }
 
 bool action_row_adds(const struct action_row *row, int32_t broker)
@@ -309,11 +302,8 @@ bool action_row_adds(const struct action_row *row, int32_t broker)
 
 int action_row_copies(const struct action_row *row)
 {
-    int count = 0;
-    for (int i = 0; i < row->to_replicas.count; i++) {
-        count += action_row_adds(row, row->to_replicas.ids[i]);
-    }
-    return count;
+    return ARRAY_SUM(int, id, row->to_replicas.ids, row->to_replicas.count,
+                     action_row_adds(row, *id));
 }
 
 int64_t action_row_copy_bytes(const struct action_row *row)

@@ -4,13 +4,9 @@
 
 bool replica_dirs_await(struct action_plan *plan, const struct model *m)
 {
-    FOR_EACH(b, m->brokers, m->broker_count) {
-        if (b->alive && b->unresponsive_since_ms == 0 && m->parts[MODEL_LOG_DIRS].error == NULL &&
-            action_awaits_dirs(plan, m, b)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(b, m->brokers, m->broker_count,
+                     b->alive && b->unresponsive_since_ms == 0 &&
+                         m->parts[MODEL_LOG_DIRS].error == NULL && action_awaits_dirs(plan, m, b));
 }
 
 struct replica_location replica_dirs_locate(const struct action_row *row, const struct model *m,

@@ -55,11 +55,10 @@ static void add_fence(struct action_plan *plan, const struct model_transaction *
 static void plan_markers(struct action_plan *plan, const struct model *m,
                          const struct model_transaction *t)
 {
-    bool fence = false;
-    for (int i = 0; t->coordinator != MODEL_NO_BROKER && i < t->partition_count; i++) {
-        fence = fence || (t->partitions[i].status == TRANSACTION_HANGING &&
-                          t->partitions[i].producer_epoch >= t->producer_epoch);
-    }
+    bool fence = t->coordinator != MODEL_NO_BROKER &&
+                 ARRAY_ANY(partition, t->partitions, t->partition_count,
+                           partition->status == TRANSACTION_HANGING &&
+                               partition->producer_epoch >= t->producer_epoch);
     if (fence) {
         add_fence(plan, t);
     }

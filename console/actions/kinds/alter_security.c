@@ -140,10 +140,8 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
     }
     for (int i = 0; c->kind == SECURITY_QUOTA && i < c->entries.count; i++) {
         const struct security_entry *wanted = &c->entries.items[i];
-        bool exists = wanted->quota == NULL;
-        for (int k = 0; !exists && k < plan->row_count; k++) {
-            exists = strstr(plan->rows[k].topic, wanted->quota) != NULL;
-        }
+        bool exists = wanted->quota == NULL || ARRAY_ANY(row, plan->rows, plan->row_count,
+                                                         strstr(row->topic, wanted->quota) != NULL);
         if (!exists) {
             text_add(action_add_notice(plan), "%s is not set.", wanted->quota);
         }

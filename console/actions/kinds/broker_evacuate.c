@@ -114,10 +114,8 @@ static void add_shares(struct action_plan *plan, const struct model *m)
     char *text = action_add_detail(plan, "to");
     int named = 0;
     for (int i = 0; i < m->broker_count; i++) {
-        int count = 0;
-        FOR_EACH(row, plan->rows, plan->row_count) {
-            count += row->before != row->after && row->after == m->brokers[i].id;
-        }
+        int count = ARRAY_SUM(int, row, plan->rows, plan->row_count,
+                              row->before != row->after && row->after == m->brokers[i].id);
         if (count > 0) {
             text_add(text, "%sbroker %d gets %d leader%s", named++ == 0 ? "" : ", ",
                      (int)m->brokers[i].id, count, action_plural(count));

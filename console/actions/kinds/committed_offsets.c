@@ -18,11 +18,7 @@ bool committed_offsets_deletes(const struct action_row *row)
 bool committed_offsets_any(const struct action_plan *plan,
                            bool (*selects)(const struct action_row *row))
 {
-    bool found = false;
-    for (int i = 0; i < plan->row_count && !found; i++) {
-        found = selects(&plan->rows[i]);
-    }
-    return found;
+    return ARRAY_ANY(item, plan->rows, plan->row_count, selects(item));
 }
 
 static void add_result(struct admin_request *r, struct wire_str topic, int32_t partition,

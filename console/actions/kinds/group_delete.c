@@ -13,12 +13,8 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
 
 static bool has_internal_topics(const struct model_topology *t)
 {
-    FOR_EACH(s, t->subtopologies, t->subtopology_count) {
-        if (s->topic_count > 0 && s->topics[s->topic_count - 1].role != TOPIC_SOURCE) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(s, t->subtopologies, t->subtopology_count,
+                     s->topic_count > 0 && s->topics[s->topic_count - 1].role != TOPIC_SOURCE);
 }
 
 static bool plan_deletion(struct action_plan *plan, const struct action_spec *spec,

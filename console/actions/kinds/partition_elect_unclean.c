@@ -104,10 +104,8 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
     }
     replica_logs_read(q, m, survey->partitions, survey->count);
     for (int i = 0; i < m->broker_count; i++) {
-        bool has_replica = false;
-        for (int j = 0; j < survey->count && !has_replica; j++) {
-            has_replica = replica_logs_find(&survey->partitions[j], m->brokers[i].id) != NULL;
-        }
+        bool has_replica = ARRAY_ANY(partition, survey->partitions, survey->count,
+                                     replica_logs_find(partition, m->brokers[i].id) != NULL);
         if (has_replica && m->brokers[i].alive) {
             survey->plain_brokers++;
             request_config(q, m->brokers[i].id);
@@ -137,12 +135,9 @@ static bool is_current(const struct partition_logs *logs, const struct model *m,
 /* Returns a log that its running broker may still be recovering, or NULL. */
 static const struct replica_log *find_opening(const struct partition_logs *p)
 {
-    FOR_EACH(log, p->logs, p->count) {
-        if (log->is_live && log->error != KAFKA_NONE && log->error != KAFKA_KAFKA_STORAGE_ERROR) {
-            return log;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(log, p->logs, p->count,
+                      log->is_live && log->error != KAFKA_NONE &&
+                          log->error != KAFKA_KAFKA_STORAGE_ERROR);
 }
 
 static const char *describe_logs(struct action_plan *plan, const struct partition_logs *p)

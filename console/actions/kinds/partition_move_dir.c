@@ -253,11 +253,10 @@ static enum batch_step track_moves(struct action *a, const struct model *m, char
 static bool verify_moves(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct model_broker *b = model_find_broker(m, a->spec.broker);
-    int arrived = 0;
-    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
-        arrived += row->skip_reason == NULL &&
-                   has_arrived(row, dir_contents_locate(b, row->topic, row->partition));
-    }
+    int arrived =
+        ARRAY_SUM(int, row, a->plan.rows, a->plan.row_count,
+                  row->skip_reason == NULL &&
+                      has_arrived(row, dir_contents_locate(b, row->topic, row->partition)));
     text_add(now, "%d of %d in the planned directory", arrived, a->plan.change_count);
     return arrived == a->plan.change_count;
 }

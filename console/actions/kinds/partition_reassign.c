@@ -55,11 +55,8 @@ static void add_leader(char text[TEXT_MAX], const struct model_partition *p)
  * keeps waiting for the replicas that the old reassignment was adding. */
 static bool needs_cancellation(struct action_brokers target, const struct model_partition *p)
 {
-    bool unwanted = false;
-    for (int i = 0; i < p->replica_count; i++) {
-        unwanted = unwanted || (p->replicas[i].adding &&
-                                !action_brokers_contain(target, p->replicas[i].broker));
-    }
+    bool unwanted = ARRAY_ANY(replica, p->replicas, p->replica_count,
+                              replica->adding && !action_brokers_contain(target, replica->broker));
     for (int i = 0; i < target.count; i++) {
         unwanted = unwanted && model_find_replica(p, target.ids[i]) != NULL;
     }

@@ -133,11 +133,7 @@ static bool was_elected_since(const struct action_row *original, const struct ac
 
 static bool has_dirs(const struct journal_entry *entry)
 {
-    bool any = false;
-    FOR_EACH(row, entry->rows, entry->row_count) {
-        any |= row->dir_count > 0;
-    }
-    return any;
+    return ARRAY_ANY(row, entry->rows, entry->row_count, row->dir_count > 0);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -178,11 +174,9 @@ static bool is_change(const struct action_row *row)
 static bool has_replaced_only(const struct model_partition *p, struct action_brokers before,
                               int32_t broker)
 {
-    bool matches = p->replica_count == before.count;
-    FOR_EACH(id, before.ids, before.count) {
-        matches = matches && (*id == broker || model_find_replica(p, *id) != NULL);
-    }
-    return matches;
+    return p->replica_count == before.count &&
+           ARRAY_ALL(id, before.ids, before.count,
+                     *id == broker || model_find_replica(p, *id) != NULL);
 }
 
 static void add_row(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
@@ -225,10 +219,7 @@ static void add_row(struct action_plan *plan, const struct action_spec *spec, co
 
 static void validate(struct action_plan *plan, int total)
 {
-    int reordered = 0;
-    for (int i = 0; i < plan->row_count; i++) {
-        reordered += plan->rows[i].interim.count > 0;
-    }
+    int reordered = ARRAY_SUM(int, row, plan->rows, plan->row_count, row->interim.count > 0);
     text_add(action_add_detail(plan, "partitions"),
              "%d in total: %d to change, %d already done, %d left out", total, plan->change_count,
              plan->row_count - plan->change_count, plan->omission_count);

@@ -192,10 +192,7 @@ bool rebalance_refuses_broker(struct action_plan *plan, const struct model_broke
 static void validate(struct action_plan *plan, const struct model *m)
 {
     plan->possible = plan->change_count > 0;
-    int skipped = 0;
-    FOR_EACH(row, plan->rows, plan->row_count) {
-        skipped += row->skip_reason != NULL;
-    }
+    int skipped = ARRAY_SUM(int, row, plan->rows, plan->row_count, row->skip_reason != NULL);
     if (plan->change_count + skipped == 0) {
         text_add(plan->notice, "Nothing to do: no partition needs to be reassigned.");
         plan->already_applied = true;

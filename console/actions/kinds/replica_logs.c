@@ -26,12 +26,7 @@ struct reader {
 
 struct replica_log *replica_logs_find(const struct partition_logs *p, int64_t broker)
 {
-    for (int i = 0; i < p->count; i++) {
-        if (p->logs[i].broker == broker) {
-            return &p->logs[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, p->logs, p->count, item->broker == broker);
 }
 
 static struct replica_log *find_log(const struct reader *r, struct wire_str topic,

@@ -515,10 +515,7 @@ static void warn_uncommitted(const struct planner *pl)
 static void warn_about_state(const struct planner *pl)
 {
     struct action_plan *plan = pl->plan;
-    bool moves_offset = false;
-    for (int i = 0; i < plan->row_count; i++) {
-        moves_offset = moves_offset || plan->rows[i].before != plan->rows[i].after;
-    }
+    bool moves_offset = ARRAY_ANY(row, plan->rows, plan->row_count, row->before != row->after);
     if (pl->type->has_share_state) {
         text_add(action_add_notice(plan),
                  "Acknowledgements and delivery counts are discarded, and no undo restores them: "

@@ -240,10 +240,8 @@ static bool plan_skip(struct action_plan *plan, const struct action_spec *spec,
         err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
         return false;
     }
-    bool is_reported = false;
-    for (int i = 0; i < p->replica_count; i++) {
-        is_reported |= damage_is_reported_by(model_find_broker(m, p->replicas[i].broker));
-    }
+    bool is_reported = ARRAY_ANY(replica, p->replicas, p->replica_count,
+                                 damage_is_reported_by(model_find_broker(m, replica->broker)));
     if (error != NULL && !(is_reported && has_reports(m, p, 1))) {
         text_add(plan->notice, "Cannot read the log directories: %s.", text_sanitize(error, safe));
     } else if (!has_reports(m, p, 1)) {

@@ -46,11 +46,7 @@ static bool is_legal(const char *topic)
 
 static int count_live_brokers(const struct model *m)
 {
-    int count = 0;
-    for (int i = 0; i < m->broker_count; i++) {
-        count += m->brokers[i].alive;
-    }
-    return count;
+    return ARRAY_SUM(int, broker, m->brokers, m->broker_count, broker->alive);
 }
 
 static bool plan_create(struct action_plan *plan, const struct action_spec *spec,

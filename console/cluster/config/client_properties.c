@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/arrays.h"
 #include "common/base/mem.h"
 #include "common/base/properties.h"
 #include "common/base/str.h"
@@ -40,12 +41,7 @@ struct loader {
 
 static struct entry *find_entry(const struct loader *l, const char *name)
 {
-    for (size_t i = 0; i < l->count; i++) {
-        if (strcmp(l->entries[i].name, name) == 0) {
-            return &l->entries[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, l->entries, l->count, strcmp(item->name, name) == 0);
 }
 
 static const char *find_setting(void *ctx, const char *name)

@@ -345,10 +345,8 @@ static enum err on_name(void *ctx, const struct ini_entry *e, struct err_text *t
 {
     struct lister *l = ctx;
     (void)text;
-    bool known = e->section[0] == '\0';
-    for (int i = 0; i < l->count; i++) {
-        known = known || strcmp(l->names[i], e->section) == 0;
-    }
+    bool known = e->section[0] == '\0' ||
+                 ARRAY_ANY(name, l->names, l->count, strcmp(*name, e->section) == 0);
     if (!known && l->count < l->capacity) {
         snprintf(l->names[l->count++], CONTEXT_NAME_BYTES, "%s", e->section);
     }

@@ -315,12 +315,9 @@ void connection_options_apply(struct connection_options *c, struct cluster_optio
 static const struct address_mapping *find_mapping(const struct connection_options *c,
                                                   const char *host, uint16_t port)
 {
-    FOR_EACH(m, c->mappings, c->mapping_count) {
-        if (strcasecmp(m->from.host, host) == 0 && (m->from.port == 0 || m->from.port == port)) {
-            return m;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(m, c->mappings, c->mapping_count,
+                      strcasecmp(m->from.host, host) == 0 &&
+                          (m->from.port == 0 || m->from.port == port));
 }
 
 static struct net_tls_expiry *find_peer(const struct connection_options *c, const char *host,

@@ -56,12 +56,7 @@ struct tracked_broker {
 
 static struct tracked_broker *find_broker(const struct client_tracker *t, int32_t id)
 {
-    for (size_t i = 0; i < t->count; i++) {
-        if (t->brokers[i].id == id) {
-            return &t->brokers[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(broker, t->brokers, t->count, broker->id == id);
 }
 
 static void forget_broker(struct client_tracker *t, int32_t broker)

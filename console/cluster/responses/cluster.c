@@ -458,10 +458,9 @@ static void forget_unregistered(struct model *draft, const struct describe_clust
 {
     int kept = 0;
     FOR_EACH_MUTABLE(b, draft->brokers, draft->broker_count) {
-        bool listed = !b->fenced || b->replicas > 0;
-        for (int32_t j = 0; j < r->brokers.count && !listed; j++) {
-            listed = r->brokers.items[j].broker_id == b->id;
-        }
+        bool listed =
+            !b->fenced || b->replicas > 0 ||
+            ARRAY_ANY(broker, r->brokers.items, r->brokers.count, broker->broker_id == b->id);
         if (listed) {
             draft->brokers[kept] = *b;
             draft->brokers[kept++].fenced = false;

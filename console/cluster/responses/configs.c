@@ -300,10 +300,8 @@ void apply_topic_overrides(struct model *draft, const struct describe_configs_re
         if (t == NULL || from->error_code != KAFKA_NONE) {
             continue;
         }
-        size_t count = 0;
-        for (int32_t j = 0; j < from->configs.count; j++) {
-            count += from->configs.items[j].config_source == SOURCE_TOPIC;
-        }
+        size_t count = ARRAY_SUM(size_t, config, from->configs.items, from->configs.count,
+                                 config->config_source == SOURCE_TOPIC);
         struct model_settings *s = t->overrides = arena_alloc(&draft->arena, sizeof *s);
         *s = (struct model_settings){
             .broker = MODEL_NO_BROKER,

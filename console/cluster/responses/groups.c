@@ -117,10 +117,7 @@ static void set_error(struct model *draft, struct model_group *g, const char *wh
 
 void group_update_merge(struct model *draft, struct model_group *g)
 {
-    int assigned = 0;
-    for (int i = 0; i < g->member_count; i++) {
-        assigned += g->members[i].partition_count;
-    }
+    int assigned = ARRAY_SUM(int, member, g->members, g->member_count, member->partition_count);
     struct model_group next = *g;
     next.offsets =
         arena_array(&draft->arena, (size_t)(g->offset_count + assigned) + 1, sizeof *g->offsets);
@@ -250,11 +247,8 @@ static size_t decode_assignment(struct wire_bytes bytes, struct consumer_protoco
         *out = (struct consumer_protocol_assignment){0};
         return error == ERR_TOO_LARGE ? max_bytes : 0;
     }
-    size_t size = 0;
-    FOR_EACH_ITEM(t, out->assigned_partitions) {
-        size += (size_t)t->topic.size + (size_t)t->partitions.count * GROUP_PARTITION_BYTES;
-    }
-    return size;
+    return ARRAY_SUM(size_t, t, out->assigned_partitions.items, out->assigned_partitions.count,
+                     (size_t)t->topic.size + (size_t)t->partitions.count * GROUP_PARTITION_BYTES);
 }
 
 /* The member must have room for the partitions. An impossible topic name is ignored. */

@@ -40,12 +40,8 @@ struct model_token tokens_read(struct arena *arena,
 const struct describe_delegation_token_response_token *
 tokens_find(const struct describe_delegation_token_response *response, const char *id)
 {
-    for (int32_t i = 0; i < response->tokens.count; i++) {
-        if (wire_str_is(response->tokens.items[i].token_id, id)) {
-            return &response->tokens.items[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(token, response->tokens.items, response->tokens.count,
+                      wire_str_is(token->token_id, id));
 }
 
 const char *tokens_explain_error(int16_t code)

@@ -105,15 +105,7 @@ void protobuf_type_prepare(struct protobuf_type *type, struct arena *arena)
 
 const struct protobuf_field *protobuf_type_find(const struct protobuf_type *type, int32_t number)
 {
-    size_t low = 0;
-    for (size_t high = type->field_count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (type->fields[middle].number < number) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    size_t low = BISECT(i, type->field_count, type->fields[i].number < number);
     return low < type->field_count && type->fields[low].number == number ? &type->fields[low]
                                                                          : NULL;
 }
@@ -136,10 +128,7 @@ static void keep(void *ctx, void *pointer)
 static bool merge(struct slot *slot, struct protobuf_memory *memory)
 {
     ProtobufCBinaryData *parts = (void *)slot->items;
-    size_t size = 0;
-    for (size_t i = 0; i < slot->count; i++) {
-        size += parts[i].len;
-    }
+    size_t size = ARRAY_SUM(size_t, part, parts, slot->count, part->len);
     ProtobufCBinaryData all = {0, allocate(memory, size)};
     for (size_t i = 0; i < slot->count && all.data != NULL; i++) {
         if (parts[i].len > 0) {

@@ -16,10 +16,9 @@ static const char *use_type(struct printer *p, const struct protobuf_field *fiel
     if (field->type == NULL) {
         return protobuf_kind_name(field->kind);
     }
-    bool is_known = strncmp(field->type->name, "google.protobuf.", strlen("google.protobuf.")) == 0;
-    for (int i = 0; i < p->type_count; i++) {
-        is_known = is_known || p->types[i] == field->type;
-    }
+    bool is_known =
+        strncmp(field->type->name, "google.protobuf.", strlen("google.protobuf.")) == 0 ||
+        ARRAY_CONTAINS(p->types, p->type_count, field->type);
     if (!is_known && p->type_count < MAX_TYPES) {
         p->types[p->type_count++] = field->type;
     }

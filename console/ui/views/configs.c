@@ -105,12 +105,7 @@ static bool is_per_broker(const char *name)
     static const char *const per_broker[] = {
         "node.id",     "broker.id", "listeners", "advertised.listeners",
         "broker.rack", "log.dirs",  "log.dir",   "metadata.log.dir"};
-    for (size_t i = 0; i < sizeof per_broker / sizeof *per_broker; i++) {
-        if (strcmp(per_broker[i], name) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(item, per_broker, ARRAY_LENGTH(per_broker), strcmp(*item, name) == 0);
 }
 
 static bool compares_brokers(const struct view *v)

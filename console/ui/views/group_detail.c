@@ -229,10 +229,8 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
 static const char *describe_problem(const struct model_group *g, char out[TEXT_MAX])
 {
     struct model_cause cause;
-    bool uncommitted = g->unassigned_records > 0;
-    for (int i = 0; i < g->offset_count; i++) {
-        uncommitted = uncommitted || g->offsets[i].committed == MODEL_NONE;
-    }
+    bool uncommitted = g->unassigned_records > 0 || ARRAY_ANY(offset, g->offsets, g->offset_count,
+                                                              offset->committed == MODEL_NONE);
     out[0] = '\0';
     if (g->obstacle != NULL) {
         text_add(out, "%s: ", g->member_count > 0 ? "not ready" : "cannot start");

@@ -113,10 +113,8 @@ static void summarize_client(const struct view *v, int name_cells, struct summar
     const struct model_client *c = o->busiest.client;
     const char *dot = glyph(GLYPH_DOT);
     if (c == NULL) {
-        bool reported = false;
-        for (int i = 0; i < v->model->broker_count; i++) {
-            reported = reported || v->model->brokers[i].reports_statistics;
-        }
+        bool reported = ARRAY_ANY(broker, v->model->brokers, v->model->broker_count,
+                                  broker->reports_statistics);
         text_add(out->name, "%s", reported ? "none seen" : "not reported");
         text_add(out->details[0], "%s", reported ? "" : "only barnabasd reports clients");
         return;

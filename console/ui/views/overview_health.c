@@ -220,10 +220,8 @@ static enum style count_omitted(const struct overview *o, const struct entries *
                                               MODEL_HEALTH_UNKNOWN, MODEL_HEALTH_OK};
     enum style style = STYLE_DIM;
     for (size_t k = 0; k < sizeof order / sizeof *order; k++) {
-        int count = 0;
-        for (int i = 0; i < o->cause_count; i++) {
-            count += o->lines[i].cause.severity == order[k];
-        }
+        int count =
+            ARRAY_SUM(int, line, o->lines, o->cause_count, line->cause.severity == order[k]);
         for (int i = 0; i < e->count; i++) {
             count -= e->at[i].cause->severity == order[k] && e->at[i].rows > 0;
         }

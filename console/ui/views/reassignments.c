@@ -150,10 +150,7 @@ static void add_throttles(const struct model *m, char out[TEXT_MAX])
 
 static void header_line(const struct view *v, struct view_head *h)
 {
-    int topics = 0;
-    for (int i = 0; i < v->model->topic_count; i++) {
-        topics += v->model->topics[i].throttled;
-    }
+    int topics = ARRAY_SUM(int, topic, v->model->topics, v->model->topic_count, topic->throttled);
     enum style style = topics > 0 && v->table.row_count == 0 ? STYLE_WARNING : STYLE_NORMAL;
     char *line = view_head_line(h, style);
     bool known = v->model->parts[MODEL_REASSIGNMENTS].state == MODEL_READ;

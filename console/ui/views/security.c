@@ -82,10 +82,8 @@ static void iterations_value(const struct row *row, struct cell *c)
 static void rules_value(const struct row *row, struct cell *c)
 {
     struct security_list list = entries_of(row, SECURITY_ACL, c);
-    int denials = 0;
-    for (int i = 0; i < list.count; i++) {
-        denials += list.items[i].acl.permission_type == ACL_DENY;
-    }
+    int denials =
+        ARRAY_SUM(int, item, list.items, list.count, item->acl.permission_type == ACL_DENY);
     c->numeric = true;
     c->number = list.count;
     if (list.count > denials) {

@@ -24,11 +24,8 @@ static int count_unresponsive_leaders(const struct row *row)
 {
     const struct model_topic *t = row->item;
     const struct consumers *of = row->owner;
-    int count = 0;
-    for (int i = 0; i < t->partition_count; i++) {
-        count += model_leader_is_unresponsive(of->m, &t->partitions[i]);
-    }
-    return count;
+    return ARRAY_SUM(int, partition, t->partitions, t->partition_count,
+                     model_leader_is_unresponsive(of->m, partition));
 }
 
 static void state_value(const struct row *row, struct cell *c)
@@ -125,10 +122,8 @@ static void add_group(const struct model *m, const struct model_group *g,
 static struct consumers *find_consumers(const struct model *m)
 {
     struct consumers *by_topic = mem_array((size_t)m->topic_count + 1, sizeof *by_topic);
-    bool all_read = model_freshness_of(m, 1u << MODEL_GROUPS).complete;
-    for (int i = 0; i < m->group_count; i++) {
-        all_read = all_read && m->groups[i].offsets_state == MODEL_READ;
-    }
+    bool all_read = model_freshness_of(m, 1u << MODEL_GROUPS).complete &&
+                    ARRAY_ALL(group, m->groups, m->group_count, group->offsets_state == MODEL_READ);
     for (int i = 0; i < m->topic_count; i++) {
         by_topic[i].m = m;
         by_topic[i].lag = value_number(all_read ? MODEL_NONE : MODEL_UNKNOWN);

@@ -19,10 +19,8 @@ static void cell_waiting_groups(struct cell *c, const struct model *m,
     cell_text(c, "");
     c->style = STYLE_NOTICE;
     for (int i = 0; count > 0 && i < m->group_count; i++) {
-        bool waits = false;
-        for (int j = 0; j < count && !waits; j++) {
-            waits = transaction_blocks_group(&partitions[j], &m->groups[i]);
-        }
+        bool waits = ARRAY_ANY(partition, partitions, count,
+                               transaction_blocks_group(partition, &m->groups[i]));
         if (waits) {
             text_add(c->text, "%s%s", c->text[0] == '\0' ? "" : ", ", m->groups[i].group);
         }

@@ -8,10 +8,8 @@ static int16_t check_join(const struct modern_group *group,
                           const struct join_group_request *request, struct modern_member **member)
 {
     const struct consumer_groups_config *config = &group->service->config.consumer;
-    bool shared = false;
-    for (int32_t i = 0; i < request->protocols.count && !shared; i++) {
-        shared = embedded_protocol_is_shared(group, request->protocols.items[i].name);
-    }
+    bool shared = ARRAY_ANY(protocol, request->protocols.items, request->protocols.count,
+                            embedded_protocol_is_shared(group, protocol->name));
     if (!shared || !wire_str_is(request->protocol_type, "consumer") ||
         (!config->allows_upgrade && !config->allows_downgrade)) {
         return KAFKA_INCONSISTENT_GROUP_PROTOCOL;

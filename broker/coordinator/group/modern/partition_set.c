@@ -68,11 +68,7 @@ size_t partition_entries_of_topic(const struct partition_entry *entries, size_t 
 
 size_t partition_set_overlap(const struct partition_set *a, const struct partition_set *b)
 {
-    size_t count = 0;
-    for (size_t i = 0; i < a->count; i++) {
-        count += partition_set_find(b, a->items[i].id) != NULL;
-    }
-    return count;
+    return ARRAY_SUM(size_t, item, a->items, a->count, partition_set_find(b, item->id) != NULL);
 }
 
 bool partition_set_equal(const struct partition_set *a, const struct partition_set *b)

@@ -24,12 +24,8 @@ static bool may_hold(const struct modern_member *member, const struct uuid *topi
 
 bool modern_member_is_blocked(const struct modern_member *member)
 {
-    for (size_t i = 0; i < member->target.count; i++) {
-        if (is_unreleased(member, member->target.items[i].id)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(item, member->target.items, member->target.count,
+                     is_unreleased(member, item->id));
 }
 
 /* A member that reports nothing still owns what it was given. */

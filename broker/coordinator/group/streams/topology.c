@@ -146,12 +146,7 @@ static void link_topics(struct topology *t, int32_t index)
 
 static bool are_indexes_below(const int16_t *indexes, int32_t count, int32_t limit)
 {
-    for (int32_t i = 0; i < count; i++) {
-        if (indexes[i] < 0 || indexes[i] >= limit) {
-            return false;
-        }
-    }
-    return true;
+    return !ARRAY_ANY(item, indexes, count, *item < 0 || *item >= limit);
 }
 
 static const char *find_subtopology_defect(const struct subtopology *sub)
@@ -216,12 +211,8 @@ static const struct topology_topic *size_repartition_topics(struct topology *t)
             }
         }
     }
-    FOR_EACH_MUTABLE(topic, t->topics, t->topic_count) {
-        if (topic->is_repartition && topic->required_partitions == 0) {
-            return topic;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(topic, t->topics, t->topic_count,
+                      topic->is_repartition && topic->required_partitions == 0);
 }
 
 static const char *find_defect(struct topology *t)
