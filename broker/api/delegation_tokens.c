@@ -41,9 +41,8 @@ static int16_t check_creation(struct request *request)
         }
         has_only_users = wire_str_is(type, "User");
     }
-    for (int32_t i = 0; i < body->renewers.count; i++) {
-        has_only_users =
-            has_only_users && wire_str_is(body->renewers.items[i].principal_type, "User");
+    FOR_EACH_ITEM(renewer, body->renewers) {
+        has_only_users = has_only_users && wire_str_is(renewer->principal_type, "User");
     }
     return has_only_users ? KAFKA_NONE : KAFKA_INVALID_PRINCIPAL_TYPE;
 }

@@ -40,10 +40,9 @@ static bool add_controller(void *ctx, const struct image_controller *controller)
     if (fill->response->brokers.count == CONTROLLERS_MAX) {
         return false;
     }
-    for (int32_t i = 0; i < controller->endpoint_count; i++) {
-        if (strcasecmp(controller->endpoints[i].listener, fill->request->context.listener_name) ==
-            0) {
-            add(fill, controller->id, &controller->endpoints[i], NULL, false);
+    FOR_EACH(endpoint, controller->endpoints, controller->endpoint_count) {
+        if (strcasecmp(endpoint->listener, fill->request->context.listener_name) == 0) {
+            add(fill, controller->id, endpoint, NULL, false);
             break;
         }
     }

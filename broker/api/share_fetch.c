@@ -493,9 +493,8 @@ static bool update_session(struct share_call *call)
 {
     const struct share_fetch_request *body = call->body;
     FOR_EACH_ITEM(topic, body->topics) {
-        for (int32_t k = 0; k < topic->partitions.count; k++) {
-            struct share_partition_key key = {topic->topic_id,
-                                              topic->partitions.items[k].partition_index};
+        FOR_EACH_ITEM(partition, topic->partitions) {
+            struct share_partition_key key = {topic->topic_id, partition->partition_index};
             if (!share_session_add(call->session, &key)) {
                 return false;
             }

@@ -41,14 +41,13 @@ static enum err load_all(struct env *env, const struct broker_settings *settings
     struct channel_config listeners[TLS_LISTENERS_MAX];
     size_t count = tls_settings_listeners(settings, listeners);
     tls_settings_warn_unused(settings, env_logger(env));
-    for (size_t i = 0; i < count; i++) {
+    FOR_EACH(listener, listeners, count) {
         struct ssl_principal_mapper *mapper =
-            compile_mapping_rules(settings, listeners[i].listener, text);
-        enum err error =
-            mapper != NULL ? load_listener(env, &listeners[i], false, text) : ERR_INVALID;
+            compile_mapping_rules(settings, listener->listener, text);
+        enum err error = mapper != NULL ? load_listener(env, listener, false, text) : ERR_INVALID;
         ssl_principal_mapper_free(mapper);
         if (error != ERR_NONE && !(error == ERR_STALE && allow_expired)) {
-            err_wrap(text, "listener %s", listeners[i].listener);
+            err_wrap(text, "listener %s", listener->listener);
             return error;
         }
     }

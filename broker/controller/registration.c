@@ -109,10 +109,9 @@ static void check_directories(struct check *check)
 static bool listens_at(const struct broker_registration_request *request,
                        const struct image_endpoint *endpoint)
 {
-    for (int32_t i = 0; i < request->listeners.count; i++) {
-        if (wire_str_is(request->listeners.items[i].name, endpoint->listener) &&
-            wire_str_is(request->listeners.items[i].host, endpoint->host) &&
-            request->listeners.items[i].port == endpoint->port) {
+    FOR_EACH_ITEM(listener, request->listeners) {
+        if (wire_str_is(listener->name, endpoint->listener) &&
+            wire_str_is(listener->host, endpoint->host) && listener->port == endpoint->port) {
             return true;
         }
     }

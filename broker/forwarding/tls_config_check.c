@@ -143,11 +143,10 @@ static struct tls_config_check *check_listeners(const struct api_context *api,
     env_post_init(&check->completion, complete);
     struct channel_config listeners[TLS_LISTENERS_MAX];
     size_t count = tls_settings_listeners(api->settings, listeners);
-    for (size_t i = 0; i < count; i++) {
+    FOR_EACH(listener, listeners, count) {
         struct env_tls_config config;
-        if (affects(proposal, listeners[i].listener) &&
-            tls_settings_read(&listeners[i], &proposal->arena, &config, &check->failure) ==
-                ERR_NONE) {
+        if (affects(proposal, listener->listener) &&
+            tls_settings_read(listener, &proposal->arena, &config, &check->failure) == ERR_NONE) {
             check->running++;
             env_tls_check(api->env, &config, on_checked, check);
         }

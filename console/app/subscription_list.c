@@ -32,10 +32,9 @@ static void on_configs(void *ctx, const struct client_result *result)
     }
     FOR_EACH_ITEM(from, response->results) {
         json_t *settings = json_object();
-        for (int32_t k = 0; k < from->configs.count; k++) {
-            json_object_set_new(
-                settings, wire_str_dup(&l->arena, from->configs.items[k].name),
-                json_text_encode(wire_str_dup(&l->arena, from->configs.items[k].value)));
+        FOR_EACH_ITEM(config, from->configs) {
+            json_object_set_new(settings, wire_str_dup(&l->arena, config->name),
+                                json_text_encode(wire_str_dup(&l->arena, config->value)));
         }
         json_array_append_new(
             l->subscriptions,

@@ -85,10 +85,9 @@ static void count_writers(const struct model *m, const struct subtopology *s, in
     int inputs = topology_input_count(s);
     bool may_be_resized = inputs > 1 && s->topics[inputs - 1].role == TOPIC_REPARTITION_SOURCE;
     int32_t tasks = may_be_resized ? 0 : count_tasks(m, s);
-    for (int i = 0; i < s->topic_count; i++) {
-        const struct model_topic *sink = s->topics[i].role == TOPIC_REPARTITION_SINK
-                                             ? model_find_topic(m, s->topics[i].name)
-                                             : NULL;
+    FOR_EACH(topic, s->topics, s->topic_count) {
+        const struct model_topic *sink =
+            topic->role == TOPIC_REPARTITION_SINK ? model_find_topic(m, topic->name) : NULL;
         if (sink != NULL) {
             int32_t *count = &writers[sink - m->topics];
             *count = tasks > 0 && (*count == 0 || *count == tasks) ? tasks : AMBIGUOUS;

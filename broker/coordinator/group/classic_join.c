@@ -528,9 +528,8 @@ static int16_t check_metadata_size(struct group_shard *shard, const struct coord
     int64_t limit = (int64_t)coordinator_max_batch_bytes(&shard->base);
     int64_t total = 0;
     bool fits = true;
-    for (int32_t i = 0; i < request->protocols.count; i++) {
-        int64_t size = (int64_t)request->protocols.items[i].name.size +
-                       request->protocols.items[i].metadata.size;
+    FOR_EACH_ITEM(protocol, request->protocols) {
+        int64_t size = (int64_t)protocol->name.size + protocol->metadata.size;
         total += size;
         fits = fits && size <= limit && total <= FULL_SIZE_PROTOCOLS_MAX * limit;
     }

@@ -27,9 +27,8 @@ static int64_t join_field_bytes(const struct member *member)
     int64_t bytes = coordinator_string_bytes(member->client_id) +
                     coordinator_string_bytes(member->client_host) +
                     memory_block_bytes((size_t)member->protocol_count * sizeof *member->protocols);
-    for (int32_t i = 0; i < member->protocol_count; i++) {
-        bytes += coordinator_string_bytes(member->protocols[i].name) +
-                 data_bytes(member->protocols[i].metadata_size);
+    FOR_EACH(protocol, member->protocols, member->protocol_count) {
+        bytes += coordinator_string_bytes(protocol->name) + data_bytes(protocol->metadata_size);
     }
     return bytes;
 }

@@ -92,11 +92,10 @@ static void store_assignment(struct classic_group *group, const struct sync_grou
     LIST_FOREACH(node, &group->members) {
         member_set_assignment(CONTAINER_OF(node, struct member, node), NULL, 0);
     }
-    for (int32_t i = 0; i < request->assignments.count; i++) {
-        struct member *member = member_find(group, request->assignments.items[i].member_id);
+    FOR_EACH_ITEM(assignment, request->assignments) {
+        struct member *member = member_find(group, assignment->member_id);
         if (member != NULL) { /* The assignment may include members that have left. */
-            member_set_assignment(member, request->assignments.items[i].assignment.data,
-                                  request->assignments.items[i].assignment.size);
+            member_set_assignment(member, assignment->assignment.data, assignment->assignment.size);
         }
     }
     ASSERT(group->state == GROUP_COMPLETING_REBALANCE && !group->storing_assignment);

@@ -59,17 +59,16 @@ static int by_partition(const void *name, const void *entry)
 static void drop_checkpointed(struct journal_content *content, const struct checkpoint *points)
 {
     struct journal_entry *end = content->entries + content->count;
-    for (size_t i = 0; i < points->count; i++) {
+    FOR_EACH(line, points->lines, points->count) {
         char name[LOG_NAME_MAX];
-        snprintf(name, sizeof name, "%s-%d", points->lines[i].topic,
-                 (int)points->lines[i].partition);
+        snprintf(name, sizeof name, "%s-%d", line->topic, (int)line->partition);
         struct journal_entry *entry =
             bsearch(name, content->entries, content->count, sizeof *entry, by_partition);
         while (entry != NULL && entry > content->entries && by_partition(name, entry - 1) == 0) {
             entry--;
         }
         for (; entry != NULL && entry < end && by_partition(name, entry) == 0; entry++) {
-            entry->size = entry->end_offset > points->lines[i].offset ? entry->size : 0;
+            entry->size = entry->end_offset > line->offset ? entry->size : 0;
         }
     }
     size_t kept = 0;

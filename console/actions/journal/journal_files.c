@@ -30,13 +30,12 @@ json_t *journal_number(int64_t n)
 json_t *journal_omissions(const struct action_omission *omissions, int count)
 {
     json_t *list = json_array();
-    for (int i = 0; i < count; i++) {
+    FOR_EACH(omission, omissions, count) {
         json_t *o = json_object();
-        journal_set(o, "name", json_text_encode(omissions[i].name));
+        journal_set(o, "name", json_text_encode(omission->name));
         journal_set(o, "partition",
-                    omissions[i].partition < 0 ? json_null()
-                                               : json_integer(omissions[i].partition));
-        journal_set(o, "reason", json_text_encode(omissions[i].reason));
+                    omission->partition < 0 ? json_null() : json_integer(omission->partition));
+        journal_set(o, "reason", json_text_encode(omission->reason));
         json_array_append_new(list, o);
     }
     return list;

@@ -53,9 +53,8 @@ read_subtopology(struct model *draft,
     for (int32_t i = 0; i < from->source_topics.count; i++) {
         add_topic(draft, &s, from->source_topics.items[i], TOPIC_SOURCE, 0);
     }
-    for (int32_t i = 0; i < from->repartition_source_topics.count; i++) {
-        add_topic(draft, &s, from->repartition_source_topics.items[i].name,
-                  TOPIC_REPARTITION_SOURCE, from->repartition_source_topics.items[i].partitions);
+    FOR_EACH_ITEM(topic, from->repartition_source_topics) {
+        add_topic(draft, &s, topic->name, TOPIC_REPARTITION_SOURCE, topic->partitions);
     }
     for (int32_t i = 0; i < from->repartition_sink_topics.count; i++) {
         add_topic(draft, &s, from->repartition_sink_topics.items[i], TOPIC_REPARTITION_SINK, 0);

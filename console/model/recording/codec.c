@@ -253,14 +253,13 @@ static int64_t get_number(struct codec *c, const struct field_table *t, const st
 static bool is_consistent_group(const struct model_group *g)
 {
     const struct model_topology *topology = topology_of(g);
-    for (int i = 0; i < g->offset_count; i++) {
-        if (g->offsets[i].member < -1 || g->offsets[i].member >= g->member_count) {
+    FOR_EACH(offset, g->offsets, g->offset_count) {
+        if (offset->member < -1 || offset->member >= g->member_count) {
             return false;
         }
     }
-    for (int i = 0; i < topology->task_count; i++) {
-        if (topology->tasks[i].member >= g->member_count ||
-            topology->tasks[i].subtopology >= topology->subtopology_count) {
+    FOR_EACH(task, topology->tasks, topology->task_count) {
+        if (task->member >= g->member_count || task->subtopology >= topology->subtopology_count) {
             return false;
         }
     }

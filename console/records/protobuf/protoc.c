@@ -113,10 +113,9 @@ struct protoc *protoc_start(const struct protoc_input *input, int64_t now_ms,
                             struct err_text *error)
 {
     ASSERT(input->text_count <= PROTOC_MAX_TEXTS);
-    for (size_t i = 0; i < input->text_count; i++) {
-        if (!is_plain_name(input->texts[i].name)) {
-            err_set(error, "the import name \"%.100s\" is not a plain relative path",
-                    input->texts[i].name);
+    FOR_EACH(text, input->texts, input->text_count) {
+        if (!is_plain_name(text->name)) {
+            err_set(error, "the import name \"%.100s\" is not a plain relative path", text->name);
             return NULL;
         }
     }

@@ -122,10 +122,9 @@ static void rank_objects(const struct view *v, struct overview *o)
         int severity = !model_broker_responds(m, b->id) ? 2 : b->out_of_sync > 0;
         rank(&o->brokers, b, m->broker_count > OVERVIEW_MIN_BROKERS ? severity : 0);
     }
-    for (int i = 0; i < m->topic_count; i++) {
-        if (!m->topics[i].internal) {
-            rank(&o->topics, &m->topics[i],
-                 model_topic_throughput(&m->topics[i]).rate_milli.number);
+    FOR_EACH(topic, m->topics, m->topic_count) {
+        if (!topic->internal) {
+            rank(&o->topics, topic, model_topic_throughput(topic).rate_milli.number);
         }
     }
     FOR_EACH(g, m->groups, m->group_count) {

@@ -193,10 +193,9 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
 static struct wire_str choose_protocol(const struct modern_member *leader)
 {
     const classic_metadata *classic = consumer_metadata(leader)->classic_member_metadata;
-    for (int32_t i = 0; i < classic->supported_protocols.count; i++) {
-        if (embedded_protocol_is_shared(leader->group,
-                                        classic->supported_protocols.items[i].name)) {
-            return classic->supported_protocols.items[i].name;
+    FOR_EACH_ITEM(protocol, classic->supported_protocols) {
+        if (embedded_protocol_is_shared(leader->group, protocol->name)) {
+            return protocol->name;
         }
     }
     return WIRE_STR_NULL;

@@ -242,9 +242,8 @@ static struct metadata_size metadata_size(const void *value)
         metadata->process_id.size +
             (metadata->user_endpoint != NULL ? metadata->user_endpoint->host.size : 0),
         metadata->client_tags.count * (int64_t)sizeof *metadata->client_tags.items};
-    for (int32_t i = 0; i < metadata->client_tags.count; i++) {
-        size.record_bytes +=
-            metadata->client_tags.items[i].key.size + metadata->client_tags.items[i].value.size + 3;
+    FOR_EACH_ITEM(tag, metadata->client_tags) {
+        size.record_bytes += tag->key.size + tag->value.size + 3;
     }
     return size;
 }

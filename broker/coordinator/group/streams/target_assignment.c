@@ -58,11 +58,10 @@ static void add_member_history(struct plan_input *input, const struct modern_mem
                                           .member = index,
                                           .offset = task_offsets_find(offsets, task)});
     }
-    for (size_t i = 0; i < offsets->count; i++) {
-        add_history(input, topology, offsets->items[i].task,
-                    (struct task_history){.kind = TASK_STATE_REPORTED,
-                                          .member = index,
-                                          .offset = offsets->items[i].offset});
+    FOR_EACH(offset, offsets->items, offsets->count) {
+        add_history(input, topology, offset->task,
+                    (struct task_history){
+                        .kind = TASK_STATE_REPORTED, .member = index, .offset = offset->offset});
     }
 }
 

@@ -388,9 +388,8 @@ static bool count_tasks(struct topology *t, struct arena *arena)
             total += count;
             sub->task_count = count > sub->task_count ? count : sub->task_count;
         }
-        for (int32_t i = 0; i < sub->spec->state_changelog_topics.count; i++) {
-            struct topology_topic *changelog =
-                topology_find_topic(t, sub->spec->state_changelog_topics.items[i].name);
+        FOR_EACH_ITEM(topic, sub->spec->state_changelog_topics) {
+            struct topology_topic *changelog = topology_find_topic(t, topic->name);
             if (changelog->reader < 0) {
                 changelog->required_partitions = sub->task_count;
             }
