@@ -32,8 +32,7 @@ add_topic(struct api_call *call, struct wire_str name, int32_t partitions)
     wire_struct_defaults(&wire_struct_elect_leaders_response_replica_election_result, topic);
     topic->topic = name;
     topic->partition_result.count = 0;
-    topic->partition_result.items =
-        arena_array(call->arena, (size_t)partitions + 1, sizeof *topic->partition_result.items);
+    ITEMS_RESERVE(call->arena, topic->partition_result, partitions);
     return topic;
 }
 
@@ -41,8 +40,7 @@ static void allocate_results(struct api_call *call, size_t topics)
 {
     struct elect_leaders_response *response = call->response;
     response->replica_election_results.count = 0;
-    response->replica_election_results.items =
-        arena_array(call->arena, topics + 1, sizeof *response->replica_election_results.items);
+    ITEMS_RESERVE(call->arena, response->replica_election_results, topics);
 }
 
 /* Version 0 has no top-level error code, so the error is also set on every partition. */

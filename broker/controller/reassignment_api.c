@@ -52,16 +52,12 @@ static void fill_response(struct api_call *call, int16_t error, const char *mess
      * topics, return the default (true), as Kafka does. */
     response->allow_replication_factor_change =
         count == 0 || request->allow_replication_factor_change;
-    response->responses.items =
-        arena_array(call->arena, (size_t)count + 1, sizeof *response->responses.items);
-    response->responses.count = count;
+    ITEMS_NEW(call->arena, response->responses, count);
     for (int32_t i = 0; i < count; i++) {
         const requested_topic *topic = &request->topics.items[i];
         response_topic *result = &response->responses.items[i];
         result->name = topic->name;
-        result->partitions.count = topic->partitions.count;
-        result->partitions.items = arena_array(call->arena, (size_t)topic->partitions.count + 1,
-                                               sizeof *result->partitions.items);
+        ITEMS_NEW(call->arena, result->partitions, topic->partitions.count);
         for (int32_t k = 0; k < topic->partitions.count; k++) {
             response_partition *out = &result->partitions.items[k];
             out->partition_index = topic->partitions.items[k].partition_index;

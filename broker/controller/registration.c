@@ -182,9 +182,7 @@ static void fill_record(struct register_broker_record *record, int16_t version,
     record->incarnation_id = request->incarnation_id;
     record->rack = request->rack;
     int32_t count = request->listeners.count;
-    record->end_points.items =
-        arena_array(arena, (size_t)count + 1, sizeof *record->end_points.items);
-    record->end_points.count = count;
+    ITEMS_NEW(arena, record->end_points, count);
     for (int32_t i = 0; i < count; i++) {
         record->end_points.items[i].name = request->listeners.items[i].name;
         record->end_points.items[i].host = request->listeners.items[i].host;
@@ -193,8 +191,7 @@ static void fill_record(struct register_broker_record *record, int16_t version,
             request->listeners.items[i].security_protocol;
     }
     count = request->features.count;
-    record->features.items = arena_array(arena, (size_t)count + 1, sizeof *record->features.items);
-    record->features.count = count;
+    ITEMS_NEW(arena, record->features, count);
     for (int32_t i = 0; i < count; i++) {
         record->features.items[i].name = request->features.items[i].name;
         record->features.items[i].min_supported_version =
@@ -340,9 +337,7 @@ void controller_registration_handle(struct controller *controller, struct api_ca
     record.controller_id = request->controller_id;
     record.incarnation_id = request->incarnation_id;
     int32_t count = request->listeners.count;
-    record.end_points.items =
-        arena_array(call->arena, (size_t)count + 1, sizeof *record.end_points.items);
-    record.end_points.count = count;
+    ITEMS_NEW(call->arena, record.end_points, count);
     for (int32_t i = 0; i < count; i++) {
         record.end_points.items[i].name = request->listeners.items[i].name;
         record.end_points.items[i].host = request->listeners.items[i].host;
@@ -351,9 +346,7 @@ void controller_registration_handle(struct controller *controller, struct api_ca
             request->listeners.items[i].security_protocol;
     }
     count = request->features.count;
-    record.features.items =
-        arena_array(call->arena, (size_t)count + 1, sizeof *record.features.items);
-    record.features.count = count;
+    ITEMS_NEW(call->arena, record.features, count);
     for (int32_t i = 0; i < count; i++) {
         record.features.items[i].name = request->features.items[i].name;
         record.features.items[i].min_supported_version =

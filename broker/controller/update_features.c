@@ -271,8 +271,7 @@ static void fill_response(struct api_call *call)
 {
     const struct update_features_request *request = call->request;
     struct update_features_response *response = call->response;
-    response->results.items = arena_array(call->arena, (size_t)request->feature_updates.count + 1,
-                                          sizeof *response->results.items);
+    ITEMS_RESERVE(call->arena, response->results, request->feature_updates.count);
     response->results.count = call->version <= 1 ? request->feature_updates.count : 0;
     for (int32_t i = 0; i < response->results.count; i++) {
         response->results.items[i].feature = request->feature_updates.items[i].feature;

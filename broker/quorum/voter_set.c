@@ -125,8 +125,7 @@ void quorum_put_voters(struct wire_out *value, const struct quorum_voter_set *se
     struct arena arena = {0};
     struct voters_record record;
     wire_defaults(&wire_voters_record, &record);
-    record.voters.items = arena_array(&arena, (size_t)set->count + 1, sizeof *record.voters.items);
-    record.voters.count = set->count;
+    ITEMS_NEW(&arena, record.voters, set->count);
     for (int32_t i = 0; i < set->count; i++) {
         const struct quorum_voter *voter = &set->voters[i];
         __typeof__(record.voters.items) to = &record.voters.items[i];
@@ -134,9 +133,7 @@ void quorum_put_voters(struct wire_out *value, const struct quorum_voter_set *se
         to->voter_directory_id = voter->directory_id;
         to->k_raft_version_feature.min_supported_version = voter->min_version;
         to->k_raft_version_feature.max_supported_version = voter->max_version;
-        to->endpoints.items =
-            arena_array(&arena, (size_t)voter->endpoint_count + 1, sizeof *to->endpoints.items);
-        to->endpoints.count = voter->endpoint_count;
+        ITEMS_NEW(&arena, to->endpoints, voter->endpoint_count);
         for (int32_t k = 0; k < voter->endpoint_count; k++) {
             to->endpoints.items[k].name = wire_str(voter->endpoints[k].name);
             to->endpoints.items[k].host = wire_str(voter->endpoints[k].host);

@@ -177,8 +177,7 @@ static void fill_features(struct broker *broker, struct broker_registration_requ
 {
     size_t count = 0;
     const struct controller_feature *features = controller_default_features(&count);
-    request->features.items = arena_array(&broker->registration.request.arena, count + 1,
-                                          sizeof *request->features.items);
+    ITEMS_RESERVE(&broker->registration.request.arena, request->features, count);
     request->features.count = (int32_t)count + 1;
     for (size_t i = 0; i < count; i++) {
         request->features.items[i].name = wire_str(features[i].name);

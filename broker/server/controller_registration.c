@@ -41,8 +41,7 @@ static int32_t fill_listeners(struct broker *broker,
                               struct controller_registration_request *request)
 {
     struct arena *arena = &broker->controller_registration.request.arena;
-    request->listeners.items = arena_array(arena, (size_t)broker->sockets.listener_count + 1,
-                                           sizeof *request->listeners.items);
+    ITEMS_RESERVE(arena, request->listeners, broker->sockets.listener_count);
     FOR_EACH(listener, broker->sockets.listeners, broker->sockets.listener_count) {
         if (listener->kind == API_CONTROLLER) {
             int32_t n = request->listeners.count++;
@@ -59,8 +58,7 @@ static void fill_features(struct broker *broker, struct controller_registration_
 {
     size_t count = 0;
     const struct controller_feature *features = controller_default_features(&count);
-    request->features.items = arena_array(&broker->controller_registration.request.arena, count + 1,
-                                          sizeof *request->features.items);
+    ITEMS_RESERVE(&broker->controller_registration.request.arena, request->features, count);
     request->features.count = (int32_t)count + 1;
     for (size_t i = 0; i < count; i++) {
         request->features.items[i].name = wire_str(features[i].name);

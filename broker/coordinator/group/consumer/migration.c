@@ -215,8 +215,7 @@ static bool fill_classic_members(const struct modern_group *group,
         (int64_t)(HASH_COUNT(group->members) - leaving->count) > group->service->config.max_size) {
         return false;
     }
-    value->members.items =
-        arena_array(arena, HASH_COUNT(group->members) + 1, sizeof *value->members.items);
+    ITEMS_RESERVE(arena, value->members, HASH_COUNT(group->members));
     for (const struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
         if (string_set_contains(&leaving->ids, wire_str(m->id))) {
             continue;
