@@ -175,9 +175,9 @@ static enum err choose_voters(struct options *out, enum broker_format_voters vot
                               struct err_text *text)
 {
     if (out->format_voters != BROKER_FORMAT_FROM_CONFIG) {
-        err_set(text, "--standalone, --initial-controllers and --no-initial-controllers are "
-                      "mutually exclusive");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "--standalone, --initial-controllers and --no-initial-controllers are "
+                        "mutually exclusive");
     }
     out->format_voters = voters;
     return ERR_NONE;
@@ -187,8 +187,8 @@ static enum err choose_decoder(struct options *out, enum dump_decoder decoder,
                                struct err_text *text)
 {
     if (out->dump.decoder != DUMP_TEXT && out->dump.decoder != decoder) {
-        err_set(text, "only one decoder can be used: dump each topic's files separately");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "only one decoder can be used: dump each topic's files separately");
     }
     out->dump.decoder = decoder;
     return ERR_NONE;
@@ -199,8 +199,7 @@ static enum err parse_max_bytes(struct options *out, const char *value, struct e
     char *end = NULL;
     out->dump.max_bytes = strtoll(value, &end, 10);
     if (end == value || *end != '\0' || out->dump.max_bytes < 0) {
-        err_set(text, "--max-bytes %.80s: expected a number of bytes", value);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "--max-bytes %.80s: expected a number of bytes", value);
     }
     return ERR_NONE;
 }
@@ -226,34 +225,34 @@ static enum err apply(const struct option_row *row, const char *value, struct op
         return choose_voters(out, BROKER_FORMAT_NO_INITIAL, text);
     case OPT_ADD_SCRAM:
         if (out->scram_count == OPTIONS_SCRAM_MAX) {
-            err_set(text, "at most %d --add-scram arguments are allowed: add other users later",
-                    OPTIONS_SCRAM_MAX);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID,
+                            "at most %d --add-scram arguments are allowed: add other users later",
+                            OPTIONS_SCRAM_MAX);
         }
         out->scram[out->scram_count++] = value;
         break;
     case OPT_FEATURE:
         if (out->feature_count == OPTIONS_FEATURES_MAX) {
-            err_set(text, "at most %d --feature arguments are allowed: name each feature once",
-                    OPTIONS_FEATURES_MAX);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID,
+                            "at most %d --feature arguments are allowed: name each feature once",
+                            OPTIONS_FEATURES_MAX);
         }
         out->features[out->feature_count++] = value;
         break;
     case OPT_SET:
         if (out->set_count == OPTIONS_SETS_MAX) {
-            err_set(text,
-                    "at most %d --set arguments are allowed: put the settings in a file and use "
-                    "--config",
-                    OPTIONS_SETS_MAX);
-            return ERR_INVALID;
+            return ERR_FAIL(
+                text, ERR_INVALID,
+                "at most %d --set arguments are allowed: put the settings in a file and use "
+                "--config",
+                OPTIONS_SETS_MAX);
         }
         out->sets[out->set_count++] = value;
         break;
     case OPT_FILES:
         if (out->dump_files != NULL) {
-            err_set(text, "--files can be given only once: separate the files with commas");
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID,
+                            "--files can be given only once: separate the files with commas");
         }
         out->dump_files = value;
         break;
@@ -266,9 +265,9 @@ static enum err apply(const struct option_row *row, const char *value, struct op
         out->help_settings = value != NULL && strcmp(value, "settings") == 0;
         out->help_man = value != NULL && strcmp(value, "man") == 0;
         if (value != NULL && !out->help_settings && !out->help_man) {
-            err_set(text, "--help=%.80s: unknown help topic; use --help=settings or --help=man",
-                    value);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID,
+                            "--help=%.80s: unknown help topic; use --help=settings or --help=man",
+                            value);
         }
         break;
     }
@@ -308,10 +307,10 @@ static enum err reject_argument(const struct command_row *command, const char *a
                                 struct err_text *text)
 {
     /* The value is omitted, because it may contain a password. */
-    err_set(text, "unknown argument '%.*s%s': see barnabasd %s%s--help",
-            (int)strcspn(argument, "="), argument, strchr(argument, '=') != NULL ? "=..." : "",
-            command->name, command == commands ? "" : " ");
-    return ERR_INVALID;
+    return ERR_FAIL(text, ERR_INVALID, "unknown argument '%.*s%s': see barnabasd %s%s--help",
+                    (int)strcspn(argument, "="), argument,
+                    strchr(argument, '=') != NULL ? "=..." : "", command->name,
+                    command == commands ? "" : " ");
 }
 
 static enum err apply_positional(char *argument, struct options *out, struct err_text *text)
@@ -325,8 +324,8 @@ static enum err apply_positional(char *argument, struct options *out, struct err
             continue;
         }
         if (out->command != commands && out->command != c) {
-            err_set(text, "%s and %s are mutually exclusive", out->command->name, c->name);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "%s and %s are mutually exclusive",
+                            out->command->name, c->name);
         }
         out->command = c;
         *(bool *)((char *)out + c->flag_offset) = true;
@@ -344,21 +343,20 @@ static enum err check_command(const struct parser *p, const struct options *opti
             continue;
         }
         if (o->command != commands) {
-            err_set(text, "%s requires the %s command", o->row->name, o->command->name);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "%s requires the %s command", o->row->name,
+                            o->command->name);
         }
         if (command->operand != NULL) {
-            err_set(text, "%s cannot be used with the %s command", o->row->name, command->name);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "%s cannot be used with the %s command",
+                            o->row->name, command->name);
         }
     }
     if (command->operand != NULL && options->path_count == 0 && options->dump_files == NULL) {
-        err_set(text, "%s requires at least one %s", command->name, command->operand);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%s requires at least one %s", command->name,
+                        command->operand);
     }
     if (options->recovery.execute && options->recovery.backup == NULL) {
-        err_set(text, "--execute requires --backup DIR");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "--execute requires --backup DIR");
     }
     return ERR_NONE;
 }

@@ -104,9 +104,8 @@ static bool load_request(struct request *request, const struct rpc_call *call, s
     request->frame = buf_from_bytes(&out.bytes);
     wire_out_free(&out);
     if (invalid_field != NULL) {
-        err_set(why, "%s version %d cannot represent the value of %s", api->name, version,
-                invalid_field);
-        return false;
+        return ERR_FAIL(why, false, "%s version %d cannot represent the value of %s", api->name,
+                        version, invalid_field);
     }
     struct wire_in in = wire_in_of(request->frame->data, request->frame->size);
     return request_decode_header(request, &in, why) == KAFKA_NONE &&

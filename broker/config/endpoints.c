@@ -110,9 +110,8 @@ enum err listener_protocol_find(const char *map, const char *name, enum security
         size_t size = strcspn(at, ",");
         const char *colon = memchr(at, ':', size);
         if (colon == NULL) {
-            err_set(text, "'%.*s' is not in the format NAME:PROTOCOL", (int)(size < 80 ? size : 80),
-                    at);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "'%.*s' is not in the format NAME:PROTOCOL",
+                            (int)(size < 80 ? size : 80), at);
         }
         if (strncasecmp(at, name, name_size) == 0 &&
             at + name_size + strspn(at + name_size, BLANKS) == colon) {
@@ -130,11 +129,10 @@ enum err listener_protocol_find(const char *map, const char *name, enum security
             return ERR_NONE;
         }
     }
-    err_set(text,
-            "'%.*s' is not a security protocol (expected PLAINTEXT, SSL, SASL_PLAINTEXT or "
-            "SASL_SSL)",
-            (int)(word_size < 80 ? word_size : 80), word);
-    return ERR_INVALID;
+    return ERR_FAIL(text, ERR_INVALID,
+                    "'%.*s' is not a security protocol (expected PLAINTEXT, SSL, SASL_PLAINTEXT or "
+                    "SASL_SSL)",
+                    (int)(word_size < 80 ? word_size : 80), word);
 }
 
 static enum err endpoint_parse(const char *item, const char *map, struct endpoint *out,
@@ -143,16 +141,14 @@ static enum err endpoint_parse(const char *item, const char *map, struct endpoin
     const char *sign = strstr(item, "://");
     if (sign == NULL || !name_parse(item, (size_t)(sign - item), out->name) ||
         !host_port_parse(sign + 3, out->host, &out->port)) {
-        err_set(text, "'%.100s' is not in the format NAME://HOST:PORT", item);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "'%.100s' is not in the format NAME://HOST:PORT", item);
     }
     enum err error = listener_protocol_find(map, out->name, &out->protocol, text);
     if (error == ERR_NOT_FOUND) {
-        err_set(text,
-                "listener %s has no protocol: add %s:PLAINTEXT (or another protocol) to "
-                "listener.security.protocol.map",
-                out->name, out->name);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "listener %s has no protocol: add %s:PLAINTEXT (or another protocol) to "
+                        "listener.security.protocol.map",
+                        out->name, out->name);
     }
     if (error != ERR_NONE) {
         err_wrap(text, "listener.security.protocol.map");

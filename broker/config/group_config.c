@@ -212,9 +212,8 @@ static enum err check_limits(const struct broker_settings *bs, const struct numb
         return ERR_NONE;
     }
     const char *limit = low ? number->min : number->max;
-    err_set(text, "%s: %" PRId64 " must be at %s %s (%" PRId64 ")", name, value,
-            low ? "least" : "most", limit, settings_long(bs->values, limit));
-    return ERR_INVALID;
+    return ERR_FAIL(text, ERR_INVALID, "%s: %" PRId64 " must be at %s %s (%" PRId64 ")", name,
+                    value, low ? "least" : "most", limit, settings_long(bs->values, limit));
 }
 
 enum err group_limits_check(const struct broker_settings *bs, const char *name, const char *value,

@@ -109,9 +109,9 @@ static enum err format_name(const char *format, const struct name_parts *name,
             size_t digits = strspn(at + 1, DIGITS);
             long index = digits > 0 ? strtol(at + 1, NULL, 10) : -1;
             if (index < 0 || index > name->component_count) {
-                err_set(text, "the format '%.80s' may refer only to $0 to $%ld", format,
-                        name->component_count);
-                return ERR_INVALID;
+                return ERR_FAIL(text, ERR_INVALID,
+                                "the format '%.80s' may refer only to $0 to $%ld", format,
+                                name->component_count);
             }
             piece = name->parts[index];
             piece_size = strlen(piece);
@@ -120,8 +120,7 @@ static enum err format_name(const char *format, const struct name_parts *name,
             at += piece_size;
         }
         if (size + piece_size >= JAVA_REGEX_NAME_BYTES) {
-            err_set(text, "the name is too long");
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "the name is too long");
         }
         memcpy(out + size, piece, piece_size);
         size += piece_size;

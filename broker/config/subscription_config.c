@@ -33,20 +33,19 @@ static enum err compile_item(const char *item, struct regex *patterns[CLIENT_SEL
     }
     if (selector == CLIENT_SELECTORS || pattern == NULL || pattern[1] == '\0' ||
         strchr(pattern + 1, '=') != NULL) {
-        err_set(
-            text,
+        return ERR_FAIL(
+            text, ERR_INVALID,
             "match: '%.100s' is not valid (expected NAME=REGEX, such as client_id=app-.*, where "
             "REGEX contains neither ',' nor '=')",
             item);
-        return ERR_INVALID;
     }
     pattern += 1 + strspn(pattern + 1, " ");
     char reason[160];
     regex_free(patterns[selector]);
     patterns[selector] = regex_compile(pattern, strlen(pattern), reason, sizeof reason);
     if (patterns[selector] == NULL) {
-        err_set(text, "match: '%.100s' is not a valid RE2 expression: %s", pattern, reason);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "match: '%.100s' is not a valid RE2 expression: %s",
+                        pattern, reason);
     }
     return ERR_NONE;
 }

@@ -163,15 +163,14 @@ static enum err check_value(const struct setting_def *def, const char *name, con
     /* DescribeConfigs returns every value but a password in a protocol string. */
     if (!dynamic && def->type != SETTING_PASSWORD &&
         utf8_convert(UTF8_INTERNAL, value, strlen(value), UTF8_STANDARD, NULL) > INT16_MAX) {
-        err_set(text, "%.150s: the value exceeds %d bytes: shorten it", name, INT16_MAX);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%.150s: the value exceeds %d bytes: shorten it", name,
+                        INT16_MAX);
     }
     if (def->type == SETTING_PASSWORD && def->effect == EFFECT_IMPLEMENTED &&
         (dynamic ? secret_text_has_placeholder(value) : secret_text_is_placeholder(value))) {
-        err_set(text, "%.150s: a ${...} placeholder was not replaced%s", name,
-                dynamic ? "; variables work only in the static configuration"
-                        : ": supply the secret itself");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%.150s: a ${...} placeholder was not replaced%s", name,
+                        dynamic ? "; variables work only in the static configuration"
+                                : ": supply the secret itself");
     }
     struct setting_value parsed;
     enum err error = setting_parse(def, value, &parsed, text);
@@ -187,11 +186,11 @@ static enum err check_value(const struct setting_def *def, const char *name, con
     }
     setting_value_free(&parsed);
     if (error == ERR_NONE && def->effect == EFFECT_UNSUPPORTED && !is_built_in(def, value)) {
-        err_set(text,
-                "%.150s is not supported by this version of Barnabas: %s; remove the setting to "
-                "run without it",
-                name, def->unsupported_reason);
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(
+            text, ERR_UNSUPPORTED,
+            "%.150s is not supported by this version of Barnabas: %s; remove the setting to "
+            "run without it",
+            name, def->unsupported_reason);
     }
     return error;
 }
@@ -260,35 +259,34 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
     const struct setting_def *def = settings_table_resolve(bs->broker_table, name);
     ASSERT(def != NULL && layer < SETTING_LAYERS);
     if (!(def->flags & (SETTING_DYNAMIC_BROKER | SETTING_DYNAMIC_CLUSTER))) {
-        err_set(text,
-                "%.150s cannot be changed dynamically: change it in the broker's configuration "
-                "file and restart it",
-                name);
-        return ERR_INVALID;
+        return ERR_FAIL(
+            text, ERR_INVALID,
+            "%.150s cannot be changed dynamically: change it in the broker's configuration "
+            "file and restart it",
+            name);
     }
     /* Resolving these would let a client that may alter configs read the broker's files. */
     if (config_providers_has_variable(value) ||
         (strcmp(name, "config.providers") == 0 && value[0] != '\0')) {
-        err_set(
-            text,
+        return ERR_FAIL(
+            text, ERR_INVALID,
             "%.150s: config providers and ${...} variables work only in the static configuration",
             name);
-        return ERR_INVALID;
     }
     if (strcmp(name, "max.connections.per.ip") == 0 && strtol(value, NULL, 10) == 0) {
-        err_set(text,
-                "%s=0 can be set only in the configuration file, because a dynamic change could "
-                "lock out every client and node",
-                name);
-        return ERR_INVALID;
+        return ERR_FAIL(
+            text, ERR_INVALID,
+            "%s=0 can be set only in the configuration file, because a dynamic change could "
+            "lock out every client and node",
+            name);
     }
     if (layer == SETTING_LAYER_CLUSTER && !(def->flags & SETTING_DYNAMIC_CLUSTER)) {
-        err_set(text, "%.150s cannot be set cluster-wide: specify a broker id", name);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%.150s cannot be set cluster-wide: specify a broker id",
+                        name);
     }
     if (layer == SETTING_LAYER_BROKER && !(def->flags & SETTING_DYNAMIC_BROKER)) {
-        err_set(text, "%.150s cannot be set for one broker: set it cluster-wide", name);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "%.150s cannot be set for one broker: set it cluster-wide", name);
     }
     return group_limits_check(bs, name, value, text);
 }

@@ -349,9 +349,8 @@ static bool admit_request(const struct conn *conn, const struct request *request
     if (conn->server->api->quorum == NULL && key != WIRE_API_VERSIONS &&
         key != WIRE_SASL_HANDSHAKE && key != WIRE_SASL_AUTHENTICATE &&
         key != WIRE_DESCRIBE_CLUSTER) {
-        err_set(why, "%s is not served until the log directories are formatted",
-                wire_api_of(key)->name);
-        return false;
+        return ERR_FAIL(why, false, "%s is not served until the log directories are formatted",
+                        wire_api_of(key)->name);
     }
     return true;
 }

@@ -87,9 +87,8 @@ enum err socket_server_listen(struct socket_server *server, struct err_text *tex
         listener_tls_init(listener);
         enum err error = conn_listen(listener, &cause);
         if (error != ERR_NONE) {
-            err_set(text, "listener %s: %s%s", listener->name, cause.text,
-                    listen_error_hint(error));
-            return error;
+            return ERR_FAIL(text, error, "listener %s: %s%s", listener->name, cause.text,
+                            listen_error_hint(error));
         }
         listener->listening = true;
         if (security_protocol_uses_sasl(listener->protocol)) {

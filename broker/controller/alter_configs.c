@@ -22,17 +22,16 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
     const struct controller_config_hooks *hooks = &controller->config.config_hooks;
     size_t value_bytes = wire_str_encoded_size(wire_str(value));
     if (value_bytes > VALUE_BYTES_MAX) {
-        err_set(text, "%s: the value exceeds the limit of %d bytes (got %zu)", key, VALUE_BYTES_MAX,
-                value_bytes);
-        return KAFKA_INVALID_CONFIG;
+        return ERR_FAIL(text, KAFKA_INVALID_CONFIG,
+                        "%s: the value exceeds the limit of %d bytes (got %zu)", key,
+                        VALUE_BYTES_MAX, value_bytes);
     }
     if (type == IMAGE_RESOURCE_BROKER && strcmp(key, "cordoned.log.dirs") == 0 &&
         image_feature_level(controller->image, "metadata.version") < METADATA_VERSION_4_3_IV0) {
-        err_set(text,
-                "%s needs metadata.version 4.3-IV0; run: barnabas cluster upgrade-feature "
-                "metadata.version=30",
-                key);
-        return KAFKA_INVALID_CONFIG;
+        return ERR_FAIL(text, KAFKA_INVALID_CONFIG,
+                        "%s needs metadata.version 4.3-IV0; run: barnabas cluster upgrade-feature "
+                        "metadata.version=30",
+                        key);
     }
     int16_t error = elr_check_config(controller->image, type, name, key, value, text);
     if (error != 0 || hooks->check == NULL) {
@@ -51,8 +50,8 @@ int16_t configs_check_combination(const struct controller *controller, enum imag
     }
     struct image *next_image = controller_image_with(controller, records, from);
     if (next_image == NULL) {
-        err_set(text, "internal controller error; see the controller's log for details");
-        return KAFKA_UNKNOWN_SERVER_ERROR;
+        return ERR_FAIL(text, KAFKA_UNKNOWN_SERVER_ERROR,
+                        "internal controller error; see the controller's log for details");
     }
     int16_t error = hooks->check_combination(hooks->ctx, next_image, type, name, text);
     image_free(next_image);
@@ -62,9 +61,10 @@ int16_t configs_check_combination(const struct controller *controller, enum imag
 int16_t config_check_size(int32_t count, size_t bytes, struct err_text *text)
 {
     if (count > RESOURCE_CONFIGS_MAX || bytes > RESOURCE_CONFIG_BYTES_MAX) {
-        err_set(text, "the request has over %d values, or over 1 MiB, for this resource; split it",
-                RESOURCE_CONFIGS_MAX);
-        return KAFKA_POLICY_VIOLATION;
+        return ERR_FAIL(
+            text, KAFKA_POLICY_VIOLATION,
+            "the request has over %d values, or over 1 MiB, for this resource; split it",
+            RESOURCE_CONFIGS_MAX);
     }
     return 0;
 }
@@ -72,8 +72,7 @@ int16_t config_check_size(int32_t count, size_t bytes, struct err_text *text)
 int16_t config_check_name(struct wire_str key, struct err_text *text)
 {
     if (key.size <= 0) {
-        err_set(text, "the config name must not be empty");
-        return KAFKA_INVALID_CONFIG;
+        return ERR_FAIL(text, KAFKA_INVALID_CONFIG, "the config name must not be empty");
     }
     return 0;
 }
@@ -102,12 +101,11 @@ static int16_t check_broker(struct change *change)
      * name "1", so configs stored under "01" would never take effect. */
     if (id < 0 || id > INT32_MAX ||
         strcmp(change->name, arena_printf(change->call->arena, "%ld", id)) != 0) {
-        err_set(&change->text, "\"%s\" is not a broker id", change->name);
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(&change->text, KAFKA_INVALID_REQUEST, "\"%s\" is not a broker id",
+                        change->name);
     }
     if (image_broker(image, (int32_t)id) == NULL && image_controller(image, (int32_t)id) == NULL) {
-        err_set(&change->text, "broker %ld is not registered", id);
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(&change->text, KAFKA_INVALID_REQUEST, "broker %ld is not registered", id);
     }
     return 0;
 }
@@ -129,8 +127,8 @@ static int16_t check_resource(struct change *change, const struct duplicates *du
 {
     struct wire_str key = resource_key(change->call->arena, (int8_t)change->type, change->resource);
     if (duplicates_contain(duplicates, key)) {
-        err_set(&change->text, "the request contains this resource more than once");
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(&change->text, KAFKA_INVALID_REQUEST,
+                        "the request contains this resource more than once");
     }
     if (change->type == IMAGE_RESOURCE_TOPIC || change->type == IMAGE_RESOURCE_GROUP ||
         change->type == IMAGE_RESOURCE_CLIENT_METRICS) {
@@ -139,9 +137,9 @@ static int16_t check_resource(struct change *change, const struct duplicates *du
     if (change->type == IMAGE_RESOURCE_BROKER) {
         return change->name[0] == '\0' ? 0 : check_broker(change);
     }
-    err_set(&change->text, "this version of Barnabas does not support configs for %s",
-            image_resource_type_name((int)change->type));
-    return KAFKA_INVALID_REQUEST;
+    return ERR_FAIL(&change->text, KAFKA_INVALID_REQUEST,
+                    "this version of Barnabas does not support configs for %s",
+                    image_resource_type_name((int)change->type));
 }
 
 static const char *current_value(const struct change *change, const char *key)
@@ -211,17 +209,16 @@ static int16_t check_entry(struct change *change, struct wire_str key, enum oper
 {
     const char *name = key.size > 0 ? wire_str_dup(change->call->arena, key) : "";
     if (!name_set_add(&change->keys, name, strlen(name) + 1)) {
-        err_set(&change->text, "config %s appears more than once for the same resource", name);
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(&change->text, KAFKA_INVALID_REQUEST,
+                        "config %s appears more than once for the same resource", name);
     }
     if (operation < SET || operation > SUBTRACT) {
-        err_set(&change->text, "%s: unknown config operation %d", name, (int)operation);
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(&change->text, KAFKA_INVALID_REQUEST, "%s: unknown config operation %d",
+                        name, (int)operation);
     }
     if (operation != DELETE && value.size < 0) {
-        err_set(&change->text, "%s: a null value is not supported; delete the config instead",
-                name);
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(&change->text, KAFKA_INVALID_REQUEST,
+                        "%s: a null value is not supported; delete the config instead", name);
     }
     return 0;
 }
@@ -262,11 +259,11 @@ static int16_t apply_entry(struct change *change, struct wire_str key, enum oper
     bool grows = new_value != NULL && (current == NULL || strlen(new_value) > strlen(current));
     if (grows && change->type == IMAGE_RESOURCE_GROUP &&
         image_group_config_bytes(change->controller->image) >= GROUP_CONFIGS_MAX_MIB << 20) {
-        err_set(&change->text,
-                "the configs of all groups have reached their limit of %d MiB; delete those of "
-                "groups that are no longer used",
-                GROUP_CONFIGS_MAX_MIB);
-        return KAFKA_POLICY_VIOLATION;
+        return ERR_FAIL(
+            &change->text, KAFKA_POLICY_VIOLATION,
+            "the configs of all groups have reached their limit of %d MiB; delete those of "
+            "groups that are no longer used",
+            GROUP_CONFIGS_MAX_MIB);
     }
     /* As in Kafka, setting a store's location to its current value makes the broker reload it. */
     bool reloads = new_value != NULL && strstr(name, "store.location") != NULL;
@@ -289,8 +286,8 @@ static int16_t check_resource_name(struct change *change)
 {
     if ((change->type == IMAGE_RESOURCE_GROUP || change->type == IMAGE_RESOURCE_CLIENT_METRICS) &&
         change->resource.size <= 0) {
-        err_set(&change->text, "the %s name must not be empty", resource_noun(change->type));
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(&change->text, KAFKA_INVALID_REQUEST, "the %s name must not be empty",
+                        resource_noun(change->type));
     }
     if (change->type != IMAGE_RESOURCE_TOPIC || topic_name_valid(change->resource, &change->text)) {
         return 0;
@@ -308,8 +305,8 @@ static int16_t check_list_operation(struct change *change, const struct entry *e
 {
     const char *name = entry->key.size > 0 ? wire_str_dup(change->call->arena, entry->key) : "";
     if ((entry->operation == APPEND || entry->operation == SUBTRACT) && !is_list(change, name)) {
-        err_set(&change->text, "%s is not a list, so it does not support APPEND or SUBTRACT", name);
-        return KAFKA_INVALID_CONFIG;
+        return ERR_FAIL(&change->text, KAFKA_INVALID_CONFIG,
+                        "%s is not a list, so it does not support APPEND or SUBTRACT", name);
     }
     return 0;
 }
@@ -349,8 +346,8 @@ static int16_t check_combination(struct change *change)
                                               change->records, change->first_record, &change->text);
     if (error == 0 && change->type == IMAGE_RESOURCE_TOPIC &&
         image_topic_by_name(change->controller->image, change->name) == NULL) {
-        err_set(&change->text, "topic %s does not exist", change->name);
-        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        return ERR_FAIL(&change->text, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "topic %s does not exist",
+                        change->name);
     }
     return error;
 }

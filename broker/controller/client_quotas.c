@@ -25,8 +25,8 @@ int16_t mutation_quota_charge(const struct api_call *call, int32_t partitions,
     if (call->admit_mutation == NULL || call->admit_mutation(call->client, partitions)) {
         return KAFKA_NONE;
     }
-    err_set(text, "the client has exceeded its controller_mutation_rate quota; retry later");
-    return KAFKA_THROTTLING_QUOTA_EXCEEDED;
+    return ERR_FAIL(text, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                    "the client has exceeded its controller_mutation_rate quota; retry later");
 }
 
 static bool read_entity(struct alteration *a, struct arena *arena)
@@ -63,9 +63,9 @@ static bool check_address(const char *name, struct err_text *text)
     char canonical[INET6_ADDRSTRLEN];
     int family = strchr(name, ':') != NULL ? AF_INET6 : AF_INET;
     if (inet_pton(family, name, address) != 1) {
-        err_set(text, "%.100s is not an IP address; a quota needs the client's numeric address",
-                name);
-        return false;
+        return ERR_FAIL(text, false,
+                        "%.100s is not an IP address; a quota needs the client's numeric address",
+                        name);
     }
     inet_ntop(family, address, canonical, sizeof canonical);
     err_set(text, "write the address %.100s as %s", name, canonical);
@@ -78,20 +78,19 @@ static bool check_value(const struct image_quota_entity *entity,
     enum quota_kind kind = quota_kind_of(op->key);
     bool for_ip = entity->has[IMAGE_QUOTA_IP];
     if (kind == QUOTA_KINDS || (kind == QUOTA_CONNECTIONS) != for_ip) {
-        err_set(text, "this entity type has no quota named %.*s; use %s", (int)op->key.size,
-                op->key.data,
-                for_ip ? "connection_creation_rate"
-                       : "producer_byte_rate, consumer_byte_rate, request_percentage or "
-                         "controller_mutation_rate");
-        return false;
+        return ERR_FAIL(text, false, "this entity type has no quota named %.*s; use %s",
+                        (int)op->key.size, op->key.data,
+                        for_ip ? "connection_creation_rate"
+                               : "producer_byte_rate, consumer_byte_rate, request_percentage or "
+                                 "controller_mutation_rate");
     }
     bool whole = kind != QUOTA_REQUEST_TIME && kind != QUOTA_MUTATIONS;
     double max = for_ip ? INT32_MAX : 0x1p63;
     if (!isfinite(op->value) || op->value <= 0 ||
         (whole && (op->value > max || (double)(uint64_t)op->value < op->value))) {
-        err_set(text, "%s=%g is invalid: use a positive %snumber, or remove the quota",
-                quota_keys[kind], op->value, whole ? "whole " : "");
-        return false;
+        return ERR_FAIL(text, false,
+                        "%s=%g is invalid: use a positive %snumber, or remove the quota",
+                        quota_keys[kind], op->value, whole ? "whole " : "");
     }
     return entity->name[IMAGE_QUOTA_IP] == NULL ||
            check_address(entity->name[IMAGE_QUOTA_IP], text);

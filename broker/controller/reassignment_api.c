@@ -36,8 +36,7 @@ struct reassign_context {
 static int16_t reject_partition(struct reassign_context *context, int16_t error, const char *reason)
 {
     ASSERT(error != 0);
-    err_set(&context->text, "%s", reason);
-    return error;
+    return ERR_FAIL(&context->text, error, "%s", reason);
 }
 
 /* Lists every requested partition with `error` and `message`. */
@@ -86,11 +85,10 @@ static int16_t check_target(struct reassign_context *context, const struct image
     }
     bool may_differ = context->call->version < 1 || request->allow_replication_factor_change;
     if (!may_differ && target.count != reassign_target_count(current)) {
-        err_set(&context->text,
-                "the replication factor would change from %" PRId32 " to %" PRId32
-                ", which the request does not allow",
-                reassign_target_count(current), target.count);
-        return KAFKA_INVALID_REPLICATION_FACTOR;
+        return ERR_FAIL(&context->text, KAFKA_INVALID_REPLICATION_FACTOR,
+                        "the replication factor would change from %" PRId32 " to %" PRId32
+                        ", which the request does not allow",
+                        reassign_target_count(current), target.count);
     }
     return 0;
 }

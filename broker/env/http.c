@@ -11,8 +11,7 @@ enum err http_send(struct env_fs *fs, const struct http_request *request,
 {
     *response = (struct http_response){0};
     if (fs->ops->http == NULL) {
-        err_set(text, "HTTP is not available in this environment");
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(text, ERR_UNSUPPORTED, "HTTP is not available in this environment");
     }
     return fs->ops->http->send(fs, request, response, out, text);
 }

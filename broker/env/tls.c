@@ -3,8 +3,7 @@
 enum err env_tls_load(struct env *env, const struct env_tls_config *config, struct err_text *text)
 {
     if (env->ops->tls == NULL) {
-        err_set(text, "this environment does not support TLS");
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(text, ERR_UNSUPPORTED, "this environment does not support TLS");
     }
     return env->ops->tls->load(env, config, text);
 }

@@ -72,14 +72,13 @@ static const struct image_broker *find_broker(const struct apply_ctx *ctx, int32
 {
     const struct image_broker *broker = image_broker(ctx->image, id);
     if (broker == NULL) {
-        err_set(ctx->text, "broker %" PRId32 " is not registered", id);
-        return NULL;
+        return ERR_FAIL(ctx->text, NULL, "broker %" PRId32 " is not registered", id);
     }
     if (broker->epoch != epoch) {
-        err_set(ctx->text,
-                "broker %" PRId32 " has epoch %" PRId64 ", but the record has epoch %" PRId64, id,
-                broker->epoch, epoch);
-        return NULL;
+        return ERR_FAIL(ctx->text, NULL,
+                        "broker %" PRId32 " has epoch %" PRId64
+                        ", but the record has epoch %" PRId64,
+                        id, broker->epoch, epoch);
     }
     return broker;
 }
@@ -155,10 +154,10 @@ enum err apply_broker_registration_change(struct apply_ctx *ctx, const void *msg
     }
     if (record->fenced < FLAG_UNFENCE || record->fenced > FLAG_FENCE ||
         record->in_controlled_shutdown < FLAG_NONE || record->in_controlled_shutdown > 1) {
-        err_set(ctx->text,
-                "unsupported broker registration change: fenced=%d, inControlledShutdown=%d",
-                record->fenced, record->in_controlled_shutdown);
-        return ERR_INVALID;
+        return ERR_FAIL(
+            ctx->text, ERR_INVALID,
+            "unsupported broker registration change: fenced=%d, inControlledShutdown=%d",
+            record->fenced, record->in_controlled_shutdown);
     }
     struct broker_node *node = copy_broker(broker);
     if (record->fenced != FLAG_NONE) {
@@ -218,8 +217,7 @@ enum err apply_unregister_controller(struct apply_ctx *ctx, const void *msg)
     const struct unregister_controller_record *record = msg;
     int32_t id = record->controller_id;
     if (!pmap_remove(&ctx->image->controllers, KEY_ID(id))) {
-        err_set(ctx->text, "controller %d is not registered", id);
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(ctx->text, ERR_NOT_FOUND, "controller %d is not registered", id);
     }
     delta_controller(ctx->delta, id);
     return ERR_NONE;

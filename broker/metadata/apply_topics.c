@@ -11,8 +11,7 @@ enum { LEADER_UNCHANGED = -2, RECOVERY_UNCHANGED = -1, TOPIC_NAME_BYTES_MAX = 24
 static enum err topic_not_found(const struct apply_ctx *ctx, const struct uuid *id)
 {
     char text[UUID_TEXT_BYTES];
-    err_set(ctx->text, "topic id %s does not exist", uuid_format(id, text));
-    return ERR_NOT_FOUND;
+    return ERR_FAIL(ctx->text, ERR_NOT_FOUND, "topic id %s does not exist", uuid_format(id, text));
 }
 
 enum err apply_topic(struct apply_ctx *ctx, const void *msg)
@@ -20,16 +19,16 @@ enum err apply_topic(struct apply_ctx *ctx, const void *msg)
     const struct topic_record *record = msg;
     struct image *image = ctx->image;
     if (record->name.size <= 0 || record->name.size > TOPIC_NAME_BYTES_MAX) {
-        err_set(ctx->text, "invalid topic name length: %" PRId32 " bytes", record->name.size);
-        return ERR_INVALID;
+        return ERR_FAIL(ctx->text, ERR_INVALID, "invalid topic name length: %" PRId32 " bytes",
+                        record->name.size);
     }
     size_t size = (size_t)record->name.size;
     struct pmap_key name = KEY_TEXT(record->name.data, size);
     if (pmap_get(&image->names, name) != NULL ||
         pmap_get(&image->topics, KEY_UUID(&record->topic_id)) != NULL) {
-        err_set(ctx->text, "topic %.*s, or another topic with the same id, already exists",
-                (int)size, record->name.data);
-        return ERR_EXISTS;
+        return ERR_FAIL(ctx->text, ERR_EXISTS,
+                        "topic %.*s, or another topic with the same id, already exists", (int)size,
+                        record->name.data);
     }
     struct topic_node *topic = topic_new(record->name.data, size, &record->topic_id);
     pmap_put(&image->topics, KEY_UUID(&record->topic_id), &topic->value);
@@ -111,9 +110,9 @@ enum err apply_partition(struct apply_ctx *ctx, const void *msg)
     const struct partition_record *record = msg;
     if (record->partition_id < 0 || record->partition_id >= IMAGE_PARTITIONS_MAX ||
         record->replicas.count <= 0) {
-        err_set(ctx->text, "partition %" PRId32 " has an invalid id or replica count (%" PRId32 ")",
-                record->partition_id, record->replicas.count);
-        return ERR_INVALID;
+        return ERR_FAIL(ctx->text, ERR_INVALID,
+                        "partition %" PRId32 " has an invalid id or replica count (%" PRId32 ")",
+                        record->partition_id, record->replicas.count);
     }
     struct image_partition partition = {
         .partition = record->partition_id,
@@ -133,9 +132,9 @@ enum err apply_partition(struct apply_ctx *ctx, const void *msg)
                                        record->replicas.count),
     };
     if (partition.directories == NULL) {
-        err_set(ctx->text, "%" PRId32 " log directories are listed for %" PRId32 " replicas",
-                record->directories.count, record->replicas.count);
-        return ERR_INVALID;
+        return ERR_FAIL(ctx->text, ERR_INVALID,
+                        "%" PRId32 " log directories are listed for %" PRId32 " replicas",
+                        record->directories.count, record->replicas.count);
     }
     return put_partition(ctx, &record->topic_id, &partition);
 }
@@ -144,9 +143,9 @@ enum err apply_partition(struct apply_ctx *ctx, const void *msg)
 static enum err increment_epoch(const struct apply_ctx *ctx, int32_t *epoch)
 {
     if (*epoch == INT32_MAX) {
-        err_set(ctx->text, "the partition or leader epoch has reached its maximum of %" PRId32,
-                *epoch);
-        return ERR_INVALID;
+        return ERR_FAIL(ctx->text, ERR_INVALID,
+                        "the partition or leader epoch has reached its maximum of %" PRId32,
+                        *epoch);
     }
     (*epoch)++;
     return ERR_NONE;
@@ -193,9 +192,9 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
         image_partition_of(ctx->image, &record->topic_id, record->partition_id);
     if (old == NULL) {
         char text[UUID_TEXT_BYTES];
-        err_set(ctx->text, "partition %" PRId32 " of topic id %s does not exist",
-                record->partition_id, uuid_format(&record->topic_id, text));
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(ctx->text, ERR_NOT_FOUND,
+                        "partition %" PRId32 " of topic id %s does not exist", record->partition_id,
+                        uuid_format(&record->topic_id, text));
     }
     ASSERT(old->partition == record->partition_id);
     struct image_partition partition = *old;
@@ -227,12 +226,11 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
         ctx, given ? record->directories.items : old->directories,
         given ? record->directories.count : old->replicas.count, partition.replicas.count);
     if (partition.replicas.count == 0 || partition.directories == NULL) {
-        err_set(
-            ctx->text,
+        return ERR_FAIL(
+            ctx->text, ERR_INVALID,
             "%" PRId32
             " replicas after a partition change; expected at least one, each with a log directory",
             partition.replicas.count);
-        return ERR_INVALID;
     }
     if (accepts_data_loss(record, old, &partition)) {
         partition.clean_since_epoch = partition.leader_epoch;
@@ -286,9 +284,8 @@ enum err apply_clear_elr(struct apply_ctx *ctx, const void *msg)
         const struct image_topic *topic = image_topic_by_text(ctx->image, record->topic_name.data,
                                                               (size_t)record->topic_name.size);
         if (topic == NULL) {
-            err_set(ctx->text, "topic %.*s does not exist", (int)record->topic_name.size,
-                    record->topic_name.data);
-            return ERR_NOT_FOUND;
+            return ERR_FAIL(ctx->text, ERR_NOT_FOUND, "topic %.*s does not exist",
+                            (int)record->topic_name.size, record->topic_name.data);
         }
         return clear_elr(ctx, topic);
     }

@@ -565,8 +565,7 @@ static enum err fs_lock(struct env_fs *fs, struct env_file *file, struct err_tex
         return ERR_NONE;
     }
     if (errno == EAGAIN || errno == EACCES) {
-        err_set(text, "lock %s: another process holds it", f->path);
-        return ERR_IN_USE;
+        return ERR_FAIL(text, ERR_IN_USE, "lock %s: another process holds it", f->path);
     }
     return errno_error(text, "lock", f->path);
 }

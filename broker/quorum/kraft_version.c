@@ -28,26 +28,25 @@ void quorum_upgrade_end(struct quorum *quorum)
 static int16_t validate_upgrade(const struct quorum *quorum, int16_t level, struct err_text *text)
 {
     if (level < QUORUM_KRAFT_VERSION_MIN || level > QUORUM_KRAFT_VERSION_MAX) {
-        err_set(text, "this version of Barnabas supports kraft.version %d to %d",
-                QUORUM_KRAFT_VERSION_MIN, QUORUM_KRAFT_VERSION_MAX);
-        return KAFKA_INVALID_UPDATE_VERSION;
+        return ERR_FAIL(text, KAFKA_INVALID_UPDATE_VERSION,
+                        "this version of Barnabas supports kraft.version %d to %d",
+                        QUORUM_KRAFT_VERSION_MIN, QUORUM_KRAFT_VERSION_MAX);
     }
     if (level < quorum_kraft_version(quorum)) {
-        err_set(text, "kraft.version cannot be downgraded");
-        return KAFKA_INVALID_UPDATE_VERSION;
+        return ERR_FAIL(text, KAFKA_INVALID_UPDATE_VERSION, "kraft.version cannot be downgraded");
     }
     FOR_EACH(voter, quorum->leader.reported_voters->voters, quorum->leader.reported_voters->count) {
         if (uuid_is_zero(&voter->directory_id) || voter->endpoint_count == 0) {
-            err_set(text,
-                    "voter %" PRId32 " has not reported its directory ID and listeners; check that "
-                    "it is running and supports kraft.version 1",
-                    voter->id);
-            return KAFKA_INVALID_UPDATE_VERSION;
+            return ERR_FAIL(text, KAFKA_INVALID_UPDATE_VERSION,
+                            "voter %" PRId32
+                            " has not reported its directory ID and listeners; check that "
+                            "it is running and supports kraft.version 1",
+                            voter->id);
         }
         if (level < voter->min_version || level > voter->max_version) {
-            err_set(text, "voter %" PRId32 " does not support the requested kraft.version",
-                    voter->id);
-            return KAFKA_INVALID_UPDATE_VERSION;
+            return ERR_FAIL(text, KAFKA_INVALID_UPDATE_VERSION,
+                            "voter %" PRId32 " does not support the requested kraft.version",
+                            voter->id);
         }
     }
     return KAFKA_NONE;
@@ -57,9 +56,9 @@ int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool
                        struct err_text *text)
 {
     if (quorum->role != QUORUM_LEADER || quorum->election.epoch != epoch) {
-        err_set(text, "node %" PRId32 " is not the leader of epoch %" PRId32,
-                quorum->config.node_id, epoch);
-        return KAFKA_NOT_CONTROLLER;
+        return ERR_FAIL(text, KAFKA_NOT_CONTROLLER,
+                        "node %" PRId32 " is not the leader of epoch %" PRId32,
+                        quorum->config.node_id, epoch);
     }
     if (level == quorum_kraft_version(quorum)) {
         return KAFKA_NONE;

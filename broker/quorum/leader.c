@@ -125,9 +125,8 @@ enum err quorum_append(struct quorum *quorum, int32_t epoch, const struct quorum
 {
     ASSERT(count > 0 && count <= INT32_MAX);
     if (quorum->role != QUORUM_LEADER || quorum->election.epoch != epoch) {
-        err_set(text, "node %" PRId32 " is not the leader of epoch %" PRId32,
-                quorum->config.node_id, epoch);
-        return ERR_STALE;
+        return ERR_FAIL(text, ERR_STALE, "node %" PRId32 " is not the leader of epoch %" PRId32,
+                        quorum->config.node_id, epoch);
     }
     struct batch_builder batch;
     batch_builder_init(&batch);

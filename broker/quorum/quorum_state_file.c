@@ -144,8 +144,7 @@ static enum err parse_state(const struct bytes *content, struct quorum_election 
     json_t *root =
         json_loadb((const char *)content->data, content->size, JSON_REJECT_DUPLICATES, &why);
     if (root == NULL) {
-        err_set(text, "invalid JSON: %s (line %d)", why.text, why.line);
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT, "invalid JSON: %s (line %d)", why.text, why.line);
     }
     int32_t version = -1;
     enum err error = ERR_NONE;

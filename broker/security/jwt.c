@@ -166,22 +166,21 @@ static json_t *decode_part(const json_t *jws, const char *name)
 static const struct algorithm *check_header(const json_t *header, struct err_text *why)
 {
     if (!json_is_object(header)) {
-        err_set(why, "the token is not a signed JSON Web Token");
-        return NULL;
+        return ERR_FAIL(why, NULL, "the token is not a signed JSON Web Token");
     }
     if (json_object_get(header, "crit") != NULL) {
-        err_set(why, "the token requires a header extension (crit), which is not supported");
-        return NULL;
+        return ERR_FAIL(why, NULL,
+                        "the token requires a header extension (crit), which is not supported");
     }
     for (size_t i = 0; i < sizeof algorithms / sizeof algorithms[0]; i++) {
         if (has_text(header, "alg", algorithms[i].name)) {
             return &algorithms[i];
         }
     }
-    err_set(why,
-            "the token's algorithm is '%.20s', but tokens must be signed with RSA, ECDSA or EdDSA",
-            text_of(header, "alg"));
-    return NULL;
+    return ERR_FAIL(
+        why, NULL,
+        "the token's algorithm is '%.20s', but tokens must be signed with RSA, ECDSA or EdDSA",
+        text_of(header, "alg"));
 }
 
 static bool key_fits(const json_t *key, const char *id, const struct algorithm *algorithm)
@@ -257,9 +256,9 @@ static enum err check_signature(const json_t *jws, const char *id,
         }
     }
     if (tried == 0) {
-        err_set(why, "the key set has no %s key with the token's key id '%.80s'", algorithm->name,
-                id);
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(why, ERR_NOT_FOUND,
+                        "the key set has no %s key with the token's key id '%.80s'",
+                        algorithm->name, id);
     }
     err_set(why, "the token's signature is invalid, or its RSA key has fewer than 2048 bits");
     return id[0] == '\0' ? ERR_NOT_FOUND : ERR_ACCESS;

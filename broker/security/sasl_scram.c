@@ -41,10 +41,10 @@ static bool find_user(struct sasl_exchange *exchange, const struct sasl_context 
         image_scram(context->image, exchange->user, (int8_t)exchange->mechanism);
     int32_t size = (int32_t)scram_key_size(exchange->mechanism);
     if (found == NULL || found->stored_key.size != size || found->server_key.size != size) {
-        err_set(&exchange->why,
-                "the user has no credential for this mechanism; create one with `barnabas user "
-                "create`, or for a new cluster with `barnabasd format --add-scram`");
-        return false;
+        return ERR_FAIL(
+            &exchange->why, false,
+            "the user has no credential for this mechanism; create one with `barnabas user "
+            "create`, or for a new cluster with `barnabasd format --add-scram`");
     }
     *credential = *found;
     return true;
@@ -69,8 +69,7 @@ static bool find_token(struct sasl_exchange *exchange, const struct sasl_context
     }
     if (problem != NULL) {
         exchange->may_disclose = secret_key == NULL;
-        err_set(&exchange->why, "%s", problem);
-        return false;
+        return ERR_FAIL(&exchange->why, false, "%s", problem);
     }
     mem_free(exchange->user);
     exchange->user = mem_strdup(token->owner + strlen("User:"));

@@ -107,9 +107,8 @@ struct principal *ssl_principal_mapper_apply(const struct ssl_principal_mapper *
     char name[JAVA_REGEX_NAME_BYTES];
     size_t size = strlen(distinguished_name) + 1;
     if (size > sizeof name) {
-        err_set(text, "the certificate's distinguished name exceeds %d bytes",
-                JAVA_REGEX_NAME_BYTES - 1);
-        return NULL;
+        return ERR_FAIL(text, NULL, "the certificate's distinguished name exceeds %d bytes",
+                        JAVA_REGEX_NAME_BYTES - 1);
     }
     memcpy(name, distinguished_name, size);
     enum err error = ERR_NOT_FOUND;

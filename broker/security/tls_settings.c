@@ -83,8 +83,7 @@ enum err tls_settings_read(const struct channel_config *listener, struct arena *
     }
     const char *mistake = find_missing_store(listener, &out->tls);
     if (mistake != NULL) {
-        err_set(text, "%s", mistake);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%s", mistake);
     }
     return ERR_NONE;
 }

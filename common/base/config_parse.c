@@ -96,9 +96,8 @@ static enum err reject_value(const struct setting_def *def, const char *value, c
     if (def->type == SETTING_PASSWORD) {
         value = "(hidden)";
     }
-    err_set(text, "%s: '%.100s' %s (expected %s)", def->name, value, problem,
-            setting_expected(def, expected, sizeof expected));
-    return ERR_INVALID;
+    return ERR_FAIL(text, ERR_INVALID, "%s: '%.100s' %s (expected %s)", def->name, value, problem,
+                    setting_expected(def, expected, sizeof expected));
 }
 
 /* Returns true if `item` is one of the valid choices, and normalises its case in place. */

@@ -51,8 +51,7 @@ static const char *split_host(char *s, const char **host, char *rest, size_t res
 
 static enum err invalid_address(const char *problem, struct err_text *text)
 {
-    err_set(text, "%s", problem);
-    return ERR_INVALID;
+    return ERR_FAIL(text, ERR_INVALID, "%s", problem);
 }
 
 enum err client_address_parse(const char *s, struct client_address *out, struct err_text *text)

@@ -202,11 +202,10 @@ static bool keeps_trust(const struct net_tls *current, const struct net_tls *nex
     if (result == X509_V_OK || verify_own_certificate(current, purpose) != X509_V_OK) {
         return true;
     }
-    err_set(why,
-            "other nodes with this truststore would reject the certificate (%s): check its "
-            "extended key usage, and that every truststore contains its CA",
-            X509_verify_cert_error_string(result));
-    return false;
+    return ERR_FAIL(why, false,
+                    "other nodes with this truststore would reject the certificate (%s): check its "
+                    "extended key usage, and that every truststore contains its CA",
+                    X509_verify_cert_error_string(result));
 }
 
 bool net_tls_can_replace(const struct net_tls *current, const struct net_tls *next,
@@ -227,14 +226,14 @@ bool net_tls_can_replace(const struct net_tls *current, const struct net_tls *ne
         return true;
     }
     if (!allowed.subject && X509_subject_name_cmp(before, after) != 0) {
-        err_set(why, "the new certificate has a different distinguished name, which requires a "
-                     "restart or ssl.allow.dn.changes=true");
-        return false;
+        return ERR_FAIL(why, false,
+                        "the new certificate has a different distinguished name, which requires a "
+                        "restart or ssl.allow.dn.changes=true");
     }
     if (!allowed.fewer_alt_names && !keeps_alt_names(before, after)) {
-        err_set(why, "the new certificate lacks a subject alternative name of the current one, "
-                     "which requires a restart or ssl.allow.san.changes=true");
-        return false;
+        return ERR_FAIL(why, false,
+                        "the new certificate lacks a subject alternative name of the current one, "
+                        "which requires a restart or ssl.allow.san.changes=true");
     }
     return allowed.loss_of_trust || (keeps_trust(current, next, X509_PURPOSE_SSL_SERVER, why) &&
                                      (next->server_verify_mode == SSL_VERIFY_NONE ||

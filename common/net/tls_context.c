@@ -39,11 +39,10 @@ static enum err translate_cipher_suites(const char *names, struct bytes *tls12, 
         }
         const char *translated = OPENSSL_cipher_name(name);
         if (strcmp(translated, "(NONE)") == 0) {
-            err_set(text,
-                    "ssl.cipher.suites: '%s' is unknown: `openssl ciphers -stdname` "
-                    "lists the valid names",
-                    name);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID,
+                            "ssl.cipher.suites: '%s' is unknown: `openssl ciphers -stdname` "
+                            "lists the valid names",
+                            name);
         }
         struct bytes *list = strcmp(translated, name) == 0 ? tls13 : tls12;
         bytes_printf(list, "%s%s", list->size > 0 ? ":" : "", translated);
@@ -87,10 +86,9 @@ static enum err use_trusted(SSL_CTX *ctx, const struct tls_store *store, bool ma
 {
     int count = sk_X509_num(store->trusted);
     if (count == 0 && !may_be_empty) {
-        err_set(text, "no certificate found: %s",
-                store->password == NULL ? "set ssl.truststore.password if the store has one"
-                                        : "add the CA with `keytool -importcert`");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "no certificate found: %s",
+                        store->password == NULL ? "set ssl.truststore.password if the store has one"
+                                                : "add the CA with `keytool -importcert`");
     }
     int names_bytes = 0;
     for (int i = 0; i < count; i++) {
@@ -103,8 +101,7 @@ static enum err use_trusted(SSL_CTX *ctx, const struct tls_store *store, bool ma
         if (X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), certificate) != 1 ||
             (names_bytes <= MAX_AUTHORITY_NAMES_BYTES &&
              SSL_CTX_add_client_CA(ctx, certificate) != 1)) {
-            err_set(text, "certificate %d cannot be used: remove it", i + 1);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "certificate %d cannot be used: remove it", i + 1);
         }
     }
     return ERR_NONE;

@@ -125,29 +125,26 @@ enum err net_tls_describe_error(unsigned long error, bool has_client_cert, struc
     case SSL_R_HTTP_REQUEST:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
     case SSL_R_UNEXPECTED_EOF_WHILE_READING:
-        err_set(why, "the listener does not use TLS: its security.protocol may be PLAINTEXT or "
-                     "SASL_PLAINTEXT");
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(why, ERR_UNSUPPORTED,
+                        "the listener does not use TLS: its security.protocol may be PLAINTEXT or "
+                        "SASL_PLAINTEXT");
     case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
     case SSL_R_SSLV3_ALERT_BAD_CERTIFICATE:
     case SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN:
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
         if (!has_client_cert) {
-            err_set(why,
-                    "the broker aborted the TLS handshake (%s): it may require a client "
-                    "certificate (set ssl.keystore.location)",
-                    reason);
-            return ERR_ACCESS;
+            return ERR_FAIL(why, ERR_ACCESS,
+                            "the broker aborted the TLS handshake (%s): it may require a client "
+                            "certificate (set ssl.keystore.location)",
+                            reason);
         }
-        err_set(
-            why,
+        return ERR_FAIL(
+            why, ERR_ACCESS,
             "the broker rejected the client certificate (%s): check that it trusts the issuing CA",
             reason);
-        return ERR_ACCESS;
     default:
-        err_set(why, "TLS: %s", reason);
-        return ERR_ACCESS;
+        return ERR_FAIL(why, ERR_ACCESS, "TLS: %s", reason);
     }
 }
 
@@ -157,28 +154,29 @@ enum err net_tls_describe_server_error(unsigned long error, struct err_text *why
     reason = reason != NULL ? reason : "unknown reason";
     switch (ERR_GET_REASON(error)) {
     case SSL_R_UNEXPECTED_EOF_WHILE_READING:
-        err_set(why, "the client closed the connection");
-        return ERR_CLOSED;
+        return ERR_FAIL(why, ERR_CLOSED, "the client closed the connection");
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_HTTP_REQUEST:
     case SSL_R_PACKET_LENGTH_TOO_LONG:
-        err_set(why, "the client does not use TLS: set its security.protocol to SSL or SASL_SSL");
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(
+            why, ERR_UNSUPPORTED,
+            "the client does not use TLS: set its security.protocol to SSL or SASL_SSL");
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-        err_set(why, "the client sent no certificate, but ssl.client.auth is 'required': give it a "
-                     "certificate from a CA in the listener's truststore");
-        return ERR_ACCESS;
+        return ERR_FAIL(
+            why, ERR_ACCESS,
+            "the client sent no certificate, but ssl.client.auth is 'required': give it a "
+            "certificate from a CA in the listener's truststore");
     case SSL_R_UNSUPPORTED_PROTOCOL:
     case SSL_R_NO_SHARED_CIPHER:
-        err_set(why,
-                "%s: compare the client's ssl.enabled.protocols and ssl.cipher.suites with the "
-                "listener's",
-                reason);
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(
+            why, ERR_UNSUPPORTED,
+            "%s: compare the client's ssl.enabled.protocols and ssl.cipher.suites with the "
+            "listener's",
+            reason);
     case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
-        err_set(why, "the client, or this host's OpenSSL policy, does not allow the type of the "
-                     "listener's key: use an RSA or EC key");
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(why, ERR_UNSUPPORTED,
+                        "the client, or this host's OpenSSL policy, does not allow the type of the "
+                        "listener's key: use an RSA or EC key");
     default:
         if (ERR_GET_REASON(error) >= SSL_AD_REASON_OFFSET &&
             ERR_GET_REASON(error) <= SSL_AD_REASON_OFFSET + UINT8_MAX) {

@@ -44,8 +44,8 @@ static int get_keys_index(void)
 static bool is_usable(const struct tls_key *key, bool allow_weak, struct err_text *why)
 {
     if (X509_check_private_key(key->certificate, key->key) != 1) {
-        err_set(why, "the private key does not match the first certificate of its chain");
-        return false;
+        return ERR_FAIL(why, false,
+                        "the private key does not match the first certificate of its chain");
     }
     bool is_strong_enough = net_tls_is_strong_enough(key->certificate, allow_weak, why);
     for (int i = 0; is_strong_enough && i < sk_X509_num(key->issuers); i++) {
@@ -169,8 +169,7 @@ enum err net_tls_use_keys(const struct net_tls *tls, struct tls_store *store, st
     struct keys *keys = take_keys(store, tls->allow_weak_certificates, &why);
     SSL_CTX_set_ex_data(tls->ctx, get_keys_index(), keys);
     if (keys->count == 0) {
-        err_set(text, "%s", why.text);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%s", why.text);
     }
     if (keys->count > 1) {
         SSL_CTX_set_cert_cb(tls->ctx, on_certificate_request, keys);
@@ -183,9 +182,8 @@ enum err net_tls_use_keys(const struct net_tls *tls, struct tls_store *store, st
     ERR_clear_error();
     if (!install_server_keys(tls->ctx, keys)) {
         const char *reason = ERR_reason_error_string(ERR_peek_error());
-        err_set(text, "a certificate cannot be used for TLS (%s): replace it",
-                reason != NULL ? reason : "unknown reason");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "a certificate cannot be used for TLS (%s): replace it",
+                        reason != NULL ? reason : "unknown reason");
     }
     return ERR_NONE;
 }

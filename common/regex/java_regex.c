@@ -21,8 +21,7 @@ static enum err describe_error(int code, struct err_text *text)
 {
     PCRE2_UCHAR message[200] = "";
     pcre2_get_error_message(code, message, sizeof message);
-    err_set(text, "%s", (const char *)message);
-    return ERR_INVALID;
+    return ERR_FAIL(text, ERR_INVALID, "%s", (const char *)message);
 }
 
 struct java_regex *java_regex_compile(const char *pattern, size_t size, struct err_text *text)

@@ -28,8 +28,8 @@ enum err file_refuse_pipe(const char *path, struct err_text *text)
 {
     struct stat status;
     if (stat(path, &status) == 0 && S_ISFIFO(status.st_mode)) {
-        err_set(text, "%s is a pipe: write its contents to a regular file", path);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%s is a pipe: write its contents to a regular file",
+                        path);
     }
     return ERR_NONE;
 }
@@ -42,8 +42,7 @@ enum err file_read(const char *path, char **data, size_t *size, struct err_text 
     char *all = NULL;
     if (in == NULL) {
         enum err e = err_from_errno(errno);
-        err_set(text, "cannot read %.300s: %s", path, strerror(errno));
-        return e;
+        return ERR_FAIL(text, e, "cannot read %.300s: %s", path, strerror(errno));
     }
     setvbuf(in, NULL, _IONBF, 0); /* Keep secrets out of stdio's buffer. */
     size_t got = 1;

@@ -188,8 +188,7 @@ enum err batch_compress(enum batch_codec codec, const void *data, size_t size, s
                         struct err_text *text)
 {
     if (codec > BATCH_ZSTD) {
-        err_set(text, "compression codec %d is not known", (int)codec);
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(text, ERR_UNSUPPORTED, "compression codec %d is not known", (int)codec);
     }
     struct compressor *c = compressor_new(codec, COMPRESSION_DEFAULT_LEVEL, size, out);
     compressor_write(c, data, size);

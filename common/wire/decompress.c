@@ -190,8 +190,7 @@ struct decompressor *decompressor_new(enum batch_codec codec, const void *data, 
 enum err decompressor_read(struct decompressor *d, struct bytes *out, struct err_text *text)
 {
     if (d->codec > BATCH_ZSTD) {
-        err_set(text, "compression codec %d is not known", (int)d->codec);
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(text, ERR_UNSUPPORTED, "compression codec %d is not known", (int)d->codec);
     }
     size_t start = out->size;
     enum err error = ERR_NONE;

@@ -68,8 +68,8 @@ static bool looks_like_tls(const uint8_t *b)
 enum err frame_check_size(uint32_t size, uint32_t max_frame_bytes, struct err_text *text)
 {
     if (size > max_frame_bytes) {
-        err_set(text, "frame of %u bytes exceeds the limit of %u bytes", size, max_frame_bytes);
-        return ERR_TOO_LARGE;
+        return ERR_FAIL(text, ERR_TOO_LARGE, "frame of %u bytes exceeds the limit of %u bytes",
+                        size, max_frame_bytes);
     }
     return ERR_NONE;
 }
@@ -80,12 +80,11 @@ static enum err length_complete(struct framer *f, struct err_text *text)
     int32_t length = (int32_t)((uint32_t)b[0] << 24 | (uint32_t)b[1] << 16 | (uint32_t)b[2] << 8 |
                                (uint32_t)b[3]);
     if (length < 0) {
-        err_set(text, "frame with a negative length of %d bytes", length);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "frame with a negative length of %d bytes", length);
     }
     if ((uint32_t)length > f->max_frame_bytes && looks_like_tls(b)) {
-        err_set(text, "received TLS data on a plaintext connection: check security.protocol");
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(text, ERR_UNSUPPORTED,
+                        "received TLS data on a plaintext connection: check security.protocol");
     }
     if (frame_check_size((uint32_t)length, f->max_frame_bytes, text) != ERR_NONE) {
         return ERR_TOO_LARGE;

@@ -45,13 +45,13 @@ static bool check_fields(json_t *object, const char *known, struct err_text *err
     for (void *at = json_object_iter(object); at != NULL; at = json_object_iter_next(object, at)) {
         const char *name = json_object_iter_key(at);
         if (command_list_contains(DECODED_FIELDS, name)) {
-            err_set(error, "the record was decoded with a schema, so its bytes cannot be restored; "
-                           "use topic consume --no-decode, or topic copy");
-            return false;
+            return ERR_FAIL(
+                error, false,
+                "the record was decoded with a schema, so its bytes cannot be restored; "
+                "use topic consume --no-decode, or topic copy");
         }
         if (!command_list_contains(known, name)) {
-            err_set(error, "unknown field \"%.80s\"", name);
-            return false;
+            return ERR_FAIL(error, false, "unknown field \"%.80s\"", name);
         }
     }
     err_set(error, "expected an object with the field \"value\", which may be null");
@@ -69,13 +69,13 @@ static bool parse_bytes(const json_t *object, enum message_part part, struct are
     if (text == NULL && hex == NULL) {
         *out = message_text_bytes(NULL);
     } else if (data == NULL || (text != NULL && hex != NULL)) {
-        err_set(error, "expected a string in either \"%s\" or \"%s_hex\"", name, name);
-        return false;
+        return ERR_FAIL(error, false, "expected a string in either \"%s\" or \"%s_hex\"", name,
+                        name);
     } else if (hex == NULL) {
         *out = (struct wire_bytes){arena_dup(arena, data, size + 1), (int32_t)size};
     } else if (size % 2 != 0 || strspn(data, "0123456789abcdefABCDEF") != size) {
-        err_set(error, "\"%s_hex\" must consist of pairs of hexadecimal digits", name);
-        return false;
+        return ERR_FAIL(error, false, "\"%s_hex\" must consist of pairs of hexadecimal digits",
+                        name);
     } else {
         uint8_t *bytes = arena_alloc(arena, size / 2 + 1);
         for (size_t i = 0; i < size; i += 2) {
@@ -101,8 +101,7 @@ static bool parse_headers(const json_t *headers, struct arena *arena, struct mes
             return false;
         }
         if (name.size < 0) {
-            err_set(error, "header %d has no key", (int)i + 1);
-            return false;
+            return ERR_FAIL(error, false, "header %d has no key", (int)i + 1);
         }
         m->headers[i].key = (struct wire_str){(const char *)name.data, name.size};
     }
@@ -162,8 +161,7 @@ enum err record_input_parse(struct wire_bytes line, struct arena *arena, struct 
     json_t *object =
         json_loadb(text.data, (size_t)text.size, JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &syntax);
     if (object == NULL) {
-        err_set(error, "expected one JSON object per line: %s", syntax.text);
-        return ERR_INVALID;
+        return ERR_FAIL(error, ERR_INVALID, "expected one JSON object per line: %s", syntax.text);
     }
     enum err e = !json_is_string(get_field(object, "marker"))
                      ? (parse_record(object, arena, out, error) ? ERR_NONE : ERR_INVALID)

@@ -65,9 +65,8 @@ enum err playback_replay(struct playback *r, const char *source, struct ui *ui,
 {
     char *path = playback_path(r->folder, source);
     if (path == NULL) {
-        err_set(text, "no recording found in %.300s",
-                r->folder == NULL ? "the state directory" : r->folder);
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(text, ERR_NOT_FOUND, "no recording found in %.300s",
+                        r->folder == NULL ? "the state directory" : r->folder);
     }
     enum err e = recording_open(path, &r->recording, text);
     mem_free(path);
@@ -76,8 +75,7 @@ enum err playback_replay(struct playback *r, const char *source, struct ui *ui,
     }
     r->replay = true;
     if (!show_snapshot(r, ui, 0)) {
-        err_set(text, "%s", ui->message);
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT, "%s", ui->message);
     }
     return ERR_NONE;
 }

@@ -76,8 +76,7 @@ static bool build_query(const struct options *o, struct query *q, struct err_tex
         return position_parse_browsing(o->words[1], clock_ms(), &q->from);
     }
     if (r->follow && r->to != NULL) {
-        err_set(error, "--follow cannot be combined with --to");
-        return false;
+        return ERR_FAIL(error, false, "--follow cannot be combined with --to");
     }
     q->follow = r->follow;
     q->skips_decoding = r->no_decode;

@@ -354,9 +354,8 @@ static bool begin_copy(struct copy *c)
     const struct topic_client *to = c->destination.client;
     const char *confirmed = o->confirm[o->confirm[1] != NULL];
     if (o->records.keep_partitions && c->checkpoint.range_count > to->partition_count) {
-        err_set(&c->error, "--keep-partitions requires %d partitions, but %s has %d",
-                c->checkpoint.range_count, to->topic, (int)to->partition_count);
-        return false;
+        return ERR_FAIL(&c->error, false, "--keep-partitions requires %d partitions, but %s has %d",
+                        c->checkpoint.range_count, to->topic, (int)to->partition_count);
     }
     if (o->dry_run) {
         return true;
@@ -364,10 +363,10 @@ static bool begin_copy(struct copy *c)
     if (strcmp(from->cluster_id, to->cluster_id) == 0 &&
         uuid_equal(&from->topic_id, &to->topic_id) && strcmp(from->topic, to->topic) == 0 &&
         (confirmed == NULL || strcmp(confirmed, to->topic) != 0)) {
-        err_set(&c->error,
-                "copying a topic into itself duplicates its records, and requires --confirm %s",
-                to->topic);
-        return false;
+        return ERR_FAIL(
+            &c->error, false,
+            "copying a topic into itself duplicates its records, and requires --confirm %s",
+            to->topic);
     }
     record_producer_set_source(c->producer,
                                TEXT_FORMAT("%s of cluster %s", from->topic, from->cluster_id));

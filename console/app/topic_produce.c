@@ -244,13 +244,12 @@ bool topic_produce_is_allowed(const struct options *o, const char *cluster_id,
 {
     struct target target = target_for_cluster(&o->target, cluster_id);
     if (target.read_only && !o->dry_run) {
-        err_set(error, "this console is read-only");
-        return false;
+        return ERR_FAIL(error, false, "this console is read-only");
     }
     if (target.is_protected && !o->dry_run &&
         (o->confirm[0] == NULL || strcmp(o->confirm[0], target.context) != 0)) {
-        err_set(error, "this cluster is protected and requires --confirm %s", target.context);
-        return false;
+        return ERR_FAIL(error, false, "this cluster is protected and requires --confirm %s",
+                        target.context);
     }
     return true;
 }

@@ -144,8 +144,7 @@ bool command_parse_broker(const char *word, int32_t *out, struct err_text *text)
     char *end = NULL;
     long long id = strtoll(word, &end, 10);
     if (word[0] < '0' || word[0] > '9' || *end != '\0' || id > INT32_MAX) {
-        err_set(text, "%.300s: expected a broker id", word);
-        return false;
+        return ERR_FAIL(text, false, "%.300s: expected a broker id", word);
     }
     *out = (int32_t)id;
     return true;

@@ -98,8 +98,7 @@ static const struct avro_type *find_named(struct parser *p, const char *name, co
     json_decref(full_name);
     index = index != NULL ? index : json_object_get(p->indexes, name);
     if (index == NULL) {
-        err_set(p->error, "type %.200s is not defined", name);
-        return NULL;
+        return ERR_FAIL(p->error, NULL, "type %.200s is not defined", name);
     }
     return p->named[json_integer_value(index)];
 }
@@ -111,9 +110,8 @@ static bool parse_members(struct parser *p, struct avro_type *type, const json_t
                           const char *space)
 {
     if (!json_is_array(list)) {
-        err_set(p->error, "the list of %s is missing",
-                type->kind == AVRO_ENUM ? "symbols" : "fields");
-        return false;
+        return ERR_FAIL(p->error, false, "the list of %s is missing",
+                        type->kind == AVRO_ENUM ? "symbols" : "fields");
     }
     type->count = (int32_t)json_array_size(list);
     type->names = arena_array(p->arena, json_array_size(list), sizeof *type->names);
@@ -124,8 +122,7 @@ static bool parse_members(struct parser *p, struct avro_type *type, const json_t
             const char *name =
                 type->kind == AVRO_ENUM ? json_string_value(member) : string_member(member, "name");
             if (name == NULL) {
-                err_set(p->error, "member %d has no name", (int)i + 1);
-                return false;
+                return ERR_FAIL(p->error, false, "member %d has no name", (int)i + 1);
             }
             type->names[i] = arena_strdup(p->arena, name);
             member = json_object_get(member, "type");
@@ -231,8 +228,7 @@ static const struct avro_type *parse_text(struct parser *p, const char *text)
     json_t *json = json_loadb((const char *)strict.data, strict.size, FLAGS, &syntax);
     bytes_free(&strict);
     if (json == NULL) {
-        err_set(p->error, "invalid JSON: %s", syntax.text);
-        return NULL;
+        return ERR_FAIL(p->error, NULL, "invalid JSON: %s", syntax.text);
     }
     const struct avro_type *type = parse_type(p, json, "");
     json_decref(json);

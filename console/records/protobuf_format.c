@@ -93,8 +93,8 @@ static bool start_source(struct compiled *c, const struct schema_source *source,
         if (!is_descriptor(source->files[i].text)) {
             texts[input.text_count++] = (struct protoc_text){name, source->files[i].text};
         } else if (!add_descriptor(&c->descriptors, name, source->files[i].text)) {
-            err_set(error, "%.100s is neither .proto text nor a descriptor in base64", name);
-            return false;
+            return ERR_FAIL(error, false,
+                            "%.100s is neither .proto text nor a descriptor in base64", name);
         }
     }
     input.descriptors = contents(&c->descriptors);
@@ -117,8 +117,7 @@ static const char *absolute_path(const char *path, struct arena *arena, struct e
 {
     char *resolved = realpath(path, NULL);
     if (resolved == NULL) {
-        err_set(error, "cannot read %s: %s", path, strerror(errno));
-        return NULL;
+        return ERR_FAIL(error, NULL, "cannot read %s: %s", path, strerror(errno));
     }
     path = arena_strdup(arena, resolved);
     free(resolved);
@@ -175,8 +174,8 @@ enum err protobuf_format_compile_files(void **state, struct setting_list files,
                                        struct err_text *error)
 {
     if (files.count == 0) {
-        err_set(error, "a message is named but no file defines it; use --proto-file FILE");
-        return ERR_INVALID;
+        return ERR_FAIL(error, ERR_INVALID,
+                        "a message is named but no file defines it; use --proto-file FILE");
     }
     if (*state == NULL) {
         struct arena arena = {0};
@@ -226,8 +225,7 @@ static const struct protobuf_type *select_message(const struct compiled *c,
         indexes[i] = wire_get_varint(&in);
     }
     if (in.error != ERR_NONE || count < 0 || count > MAX_INDEXES) {
-        err_set(error, "the message indexes after the schema id are malformed");
-        return NULL;
+        return ERR_FAIL(error, NULL, "the message indexes after the schema id are malformed");
     }
     *bytes = in_header ? data->payload : (struct wire_bytes){in.at, (int32_t)wire_in_left(&in)};
     const struct protobuf_type *file = protobuf_pool_last_file(c->pool);

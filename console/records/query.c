@@ -100,8 +100,7 @@ bool query_set(struct query *q, const char *name, const char *value, int64_t now
     bool is_from = strcmp(name, "from") == 0;
     if (is_from || strcmp(name, "to") == 0) {
         if (!position_parse(value, now_ms, is_from ? &q->from : &q->to)) {
-            err_set(error, "%s expects %s", name, POSITION_USAGE);
-            return false;
+            return ERR_FAIL(error, false, "%s expects %s", name, POSITION_USAGE);
         }
         err_set(error, "%s %s: the range ends before it starts", name, value);
         return q->from.kind != q->to.kind ||
@@ -120,8 +119,8 @@ bool query_set(struct query *q, const char *name, const char *value, int64_t now
         return jq_filter_check(value, error);
     }
     if (q->term_count == QUERY_MAX_TERMS) {
-        err_set(error, "%s: a search can have at most %d conditions", name, QUERY_MAX_TERMS);
-        return false;
+        return ERR_FAIL(error, false, "%s: a search can have at most %d conditions", name,
+                        QUERY_MAX_TERMS);
     }
     add_term(q, name, value);
     return true;

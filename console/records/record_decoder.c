@@ -143,8 +143,7 @@ static enum err fetch(struct record_decoder *d, struct schema *s, int64_t now_ms
     }
     enum err e = schema_registry_fetch(d->registry, &request, now_ms, &s->source, error);
     if (e == ERR_NONE && (s->format = schema_format_find(s->source.type)) == NULL) {
-        err_set(error, "its type %.20s is not supported", s->source.type);
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(error, ERR_UNSUPPORTED, "its type %.20s is not supported", s->source.type);
     }
     return e;
 }
@@ -203,9 +202,9 @@ static enum err load(struct record_decoder *d, struct schema *s, int64_t now_ms,
     }
     if (s->stage < READY && d->loading == NULL) {
         if (d->cached_bytes >= MAX_CACHED_BYTES) {
-            err_set(error, "the records' schemas exceed %d MiB; read a smaller range",
-                    MAX_CACHED_BYTES >> 20);
-            return ERR_TOO_LARGE;
+            return ERR_FAIL(error, ERR_TOO_LARGE,
+                            "the records' schemas exceed %d MiB; read a smaller range",
+                            MAX_CACHED_BYTES >> 20);
         }
         d->loading = s;
     }
@@ -306,9 +305,9 @@ static enum err look_up(struct record_decoder *d, const struct message *m, enum 
     if (l->data.has_id && d->registry != NULL) {
         l->schema = find_or_add_schema(d, &l->name);
         if (l->schema == NULL) {
-            err_set(error, "the %ss name more than %d schemas; read a smaller range",
-                    message_part_name(part), MAX_SCHEMAS);
-            return ERR_TOO_LARGE;
+            return ERR_FAIL(error, ERR_TOO_LARGE,
+                            "the %ss name more than %d schemas; read a smaller range",
+                            message_part_name(part), MAX_SCHEMAS);
         }
     } else if (d->local_messages[part] != NULL) {
         l->data.message = d->local_messages[part];

@@ -45,8 +45,7 @@ static enum err decode_json(const void *state, const struct schema_data *data, s
     (void)state;
     json_error_t failure;
     if (data->payload.size > MAX_JSON_BYTES) {
-        err_set(error, "it is larger than %d MiB", MAX_JSON_BYTES >> 20);
-        return ERR_TOO_LARGE;
+        return ERR_FAIL(error, ERR_TOO_LARGE, "it is larger than %d MiB", MAX_JSON_BYTES >> 20);
     }
     out->size = 0;
     json_text_quote_non_finite(out, data->payload);
@@ -54,8 +53,7 @@ static enum err decode_json(const void *state, const struct schema_data *data, s
         json_loadb((const char *)out->data, out->size,
                    JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, &failure);
     if (value == NULL) {
-        err_set(error, "it is not valid JSON at byte %d", failure.position);
-        return ERR_CORRUPT;
+        return ERR_FAIL(error, ERR_CORRUPT, "it is not valid JSON at byte %d", failure.position);
     }
     json_decref(value);
     return ERR_NONE;

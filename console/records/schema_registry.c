@@ -149,8 +149,8 @@ static enum err add_reference(struct schema_registry *r, const json_t *reference
     const char *subject = json_string_value(json_object_get(reference, "subject"));
     json_int_t version = json_integer_value(json_object_get(reference, "version"));
     if (name == NULL || subject == NULL || version == 0) {
-        err_set(error, "the registry returned a reference without a name, a subject or a version");
-        return ERR_INVALID;
+        return ERR_FAIL(error, ERR_INVALID,
+                        "the registry returned a reference without a name, a subject or a version");
     }
     const char *path =
         arena_printf(arena, "/subjects/%s/versions/%s", escape(arena, subject),
@@ -162,8 +162,8 @@ static enum err add_reference(struct schema_registry *r, const json_t *reference
         }
     }
     if (r->document_count == SCHEMA_MAX_FILES) {
-        err_set(error, "it refers to more than %d schemas", SCHEMA_MAX_FILES - 1);
-        return ERR_TOO_LARGE;
+        return ERR_FAIL(error, ERR_TOO_LARGE, "it refers to more than %d schemas",
+                        SCHEMA_MAX_FILES - 1);
     }
     /* Records outlive the versions that their schemas refer to. */
     r->documents[r->document_count++] = (struct document){
@@ -192,8 +192,8 @@ static enum err accept_document(struct schema_registry *r, const json_t *body,
                           error);
     }
     if (e == ERR_NONE && out->arena.used_bytes > MAX_SOURCE_BYTES) {
-        err_set(error, "with its references, it is larger than %d MiB", MAX_SOURCE_BYTES >> 20);
-        return ERR_TOO_LARGE;
+        return ERR_FAIL(error, ERR_TOO_LARGE, "with its references, it is larger than %d MiB",
+                        MAX_SOURCE_BYTES >> 20);
     }
     return e;
 }
@@ -227,14 +227,13 @@ static enum err handle_refusal(struct schema_registry *r, bool by_guid, long sta
     }
     bool is_absent = code >= FIRST_NOT_FOUND && code <= LAST_NOT_FOUND;
     if (r->read_count > 0 && (is_absent || status == 404)) {
-        err_set(error, "the registry does not have its reference %.100s at %.200s",
-                document->file.name, document->path);
-        return ERR_INVALID;
+        return ERR_FAIL(error, ERR_INVALID,
+                        "the registry does not have its reference %.100s at %.200s",
+                        document->file.name, document->path);
     }
     /* A registry without GUIDs does not know their path. */
     if (is_absent || (by_guid && status == 404)) {
-        err_set(error, "it is not in the registry");
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(error, ERR_NOT_FOUND, "it is not in the registry");
     }
     /* These statuses can concern one schema, and say nothing about the others. */
     bool is_specific = status == 400 || status == 403 || status == 422 || status == 500;
@@ -253,8 +252,8 @@ static enum err handle_response(struct schema_registry *r, const struct schema_r
                                 struct err_text *error)
 {
     if (result == CURLE_WRITE_ERROR) {
-        err_set(error, "the registry's response is larger than %d MiB", MAX_RESPONSE_BYTES >> 20);
-        return ERR_TOO_LARGE;
+        return ERR_FAIL(error, ERR_TOO_LARGE, "the registry's response is larger than %d MiB",
+                        MAX_RESPONSE_BYTES >> 20);
     }
     if (result != CURLE_OK) {
         bool untrusted =

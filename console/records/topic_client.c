@@ -63,8 +63,7 @@ enum err topic_client_update(struct topic_client *c, const struct client_result 
         return kafka_error_retriable(topic->error_code) ? ERR_BUSY : ERR_INVALID;
     }
     if (!uuid_is_zero(&c->topic_id) && !uuid_equal(&c->topic_id, &topic->topic_id)) {
-        err_set(error, "topic %s was deleted and created again", c->topic);
-        return ERR_INVALID;
+        return ERR_FAIL(error, ERR_INVALID, "topic %s was deleted and created again", c->topic);
     }
     c->topic_id = topic->topic_id;
     if (response->cluster_id.size > 0) {

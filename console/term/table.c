@@ -239,8 +239,7 @@ enum err table_filter(struct table *t, const char *expression, struct err_text *
         if (status != 0) {
             char why[100];
             regerror(status, &regex, why, sizeof why);
-            err_set(text, "filter %s: %s", pattern, why);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "filter %s: %s", pattern, why);
         }
         const char *separator = strchr(pattern, strchr(pattern, ':') != NULL ? ':' : '-');
         clear_search(t);

@@ -27,8 +27,7 @@ static bool open_view(struct ui *ui, const struct command_call *call, struct err
         return false;
     }
     if (m == NULL && call->count > 0) {
-        err_set(why, "the cluster has not responded yet");
-        return false;
+        return ERR_FAIL(why, false, "the cluster has not responded yet");
     }
     /* Transactions are listed only once their view is open. */
     if (call->count > 0 && t.view.transaction == NULL && !command_target_exists(&t.view, m, why)) {
@@ -109,10 +108,9 @@ static bool run_call(struct ui *ui, const struct command_call *call, bool is_tru
 {
     const struct command *c = call->command;
     if (!command_is_available(c, COMMAND_AT_PROMPT)) {
-        err_set(why, "run this command in a shell: barnabas %s",
-                call->count == 0 ? command_usage(c, TEXT_BUFFER)
-                                 : TEXT_FORMAT("%s %s", c->name, call->text));
-        return false;
+        return ERR_FAIL(why, false, "run this command in a shell: barnabas %s",
+                        call->count == 0 ? command_usage(c, TEXT_BUFFER)
+                                         : TEXT_FORMAT("%s %s", c->name, call->text));
     }
     if (c->prompt != NULL) {
         /* The function checks its own arguments, because some may contain spaces. */
@@ -124,8 +122,8 @@ static bool run_call(struct ui *ui, const struct command_call *call, bool is_tru
         return true;
     }
     if (is_truncated) {
-        err_set(why, "too many arguments: a command has at most %d words", COMMANDS_MAX_WORDS);
-        return false;
+        return ERR_FAIL(why, false, "too many arguments: a command has at most %d words",
+                        COMMANDS_MAX_WORDS);
     }
     if (c->view != NULL) {
         return open_view(ui, call, why);

@@ -46,9 +46,8 @@ static enum err fill(struct batch_scanner *s, size_t want, struct err_text *text
     }
     s->chunk_size = e == ERR_NONE ? s->chunk_size : 0;
     if (e == ERR_NONE && s->chunk_size < want) {
-        err_set(text, "the file has only %lld bytes, expected %lld",
-                (long long)(s->chunk_at + (int64_t)s->chunk_size), (long long)s->size);
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT, "the file has only %lld bytes, expected %lld",
+                        (long long)(s->chunk_at + (int64_t)s->chunk_size), (long long)s->size);
     }
     return e;
 }
@@ -113,9 +112,9 @@ enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_
         if (intact && derive) {
             (void)batch_derive_max_timestamp(head, &out->batch, 0);
         } else if (!intact && whole) {
-            err_set(text, "the batch at position %lld (offset %lld) does not match its CRC",
-                    (long long)s->at, (long long)out->batch.base_offset);
-            return ERR_CORRUPT;
+            return ERR_FAIL(text, ERR_CORRUPT,
+                            "the batch at position %lld (offset %lld) does not match its CRC",
+                            (long long)s->at, (long long)out->batch.base_offset);
         }
     }
     out->position = s->at;

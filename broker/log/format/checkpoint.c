@@ -103,8 +103,7 @@ static bool read_header(struct line_reader *in, int64_t *count)
 
 static enum err bad_line(const struct line_reader *in, const char *expected, struct err_text *text)
 {
-    err_set(text, "line %d: expected %s", in->line + 1, expected);
-    return ERR_CORRUPT;
+    return ERR_FAIL(text, ERR_CORRUPT, "line %d: expected %s", in->line + 1, expected);
 }
 
 enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,

@@ -100,9 +100,9 @@ enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta, st
     bool directory = false;
     *meta = (struct log_dir_meta){.node_id = -1};
     if (size > 0 && memchr(data, '\0', size) != NULL) {
-        err_set(text,
-                "the file contains a zero byte, possibly from a power failure during a write");
-        return ERR_CORRUPT;
+        return ERR_FAIL(
+            text, ERR_CORRUPT,
+            "the file contains a zero byte, possibly from a power failure during a write");
     }
     while (next_line(&at, end, line, sizeof line)) {
         char *value = NULL;
@@ -123,15 +123,14 @@ enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta, st
             good = directory = uuid_parse(value, &meta->directory_id);
         }
         if (!good) {
-            err_set(text, "line \"%.100s\" has an invalid value", line);
-            return ERR_CORRUPT;
+            return ERR_FAIL(text, ERR_CORRUPT, "line \"%.100s\" has an invalid value", line);
         }
     }
     meta->node_id = (int32_t)node_id;
     if (version == 0) {
-        err_set(text, "version=0 means that this directory belongs to a ZooKeeper-based cluster; "
-                      "migrate it to KRaft with Apache Kafka 3.9 first");
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT,
+                        "version=0 means that this directory belongs to a ZooKeeper-based cluster; "
+                        "migrate it to KRaft with Apache Kafka 3.9 first");
     }
     const char *missing = version != 1                  ? "version=1"
                           : meta->cluster_id[0] == '\0' ? "cluster.id"
@@ -140,8 +139,7 @@ enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta, st
                               ? "directory.id (Apache Kafka 3.7 and later add it at startup)"
                               : NULL;
     if (missing != NULL) {
-        err_set(text, "%s is missing", missing);
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT, "%s is missing", missing);
     }
     return ERR_NONE;
 }
@@ -171,8 +169,8 @@ enum err partition_metadata_parse(const void *data, size_t size, struct uuid *to
         }
     }
     if (version != 0 || !found) {
-        err_set(text, "the file must contain the lines \"version: 0\" and \"topic_id: UUID\"");
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT,
+                        "the file must contain the lines \"version: 0\" and \"topic_id: UUID\"");
     }
     return ERR_NONE;
 }

@@ -99,9 +99,9 @@ static enum err decode_offsets(struct segment_index *index, const struct bytes *
                                int64_t log_size, struct err_text *text)
 {
     if (in->size % OFFSET_ENTRY_BYTES != 0) {
-        err_set(text, "the offset index size, %zu bytes, is not a multiple of %d", in->size,
-                OFFSET_ENTRY_BYTES);
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT,
+                        "the offset index size, %zu bytes, is not a multiple of %d", in->size,
+                        OFFSET_ENTRY_BYTES);
     }
     size_t count = in->size / OFFSET_ENTRY_BYTES;
     int32_t last_relative = -1;
@@ -115,11 +115,10 @@ static enum err decode_offsets(struct segment_index *index, const struct bytes *
         }
         if (entry.relative_offset <= last_relative || entry.position <= last_position ||
             entry.position >= log_size) {
-            err_set(
-                text,
+            return ERR_FAIL(
+                text, ERR_CORRUPT,
                 "offset index entry %zu is out of order or points past the segment's %lld bytes", i,
                 (long long)log_size);
-            return ERR_CORRUPT;
         }
         last_relative = entry.relative_offset;
         last_position = entry.position;
@@ -132,9 +131,9 @@ static enum err decode_times(struct segment_index *index, const struct bytes *in
                              struct err_text *text)
 {
     if (in->size % TIME_ENTRY_BYTES != 0) {
-        err_set(text, "the time index size, %zu bytes, is not a multiple of %d", in->size,
-                TIME_ENTRY_BYTES);
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT,
+                        "the time index size, %zu bytes, is not a multiple of %d", in->size,
+                        TIME_ENTRY_BYTES);
     }
     size_t count = in->size / TIME_ENTRY_BYTES;
     int64_t last = -1;
@@ -149,8 +148,7 @@ static enum err decode_times(struct segment_index *index, const struct bytes *in
         }
         if (entry.timestamp <= last || entry.relative_offset < last_relative ||
             entry.relative_offset < 0) {
-            err_set(text, "time index entry %zu is out of order", i);
-            return ERR_CORRUPT;
+            return ERR_FAIL(text, ERR_CORRUPT, "time index entry %zu is out of order", i);
         }
         last = entry.timestamp;
         last_relative = entry.relative_offset;

@@ -235,11 +235,10 @@ static enum err check_offsets(struct segment_checker *c, const struct scanned_ba
         base_offset_is_plausible(c, found)) {
         return ERR_NONE;
     }
-    err_set(text,
-            "the batch at position %" PRId64 " has offsets %" PRId64 " to %" PRId64
-            ", which are out of order",
-            found->position, batch->base_offset, batch_last_offset(batch));
-    return ERR_CORRUPT;
+    return ERR_FAIL(text, ERR_CORRUPT,
+                    "the batch at position %" PRId64 " has offsets %" PRId64 " to %" PRId64
+                    ", which are out of order",
+                    found->position, batch->base_offset, batch_last_offset(batch));
 }
 
 /* Returns the leader epoch that the cache has for the batch, or -1. */
@@ -316,8 +315,8 @@ static enum err read_batch(struct segment_checker *c, struct scanned_batch *foun
     uint32_t difference = 0;
     if (e == ERR_NONE && found->batch.size > UNCONFIRMED_BATCH_MAX_BYTES &&
         crc_difference(c, position, found->batch.size, &difference) && difference != 0) {
-        err_set(text, "the batch at position %" PRId64 " does not match its CRC", position);
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT,
+                        "the batch at position %" PRId64 " does not match its CRC", position);
     }
     e = e == ERR_NONE ? batch_scanner_next(&c->scan, true, found, text) : e;
     c->read_failed = c->read_failed || e == ERR_IO;

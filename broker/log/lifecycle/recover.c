@@ -199,22 +199,20 @@ static enum err check_segment(struct load *load, struct env_fs *fs, struct env_f
     load->task.dir->loads.recovered_bytes += load->counted ? summary->size : 0;
     *intact = e == ERR_NONE && !scan.found_torn_write;
     if (e == ERR_UNSUPPORTED) {
-        err_set(&load->task.text,
-                "cannot read %s/%020lld.log at offset %lld; nothing was changed: %s",
-                load->task.path, (long long)summary->base_offset, (long long)summary->end_offset,
-                reason.text);
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(&load->task.text, ERR_UNSUPPORTED,
+                        "cannot read %s/%020lld.log at offset %lld; nothing was changed: %s",
+                        load->task.path, (long long)summary->base_offset,
+                        (long long)summary->end_offset, reason.text);
     }
     if (e == ERR_CORRUPT) {
         if (summary->end_offset < load_checkpointed_end(load) ||
             (!rebuild_epochs && !load->keeps_damage)) {
-            err_set(&load->task.text,
-                    "%s/%020lld.log is corrupt at offset %lld, although the log was synced up to "
-                    "offset %lld; nothing was changed: %s",
-                    load->task.path, (long long)summary->base_offset,
-                    (long long)summary->end_offset, (long long)load_checkpointed_end(load),
-                    reason.text);
-            return ERR_CORRUPT;
+            return ERR_FAIL(
+                &load->task.text, ERR_CORRUPT,
+                "%s/%020lld.log is corrupt at offset %lld, although the log was synced up to "
+                "offset %lld; nothing was changed: %s",
+                load->task.path, (long long)summary->base_offset, (long long)summary->end_offset,
+                (long long)load_checkpointed_end(load), reason.text);
         }
         return ERR_NONE;
     }
@@ -283,12 +281,12 @@ static enum err check_gap(struct load *load, size_t i)
     if (end >= load_checkpointed_end(load)) {
         return ERR_NONE;
     }
-    err_set(&load->task.text,
-            "%s/%020lld.log ends at offset %lld, although the log was synced up to offset %lld; "
-            "nothing was changed",
-            load->task.path, (long long)load->bases[i - 1], (long long)end,
-            (long long)load_checkpointed_end(load));
-    return ERR_CORRUPT;
+    return ERR_FAIL(
+        &load->task.text, ERR_CORRUPT,
+        "%s/%020lld.log ends at offset %lld, although the log was synced up to offset %lld; "
+        "nothing was changed",
+        load->task.path, (long long)load->bases[i - 1], (long long)end,
+        (long long)load_checkpointed_end(load));
 }
 
 /* Returns ERR_CORRUPT if the offsets of segment `i` overlap those of the previous segment. During
@@ -300,11 +298,10 @@ static enum err check_overlap(struct load *load, size_t i, bool trusted)
     if (end <= load->bases[i] || (!trusted && end >= load_checkpointed_end(load))) {
         return ERR_NONE;
     }
-    err_set(&load->task.text,
-            "%s/%020lld.log ends at offset %lld and overlaps the next segment, %020lld.log",
-            load->task.path, (long long)load->bases[i - 1], (long long)end,
-            (long long)load->bases[i]);
-    return ERR_CORRUPT;
+    return ERR_FAIL(&load->task.text, ERR_CORRUPT,
+                    "%s/%020lld.log ends at offset %lld and overlaps the next segment, %020lld.log",
+                    load->task.path, (long long)load->bases[i - 1], (long long)end,
+                    (long long)load->bases[i]);
 }
 
 static bool is_marked(const struct load *load, int64_t base_offset)
@@ -484,12 +481,12 @@ static enum err check_end(struct load *load)
     if (has_all || load->start_offset >= load_checkpointed_end(load) || load->opened.created) {
         return ERR_NONE;
     }
-    err_set(&load->task.text,
-            "%s ends at offset %lld, although it was synced up to offset %lld; it is copied again "
-            "if another replica leads; otherwise restore the missing segment files",
-            load->task.path, (long long)load->opened.end_offset,
-            (long long)load_checkpointed_end(load));
-    return ERR_CORRUPT;
+    return ERR_FAIL(
+        &load->task.text, ERR_CORRUPT,
+        "%s ends at offset %lld, although it was synced up to offset %lld; it is copied again "
+        "if another replica leads; otherwise restore the missing segment files",
+        load->task.path, (long long)load->opened.end_offset,
+        (long long)load_checkpointed_end(load));
 }
 
 /* Completes an interrupted deletion of segments below the log start offset. */

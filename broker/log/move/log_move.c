@@ -122,12 +122,10 @@ static enum err check_interrupted(const struct log_move *move, struct err_text *
 {
     const struct log_dir *destination = move->destination;
     if (move->cancelled || move->log->state != LOG_OPEN) {
-        err_set(text, "the move was cancelled");
-        return ERR_CANCELLED;
+        return ERR_FAIL(text, ERR_CANCELLED, "the move was cancelled");
     }
     if (move->log->failed) {
-        err_set(text, "the replica is offline");
-        return ERR_IO;
+        return ERR_FAIL(text, ERR_IO, "the replica is offline");
     }
     if (destination->failed || destination->space.full) {
         err_set(text, "%s is %s", destination->path, destination->failed ? "offline" : "full");

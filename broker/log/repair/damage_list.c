@@ -500,17 +500,16 @@ enum err damage_list_check_read(const struct log *log, const struct segment *seg
                         segment->end_offset > replayed->first_offset &&
                         segment->base_offset <= replayed->last_offset;
     if (segment->access == ACCESS_REWRITE || is_unchecked) {
-        err_set(&read->text, "segment %" PRId64 " of %s is being repaired", segment->base_offset,
-                log->name);
-        return ERR_BUSY;
+        return ERR_FAIL(&read->text, ERR_BUSY, "segment %" PRId64 " of %s is being repaired",
+                        segment->base_offset, log->name);
     }
     /* The offset may lie in a gap before the segment. */
     int64_t offset = read->offset > segment->base_offset ? read->offset : segment->base_offset;
     if (log->damage != NULL && read->for_consumer && awaits_producers(log) &&
         offset < log->damage->repaired_to) {
         if (offset >= log->damage->repaired_from) {
-            err_set(&read->text, "the transactions of %s are being rebuilt", log->name);
-            return ERR_BUSY;
+            return ERR_FAIL(&read->text, ERR_BUSY, "the transactions of %s are being rebuilt",
+                            log->name);
         }
         if (log->damage->repaired_from < *limit_offset) {
             *limit_offset = log->damage->repaired_from;

@@ -79,8 +79,7 @@ enum err patch_from_records(struct patch *patch, const struct damage_entry *entr
     if (patch->next_offset > offset) {
         return ERR_NONE;
     }
-    err_set(text, "its batch for offset %" PRId64 " %s", offset, rejection);
-    return ERR_CORRUPT;
+    return ERR_FAIL(text, ERR_CORRUPT, "its batch for offset %" PRId64 " %s", offset, rejection);
 }
 
 /* Recomputes the four fields that the CRC does not cover. Without a gap index, the base offset is

@@ -232,22 +232,21 @@ static void fail(struct repair_task *t, enum err error)
 static enum err check_repair(const struct log *log, struct repair_task *t)
 {
     if (log->state != LOG_OPEN || log->failed || log->generation != t->generation) {
-        err_set(&t->task.text, "%s was closed or truncated during the repair", log->name);
-        return ERR_CANCELLED;
+        return ERR_FAIL(&t->task.text, ERR_CANCELLED,
+                        "%s was closed or truncated during the repair", log->name);
     }
     if (t->task.error != ERR_NONE) {
         return t->task.error;
     }
     if (!arbiter_admits(log, ACCESS_STATE, NULL)) {
-        err_set(&t->task.text, "%s is being truncated or moved; try again", log->name);
-        return ERR_BUSY;
+        return ERR_FAIL(&t->task.text, ERR_BUSY, "%s is being truncated or moved; try again",
+                        log->name);
     }
     const struct damage_entry *entry = damage_list_find(log, t->offset);
     if (entry == NULL || entry->range.first_offset > t->patch.first_offset ||
         entry->range.next_offset < t->patch.next_offset) {
-        err_set(&t->task.text, "offset %" PRId64 " of %s is no longer damaged", t->offset,
-                log->name);
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(&t->task.text, ERR_NOT_FOUND,
+                        "offset %" PRId64 " of %s is no longer damaged", t->offset, log->name);
     }
     return ERR_NONE;
 }
@@ -283,11 +282,11 @@ static enum err plan_write(struct log *log, struct repair_task *t, struct segmen
 {
     t->placement = patch_place(&t->patch, &t->entry, segment->size, log->local_start);
     if (segment->size + t->placement.shift_bytes > INT32_MAX) {
-        err_set(&t->task.text,
-                "segment %" PRId64 " of %s would exceed 2 GiB; reassign the partition to another "
-                "broker and back",
-                segment->base_offset, log->name);
-        return ERR_TOO_LARGE;
+        return ERR_FAIL(&t->task.text, ERR_TOO_LARGE,
+                        "segment %" PRId64
+                        " of %s would exceed 2 GiB; reassign the partition to another "
+                        "broker and back",
+                        segment->base_offset, log->name);
     }
     t->reindexes = !t->placement.in_place || t->source == SOURCE_SKIP ||
                    (t->entry.unindexed && t->placement.rest_count == 0);

@@ -31,9 +31,8 @@ bool replica_dirs_add(struct action_plan *plan, struct action_row *row, const st
         return false;
     }
     if (to != NULL && to != at.dir && (to->error != NULL || to->cordoned)) {
-        err_set(text, "log directory %s of broker %d is %s", path, (int)broker,
-                to->error != NULL ? "offline" : "cordoned");
-        return false;
+        return ERR_FAIL(text, false, "log directory %s of broker %d is %s", path, (int)broker,
+                        to->error != NULL ? "offline" : "cordoned");
     }
     /* A move to the current directory cancels the move in progress. */
     const struct model_dir *from = at.dir == to && at.future != NULL ? at.future_dir : at.dir;

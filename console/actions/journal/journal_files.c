@@ -81,19 +81,19 @@ const char *journal_phase_name(enum action_phase phase)
 static enum err fail(struct err_text *text, const char *what, const char *path)
 {
     enum err e = err_from_errno(errno);
-    err_set(text,
-            "cannot write the action journal: %s %.300s: %s. Set XDG_STATE_HOME to a writable "
-            "directory",
-            what, path, strerror(errno));
-    return e;
+    return ERR_FAIL(
+        text, e,
+        "cannot write the action journal: %s %.300s: %s. Set XDG_STATE_HOME to a writable "
+        "directory",
+        what, path, strerror(errno));
 }
 
 enum err journal_root(char out[JOURNAL_PATH_BYTES], struct err_text *text)
 {
     if (!state_directory(out)) {
-        err_set(text,
-                "cannot write the action journal: set XDG_STATE_HOME or HOME to an absolute path");
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(
+            text, ERR_NOT_FOUND,
+            "cannot write the action journal: set XDG_STATE_HOME or HOME to an absolute path");
     }
     return ERR_NONE;
 }
@@ -238,8 +238,7 @@ enum err journal_reopen(const char *root, const char *id, int *fd, struct err_te
     if (flock(*fd, LOCK_SH | LOCK_NB) != 0 || !upgrade_lock(*fd)) {
         close(*fd);
         *fd = -1;
-        err_set(text, "action %s is running in another barnabas process", id);
-        return ERR_BUSY;
+        return ERR_FAIL(text, ERR_BUSY, "action %s is running in another barnabas process", id);
     }
     return ERR_NONE;
 }
@@ -463,9 +462,9 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
                      ? NULL
                      : read_file(path, &size, text);
     if (data == NULL) {
-        err_set(text,
-                "action %.60s is not in the journal; list actions with `barnabas change list`", id);
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(
+            text, ERR_NOT_FOUND,
+            "action %.60s is not in the journal; list actions with `barnabas change list`", id);
     }
     struct journal_entry *r = journal_entry_new();
     snprintf(r->id, sizeof r->id, "%s", id);

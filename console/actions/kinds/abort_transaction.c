@@ -29,9 +29,9 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
 {
     (void)count;
     if (args[0][0] == '\0' || strlen(args[0]) >= ACTION_GROUP_BYTES) {
-        err_set(text, "expected a transactional id of 1 to %d bytes, or producer:ID",
-                ACTION_GROUP_BYTES - 1);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "expected a transactional id of 1 to %d bytes, or producer:ID",
+                        ACTION_GROUP_BYTES - 1);
     }
     spec->data = arena_strdup(&spec->arena, args[0]);
     return ERR_NONE;
@@ -124,9 +124,8 @@ static bool plan_abort(struct action_plan *plan, const struct action_spec *spec,
         return true;
     }
     if (t == NULL) {
-        err_set(text, "transaction %.200s: %s", safe,
-                part->error != NULL ? part->error : "not found");
-        return false;
+        return ERR_FAIL(text, false, "transaction %.200s: %s", safe,
+                        part->error != NULL ? part->error : "not found");
     }
     action_resource_begin(plan, t->partition_count + 1);
     text_add(action_add_detail(plan, "producer"), "%lld", (long long)t->producer_id);

@@ -90,11 +90,10 @@ static enum err parse_levels(struct action_spec *spec, const char *const args[],
             *c = (char)toupper((unsigned char)*c);
         }
         if (!command_list_contains("FATAL ERROR WARN INFO DEBUG TRACE", level)) {
-            err_set(
-                text,
+            return ERR_FAIL(
+                text, ERR_INVALID,
                 "%.300s: expected [LOGGER=]LEVEL, with FATAL, ERROR, WARN, INFO, DEBUG or TRACE",
                 args[i]);
-            return ERR_INVALID;
         }
         list->items[list->count++] = (struct config_change){logger, level};
     }
@@ -443,9 +442,9 @@ static bool derive_cordon(struct config_change *change, struct arena *arena,
     const struct model_setting *now = model_find_setting(s, key);
     bool all = strcmp(c->directory, "*") == 0;
     if (now == NULL) {
-        err_set(text, "broker %d does not support %s, which Kafka added in version 4.3", (int)b->id,
-                key);
-        return false;
+        return ERR_FAIL(text, false,
+                        "broker %d does not support %s, which Kafka added in version 4.3",
+                        (int)b->id, key);
     }
     if (!all && action_find_dir(b, c->directory, text) == NULL) {
         return false;
@@ -477,14 +476,13 @@ static const char *name_resource(struct planner *pl, int *count, struct err_text
         *count += model_topic_matches(&pl->model->topics[i], spec->topic);
     }
     if (*count == 0 && !spec->undo) {
-        err_set(text, has_pattern(spec) ? "no topic matches %s" : "topic %s does not exist",
-                spec->topic);
-        return NULL;
+        return ERR_FAIL(text, NULL,
+                        has_pattern(spec) ? "no topic matches %s" : "topic %s does not exist",
+                        spec->topic);
     }
     if (*count > POLL_MAX_TOPIC_SETTINGS) {
-        err_set(text, "%d topics match %s; use a pattern that matches at most %d", *count,
-                spec->topic, POLL_MAX_TOPIC_SETTINGS);
-        return NULL;
+        return ERR_FAIL(text, NULL, "%d topics match %s; use a pattern that matches at most %d",
+                        *count, spec->topic, POLL_MAX_TOPIC_SETTINGS);
     }
     if (spec->broker != MODEL_NO_BROKER && action_find_broker(spec, pl->model, text) == NULL) {
         return NULL;
@@ -696,11 +694,11 @@ static bool plan_config_or_cordon(struct action_plan *plan, const struct action_
     /* The drain's cordons would be copied into the config, and an uncordon would have no effect. */
     if (model_find_goal(m, HEALING_DRAIN, b->id) != NULL && model_stores_intents(m) &&
         !(c->cordons && strcmp(c->directory, "*") == 0)) {
-        err_set(text,
-                "a drain cordons all directories of broker %d; end it with `barnabas healing "
-                "cancel drain %d`",
-                (int)b->id, (int)b->id);
-        return false;
+        return ERR_FAIL(
+            text, false,
+            "a drain cordons all directories of broker %d; end it with `barnabas healing "
+            "cancel drain %d`",
+            (int)b->id, (int)b->id);
     }
     bool valid =
         action_awaits_dirs(plan, m, b) ||

@@ -25,9 +25,9 @@ static enum err parse_goal(struct action_spec *spec, const char *const args[], i
             return count == 1 ? ERR_NONE : action_spec_set_broker(spec, args[1], text);
         }
     }
-    err_set(text,
-            "expected rebuild, drain or fill with a broker id, or rack, disk or rebalance alone");
-    return ERR_INVALID;
+    return ERR_FAIL(
+        text, ERR_INVALID,
+        "expected rebuild, drain or fill with a broker id, or rack, disk or rebalance alone");
 }
 
 static bool is_in_effect(struct action_healing request, const struct model *m)
@@ -68,14 +68,13 @@ static bool plan_request(struct action_plan *plan, const struct action_spec *spe
     }
     if (m->healing == NULL) {
         const char *why = m->parts[MODEL_HEALING].error;
-        err_set(text, "self-healing is not available: %.300s",
-                why != NULL ? why : "--standard-apis is set");
-        return false;
+        return ERR_FAIL(text, false, "self-healing is not available: %.300s",
+                        why != NULL ? why : "--standard-apis is set");
     }
     if (request.operation <= HEALING_CANCEL && g == NULL) {
-        err_set(text, "%.100s is neither proposed nor requested; see `barnabas healing describe`",
-                healing_goal_name(request.trigger, request.broker).text);
-        return false;
+        return ERR_FAIL(text, false,
+                        "%.100s is neither proposed nor requested; see `barnabas healing describe`",
+                        healing_goal_name(request.trigger, request.broker).text);
     }
     if (request.operation <= HEALING_CANCEL) {
         text_sanitize(g->reason, action_add_detail(plan, "reason"));

@@ -12,8 +12,7 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
     const struct model_broker *b = model_find_broker(m, spec->broker);
     (void)previewed;
     if (b == NULL) {
-        err_set(text, "broker %d does not exist", (int)spec->broker);
-        return false;
+        return ERR_FAIL(text, false, "broker %d does not exist", (int)spec->broker);
     }
     action_resource_begin(plan, 1);
     snprintf(id, sizeof id, "%d", (int)spec->broker);

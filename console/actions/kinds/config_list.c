@@ -16,10 +16,9 @@ bool config_list_convert_unit(struct config_change *c, struct arena *arena, stru
         return true;
     }
     if (!(duration ? text_parse_duration(c->value, &n) : text_parse_size(c->value, &n))) {
-        err_set(text, "%.100s=%.100s: expected %s", c->key, c->value,
-                duration ? "milliseconds, or a duration such as 30s, 15m, 12h or 7d"
-                         : "bytes, or a size such as 512MiB or 10GB");
-        return false;
+        return ERR_FAIL(text, false, "%.100s=%.100s: expected %s", c->key, c->value,
+                        duration ? "milliseconds, or a duration such as 30s, 15m, 12h or 7d"
+                                 : "bytes, or a size such as 512MiB or 10GB");
     }
     c->value = arena_printf(arena, "%lld", (long long)n);
     return true;
@@ -35,13 +34,11 @@ enum err config_list_parse(struct config_list *list, struct arena *arena, const 
         c->key = strsep(&rest, "=");
         c->value = rest;
         if (c->key[0] == '\0' || strchr(args[i], '\n') != NULL || (rest == NULL && !may_delete)) {
-            err_set(text, "%.100s: expected a config as KEY=VALUE", args[i]);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "%.100s: expected a config as KEY=VALUE", args[i]);
         }
         for (int k = 0; k < i; k++) {
             if (strcmp(list->items[k].key, c->key) == 0) {
-                err_set(text, "config %.100s is given twice", c->key);
-                return ERR_INVALID;
+                return ERR_FAIL(text, ERR_INVALID, "config %.100s is given twice", c->key);
             }
         }
         if (rest != NULL && !config_list_convert_unit(c, arena, text)) {

@@ -79,9 +79,8 @@ static bool plan_one(struct planner *p, const struct action_spec *spec, struct e
 {
     struct replica_location at = dir_contents_locate(p->broker, spec->topic, spec->partition);
     if (at.dir == NULL) {
-        err_set(text, "broker %d has no online replica of %s-%d", (int)spec->broker, spec->topic,
-                (int)spec->partition);
-        return false;
+        return ERR_FAIL(text, false, "broker %d has no online replica of %s-%d", (int)spec->broker,
+                        spec->topic, (int)spec->partition);
     }
     const struct model_dir *to =
         strcmp(spec->data, "cancel") == 0 ? at.dir : action_find_dir(p->broker, spec->data, text);

@@ -21,9 +21,9 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
     (void)count;
     if (strcmp(args[1], "cancel") != 0 &&
         (!action_parse_brokers(spec, args[1], target) || target->count > ACTION_MAX_REPLICAS)) {
-        err_set(text, "expected distinct broker ids with the preferred leader first (2,3,1), "
-                      "or 'cancel'");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "expected distinct broker ids with the preferred leader first (2,3,1), "
+                        "or 'cancel'");
     }
     return action_spec_set_partition(spec, args[0], text);
 }
@@ -228,9 +228,8 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
     validate(plan, target, m, p, adds);
     add_row(plan, target, p);
     if (spec->copy.keeps_factor && target.count > 0 && target.count != plan->rows->replicas.count) {
-        err_set(text, "the replication factor would change from %d to %d",
-                plan->rows->replicas.count, target.count);
-        return false;
+        return ERR_FAIL(text, false, "the replication factor would change from %d to %d",
+                        plan->rows->replicas.count, target.count);
     }
     plan->copies_data = adds > 0;
     plan->irreversible = target.count == 0 ? "the copied data is discarded; reassign again" : NULL;

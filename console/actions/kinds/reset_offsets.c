@@ -92,15 +92,14 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
     }
     reset->target = TO_LIST;
     if (!is_file && !parse_target(reset, args[1], spec->now_ms)) {
-        err_set(text,
-                "%.200s: expected a reset target: earliest, latest, an offset, +N, "
-                "-N, " TIME_FORMAT_USAGE ", current, @FILE or none",
-                args[1]);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "%.200s: expected a reset target: earliest, latest, an offset, +N, "
+                        "-N, " TIME_FORMAT_USAGE ", current, @FILE or none",
+                        args[1]);
     }
     if (count > 2 && !parse_scope(spec, arena_strdup(&spec->arena, args[2]), text)) {
-        err_set(text, "%.300s: expected TOPIC, TOPIC-PARTITION or TOPIC:0,1,2", args[2]);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected TOPIC, TOPIC-PARTITION or TOPIC:0,1,2",
+                        args[2]);
     }
     reset->path = is_file ? arena_strdup(&spec->arena, args[1] + 1) : NULL;
     return is_file ? offsets_csv_read(args[1] + 1, &spec->arena, &reset->list, text) : ERR_NONE;
@@ -133,15 +132,13 @@ enum err reset_offsets_check_scope(struct action_spec *spec, const struct model 
         action_spec_split_topic(spec, m);
     }
     if (spec->topic[0] != '\0' && model_find_topic(m, spec->topic) == NULL) {
-        err_set(text, "topic %s does not exist", spec->topic);
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(text, ERR_NOT_FOUND, "topic %s does not exist", spec->topic);
     }
     FOR_EACH(o, reset->list.items, reset->list.count) {
         if ((reset->groups == NULL || fnmatch(spec->group, o->group, 0) == 0) &&
             is_in_scope(spec, o) && model_find_partition(m, o->topic, o->partition) == NULL) {
-            err_set(text, "%.200s:%d: partition %.249s-%d does not exist", reset->path, o->line,
-                    o->topic, (int)o->partition);
-            return ERR_NOT_FOUND;
+            return ERR_FAIL(text, ERR_NOT_FOUND, "%.200s:%d: partition %.249s-%d does not exist",
+                            reset->path, o->line, o->topic, (int)o->partition);
         }
     }
     return ERR_NONE;
@@ -152,8 +149,8 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
     struct reset *reset = spec->data;
     reset->list = offset_list_of_group(reset->list, spec->group);
     if (reset->path != NULL && reset->list.count == 0) {
-        err_set(text, "%.200s has no offsets of group %.249s", reset->path, spec->group);
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(text, ERR_NOT_FOUND, "%.200s has no offsets of group %.249s", reset->path,
+                        spec->group);
     }
     return reset_offsets_check_scope(spec, m, text);
 }

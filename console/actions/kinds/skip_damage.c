@@ -26,12 +26,11 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
     int64_t *offset = spec->data;
     *offset = MODEL_NONE;
     if (!parse_number(args[1], INT32_MAX, &partition)) {
-        err_set(text, "%.300s: expected a partition number", args[1]);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected a partition number", args[1]);
     }
     if (count > 2 && !parse_number(args[2], INT64_MAX, offset)) {
-        err_set(text, "%.300s: expected an offset in the damaged range", args[2]);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected an offset in the damaged range",
+                        args[2]);
     }
     spec->partition = (int32_t)partition;
     return action_spec_set_topic(spec, args[0], text);
@@ -237,8 +236,8 @@ static bool plan_skip(struct action_plan *plan, const struct action_spec *spec,
     text_add(plan->title, "Skip damaged records of %s-%d", text_sanitize(spec->topic, safe),
              (int)spec->partition);
     if (p == NULL) {
-        err_set(text, "partition %.249s-%d does not exist", safe, (int)spec->partition);
-        return false;
+        return ERR_FAIL(text, false, "partition %.249s-%d does not exist", safe,
+                        (int)spec->partition);
     }
     bool is_reported = ARRAY_ANY(replica, p->replicas, p->replica_count,
                                  damage_is_reported_by(model_find_broker(m, replica->broker)));

@@ -15,8 +15,7 @@ enum err token_lookup_parse(struct action_spec *spec, const char *const args[], 
 enum err token_lookup_parse_duration(const char *word, int64_t *out_ms, struct err_text *text)
 {
     if (!text_parse_duration(word, out_ms) || *out_ms <= 0) {
-        err_set(text, "%.100s: expected a duration such as 12h or 3d", word);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%.100s: expected a duration such as 12h or 3d", word);
     }
     return ERR_NONE;
 }

@@ -44,13 +44,12 @@ static enum err on_entry(void *ctx, const struct ini_entry *e, struct err_text *
         if (e->section[0] == '\0') {
             return ERR_NONE;
         }
-        err_set(text, "%s:%d: %s must come before the first [name] section", e->file, e->line,
-                e->key);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%s:%d: %s must come before the first [name] section",
+                        e->file, e->line, e->key);
     }
     if (e->section[0] == '\0') {
-        err_set(text, "%s:%d: %.60s must be inside a [name] section", e->file, e->line, e->key);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%s:%d: %.60s must be inside a [name] section", e->file,
+                        e->line, e->key);
     }
     if (strcmp(r->last, e->section) != 0) {
         size_t used = strlen(r->names);
@@ -171,8 +170,8 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
     }
     t->bootstrap = bootstrap_of(c->settings);
     if (t->bootstrap == NULL && any) {
-        err_set(text, "console.ini: section [%s] does not set bootstrap.servers", c->name);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "console.ini: section [%s] does not set bootstrap.servers", c->name);
     }
     t->bootstrap = t->bootstrap != NULL ? t->bootstrap : "127.0.0.1:9092";
     return ERR_NONE;

@@ -175,9 +175,8 @@ static bool parse(struct protobuf_pool *pool, enum descriptor descriptor, struct
     if (fits && protobuf_message_parse(&pool->descriptors[descriptor], data, &pool->memory, out)) {
         return true;
     }
-    err_set(pool->error, "the Protobuf descriptor is %s",
-            fits && !pool->memory.is_exhausted ? "malformed" : "too large");
-    return false;
+    return ERR_FAIL(pool->error, false, "the Protobuf descriptor is %s",
+                    fits && !pool->memory.is_exhausted ? "malformed" : "too large");
 }
 
 /* Stores SCOPE.NAME, or NAME if the scope is empty. Names are printed without escaping. */
@@ -193,8 +192,7 @@ static bool read_name(struct protobuf_pool *pool, const char *scope, struct wire
             return true;
         }
     }
-    err_set(pool->error, "the Protobuf descriptor has an invalid or overlong name");
-    return false;
+    return ERR_FAIL(pool->error, false, "the Protobuf descriptor has an invalid or overlong name");
 }
 
 static struct named_type *find_type(const struct protobuf_pool *pool, const void *name, size_t size)
@@ -246,8 +244,8 @@ static bool add_fields(struct protobuf_pool *pool, const char *scope, struct pro
         if (kind >= PROTOBUF_KIND_END || d.field.number <= 0 ||
             d.field.number > PROTOBUF_MAX_FIELD_NUMBER ||
             (in_oneof && (owner == NULL || oneof >= owner->oneof_count || d.field.is_repeated))) {
-            err_set(pool->error, "the Protobuf field %s of %s is invalid", d.field.name, scope);
-            return false;
+            return ERR_FAIL(pool->error, false, "the Protobuf field %s of %s is invalid",
+                            d.field.name, scope);
         }
         /* The kind may be left out if the field names a type. */
         d.field.kind = kind == 0 ? PROTOBUF_MESSAGE : (enum protobuf_kind)kind;
@@ -308,8 +306,8 @@ static bool add_messages(struct protobuf_pool *pool, struct protobuf_type *outer
     outer->nested_count = count(parent, number);
     outer->nested = arena_array(&pool->arena, outer->nested_count, sizeof(void *));
     if (depth > MAX_NESTING && outer->nested_count > 0) {
-        err_set(pool->error, "Protobuf types are nested more than %d deep", MAX_NESTING);
-        return false;
+        return ERR_FAIL(pool->error, false, "Protobuf types are nested more than %d deep",
+                        MAX_NESTING);
     }
     for (size_t i = 0; i < outer->nested_count; i++) {
         struct protobuf_message m;

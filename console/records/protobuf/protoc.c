@@ -115,8 +115,8 @@ struct protoc *protoc_start(const struct protoc_input *input, int64_t now_ms,
     ASSERT(input->text_count <= PROTOC_MAX_TEXTS);
     FOR_EACH(text, input->texts, input->text_count) {
         if (!is_plain_name(text->name)) {
-            err_set(error, "the import name \"%.100s\" is not a plain relative path", text->name);
-            return NULL;
+            return ERR_FAIL(error, NULL, "the import name \"%.100s\" is not a plain relative path",
+                            text->name);
         }
     }
     struct command c = {0};
@@ -170,8 +170,7 @@ enum err protoc_poll(struct protoc *p, int64_t now_ms, struct bytes *set, struct
         return ERR_BUSY;
     }
     if (ended == 0) {
-        err_set(error, "protoc did not finish in %d seconds", TIMEOUT_SECONDS);
-        return ERR_TIMEOUT;
+        return ERR_FAIL(error, ERR_TIMEOUT, "protoc did not finish in %d seconds", TIMEOUT_SECONDS);
     }
     p->pid = 0;
     /* If SIGCHLD is ignored, there is no status, and only the output shows success. */

@@ -43,27 +43,24 @@ bool command_target_exists(const struct view_target *target, const struct model 
 {
     const struct model_topic *t = target->topic == NULL ? NULL : model_find_topic(m, target->topic);
     if (target->topic != NULL && (t == NULL || t->error != NULL)) {
-        err_set(text, "topic %.249s: %s", target->topic, t == NULL ? "not found" : t->error);
-        return false;
+        return ERR_FAIL(text, false, "topic %.249s: %s", target->topic,
+                        t == NULL ? "not found" : t->error);
     }
     /* A group may have configs before its first member joins. */
     if (target->group != NULL && target->id != VIEW_CONFIGS &&
         model_find_group(m, target->group) == NULL) {
         bool listed = m->parts[MODEL_GROUPS].state == MODEL_READ;
-        err_set(text, "group %.255s: %s", target->group,
-                listed ? "not found" : "not all groups could be listed");
-        return false;
+        return ERR_FAIL(text, false, "group %.255s: %s", target->group,
+                        listed ? "not found" : "not all groups could be listed");
     }
     if (target->transaction != NULL && transaction_find(m, target->transaction) == NULL) {
-        err_set(text, "transaction %.255s: %s", target->transaction,
-                m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
-                    ? "not found"
-                    : "not all transactions could be listed");
-        return false;
+        return ERR_FAIL(text, false, "transaction %.255s: %s", target->transaction,
+                        m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
+                            ? "not found"
+                            : "not all transactions could be listed");
     }
     if (target->broker != MODEL_NO_BROKER && model_find_broker(m, target->broker) == NULL) {
-        err_set(text, "broker %d: not found", (int)target->broker);
-        return false;
+        return ERR_FAIL(text, false, "broker %d: not found", (int)target->broker);
     }
     return true;
 }
