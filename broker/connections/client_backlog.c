@@ -3,6 +3,7 @@
 #include "broker/connections/client_backlog.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "broker/api/fetch.h"
 #include "broker/memory/budget.h"
@@ -73,9 +74,7 @@ static void update_responses(struct conn *conn)
     if (queued == 0) {
         backlog->largest_output_bytes = 0;
     }
-    if (backlog->output_bytes > queued + backlog->largest_output_bytes) {
-        backlog->output_bytes = queued + backlog->largest_output_bytes;
-    }
+    backlog->output_bytes = MIN(backlog->output_bytes, queued + backlog->largest_output_bytes);
     memory_charge_set(&backlog->responses, conn->account, MEMORY_RESPONSES,
                       (int64_t)(backlog->unsent_bytes + backlog->output_bytes));
 }
@@ -93,9 +92,7 @@ void client_backlog_on_send(struct conn *conn, const struct request *request)
     size_t bytes = response_bytes(request);
     conn->backlog.unsent_bytes -= bytes;
     conn->backlog.output_bytes += bytes;
-    if (bytes > conn->backlog.largest_output_bytes) {
-        conn->backlog.largest_output_bytes = bytes;
-    }
+    conn->backlog.largest_output_bytes = MAX(conn->backlog.largest_output_bytes, bytes);
 }
 
 /* A client's tools may share the nodes' principal, but not their listener or their requests. */

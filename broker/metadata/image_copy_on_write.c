@@ -2,6 +2,7 @@
  * configs, registrations and features. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/metadata/image_internal.h"
 
@@ -202,9 +203,7 @@ void topic_set_partition(struct image *image, struct topic_node *topic,
     if (topic->partitions[at] == NULL) {
         image->partition_count++;
     }
-    if (partition->replicas.count > image->replica_count_bound) {
-        image->replica_count_bound = partition->replicas.count;
-    }
+    image->replica_count_bound = MAX(image->replica_count_bound, partition->replicas.count);
     broker_index_update(image, &topic->pub.id, topic->partitions[at], partition);
     partition_unref(topic->partitions[at]);
     topic->partitions[at] = partition;

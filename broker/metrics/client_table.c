@@ -1,6 +1,7 @@
 #include "broker/metrics/client_table.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/hash.h"
 #include "common/base/mem.h"
@@ -239,9 +240,7 @@ void client_set_report(const struct client_ref *ref, const struct client_report 
     }
     entry->report.expires_ms = now_ms + INT64_C(3) * interval_ms;
     for (int i = 0; i < CLIENT_REPORTED_COUNT; i++) {
-        if (report->values[i] > entry->report.values[i]) {
-            entry->report.values[i] = report->values[i];
-        }
+        entry->report.values[i] = MAX(entry->report.values[i], report->values[i]);
     }
 }
 

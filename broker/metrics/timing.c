@@ -1,12 +1,12 @@
 #include "broker/metrics/timing.h"
 
+#include <sys/param.h>
+
 void timing_record(struct timing *timing, int64_t duration_us)
 {
-    timing->latest_us = duration_us > 0 ? duration_us : 0;
+    timing->latest_us = MAX(duration_us, 0);
     histogram_record(&timing->all, timing->latest_us);
-    if (duration_us > timing->max_us) {
-        timing->max_us = duration_us;
-    }
+    timing->max_us = MAX(timing->max_us, duration_us);
 }
 
 struct recent_timing timing_recent(struct timing *timing, int64_t now_ms)
@@ -18,8 +18,7 @@ struct recent_timing timing_recent(struct timing *timing, int64_t now_ms)
         timing->earlier_max_us = timing->max_us;
         timing->max_us = 0;
     }
-    recent.max_us =
-        timing->max_us > timing->earlier_max_us ? timing->max_us : timing->earlier_max_us;
+    recent.max_us = MAX(timing->max_us, timing->earlier_max_us);
     if (recent.histogram.count > 0) {
         recent.mean_us = (double)recent.histogram.sum_us / (double)recent.histogram.count;
     }

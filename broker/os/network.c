@@ -3,6 +3,7 @@
  * A connection handle is a table index plus a generation, which is incremented when the connection
  * closes. A call with a stale handle has no effect. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/os/os_internal.h"
 #include "common/base/assert.h"
@@ -305,9 +306,7 @@ void os_conn_set_max_frame(struct env *env, env_conn handle, uint32_t max_frame_
         return;
     }
     conn->max_frame_bytes = max_frame_bytes;
-    if (max_frame_bytes > conn->highest_max_frame_bytes) {
-        conn->highest_max_frame_bytes = max_frame_bytes;
-    }
+    conn->highest_max_frame_bytes = MAX(conn->highest_max_frame_bytes, max_frame_bytes);
     if (conn->net != NULL) {
         net_conn_set_max_frame(conn->net, max_frame_bytes);
     }

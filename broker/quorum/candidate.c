@@ -1,6 +1,7 @@
 /* The prospective and candidate roles: requests and counts pre-votes and votes (KIP-595,
  * KIP-996). */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "broker/quorum/quorum_internal.h"
 
@@ -55,11 +56,9 @@ static void on_election_lost(struct quorum *quorum)
         return;
     }
     /* Retry after a randomized exponential backoff, to avoid repeated split votes. */
-    uint32_t doublings = quorum->candidate.attempts < 10 ? quorum->candidate.attempts : 10;
+    uint32_t doublings = MIN(quorum->candidate.attempts, 10);
     int64_t max_backoff_ms = (int64_t)QUORUM_BACKOFF_BASE_MS << doublings;
-    if (max_backoff_ms > quorum->config.election_backoff_max_ms) {
-        max_backoff_ms = quorum->config.election_backoff_max_ms;
-    }
+    max_backoff_ms = MIN(max_backoff_ms, quorum->config.election_backoff_max_ms);
     if (quorum->role == QUORUM_PROSPECTIVE) {
         quorum_become_unattached(quorum, quorum->election.epoch);
     } else {

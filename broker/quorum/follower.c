@@ -7,6 +7,7 @@
  * A diverging epoch in the response truncates the log. If that would remove committed records, the
  * node fails instead. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "broker/metrics/counters.h"
 #include "broker/quorum/quorum_internal.h"
@@ -32,7 +33,7 @@ void quorum_send_fetch_request(struct quorum *quorum, struct quorum_peer *peer, 
     /* Limit the long poll to half the fetch timeout, so that an idle leader responds before this
      * follower considers it dead. */
     int32_t wait_ms = quorum->config.fetch_timeout_ms / 2;
-    request.max_wait_ms = wait_ms < QUORUM_FETCH_WAIT_MS ? wait_ms : QUORUM_FETCH_WAIT_MS;
+    request.max_wait_ms = MIN(wait_ms, QUORUM_FETCH_WAIT_MS);
     request.max_bytes = quorum->config.fetch_bytes;
     request.topics.items = &topic;
     request.topics.count = 1;
@@ -205,8 +206,7 @@ void quorum_follower_update_watermark(struct quorum *quorum)
         durable >= quorum->follower.leader_watermark && quorum_all_epochs_known(quorum)) {
         quorum_enable_voting(quorum, "this node has replicated all committed records");
     }
-    int64_t end =
-        quorum->follower.leader_watermark < durable ? quorum->follower.leader_watermark : durable;
+    int64_t end = MIN(quorum->follower.leader_watermark, durable);
     if (end > quorum->high_watermark) {
         quorum->high_watermark = end;
         log_set_high_watermark(quorum->log, end);
@@ -246,9 +246,8 @@ static void apply_fetch_response(struct quorum *quorum, struct quorum_peer *peer
         return; /* The Fetch is sent again after the retry backoff. */
     }
     peer->retry_at_ms = 0;
-    if (partition->high_watermark > quorum->follower.leader_watermark) {
-        quorum->follower.leader_watermark = partition->high_watermark;
-    }
+    quorum->follower.leader_watermark =
+        MAX(quorum->follower.leader_watermark, partition->high_watermark);
     quorum_follower_update_watermark(quorum);
 }
 

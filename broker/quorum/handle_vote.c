@@ -1,6 +1,7 @@
 /* Handles Vote, BeginQuorumEpoch and EndQuorumEpoch requests (KIP-595, KIP-853, KIP-996). */
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/quorum/quorum_internal.h"
 
@@ -101,9 +102,7 @@ static bool may_grant(const struct quorum *quorum, const struct vote_request_par
     }
     int32_t last_epoch = 0;
     int64_t end = quorum_log_end(quorum, &last_epoch);
-    if (last_epoch < quorum->repair.last_epoch_bound) {
-        last_epoch = quorum->repair.last_epoch_bound;
-    }
+    last_epoch = MAX(last_epoch, quorum->repair.last_epoch_bound);
     bool up_to_date = candidate->last_offset_epoch > last_epoch ||
                       (candidate->last_offset_epoch == last_epoch && candidate->last_offset >= end);
     /* A node that could not grant the real vote also rejects the pre-vote. Otherwise the candidate
@@ -270,9 +269,7 @@ static int16_t process_end_epoch(struct quorum *quorum, int16_t version,
         int32_t rank = successor_rank(quorum, version, partition);
         int64_t backoff_ms =
             rank == 0 ? 0 : (int64_t)QUORUM_BACKOFF_BASE_MS << (rank < 10 ? rank : 10);
-        if (backoff_ms > quorum->config.election_backoff_max_ms) {
-            backoff_ms = quorum->config.election_backoff_max_ms;
-        }
+        backoff_ms = MIN(backoff_ms, quorum->config.election_backoff_max_ms);
         quorum->deadline_ms = env_now_ms(quorum->env) + backoff_ms;
         /* The leader has resigned. Mark it as not alive, so that this follower starts granting
          * pre-votes. */

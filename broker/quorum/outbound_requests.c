@@ -1,5 +1,6 @@
 /* Sends requests, at most one in flight per peer, and dispatches their responses. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "broker/quorum/quorum_internal.h"
 
@@ -25,9 +26,7 @@ void quorum_send(struct quorum *quorum, struct quorum_peer *peer, int16_t api_ke
         .min_version = min_version,
         .max_version = max_version,
         .body = body,
-        .timeout_ms = quorum->config.request_timeout_ms > quorum->min_timeout_ms
-                          ? quorum->config.request_timeout_ms
-                          : quorum->min_timeout_ms,
+        .timeout_ms = MAX(quorum->config.request_timeout_ms, quorum->min_timeout_ms),
     };
     quorum->config.peers.send(quorum->config.peers.ctx, &send);
 }

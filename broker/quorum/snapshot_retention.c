@@ -12,6 +12,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/quorum/snapshot.h"
 
@@ -111,7 +112,7 @@ int64_t quorum_committed_end(const struct quorum *quorum)
 {
     const struct quorum_snapshot *newest = quorum_snapshot_newest(quorum);
     int64_t end = newest == NULL ? -1 : newest->id.end_offset;
-    return end > quorum->high_watermark ? end : quorum->high_watermark;
+    return MAX(end, quorum->high_watermark);
 }
 
 struct removal {
@@ -354,9 +355,7 @@ void quorum_snapshot_install(struct quorum *quorum, const struct quorum_snapshot
     }
     quorum_history_apply(quorum);
     remove_oldest(quorum, count_snapshots_below(quorum, snapshot->id.end_offset));
-    if (quorum->high_watermark < snapshot->id.end_offset) {
-        quorum->high_watermark = snapshot->id.end_offset;
-    }
+    quorum->high_watermark = MAX(quorum->high_watermark, snapshot->id.end_offset);
     quorum_load_begin(quorum, quorum_snapshot_find(quorum, snapshot->id));
 }
 

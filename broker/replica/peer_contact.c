@@ -18,6 +18,8 @@
  *
  * Private tags mark a probe and its response. Nothing here applies to a broker that sends neither,
  * such as Apache Kafka. */
+#include <sys/param.h>
+
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -215,11 +217,8 @@ static void check_outbound(struct peer *peer, const struct image_broker *broker)
     struct fetch_activity activity = fetchers_activity(peer->manager, peer->id);
     /* Part of a response shows that the link works, but does not replace a probe: the leader gets
      * no request until the response is complete. */
-    if (activity.responded_ms > out->responded_ms) {
-        out->responded_ms = activity.responded_ms;
-    }
-    int64_t heard_ms =
-        activity.progress_ms > out->responded_ms ? activity.progress_ms : out->responded_ms;
+    out->responded_ms = MAX(out->responded_ms, activity.responded_ms);
+    int64_t heard_ms = MAX(activity.progress_ms, out->responded_ms);
     if (heard_ms > out->heard_ms) {
         note_heard(peer, heard_ms);
     }
@@ -389,7 +388,7 @@ void replicas_note_contact(struct replica_manager *manager, int32_t broker_id, i
     if (probe_timeout_ms > 0) {
         int32_t own_ms = contact_timeout_ms(manager);
         peer->in.prober_epoch = broker_epoch;
-        peer->in.timeout_ms = probe_timeout_ms > own_ms ? probe_timeout_ms : own_ms;
+        peer->in.timeout_ms = MAX(probe_timeout_ms, own_ms);
     }
 }
 

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
@@ -209,9 +210,7 @@ static void link_record_failure(struct cluster_link *link, enum link_state previ
     }
     link->address_stale = true;
     link->backoff_ms = link->backoff_ms > 0 ? link->backoff_ms * 2 : c->options.backoff_ms;
-    if (link->backoff_ms > c->options.backoff_limit_ms) {
-        link->backoff_ms = c->options.backoff_limit_ms;
-    }
+    link->backoff_ms = MIN(link->backoff_ms, c->options.backoff_limit_ms);
     bool denied = error == ERR_ACCESS && !was_ready;
     link->retry_ms = now_ms + (denied ? CLUSTER_AUTH_BACKOFF_MS : link->backoff_ms);
     link->auth_failed =
@@ -364,7 +363,7 @@ void links_tick(struct cluster *c, int64_t now_ms)
 
 static int64_t earlier(int64_t a, int64_t b)
 {
-    return a < b ? a : b;
+    return MIN(a, b);
 }
 
 int64_t links_next_deadline(const struct cluster *c)

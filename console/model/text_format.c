@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <wchar.h>
 
 #include "common/base/assert.h"
@@ -122,9 +123,7 @@ enum { RESERVED_BYTES = 8 };
 char *text_fit(const char *s, int cells, enum text_align align, char out[TEXT_MAX])
 {
     ASSERT(cells >= 0);
-    if (cells > TEXT_MAX - RESERVED_BYTES) {
-        cells = TEXT_MAX - RESERVED_BYTES;
-    }
+    cells = MIN(cells, TEXT_MAX - RESERVED_BYTES);
     char body[TEXT_MAX];
     bool whole = true;
     int taken = copy_cells(s, cells, body, sizeof body - RESERVED_BYTES, &whole);

@@ -86,7 +86,7 @@ static bool matches_cells(const struct table *t, const struct row *row, const re
         }
         size_t size = strlen(cell.text);
         size_t available = sizeof line - 2 - at;
-        size = size > available ? available : size;
+        size = MIN(size, available);
         memcpy(line + at, cell.text, size);
         at += size;
         line[at++] = ' ';
@@ -288,9 +288,7 @@ void table_sort_step(struct table *t, int step)
 
 void table_sort_invert(struct table *t)
 {
-    if (t->sort_column < 0) {
-        t->sort_column = 0;
-    }
+    t->sort_column = MAX(t->sort_column, 0);
     t->sort_descending = !t->sort_descending;
     refresh_shown(t);
 }

@@ -12,6 +12,7 @@
  * Source: Kafka's GroupMetadataManager; KIP-345, KIP-394. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
@@ -136,9 +137,7 @@ static int32_t longest_rebalance_ms(const struct classic_group *group)
 {
     int32_t longest = 0;
     LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
-        if (member->rebalance_timeout_ms > longest) {
-            longest = member->rebalance_timeout_ms;
-        }
+        longest = MAX(longest, member->rebalance_timeout_ms);
     }
     return longest;
 }

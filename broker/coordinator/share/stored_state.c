@@ -3,6 +3,7 @@
  * Failure modes: a record of an unknown type is ignored. If a state's snapshot is missing, because
  * it was damaged or deleted, the state is rebuilt from the updates that remain, as in Kafka. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/coordinator/share/share_internal.h"
 #include "broker/coordinator/share/state_messages.h"
@@ -62,9 +63,7 @@ static void set_value(struct stored_state *state, const struct share_state *valu
     state->value = *value;
     state->value.batches = merged.items;
     state->value.batch_count = merged.count;
-    if (value->leader_epoch > state->fencing_leader_epoch) {
-        state->fencing_leader_epoch = value->leader_epoch;
-    }
+    state->fencing_leader_epoch = MAX(state->fencing_leader_epoch, value->leader_epoch);
     coordinator_charge_resize(&state->charge, stored_state_bytes(state->hh.keylen, merged.count));
 }
 

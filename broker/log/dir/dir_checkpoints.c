@@ -5,6 +5,7 @@
  * synced. Both are therefore capped at the durable end offset, and are lowered on disk before a log
  * is truncated below them. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
@@ -45,14 +46,12 @@ static void copy_offsets(struct dir_entry *entry, const struct log *log)
          * not treat new records as deleted. */
         entry->recovery_point = 0;
         entry->high_watermark = 0;
-        entry->start = log->start < entry->start ? log->start : entry->start;
+        entry->start = MIN(log->start, entry->start);
         return;
     }
     int64_t high_watermark = log->high_watermark;
     int64_t recoverable_end = log_recoverable_end(log);
-    if (high_watermark > recoverable_end) {
-        high_watermark = recoverable_end;
-    }
+    high_watermark = MIN(high_watermark, recoverable_end);
     entry->recovery_point = recovery_point_of(log);
     entry->high_watermark = high_watermark;
     entry->start = log->start;
@@ -155,8 +154,7 @@ void log_checkpoint_start(struct log *log)
  * therefore repeated when the move ends. */
 static void advance_durable_start(struct log *log)
 {
-    int64_t start =
-        log->entry->submitted_start < log->start ? log->entry->submitted_start : log->start;
+    int64_t start = MIN(log->entry->submitted_start, log->start);
     if (log->state == LOG_OPEN && start > log->durable_start &&
         arbiter_admits(log, ACCESS_SMALL_FILE, NULL)) {
         log->durable_start = start;

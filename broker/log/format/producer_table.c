@@ -2,6 +2,7 @@
 #include "broker/log/format/producer_table.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "common/base/arrays.h"
 #include "common/base/assert.h"
@@ -165,7 +166,7 @@ struct producer *producer_table_edit(struct producer_table *table, int64_t id, i
         (void)search_page(table->pages[index].page, id, &at);
     }
     struct producer_page_entry *entry = &table->pages[index];
-    entry->max_offset = max_offset > entry->max_offset ? max_offset : entry->max_offset;
+    entry->max_offset = MAX(max_offset, entry->max_offset);
     return &unshare_page(entry)->items[at];
 }
 
@@ -176,9 +177,7 @@ static void merge_into_previous(struct producer_table *table, size_t index)
     int at = previous->page->count;
     struct producer_page *page = resize_page(previous, at + entry->page->count);
     memcpy(page->items + at, entry->page->items, (size_t)entry->page->count * sizeof *page->items);
-    if (entry->max_offset > previous->max_offset) {
-        previous->max_offset = entry->max_offset;
-    }
+    previous->max_offset = MAX(previous->max_offset, entry->max_offset);
     remove_page(table, index);
 }
 

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/log/trim/tiering.h"
 #include "common/base/assert.h"
@@ -504,16 +505,14 @@ enum err damage_list_check_read(const struct log *log, const struct segment *seg
                         segment->base_offset, log->name);
     }
     /* The offset may lie in a gap before the segment. */
-    int64_t offset = read->offset > segment->base_offset ? read->offset : segment->base_offset;
+    int64_t offset = MAX(read->offset, segment->base_offset);
     if (log->damage != NULL && read->for_consumer && awaits_producers(log) &&
         offset < log->damage->repaired_to) {
         if (offset >= log->damage->repaired_from) {
             return ERR_FAIL(&read->text, ERR_BUSY, "the transactions of %s are being rebuilt",
                             log->name);
         }
-        if (log->damage->repaired_from < *limit_offset) {
-            *limit_offset = log->damage->repaired_from;
-        }
+        *limit_offset = MIN(*limit_offset, log->damage->repaired_from);
     }
     const struct log_damage *range = log_damage_from(log, offset);
     if (range != NULL && range->first_offset <= offset) {

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/log/files/derived_files.h"
 #include "broker/log/scrub/scrub_position.h"
@@ -88,7 +89,7 @@ static void schedule(struct scrubber *s)
     int64_t due_ms =
         s->step_started_ms + 1 + s->step_cost_bytes * 1000 / s->config.bytes_per_second;
     int64_t pause_end_ms = env_deadline_ms(env_now_ms(env), remaining_pause_ms(s));
-    due_ms = due_ms > pause_end_ms ? due_ms : pause_end_ms;
+    due_ms = MAX(due_ms, pause_end_ms);
     env_timer_set(env, &s->timer,
                   s->loaded && due_ms < s->first_step_ms ? s->first_step_ms : due_ms);
 }
@@ -266,9 +267,7 @@ static void step_finished(struct task *task)
     struct scrubber *s = task->dir->scrubber;
     ASSERT(s->job_running);
     s->job_running = false;
-    if (t->read_bytes > s->step_cost_bytes) {
-        s->step_cost_bytes = t->read_bytes;
-    }
+    s->step_cost_bytes = MAX(s->step_cost_bytes, t->read_bytes);
     if (s->in_segment) {
         apply_step(s, t);
     }
@@ -290,7 +289,7 @@ static void submit_step(struct scrubber *s, struct log *log, const struct segmen
     t->scrub = s->segment;
     s->segment = (struct segment_scrub){0};
     t->max_bytes = s->config.bytes_per_second / STEPS_PER_SECOND;
-    t->max_bytes = t->max_bytes < STEP_MAX_BYTES ? t->max_bytes : STEP_MAX_BYTES;
+    t->max_bytes = MIN(t->max_bytes, STEP_MAX_BYTES);
     s->job_running = true;
     s->busy_retries = 0;
     arbiter_submit(&t->task, ACCESS_SCAN, segment, s->queue);
@@ -325,7 +324,7 @@ static enum visit visit_log(struct scrubber *s, struct log *log)
         log_check_small_files(log);
         return VISIT_WORKED;
     }
-    s->offset = s->offset > log->local_start ? s->offset : log->local_start;
+    s->offset = MAX(s->offset, log->local_start);
     size_t i = log_segment_index(log, s->offset);
     while (i < log->segment_count && log->segments[i]->written == 0) {
         i++;
@@ -424,9 +423,7 @@ struct log_scrub_progress log_dir_scrub_progress(const struct log_dir *dir)
     struct log_scrub_progress progress = dir->scrubber->progress;
     progress.enabled = progress.enabled && !dir->failed;
     progress.running = progress.running && progress.enabled;
-    if (progress.total_bytes < progress.checked_bytes) {
-        progress.total_bytes = progress.checked_bytes;
-    }
+    progress.total_bytes = MAX(progress.total_bytes, progress.checked_bytes);
     return progress;
 }
 

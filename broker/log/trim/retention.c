@@ -8,6 +8,7 @@
  * is the base offset of the first segment, as in Kafka. LOCAL_START_FILE is raised first. */
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
@@ -225,9 +226,7 @@ static void advance_local_start(struct log *log, int64_t offset)
     }
     log->local_start = offset;
     damage_list_remove(log, 0, offset);
-    if (log->high_watermark < offset) {
-        log->high_watermark = offset;
-    }
+    log->high_watermark = MAX(log->high_watermark, offset);
     delete_below_start(log);
 }
 
@@ -300,7 +299,7 @@ static int64_t expired_end_of(struct log_view view, int64_t high_watermark)
 {
     int64_t by_time = policy_start_by_time(&view, high_watermark);
     int64_t by_size = policy_start_by_size(&view, high_watermark);
-    return by_time > by_size ? by_time : by_size;
+    return MAX(by_time, by_size);
 }
 
 int64_t log_expired_end(const struct log *log, int64_t high_watermark)
