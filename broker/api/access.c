@@ -7,7 +7,6 @@
 #include "broker/env/audit.h"
 #include "common/base/assert.h"
 #include "common/wire/acl_operations.h"
-#include "common/wire/reflection.h"
 
 /* The outcome of request_authorize(), which is applied to the response. */
 struct access_state {

@@ -2,8 +2,6 @@
  *
  * A worker matches the client against the subscriptions and decodes its metrics, because both take
  * time that depends on the input. broker/telemetry then decides whether the request is accepted. */
-#include <stdio.h>
-
 #include "broker/api/handlers.h"
 #include "broker/telemetry/telemetry.h"
 

@@ -6,7 +6,6 @@
 
 #include "broker/api/handlers.h"
 #include "broker/config/sasl_config.h"
-#include "broker/controller/controller.h"
 #include "broker/metadata/security_entries.h"
 #include "common/base/str.h"
 #include "common/sasl/delegation_token.h"

@@ -1,6 +1,4 @@
 /* DescribeClientQuotas (KIP-546): lists the quotas of the entities that match a filter. */
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/metadata/security_entries.h"
 

@@ -1,7 +1,6 @@
 /* DescribeLogDirs (KIP-113, KIP-827, KIP-1066) returns the replicas, future replicas and disk usage
  * of each log directory. A private tagged field adds the damaged ranges and the scrubber's progress
  * for a client that asks for them. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "broker/api/handlers.h"

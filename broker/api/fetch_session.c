@@ -23,7 +23,6 @@
 #include "broker/api/fetch_session.h"
 #include "broker/memory/budget.h"
 #include "broker/metrics/counters.h"
-#include "common/base/assert.h"
 #include "common/base/mem.h"
 
 enum { FOLLOWER_IDLE_MS = 30000, SWEEP_EVERY_MS = 10000 };

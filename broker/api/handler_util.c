@@ -1,6 +1,5 @@
 /* Helpers shared by the request handlers. */
 #include <stdio.h>
-#include <string.h>
 
 #include "broker/rpc/topic_creator.h"
 #include "common/base/hash.h"

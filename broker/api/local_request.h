@@ -5,8 +5,6 @@
 
 #include "broker/api/api.h"
 
-struct rpc_call;
-
 /* These implement struct rpc_handler. `api` is the struct api_context. */
 void *local_request_start(void *api, struct rpc_call *call);
 void local_request_cancel(void *state);

@@ -1,5 +1,4 @@
 /* Reads and checks the settings of the authorizer. */
-#include <string.h>
 #include <strings.h>
 
 #include "broker/config/config_internal.h"

@@ -1,7 +1,6 @@
 #include "broker/config/broker_config.h"
 
 #include <stdio.h>
-#include <string.h>
 #include <strings.h>
 
 #include "broker/config/config_internal.h"

@@ -1,10 +1,8 @@
 /* Collects the errors and warnings of a configuration. */
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "broker/config/config_internal.h"
-#include "broker/config/config_loader.h"
 #include "common/base/arrays.h"
 #include "common/base/mem.h"
 

@@ -1,8 +1,6 @@
 /* Values, sources and synonyms of settings for DescribeConfigs and CreateTopics (KIP-226). */
 #include "broker/config/broker_config.h"
 
-#include <string.h>
-
 #include "broker/config/config_internal.h"
 #include "broker/config/subscription_config.h"
 #include "common/base/assert.h"

@@ -1,8 +1,6 @@
 #include "broker/config/kerberos_rules.h"
 
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "broker/config/config_internal.h"
 #include "common/base/mem.h"

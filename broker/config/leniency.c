@@ -4,7 +4,6 @@
  * mistakes stay unnoticed in working configurations, so they cause only a warning here. INI files,
  * arguments and dynamic configs are checked strictly. */
 #include <ctype.h>
-#include <string.h>
 #include <strings.h>
 
 #include "broker/config/config_internal.h"

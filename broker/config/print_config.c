@@ -1,8 +1,5 @@
 /* Generates the output of --print-config. */
-#include <string.h>
-
 #include "broker/config/config_internal.h"
-#include "broker/config/config_loader.h"
 
 static void append_endpoints(const struct endpoint_list *list, struct bytes *out)
 {

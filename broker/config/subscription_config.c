@@ -1,7 +1,5 @@
 #include "broker/config/subscription_config.h"
 
-#include <string.h>
-
 #include "broker/config/config_internal.h"
 #include "broker/config/settings_tables.h"
 #include "common/regex/regex.h"

@@ -1,6 +1,4 @@
 /* Reports unknown names in the sources where Kafka tolerates them. */
-#include <string.h>
-
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
 #include "common/base/arrays.h"

@@ -5,7 +5,6 @@
 #include "broker/config/broker_config.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "broker/config/config_internal.h"
 #include "broker/config/sasl_config.h"

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
-#include "broker/metadata/image_slices.h"
 #include "broker/metadata/security_entries.h"
 #include "common/wire/messages.h"
 

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
-#include "common/base/mem.h"
 #include "common/wire/messages.h"
 
 static bool all_dirs_cordoned(const struct image_broker *broker)

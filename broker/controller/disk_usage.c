@@ -2,7 +2,6 @@
  * heartbeat does no harm. A broker that restarts begins again. */
 #include "broker/controller/disk_usage.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/hash.h"

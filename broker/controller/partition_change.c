@@ -21,9 +21,6 @@
  * broker that returns with an empty disk does not lead. After an unclean election, a missing
  * directory of the new leader is replaced in the metadata. See also assign_directories.c. */
 #include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-#include <strings.h>
 
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/min_isr.h"

@@ -2,8 +2,6 @@
  *
  * Directories that end in -delete, -stray or -future are skipped, because the node serves nothing
  * from them. */
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

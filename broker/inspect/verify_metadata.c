@@ -1,6 +1,4 @@
 /* Checks the files that only the metadata log has: its snapshots. */
-#include <inttypes.h>
-
 #include "broker/inspect/verify_internal.h"
 #include "broker/quorum/snapshot.h"
 

@@ -1,7 +1,6 @@
 /* Parses metadata batches, buffers metadata transactions (KIP-868), and dispatches each record to
  * its handler. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "broker/metadata/image_slices.h"
 #include "broker/metadata/image_internal.h"

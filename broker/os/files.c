@@ -19,14 +19,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/sendfile.h>
-#include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "broker/env/http.h"
 #include "broker/os/os_internal.h"
 #include "common/base/arrays.h"
 #include "common/base/assert.h"

@@ -1,4 +1,3 @@
-#include <signal.h>
 
 #include "broker/os/os_internal.h"
 

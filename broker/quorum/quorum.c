@@ -1,8 +1,6 @@
 /* Opens, closes and frees the quorum, and implements its accessors. */
 #include "broker/quorum/quorum.h"
 
-#include <string.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 struct uuid quorum_topic_id(void)

@@ -8,7 +8,6 @@
 
 #include "broker/log/format/txn_overlap.h"
 #include "broker/replica/replica_internal.h"
-#include "broker/replica/statistics.h"
 #include "broker/tier/reads.h"
 #include "common/base/assert.h"
 #include "common/wire/kafka_error.h"

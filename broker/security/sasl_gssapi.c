@@ -2,12 +2,10 @@
  * and the keytab. It never contacts a KDC, so clients with tickets can log in while that is down.
  */
 #include <stdio.h>
-#include <string.h>
 #include <sys/mman.h>
 
 #include "broker/config/kerberos_rules.h"
 #include "broker/security/sasl_server_internal.h"
-#include "common/base/mem.h"
 #include "common/kerberos/kerberos.h"
 
 /* Active Directory limits a ticket, which lists the user's groups, to 64 KiB. */

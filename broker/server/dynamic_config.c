@@ -6,7 +6,6 @@
  * another version wrote. They are logged and have no effect. The node keeps running, and
  * DescribeConfigs reports unsupported configs, so that an operator can delete them. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "broker/config/resource_config.h"

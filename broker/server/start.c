@@ -16,7 +16,6 @@
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
 #include "broker/telemetry/telemetry.h"
-#include "common/base/assert.h"
 #include "common/base/version.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/broker_client.h"

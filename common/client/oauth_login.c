@@ -21,7 +21,6 @@
 #include "common/sasl/jaas.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
-#include "common/client/jwt_source.h"
 #include "common/secrets/read_file.h"
 
 #define URL_SETTING "sasl.oauthbearer.token.endpoint.url"

@@ -1,6 +1,5 @@
 #include "common/client/sasl_client.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "common/base/mem.h"

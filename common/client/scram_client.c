@@ -8,7 +8,6 @@
  * The proof shows that the client knows the password. The signature shows that the broker holds the
  * user's credentials, so an impostor cannot produce it. */
 #include <stdbool.h>
-#include <stdio.h>
 #include <string.h>
 
 #include <openssl/crypto.h>

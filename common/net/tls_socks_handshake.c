@@ -4,8 +4,6 @@
  * the connection closes meanwhile, the step takes over the layer and the descriptor, so that the
  * descriptor's number cannot be reused while another thread still reads from it. */
 #include <stdio.h>
-#include <string.h>
-#include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
 

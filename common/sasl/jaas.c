@@ -1,6 +1,5 @@
 #include "common/sasl/jaas.h"
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

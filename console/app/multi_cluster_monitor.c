@@ -5,7 +5,6 @@
 #include <uv.h>
 
 #include "common/base/mem.h"
-#include "common/base/config.h"
 #include "console/model/clock.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/config/cluster_context.h"

@@ -1,6 +1,5 @@
 #include "console/app/restart_leaders.h"
 
-#include <stdio.h>
 #include <sys/param.h>
 
 #include "console/actions/engine/action_ops.h"

@@ -3,8 +3,6 @@
  * Every scan covers the partitions that block a group or had an open transaction, and a sweep
  * covers the others in turn. All transactional ids are listed only if MODEL_TRANSACTIONS is in
  * scope. Late responses are ignored, because the scan's conclusions depend on their order. */
-#include <stdlib.h>
-
 #include "common/acl/acl.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"

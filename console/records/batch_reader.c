@@ -1,7 +1,6 @@
 #include "console/records/batch_reader.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "common/base/mem.h"
 

@@ -1,6 +1,5 @@
 #include "console/restart/restart_plan.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "console/model/freshness.h"

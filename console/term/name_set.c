@@ -1,7 +1,6 @@
 #include "console/term/name_set.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 

@@ -1,7 +1,5 @@
 #include "console/ui/action_dialog.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/mem.h"

@@ -1,13 +1,11 @@
 #include "console/ui/action_panel.h"
 
-#include <stdio.h>
 #include <string.h>
 #include <wchar.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/engine/journal_entry.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
 #include "console/actions/engine/copy_progress.h"

@@ -1,6 +1,5 @@
 /* Draws a frame: the title and status lines, the tab bar, the current view, and below it either the
  * action dialog or the message line and hint bar. */
-#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 #include <time.h>

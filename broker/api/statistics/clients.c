@@ -1,7 +1,6 @@
 /* The clients section of DescribeStatistics. It is filled in one step, so that its counters add up;
  * the sizes of the two tables bound that step. */
 #include "broker/api/statistics/sections.h"
-#include "common/base/mem.h"
 
 struct client_listing {
     struct request *request;

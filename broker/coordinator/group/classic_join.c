@@ -10,7 +10,6 @@
  * its session expires.
  *
  * Source: Kafka's GroupMetadataManager; KIP-345, KIP-394. */
-#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 

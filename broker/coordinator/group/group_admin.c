@@ -5,7 +5,6 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 #include "common/wire/acl_operations.h"
 

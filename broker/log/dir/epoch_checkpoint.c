@@ -14,7 +14,6 @@
  * space. Any other error takes the directory offline. */
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum { DEFER_MAX_BYTES = 1 << 20 };
 

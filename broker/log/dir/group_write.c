@@ -9,7 +9,6 @@
  * (disk_space.c). Any other error takes the directory offline, and recovery removes the partial
  * write at the next start. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum {
     BATCHES_PER_CALL = 256,

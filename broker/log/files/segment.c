@@ -1,6 +1,4 @@
 /* Creates segments and keeps their in-memory size, timestamps and indexes up to date. */
-#include <string.h>
-
 #include "broker/log/files/segment.h"
 #include "common/base/assert.h"
 

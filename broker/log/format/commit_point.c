@@ -1,7 +1,6 @@
 /* Encodes, reads and writes the commit points of a log directory. */
 #include "broker/log/format/commit_point.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "broker/log/format/journal_file.h"

@@ -4,7 +4,6 @@
  * batches after a restart. Barnabas stores every retained batch, oldest first. Kafka can read such
  * a file, because a producer's later entries replace the earlier ones. */
 #include <endian.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "broker/log/format/segment_file.h"

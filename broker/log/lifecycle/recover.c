@@ -16,7 +16,6 @@
 
 #include "broker/log/lifecycle/load.h"
 #include "broker/log/write/metadata_headers.h"
-#include "common/base/assert.h"
 
 enum { REWRITE_CHUNK_BYTES = 1 << 20 };
 

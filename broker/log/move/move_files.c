@@ -4,9 +4,6 @@
  * future directory is therefore always a log without holes that Kafka can recover and continue. */
 #include "broker/log/move/move_files.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/cleaner/removal_state.h"
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/format/checked_file.h"

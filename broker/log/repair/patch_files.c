@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "broker/log/repair/patch.h"
-#include "common/base/assert.h"
 
 enum { COPY_BYTES = 1 << 20, PAGE_BYTES = 4096 };
 

@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "broker/log/repair/segment_reader.h"
-#include "common/base/assert.h"
 
 enum { STEP_BYTES = 16 << 20 };
 

@@ -2,8 +2,6 @@
  */
 #include "broker/log/repair/segment_reader.h"
 
-#include "common/base/assert.h"
-
 static void copy_epochs(struct epochs *copy, const struct epochs *epochs,
                         const struct segment *segment)
 {

@@ -1,6 +1,4 @@
 /* The metrics of damaged ranges and of the scrubber. */
-#include "broker/log/repair/damage.h"
-
 #include "broker/log/scrub/scrubber.h"
 #include "broker/server/scrape/scrape_internal.h"
 

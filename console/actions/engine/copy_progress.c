@@ -1,8 +1,5 @@
 #include "console/actions/engine/copy_progress.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "common/base/mem.h"
 #include "console/actions/engine/replication_throttle.h"
 #include "console/model/meter.h"

@@ -1,7 +1,5 @@
 #include "console/actions/engine/journal_entry.h"
 
-#include <string.h>
-
 #include "common/base/mem.h"
 #include "console/actions/engine/action_ops.h"
 

@@ -11,7 +11,6 @@
 #include "common/client/sasl_client.h"
 #include "common/kerberos/kerberos.h"
 #include "common/net/socks.h"
-#include "common/net/tls.h"
 #include "common/sasl/jaas.h"
 #include "common/sasl/jaas_variables.h"
 #include "common/sasl/mechanism.h"

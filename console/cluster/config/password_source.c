@@ -10,7 +10,6 @@
 
 #include "common/base/mem.h"
 #include "common/sasl/secret_text.h"
-#include "common/secrets/read_file.h"
 
 enum { MAX_TYPED_BYTES = 1024, CTRL_C = 3, CTRL_D = 4, CTRL_U = 21, BACKSPACE = 8, DELETE = 127 };
 

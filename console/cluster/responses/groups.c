@@ -2,7 +2,6 @@
  *
  * Any client can choose what its group contains, so a group that is too large gets an error in
  * place of its members or offsets, and the other groups stay visible. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/mem.h"

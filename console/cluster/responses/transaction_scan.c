@@ -1,6 +1,5 @@
 #include "console/cluster/responses/transaction_scan.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/hash.h"

@@ -3,7 +3,6 @@
 
 #include <sys/param.h>
 
-#include "console/model/freshness.h"
 #include "console/model/meter.h"
 #include "console/ui/views/view.h"
 

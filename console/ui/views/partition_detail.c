@@ -1,5 +1,4 @@
 /* One partition's writers and readers, above its most frequent keys and its replicas. */
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 

@@ -1,6 +1,5 @@
 #include "broker/coordinator/group/modern/partition_set.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 static int compare(const void *left, const void *right)

@@ -1,6 +1,4 @@
 /* The lists of topic names to which members subscribe. */
-#include <stdlib.h>
-
 #include "broker/coordinator/group/modern/modern_group.h"
 
 int topic_names_compare(const void *left, const void *right)

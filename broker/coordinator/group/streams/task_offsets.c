@@ -1,7 +1,5 @@
 /* The changelog offsets that members report for their tasks. The assignor prefers the member that
  * has restored the most of a task's state, and StreamsGroupDescribe shows the offsets. */
-#include <stdlib.h>
-
 #include "broker/coordinator/group/streams/streams_group.h"
 
 static int compare_tasks(const void *left, const void *right)
