@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/manpage_generator.h"
 #include "common/base/version.h"
@@ -295,12 +296,8 @@ static void add_options(struct parser *p, const struct command_row *command,
 /* Returns the option for a result of getopt_long, or NULL. */
 static struct known_option *find_option(struct parser *p, int code)
 {
-    for (int i = 0; i < p->count; i++) {
-        if (code == FIRST_OPTION + i || code == p->options[i].row->letter) {
-            return &p->options[i];
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, p->count, code == FIRST_OPTION + i || code == p->options[i].row->letter);
+    return at >= 0 ? &p->options[at] : NULL;
 }
 
 static enum err reject_argument(const struct command_row *command, const char *argument,

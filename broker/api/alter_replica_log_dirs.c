@@ -15,12 +15,8 @@
 /* Returns the log directory with this path, or NULL. */
 static struct log_dir *find_dir(const struct api_context *api, struct wire_str path)
 {
-    for (int i = 0; i < api->dir_count; i++) {
-        if (wire_str_is(path, log_dir_path(api->dirs[i]))) {
-            return api->dirs[i];
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, api->dir_count, wire_str_is(path, log_dir_path(api->dirs[i])));
+    return at >= 0 ? api->dirs[at] : NULL;
 }
 
 struct dir_changes {

@@ -103,12 +103,8 @@ static bool failed_on_isolated_leader(const struct produce *produce)
 
 static int16_t first_error(const struct produce *produce)
 {
-    for (int32_t i = 0; i < produce->part_count; i++) {
-        if (produce->parts[i].out->error_code != KAFKA_NONE) {
-            return produce->parts[i].out->error_code;
-        }
-    }
-    return KAFKA_NONE;
+    int at = FIND_INDEX(i, produce->part_count, produce->parts[i].out->error_code != KAFKA_NONE);
+    return at >= 0 ? produce->parts[at].out->error_code : KAFKA_NONE;
 }
 
 static void finish(struct produce *produce)

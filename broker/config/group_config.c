@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/config/config_internal.h"
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/iso_duration.h"
 
@@ -283,14 +284,11 @@ const char *group_assignor_name(enum heartbeat_protocol protocol, const char *co
 {
     static const char PACKAGE[] = "org.apache.kafka.coordinator.group.";
     const char *class_name = starts_with(configured, PACKAGE) ? configured + strlen(PACKAGE) : "";
-    for (size_t i = 0; i < sizeof ASSIGNORS / sizeof ASSIGNORS[0]; i++) {
-        if (ASSIGNORS[i].protocol == protocol &&
-            (strcmp(configured, ASSIGNORS[i].name) == 0 ||
-             strcmp(class_name, ASSIGNORS[i].class_name) == 0)) {
-            return ASSIGNORS[i].name;
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, ARRAY_LENGTH(ASSIGNORS),
+                        ASSIGNORS[i].protocol == protocol &&
+                            (strcmp(configured, ASSIGNORS[i].name) == 0 ||
+                             strcmp(class_name, ASSIGNORS[i].class_name) == 0));
+    return at >= 0 ? ASSIGNORS[at].name : NULL;
 }
 
 static bool check_assignors(const struct broker_settings *bs, enum heartbeat_protocol protocol,

@@ -6,6 +6,7 @@
 
 #include "broker/config/config_internal.h"
 #include "broker/config/kerberos_rules.h"
+#include "common/base/arrays.h"
 
 static const char jaas_setting[] = "sasl.jaas.config";
 static const char mechanisms_setting[] = "sasl.enabled.mechanisms";
@@ -438,12 +439,8 @@ bool sasl_is_enabled(const struct broker_settings *bs, const char *listener,
                      enum sasl_mechanism mechanism)
 {
     struct setting_list names = sasl_enabled_mechanisms(bs, listener);
-    for (size_t i = 0; i < names.count; i++) {
-        if (sasl_mechanism_of(names.items[i]) == mechanism) {
-            return mechanism != SASL_UNSUPPORTED;
-        }
-    }
-    return false;
+    return mechanism != SASL_UNSUPPORTED &&
+           ARRAY_ANY(item, names.items, names.count, sasl_mechanism_of(*item) == mechanism);
 }
 
 static enum err check_plain(const struct broker_settings *bs, const char *listener,

@@ -433,12 +433,8 @@ static bool waits_only_for_broker(const struct conn *conn, const struct request 
         (conn->deferred == latest && conn->request_count == 1)) {
         return true;
     }
-    LIST_FOREACH_ENTRY(request, &conn->requests, const struct request, node) {
-        if (!request->completed && request->header.api_key != WIRE_PRODUCE) {
-            return false;
-        }
-    }
-    return true;
+    return LIST_FIND(request, &conn->requests, const struct request, node,
+                     !request->completed && request->header.api_key != WIRE_PRODUCE) == NULL;
 }
 
 static int64_t decoded_bytes(const struct request *request)

@@ -17,12 +17,7 @@ struct uuid default_directory(const struct image *image, int32_t broker_id)
 
 int32_t ids_index_of(struct image_ids ids, int32_t id)
 {
-    for (int32_t i = 0; i < ids.count; i++) {
-        if (ids.ids[i] == id) {
-            return i;
-        }
-    }
-    return -1;
+    return FIND_INDEX(i, ids.count, ids.ids[i] == id);
 }
 
 bool ids_contain_all(struct image_ids ids, struct image_ids of)

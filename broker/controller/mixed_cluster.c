@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "common/base/arrays.h"
+
 struct search {
     int16_t level;
     int32_t found_id;
@@ -9,12 +11,8 @@ struct search {
 
 static bool supports(const struct image_feature_range *features, int32_t count, int16_t level)
 {
-    for (int32_t i = 0; i < count; i++) {
-        if (strcmp(features[i].name, BARNABAS_FEATURE) == 0) {
-            return features[i].max >= level;
-        }
-    }
-    return false;
+    int at = FIND_INDEX(i, count, strcmp(features[i].name, BARNABAS_FEATURE) == 0);
+    return at >= 0 && features[at].max >= level;
 }
 
 bool mixed_cluster_is_older_controller(const struct image *image, int32_t id, int16_t level)

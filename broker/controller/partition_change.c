@@ -171,12 +171,8 @@ static bool may_lead_as_last_known(const struct partition_change *change, int32_
 static int32_t find_replica(const struct partition_change *change,
                             bool (*predicate)(const struct partition_change *change, int32_t id))
 {
-    for (int32_t i = 0; i < change->replicas.count; i++) {
-        if (predicate(change, change->replicas.ids[i])) {
-            return change->replicas.ids[i];
-        }
-    }
-    return NO_BROKER;
+    int at = FIND_INDEX(i, change->replicas.count, predicate(change, change->replicas.ids[i]));
+    return at >= 0 ? change->replicas.ids[at] : NO_BROKER;
 }
 
 bool partition_change_leader_is_empty(const struct partition_change *change,

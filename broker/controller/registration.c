@@ -72,12 +72,7 @@ static bool check_owner(void *ctx, const struct image_broker *broker)
 /* Kafka reserves the first 100 directory ids. */
 static bool is_reserved(const struct uuid *id)
 {
-    for (int i = 0; i < 15; i++) {
-        if (id->bytes[i] != 0) {
-            return false;
-        }
-    }
-    return id->bytes[15] < 100;
+    return ARRAY_ALL(byte, id->bytes, 15, *byte == 0) && id->bytes[15] < 100;
 }
 
 static void check_directories(struct check *check)

@@ -54,12 +54,9 @@ static const struct controller_feature *feature_of(const struct update *update)
 static bool supports(const struct update *update, const struct image_feature_range *ranges,
                      int32_t count)
 {
-    for (int32_t i = 0; i < count; i++) {
-        if (strcmp(ranges[i].name, update->name) == 0) {
-            return ranges[i].min <= update->level && update->level <= ranges[i].max;
-        }
-    }
-    return update->level == 0;
+    int at = FIND_INDEX(i, count, strcmp(ranges[i].name, update->name) == 0);
+    return at >= 0 ? ranges[at].min <= update->level && update->level <= ranges[at].max
+                   : update->level == 0;
 }
 
 static bool check_broker(void *ctx, const struct image_broker *broker)

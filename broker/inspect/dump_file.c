@@ -42,12 +42,9 @@ static int64_t leading_number(const char *name)
 static const struct file_kind *kind_of(const char *name)
 {
     const char *suffix = strrchr(name, '.');
-    for (size_t i = 0; suffix != NULL && i < sizeof kinds / sizeof kinds[0]; i++) {
-        if (strcmp(suffix, kinds[i].suffix) == 0) {
-            return &kinds[i];
-        }
-    }
-    return NULL;
+    return suffix == NULL
+               ? NULL
+               : ARRAY_FIND(kind, kinds, ARRAY_LENGTH(kinds), strcmp(suffix, kind->suffix) == 0);
 }
 
 enum inspect_status inspect_dump_file(struct env_fs *fs, const char *path,

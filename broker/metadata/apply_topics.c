@@ -153,12 +153,8 @@ static enum err increment_epoch(const struct apply_ctx *ctx, int32_t *epoch)
 
 static const struct uuid *directory_of(const struct image_partition *partition, int32_t id)
 {
-    for (int32_t i = 0; i < partition->replicas.count; i++) {
-        if (partition->replicas.ids[i] == id) {
-            return &partition->directories[i];
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, partition->replicas.count, partition->replicas.ids[i] == id);
+    return at >= 0 ? &partition->directories[at] : NULL;
 }
 
 /* Returns true if the change is an unclean election that an operator requested or configured. The

@@ -268,26 +268,11 @@ struct configs_node *configs_unshare(struct image *image, enum image_resource ty
 
 int32_t configs_find(const struct image_configs *configs, const char *key, size_t size, bool *found)
 {
-    int32_t low = 0;
-    int32_t high = configs->count;
-    *found = false;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        int order = strncmp(configs->items[middle].key, key, size);
-        if (order == 0) {
-            order = configs->items[middle].key[size] == '\0' ? 0 : 1;
-        }
-        if (order == 0) {
-            *found = true;
-            return middle;
-        }
-        if (order < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    const struct image_config *items = configs->items;
+    int32_t at = BISECT(i, configs->count, strncmp(items[i].key, key, size) < 0);
+    *found = at < configs->count && strncmp(items[at].key, key, size) == 0 &&
+             items[at].key[size] == '\0';
+    return at;
 }
 
 void configs_set(struct configs_node *node, const char *key, size_t key_size, const char *value,

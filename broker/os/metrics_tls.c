@@ -223,10 +223,7 @@ int metrics_tls_run(struct metrics_tls *tls, struct os_tls_context *context, int
 
 bool metrics_tls_has_certificate(const struct metrics_tls *tls, int fd)
 {
-    LIST_FOREACH_ENTRY(relay, &tls->relays, const struct relay, node) {
-        if (relay->plaintext_fd == fd) {
-            return relay->has_certificate;
-        }
-    }
-    return false;
+    const struct relay *relay =
+        LIST_FIND(r, &tls->relays, struct relay, node, r->plaintext_fd == fd);
+    return relay != NULL && relay->has_certificate;
 }

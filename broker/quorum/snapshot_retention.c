@@ -66,12 +66,9 @@ static void insert_snapshot(struct quorum *quorum, const struct quorum_snapshot 
 static int32_t epoch_below_start(const struct quorum *quorum)
 {
     int64_t start = log_start(quorum->log);
-    for (size_t i = 0; i < quorum->snapshots.count; i++) {
-        if (quorum->snapshots.items[i].id.end_offset == start) {
-            return quorum->snapshots.items[i].id.epoch;
-        }
-    }
-    return 0;
+    int at =
+        FIND_INDEX(i, quorum->snapshots.count, quorum->snapshots.items[i].id.end_offset == start);
+    return at >= 0 ? quorum->snapshots.items[at].id.epoch : 0;
 }
 
 int32_t quorum_last_epoch(const struct quorum *quorum)

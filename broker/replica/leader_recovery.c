@@ -52,12 +52,10 @@ static bool is_unfenced(const struct replica *replica, int32_t id)
 
 struct recovery_peer *leader_recovery_peer(const struct replica *replica, int32_t id)
 {
-    for (int32_t i = 0; replica->recovery != NULL && i < replica->recovery->peer_count; i++) {
-        if (replica->recovery->peers[i].id == id) {
-            return &replica->recovery->peers[i];
-        }
-    }
-    return NULL;
+    struct leader_recovery *recovery = replica->recovery;
+    return recovery == NULL
+               ? NULL
+               : ARRAY_FIND(peer, recovery->peers, recovery->peer_count, peer->id == id);
 }
 
 static bool is_ahead(const struct log_position *a, int32_t last_epoch, int64_t end_offset)

@@ -20,11 +20,8 @@ static bool split_fields(char *rest, const char *values[FIELDS])
                                              "iterations"};
     while (rest != NULL) {
         const char *key = strsep(&rest, "=");
-        int field = 0;
-        while (field < FIELDS && strcmp(key + strspn(key, " "), keys[field]) != 0) {
-            field++;
-        }
-        if (rest == NULL || field == FIELDS || values[field] != NULL) {
+        int field = FIND_INDEX(i, FIELDS, strcmp(key + strspn(key, " "), keys[i]) == 0);
+        if (rest == NULL || field < 0 || values[field] != NULL) {
             return false;
         }
         bool quoted = *rest == '"';

@@ -94,12 +94,8 @@ static int find_dir(const struct broker *broker, const struct disk_stall *stall)
         bool is_metadata = stall->worker == ENV_WORKER_META || stall->worker == ENV_WORKER_BULK;
         return is_metadata ? broker->settings->metadata_dir_index : -1;
     }
-    for (int i = 0; i < broker->all_dir_count; i++) {
-        if (strcmp(log_dir_path(broker->dirs[i]), stall->dir_path) == 0) {
-            return i;
-        }
-    }
-    return -1;
+    return FIND_INDEX(i, broker->all_dir_count,
+                      strcmp(log_dir_path(broker->dirs[i]), stall->dir_path) == 0);
 }
 
 static void on_stall(void *ctx, const struct disk_stall *stall)

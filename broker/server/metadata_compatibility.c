@@ -9,12 +9,8 @@ static struct controller_feature supported_range(struct wire_str name)
 {
     size_t count = 0;
     const struct controller_feature *features = controller_default_features(&count);
-    for (size_t i = 0; i < count; i++) {
-        if (wire_str_is(name, features[i].name)) {
-            return features[i];
-        }
-    }
-    return (struct controller_feature){0};
+    int at = FIND_INDEX(i, count, wire_str_is(name, features[i].name));
+    return at >= 0 ? features[at] : (struct controller_feature){0};
 }
 
 bool metadata_supports_feature(struct wire_str name, int16_t level)

@@ -62,6 +62,16 @@
         item##_sum;                                                                                \
     })
 
+/* Evaluates to the first `index` in [0, count) for which `condition` holds, or to -1, as an int. */
+#define FIND_INDEX(index, count, condition)                                                        \
+    ({                                                                                             \
+        int index = 0;                                                                             \
+        while (index < (int)(count) && !(condition)) {                                             \
+            index++;                                                                               \
+        }                                                                                          \
+        index < (int)(count) ? index : -1;                                                         \
+    })
+
 /* Finds by binary search the first index in [0, count) for which `condition` is false, or `count`
  * if there is none. The condition refers to `index`, and must stay false for all later indexes. */
 #define BISECT(index, count, condition)                                                            \

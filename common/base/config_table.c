@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -59,22 +60,12 @@ const struct setting_def *settings_table_at(const struct settings_table *table, 
 
 bool settings_table_index_of(const struct settings_table *table, const char *name, size_t *index)
 {
-    size_t low = 0;
-    size_t high = table->count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        int order = strcmp(name, table->rows[middle]->name);
-        if (order == 0) {
-            *index = middle;
-            return true;
-        }
-        if (order < 0) {
-            high = middle;
-        } else {
-            low = middle + 1;
-        }
+    size_t at = BISECT(i, table->count, strcmp(table->rows[i]->name, name) < 0);
+    if (at == table->count || strcmp(table->rows[at]->name, name) != 0) {
+        return false;
     }
-    return false;
+    *index = at;
+    return true;
 }
 
 const struct setting_def *settings_table_find(const struct settings_table *table, const char *name)

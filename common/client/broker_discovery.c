@@ -16,12 +16,7 @@ enum { BROKERS = 1, CONTROLLERS = 2 }; /* endpoint types, KIP-919 */
 
 int discovery_find_broker(const struct cluster *c, int32_t id)
 {
-    for (size_t i = 0; i < c->node_count; i++) {
-        if (c->nodes[i].id == id) {
-            return (int)i;
-        }
-    }
-    return -1;
+    return FIND_INDEX(i, c->node_count, c->nodes[i].id == id);
 }
 
 static void clear_broker_table(struct cluster *c)

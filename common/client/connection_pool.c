@@ -328,12 +328,8 @@ static bool is_retired(const struct cluster_link *link)
     if (is_candidate(link) || (link->conn != NULL && client_conn_outstanding(link->conn) > 0)) {
         return false;
     }
-    LIST_FOREACH(node, &link->cluster->waiting) {
-        if (CONTAINER_OF(node, struct pending_request, node)->link == link) {
-            return false;
-        }
-    }
-    return true;
+    return LIST_FIND(request, &link->cluster->waiting, struct pending_request, node,
+                     request->link == link) == NULL;
 }
 
 static void link_tick(struct cluster_link *link, int64_t now_ms)

@@ -15,6 +15,7 @@
 #include <gssapi/gssapi_krb5.h>
 #include <krb5.h>
 
+#include "common/base/arrays.h"
 #include "common/base/mem.h"
 #include "common/sasl/jaas_variables.h"
 
@@ -76,12 +77,8 @@ static const struct {
 
 static const char *remedy_of(krb5_error_code code)
 {
-    for (size_t i = 0; i < sizeof remedies / sizeof remedies[0]; i++) {
-        if (remedies[i].code == code) {
-            return remedies[i].remedy;
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, ARRAY_LENGTH(remedies), remedies[i].code == code);
+    return at >= 0 ? remedies[at].remedy : NULL;
 }
 
 /* Sets `why` to "Kerberos, as PRINCIPAL with CREDENTIALS: CAUSE; REMEDY". */

@@ -1,6 +1,7 @@
 /* Inspects certificates: distinguished names, validity periods and changes on reload. */
 #include <string.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/net/tls_internal.h"
 
@@ -19,12 +20,8 @@ static const char *attribute_keyword(const ASN1_OBJECT *type)
                     {NID_streetAddress, "STREET"},
                     {NID_domainComponent, "DC"},
                     {NID_userId, "UID"}};
-    for (size_t i = 0; i < sizeof KEYWORDS / sizeof KEYWORDS[0]; i++) {
-        if (KEYWORDS[i].nid == OBJ_obj2nid(type)) {
-            return KEYWORDS[i].keyword;
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, ARRAY_LENGTH(KEYWORDS), KEYWORDS[i].nid == OBJ_obj2nid(type));
+    return at >= 0 ? KEYWORDS[at].keyword : NULL;
 }
 
 static void append_escaped(const unsigned char *value, int size, struct bytes *out)

@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
@@ -205,12 +206,8 @@ void yaml_reader_mapping(struct yaml_reader *r, const yaml_node_t *node, const c
 
 struct yaml_member yaml_reader_find(const struct yaml_mapping *m, const char *key)
 {
-    for (int i = 0; i < m->count; i++) {
-        if (strcmp(m->members[i].key, key) == 0) {
-            return m->members[i];
-        }
-    }
-    return (struct yaml_member){.key = key};
+    int at = FIND_INDEX(i, m->count, strcmp(m->members[i].key, key) == 0);
+    return at >= 0 ? m->members[at] : (struct yaml_member){.key = key};
 }
 
 struct yaml_member yaml_reader_require(struct yaml_reader *r, const struct yaml_mapping *m,

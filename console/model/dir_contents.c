@@ -43,12 +43,7 @@ struct replica_location dir_contents_locate(const struct model_broker *b, const 
 
 const struct model_dir *model_find_dir(const struct model_broker *b, const char *path)
 {
-    for (int i = 0; b != NULL && i < b->dir_count; i++) {
-        if (strcmp(b->dirs[i].path, path) == 0) {
-            return &b->dirs[i];
-        }
-    }
-    return NULL;
+    return b == NULL ? NULL : ARRAY_FIND(dir, b->dirs, b->dir_count, strcmp(dir->path, path) == 0);
 }
 
 const struct model_dir *model_emptiest_dir(const struct model_broker *b,

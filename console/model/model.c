@@ -229,16 +229,10 @@ void model_sort_offsets(struct model_group *g)
     sort(g->offsets, g->offset_count, sizeof *g->offsets, by_offset);
 }
 
-static void *find(const void *key, void *items, int count, size_t item_bytes,
-                  int (*compare)(const void *, const void *))
-{
-    return count == 0 ? NULL : bsearch(key, items, (size_t)count, item_bytes, compare);
-}
-
 struct model_broker *model_find_broker(const struct model *m, int32_t id)
 {
     struct model_broker key = {.id = id};
-    return find(&key, m->brokers, m->broker_count, sizeof key, by_broker);
+    return ARRAY_SEARCH(&key, m->brokers, m->broker_count, by_broker);
 }
 
 const struct model_voter *model_find_voter(const struct model *m, int32_t node)
@@ -276,9 +270,9 @@ struct model_partition *model_share_state_partition(const struct model *m,
 struct model_topic *model_find_topic(const struct model *m, const char *name)
 {
     struct model_topic key = {.name = name};
-    struct model_topic *t = find(&key, m->topics, m->topic_count, sizeof key, by_topic);
+    struct model_topic *t = ARRAY_SEARCH(&key, m->topics, m->topic_count, by_topic);
     key.internal = true;
-    return t != NULL ? t : find(&key, m->topics, m->topic_count, sizeof key, by_topic);
+    return t != NULL ? t : ARRAY_SEARCH(&key, m->topics, m->topic_count, by_topic);
 }
 
 bool model_topic_matches(const struct model_topic *t, const char *pattern)
@@ -299,7 +293,7 @@ struct model_partition *model_partition_of(const struct model_topic *t, int32_t 
                     t->partitions[partition].partition == partition;
     /* Fast path: the array index is the partition id. */
     return in_place ? &t->partitions[partition]
-                    : find(&key, t->partitions, t->partition_count, sizeof key, by_partition);
+                    : ARRAY_SEARCH(&key, t->partitions, t->partition_count, by_partition);
 }
 
 struct model_partition *model_find_partition(const struct model *m, const char *topic,
@@ -327,7 +321,7 @@ struct model_replica *model_find_replica(const struct model_partition *p, int32_
 struct model_group *model_find_group(const struct model *m, const char *group)
 {
     struct model_group key = {.group = group};
-    return find(&key, m->groups, m->group_count, sizeof key, by_group);
+    return ARRAY_SEARCH(&key, m->groups, m->group_count, by_group);
 }
 
 struct model_settings *model_find_settings_of(const struct model *m,
@@ -368,7 +362,7 @@ void model_sort_settings(struct model_settings *s)
 struct model_setting *model_find_setting(const struct model_settings *s, const char *name)
 {
     struct model_setting key = {.name = name};
-    return find(&key, s->settings, s->count, sizeof key, by_setting);
+    return ARRAY_SEARCH(&key, s->settings, s->count, by_setting);
 }
 
 struct model_offset *model_find_offset(const struct model_group *g, int count, const char *topic,
@@ -376,5 +370,5 @@ struct model_offset *model_find_offset(const struct model_group *g, int count, c
 {
     ASSERT(count <= g->offset_count);
     struct model_offset key = {.topic = topic, .partition = partition};
-    return find(&key, g->offsets, count, sizeof key, by_offset);
+    return ARRAY_SEARCH(&key, g->offsets, count, by_offset);
 }

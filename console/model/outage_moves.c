@@ -30,12 +30,9 @@ static const char *advise_blocked(const struct outage *o, enum placement_cause c
         return cause == PLACEMENT_CAUSE_NO_SPACE ? "add a broker, or free disk space"
                                                  : placement_cause_text(cause);
     }
-    FOR_EACH(b, o->model->brokers, o->model->broker_count) {
-        if (outage_spares(o, b->id)) {
-            return "add a broker, or lower min.insync.replicas";
-        }
-    }
-    return "add a broker";
+    bool is_spared =
+        ARRAY_ANY(b, o->model->brokers, o->model->broker_count, outage_spares(o, b->id));
+    return is_spared ? "add a broker, or lower min.insync.replicas" : "add a broker";
 }
 
 static ptrdiff_t index_of(const struct planning *input, const struct model *m,

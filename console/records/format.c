@@ -65,12 +65,7 @@ static int32_t json_literal_size(const uint8_t *s, int32_t left)
             return size;
         }
     }
-    for (int32_t i = 0; i < size; i++) {
-        if (strchr("0123456789+-.eE", s[i]) == NULL) {
-            return 0;
-        }
-    }
-    return size;
+    return ARRAY_ALL(c, s, size, strchr("0123456789+-.eE", *c) != NULL) ? size : 0;
 }
 
 /* Returns the length of the JSON string at `s` including quotes, or `left` if it is

@@ -262,13 +262,9 @@ static bool term_matches(const struct query_term *term, const struct message *m)
     if (term->kind == TERM_KEY || term->kind == TERM_VALUE) {
         return field_matches(term, term->kind == TERM_KEY ? &m->key : &m->value);
     }
-    for (int32_t i = 0; i < m->header_count; i++) {
-        if (header_matches(term, &m->headers[i])) {
-            return true;
-        }
-    }
-    return term->kind == TERM_TEXT &&
-           (field_matches(term, &m->key) || field_matches(term, &m->value));
+    return ARRAY_ANY(header, m->headers, m->header_count, header_matches(term, header)) ||
+           (term->kind == TERM_TEXT &&
+            (field_matches(term, &m->key) || field_matches(term, &m->value)));
 }
 
 bool query_matches(const struct query *q, const struct message *m)

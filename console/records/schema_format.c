@@ -73,10 +73,6 @@ const struct schema_format *schema_format_find(const char *type)
 {
     static const struct schema_format *const formats[] = {&avro_format, &json_format,
                                                           &protobuf_format};
-    for (size_t i = 0; i < sizeof formats / sizeof(void *); i++) {
-        if (strcmp(formats[i]->type, type) == 0) {
-            return formats[i];
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, ARRAY_LENGTH(formats), strcmp(formats[i]->type, type) == 0);
+    return at >= 0 ? formats[at] : NULL;
 }

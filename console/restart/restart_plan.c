@@ -62,11 +62,8 @@ static void move_to_end(struct restart_plan *plan, int index)
 static void sort_nodes(struct restart_plan *plan, int32_t active_controller)
 {
     ARRAY_SORT(plan->nodes, plan->node_count, by_rack);
-    int at = 0;
-    while (at < plan->node_count && plan->nodes[at].id != active_controller) {
-        at++;
-    }
-    if (at == plan->node_count) {
+    int at = FIND_INDEX(i, plan->node_count, plan->nodes[i].id == active_controller);
+    if (at < 0) {
         return;
     }
     const struct restart_node active = plan->nodes[at];

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <wchar.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 
 static const struct key_binding table[] = {
@@ -178,12 +179,8 @@ static const struct {
 
 const char *keys_section_title(const struct key_binding *b)
 {
-    for (size_t i = 0; i < sizeof sections / sizeof *sections; i++) {
-        if (sections[i].first == b->input) {
-            return sections[i].title;
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, ARRAY_LENGTH(sections), sections[i].first == b->input);
+    return at >= 0 ? sections[at].title : NULL;
 }
 
 const struct key_binding *keys_table(int *count)

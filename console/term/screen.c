@@ -13,6 +13,7 @@
 #include <string.h>
 #include <wchar.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/buf.h"
 #include "common/base/mem.h"
@@ -285,12 +286,8 @@ static int translate(wint_t code)
         {KEY_ENTER, KEY_CODE_ENTER},   {KEY_BACKSPACE, KEY_CODE_BACKSPACE},
         {KEY_F(1), KEY_CODE_F1},
     };
-    for (size_t i = 0; i < sizeof named / sizeof *named; i++) {
-        if (named[i].curses == code) {
-            return named[i].key;
-        }
-    }
-    return KEY_CODE_UNKNOWN;
+    int at = FIND_INDEX(i, ARRAY_LENGTH(named), named[i].curses == code);
+    return at >= 0 ? named[at].key : KEY_CODE_UNKNOWN;
 }
 
 /* Curses reports a burst of events as one KEY_MOUSE, and returns the newest first. */

@@ -188,12 +188,8 @@ void group_rebalance(struct classic_group *group, const char *reason)
 
 static bool all_members_joined(const struct classic_group *group)
 {
-    LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
-        if (!member->joining) {
-            return false;
-        }
-    }
-    return group->pending_members == NULL;
+    return LIST_FIND(member, &group->members, struct member, node, !member->joining) == NULL &&
+           group->pending_members == NULL;
 }
 
 /* Keeps the current leader if it has rejoined, and otherwise picks the oldest member that has. An

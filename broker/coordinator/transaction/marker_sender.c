@@ -115,12 +115,9 @@ static void apply_result(struct transaction *txn, struct txn_partition *partitio
 static const struct write_txn_markers_response_marker *
 find_result(const struct write_txn_markers_response *response, int64_t producer_id)
 {
-    for (int32_t i = 0; response != NULL && i < response->markers.count; i++) {
-        if (response->markers.items[i].producer_id == producer_id) {
-            return &response->markers.items[i];
-        }
-    }
-    return NULL;
+    return response == NULL ? NULL
+                            : ARRAY_FIND(marker, response->markers.items, response->markers.count,
+                                         marker->producer_id == producer_id);
 }
 
 static void on_response(struct rpc_entry *base, const struct client_result *result)

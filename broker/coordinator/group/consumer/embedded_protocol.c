@@ -103,12 +103,9 @@ const struct wire_bytes *embedded_subscription_for(const struct modern_member *m
                                                    struct wire_str protocol)
 {
     const classic_metadata *classic = consumer_metadata(member)->classic_member_metadata;
-    for (int32_t i = 0; i < classic->supported_protocols.count; i++) {
-        if (wire_str_equal(classic->supported_protocols.items[i].name, protocol)) {
-            return &classic->supported_protocols.items[i].metadata;
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, classic->supported_protocols.count,
+                        wire_str_equal(classic->supported_protocols.items[i].name, protocol));
+    return at >= 0 ? &classic->supported_protocols.items[at].metadata : NULL;
 }
 
 bool embedded_protocol_is_shared(const struct modern_group *group, struct wire_str protocol)

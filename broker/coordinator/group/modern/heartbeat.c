@@ -12,11 +12,7 @@ int16_t modern_heartbeat_reject(struct modern_heartbeat *h, int16_t error, const
 
 bool modern_field_is_blank(struct wire_str text)
 {
-    int32_t i = 0;
-    while (i < text.size && (unsigned char)text.data[i] <= ' ') {
-        i++;
-    }
-    return i == text.size;
+    return text.size >= 0 && ARRAY_ALL(c, text.data, text.size, (unsigned char)*c <= ' ');
 }
 
 /* Sets h->member to the member that the sender continues or replaces, or to NULL for a new one. */
