@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "broker/metadata/image_internal.h"
+#include "common/base/str.h"
 
 struct id_key id_key_of(int32_t id)
 {
@@ -12,16 +13,6 @@ struct id_key id_key_of(int32_t id)
     uint32_t bits = (uint32_t)id ^ UINT32_C(0x80000000);
     return (struct id_key){
         {(uint8_t)(bits >> 24), (uint8_t)(bits >> 16), (uint8_t)(bits >> 8), (uint8_t)bits}};
-}
-
-static char *text_dup(const char *data, size_t size)
-{
-    char *text = mem_alloc(size + 1);
-    if (size > 0) {
-        memcpy(text, data, size);
-    }
-    text[size] = '\0';
-    return text;
 }
 
 /* A partition is a single allocation. Its directory and broker id arrays follow the struct. */
@@ -144,7 +135,7 @@ struct topic_node *topic_new(const char *name, size_t size, const struct uuid *i
     ASSERT(size > 0 && id != NULL);
     struct topic_node *node = mem_zalloc(sizeof *node);
     node->value = (struct pmap_value){1, topic_free};
-    node->pub.name = text_dup(name, size);
+    node->pub.name = str_from_bytes(name, size);
     node->pub.id = *id;
     return node;
 }
@@ -238,7 +229,7 @@ struct configs_node *configs_new(enum image_resource type, const char *name, siz
     struct configs_node *node = mem_zalloc(sizeof *node);
     node->value = (struct pmap_value){1, configs_free};
     node->pub.type = type;
-    node->pub.name = text_dup(name, size);
+    node->pub.name = str_from_bytes(name, size);
     return node;
 }
 
@@ -283,14 +274,15 @@ void configs_set(struct configs_node *node, const char *key, size_t key_size, co
     int32_t at = configs_find(&node->pub, key, key_size, &found);
     if (found) {
         mem_free((void *)(uintptr_t)node->items[at].value);
-        node->items[at].value = text_dup(value, value_size);
+        node->items[at].value = str_from_bytes(value, value_size);
         return;
     }
     ASSERT(at >= 0 && at <= node->pub.count);
     size_t count = (size_t)node->pub.count;
     node->items = mem_grow(node->items, count, &node->capacity, sizeof *node->items);
     memmove(&node->items[at + 1], &node->items[at], (count - (size_t)at) * sizeof *node->items);
-    node->items[at] = (struct image_config){text_dup(key, key_size), text_dup(value, value_size)};
+    node->items[at] =
+        (struct image_config){str_from_bytes(key, key_size), str_from_bytes(value, value_size)};
     node->pub.items = node->items;
     node->pub.count++;
 }
@@ -357,7 +349,7 @@ struct feature_node *feature_new(const char *name, size_t size, int16_t level)
 {
     struct feature_node *node = mem_zalloc(sizeof *node);
     node->value = (struct pmap_value){1, feature_free};
-    node->pub.name = text_dup(name, size);
+    node->pub.name = str_from_bytes(name, size);
     ASSERT(level > 0);
     node->pub.level = level;
     return node;

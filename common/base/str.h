@@ -3,6 +3,7 @@
 #define COMMON_BASE_STR_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <string.h>
 
 static inline bool starts_with(const char *text, const char *prefix)
@@ -27,5 +28,11 @@ static inline int str_compare_elements(const void *a, const void *b)
 {
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
+
+/* Returns a NUL-terminated copy of `size` bytes. The caller releases it with mem_free(). */
+char *str_from_bytes(const char *data, size_t size);
+/* Returns false unless `text`, which may be NULL, consists of decimal digits and is at most `max`.
+ */
+bool str_parse_unsigned(const char *text, int64_t max, int64_t *out);
 
 #endif

@@ -1,24 +1,21 @@
 /* Parses HOST:PORT addresses and the list of bootstrap servers. */
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/str.h"
 #include "common/client/cluster_internal.h"
 
 enum { DEFAULT_PORT = 9092 };
 
 static bool parse_port(const char *s, uint16_t *port)
 {
-    char *end = NULL;
-    if (*s < '0' || *s > '9' || strlen(s) > 5) {
-        return false;
-    }
-    long n = strtol(s, &end, 10);
+    int64_t n = 0;
+    bool is_valid = strlen(s) <= 5 && str_parse_unsigned(s, UINT16_MAX, &n) && n > 0;
     *port = (uint16_t)n;
-    return *end == '\0' && n > 0 && n <= UINT16_MAX;
+    return is_valid;
 }
 
 /* Splits `s` in place into the host and a suffix ("" or ":PORT"). Returns the suffix, or NULL if

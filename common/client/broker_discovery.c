@@ -9,6 +9,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/str.h"
 #include "common/client/cluster_internal.h"
 #include "common/wire/kafka_error.h"
 
@@ -35,15 +36,7 @@ static void clear_broker_table(struct cluster *c)
 static char *dup_str(struct wire_str s)
 {
     ASSERT(s.size <= 0 || s.data != NULL);
-    if (s.size < 0) {
-        return NULL;
-    }
-    char *copy = mem_alloc((size_t)s.size + 1);
-    if (s.size > 0) {
-        memcpy(copy, s.data, (size_t)s.size);
-    }
-    copy[s.size] = '\0';
-    return copy;
+    return s.size < 0 ? NULL : str_from_bytes(s.data, (size_t)s.size);
 }
 
 static void put_broker(struct cluster *c, int32_t id, struct wire_str host, int32_t port,

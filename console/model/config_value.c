@@ -1,6 +1,5 @@
 #include "console/model/config_value.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -67,12 +66,8 @@ bool config_value_format(const char *name, int64_t value, char out[TEXT_MAX])
 
 int64_t config_value_number(const char *text)
 {
-    if (text == NULL || text[0] == '\0' || text[strspn(text, "0123456789")] != '\0') {
-        return -1;
-    }
-    errno = 0;
-    long long number = strtoll(text, NULL, 10);
-    return errno == 0 ? number : -1;
+    int64_t number = 0;
+    return str_parse_unsigned(text, INT64_MAX, &number) ? number : -1;
 }
 
 static bool parse_number(const char *text, long double *out)

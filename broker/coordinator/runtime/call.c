@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "broker/coordinator/runtime/runtime_internal.h"
+#include "common/base/str.h"
 #include "common/wire/messages.h"
 
 struct call_wait {
@@ -175,10 +176,5 @@ void *coordinator_grow_items(struct arena *arena, void *items, size_t count, siz
 
 char *coordinator_strdup(struct wire_str text)
 {
-    size_t size = text.size > 0 ? (size_t)text.size : 0;
-    char *copy = mem_zalloc(size + 1);
-    if (size > 0) {
-        memcpy(copy, text.data, size);
-    }
-    return copy;
+    return str_from_bytes(text.data, text.size > 0 ? (size_t)text.size : 0);
 }

@@ -1,6 +1,5 @@
 /* Formats and parses checkpoint files: the version "0", the entry count, and one "topic partition
  * offset" line per entry. Leader epoch checkpoints have "epoch start_offset" lines instead. */
-#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +7,7 @@
 #include "broker/log/format/format.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/base/str.h"
 
 void checkpoint_free(struct checkpoint *c)
 {
@@ -78,27 +78,15 @@ static bool read_line(struct line_reader *in, char *line, size_t line_size)
     return true;
 }
 
-static bool parse_number(const char *word, int64_t max, int64_t *out)
-{
-    if (word == NULL || word[0] < '0' || word[0] > '9') {
-        return false;
-    }
-    char *end = NULL;
-    errno = 0;
-    long long value = strtoll(word, &end, 10);
-    *out = value;
-    return errno == 0 && *end == '\0' && value <= max;
-}
-
 /* Parses the version and count lines. */
 static bool read_header(struct line_reader *in, int64_t *count)
 {
     char line[64];
     int64_t version = -1;
-    if (!read_line(in, line, sizeof line) || !parse_number(line, 0, &version)) {
+    if (!read_line(in, line, sizeof line) || !str_parse_unsigned(line, 0, &version)) {
         return false;
     }
-    return read_line(in, line, sizeof line) && parse_number(line, INT32_MAX, count);
+    return read_line(in, line, sizeof line) && str_parse_unsigned(line, INT32_MAX, count);
 }
 
 static enum err bad_line(const struct line_reader *in, const char *expected, struct err_text *text)
@@ -128,8 +116,9 @@ enum err checkpoint_parse(const void *data, size_t size, struct checkpoint *out,
             return bad_line(&in, "another entry of the form \"topic partition offset\"", text);
         }
         const char *topic = strtok_r(line, " ", &rest);
-        if (topic == NULL || !parse_number(strtok_r(NULL, " ", &rest), INT32_MAX, &partition) ||
-            !parse_number(strtok_r(NULL, " ", &rest), INT64_MAX, &offset)) {
+        if (topic == NULL ||
+            !str_parse_unsigned(strtok_r(NULL, " ", &rest), INT32_MAX, &partition) ||
+            !str_parse_unsigned(strtok_r(NULL, " ", &rest), INT64_MAX, &offset)) {
             in.line--;
             checkpoint_free(out);
             return bad_line(&in, "an entry of the form \"topic partition offset\"", text);
@@ -170,8 +159,8 @@ enum err epochs_parse(const void *data, size_t size, struct epochs *out, struct 
         int64_t epoch = 0;
         int64_t start = 0;
         bool good = read_line(&in, line, sizeof line);
-        if (!good || !parse_number(strtok_r(line, " ", &rest), INT32_MAX, &epoch) ||
-            !parse_number(strtok_r(NULL, " ", &rest), INT64_MAX, &start) ||
+        if (!good || !str_parse_unsigned(strtok_r(line, " ", &rest), INT32_MAX, &epoch) ||
+            !str_parse_unsigned(strtok_r(NULL, " ", &rest), INT64_MAX, &start) ||
             (out->count > 0 && (out->entries[out->count - 1].epoch >= epoch ||
                                 out->entries[out->count - 1].start_offset >= start))) {
             in.line -= good;

@@ -1,22 +1,13 @@
 /* Gives up the records of a damaged range that cannot be repaired, so that consumers can read past
  * it. One replica replaces the range with an empty batch, and the others repair themselves from
  * that replica. The action is done when no live replica reports the range. */
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "common/base/str.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/model/damage.h"
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"
-
-static bool parse_number(const char *word, int64_t max, int64_t *out)
-{
-    char *end = NULL;
-    errno = 0;
-    *out = strtoll(word, &end, 10);
-    return word[0] >= '0' && word[0] <= '9' && *end == '\0' && errno == 0 && *out <= max;
-}
 
 /* The spec's data is an offset in the damaged range, or MODEL_NONE if there is only one range. */
 static enum err parse(struct action_spec *spec, const char *const args[], int count,
@@ -25,10 +16,10 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
     int64_t partition = 0;
     int64_t *offset = spec->data;
     *offset = MODEL_NONE;
-    if (!parse_number(args[1], INT32_MAX, &partition)) {
+    if (!str_parse_unsigned(args[1], INT32_MAX, &partition)) {
         return ERR_FAIL(text, ERR_INVALID, "%.300s: expected a partition number", args[1]);
     }
-    if (count > 2 && !parse_number(args[2], INT64_MAX, offset)) {
+    if (count > 2 && !str_parse_unsigned(args[2], INT64_MAX, offset)) {
         return ERR_FAIL(text, ERR_INVALID, "%.300s: expected an offset in the damaged range",
                         args[2]);
     }

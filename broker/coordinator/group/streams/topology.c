@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "broker/coordinator/group/modern/modern_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -33,15 +34,6 @@ static int compare_keys(const void *left, const void *right)
     return memcmp(left, right, sizeof(struct uuid));
 }
 
-static int compare_names(const void *left, const void *right)
-{
-    const struct wire_str *a = left;
-    const struct wire_str *b = right;
-    int32_t common = a->size < b->size ? a->size : b->size;
-    int order = common > 0 ? memcmp(a->data, b->data, (size_t)common) : 0;
-    return order != 0 ? order : a->size - b->size;
-}
-
 const struct subtopology *topology_find_subtopology(const struct topology *topology,
                                                     const struct uuid *key)
 {
@@ -54,7 +46,7 @@ const struct subtopology *topology_find_subtopology(const struct topology *topol
 struct topology_topic *topology_find_topic(const struct topology *topology, struct wire_str name)
 {
     return topology != NULL ? bsearch(&name, topology->topics, (size_t)topology->topic_count,
-                                      sizeof *topology->topics, compare_names)
+                                      sizeof *topology->topics, topic_names_compare)
                             : NULL;
 }
 
@@ -109,7 +101,7 @@ static void list_topics(struct topology *t)
             *MEM_PUSH(names, count, capacity) = spec->state_changelog_topics.items[i].name;
         }
     }
-    ARRAY_SORT(names, count, compare_names);
+    ARRAY_SORT(names, count, topic_names_compare);
     t->topics = arena_array(&t->arena, count, sizeof *t->topics);
     for (size_t i = 0; i < count; i++) {
         if (i == 0 || !wire_str_equal(names[i - 1], names[i])) {
