@@ -50,7 +50,8 @@
     })
 #define ARRAY_ANY(item, items, count, condition) (ARRAY_FIND(item, items, count, condition) != NULL)
 #define ARRAY_ALL(item, items, count, condition) (!ARRAY_ANY(item, items, count, !(condition)))
-#define ARRAY_CONTAINS(items, count, value)      ARRAY_ANY(element_, items, count, *element_ == (value))
+/* Tests whether an array of numbers or pointers has an element that equals `value`. */
+#define ARRAY_CONTAINS(items, count, value) ARRAY_ANY(element_, items, count, *element_ == (value))
 
 /* Evaluates to the sum of `value` over the elements, as a `type`. */
 #define ARRAY_SUM(type, item, items, count, value)                                                 \
