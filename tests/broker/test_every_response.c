@@ -83,6 +83,13 @@ static bool send_api(enum route route, const struct wire_api *api)
     return succeeded;
 }
 
+/* This broker has none, so these APIs can only fail. */
+static bool needs_object_store(int16_t key)
+{
+    return key == WIRE_DESCRIBE_BACKUP || key == WIRE_RESTORE_TOPIC || key == WIRE_CLAIM_PREFIX ||
+           key == WIRE_TAKE_OVER_TOPIC || key == WIRE_UPDATE_RESTORE || key == WIRE_RESTORE_OFFSETS;
+}
+
 static void test_every_request(void **state)
 {
     (void)state;
@@ -93,7 +100,7 @@ static void test_every_request(void **state)
     for (enum route route = 0; route < ROUTES; route++) {
         for (const struct api_row *row = rows; row < rows + count; row++) {
             if (route_serves(route, row)) {
-                sent++;
+                sent += !needs_object_store(row->key);
                 succeeded += send_api(route, wire_api_of(row->key));
             }
         }
