@@ -9,7 +9,7 @@
 #include "tests/sim/checkers/link_faults.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
-#include "tests/sim/workloads/tiering.h"
+#include "tests/sim/workloads/disaster.h"
 
 enum { DOWN_MAX_MS = 3000, START_OPS = 250, STOP_MAX_MS = 45000 };
 /* Maximum downtime in a cluster, long enough for the other servers to fail over. */
@@ -240,6 +240,19 @@ static void set_tiering(struct server *server)
     set_number(server, "log.segment.delete.delay.ms", random_below(run, 2000));
 }
 
+static void set_backups(struct server *server)
+{
+    const struct simulation *run = server->simulation;
+    if (run->disaster != NULL) {
+        set(server, "rsm.config.key.prefix", disaster_key_prefix(run));
+        set_number(server, "remote.backup.interval.ms", run->disaster->interval_ms);
+        set_number(server, "remote.backup.target.min.ms", 100);
+    }
+    if (run->disaster != NULL && run->disaster->cluster_id != NULL) {
+        set(server, "cluster.id", run->disaster->cluster_id);
+    }
+}
+
 static void set_self_healing(struct server *server)
 {
     const struct healing_scenario *healing = server->simulation->healing;
@@ -345,7 +358,7 @@ void server_configure(struct server *server, const char *voters)
     }
     set_log_internals(server);
     set_snapshots(server);
-    if (run->transactions != NULL) {
+    if (run->transactions != NULL || run->disaster != NULL) {
         set_transactions(server);
     } else {
         /* These runs compare __consumer_offsets byte for byte, and a repair can roll it. */
@@ -356,6 +369,7 @@ void server_configure(struct server *server, const char *voters)
     }
     if (run->tiering != NULL) {
         set_tiering(server);
+        set_backups(server);
     }
     set_self_healing(server);
     set_leader_rebalance(server);
@@ -454,6 +468,9 @@ static void handle_exit(struct server *server)
 {
     struct simulation *run = server->simulation;
     checker_on_server_exit(run->checker, server);
+    if (run->disaster != NULL) {
+        backup_history_poll(run);
+    }
     voters_on_server_exit(run, server);
     election_checker_on_server_exit(run, server);
     server->data_losses += run->is_unsynced;

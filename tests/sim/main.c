@@ -28,6 +28,7 @@ struct arguments {
     bool healing;
     bool dir_moves;
     bool undelete;
+    bool disaster;
     bool full_follower;
     bool link_faults;
     bool hung_disk;
@@ -90,6 +91,8 @@ static int usage(void)
           "  --tiering      use tiered storage with every seed (default: 4 of every 17)\n"
           "  --healing      provoke self-healing in 4 to 6 brokers; excludes --servers\n"
           "                 (default: 4 of every 23 seeds)\n"
+          "  --disaster     destroy the cluster, and restore it from the object store\n"
+          "                 (default: 3 of every 29 seeds)\n"
           "  --disk-loss    wipe disks often (default: rarely, with about half of the seeds)\n"
           "  --unsynced     do not sync every write (default: every 19th seed)\n"
           "  --dir-moves    move replicas between log directories (default: every fifth seed)\n"
@@ -136,6 +139,7 @@ static bool *find_flag(struct arguments *a, const char *option)
         {"--tiering", &a->tiering},
         {"--healing", &a->healing},
         {"--restores", &a->restores},
+        {"--disaster", &a->disaster},
         {"--stop", &a->stop},
         {"--phases", &a->phases},
     };
@@ -174,6 +178,10 @@ static bool parse(int argc, char **argv, struct arguments *a)
                        a->link_faults || a->hung_disk)) {
         return false;
     }
+    if (a->disaster && (a->healing || a->quorum || a->blackouts > 0 || a->full_follower ||
+                        a->link_faults || a->hung_disk)) {
+        return false;
+    }
     bool valid_quorum_size = a->servers == 0 || a->servers == 3 || a->servers == 5;
     return a->servers <= 8 && a->servers != 7 && (!a->quorum || valid_quorum_size);
 }
@@ -193,6 +201,12 @@ static void print_tiering(const struct tiering_stats *t)
 static const char *const healing_stat_names[] = {
 #define X(name, text) text,
     HEALING_STAT_TABLE(X)
+#undef X
+};
+
+static const char *const disaster_stat_names[] = {
+#define X(name, text) text,
+    DISASTER_STAT_TABLE(X)
 #undef X
 };
 
@@ -241,6 +255,10 @@ static void print_summary(const struct run_stats *t, uint64_t failures)
     printf("; %llu deliveries to share groups, %llu acknowledged",
            (unsigned long long)t->share_deliveries, (unsigned long long)t->share_acks);
     print_tiering(&t->tiering);
+    printf("; disasters:");
+    for (int i = 0; i < DISASTER_STATS; i++) {
+        printf(" %s %" PRIu64, disaster_stat_names[i], t->disasters[i]);
+    }
     printf("; self-healing:");
     for (int i = 0; i < HEALING_STATS; i++) {
         printf(" %s %" PRIu64, healing_stat_names[i], t->healing[i]);
@@ -263,6 +281,7 @@ static bool run_seed(const struct arguments *a, uint64_t seed, struct run_stats 
     options.tiering = a->tiering;
     options.healing = a->healing;
     options.damage = a->damage;
+    options.disaster = a->disaster;
     options.epoch_jumps = a->epoch_jumps;
     options.restores = a->restores;
     options.disk_loss = a->disk_loss;

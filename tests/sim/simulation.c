@@ -12,12 +12,17 @@
 #include "tests/sim/faults/metadata_damage.h"
 #include "tests/sim/workloads/healing.h"
 #include "tests/sim/workloads/share_group.h"
-#include "tests/sim/workloads/tiering.h"
+#include "tests/sim/workloads/disaster.h"
 #include "tests/sim/workloads/transactions.h"
 
 /* The cluster has RECOVERY_TIMEOUT_MS to recover after the last fault. The limit is generous
  * because consumers may have to reread many tiny segments from a slow replica. */
-enum { RECOVERY_TIMEOUT_MS = 180000, LAST_CRASH_PERCENT = 50, CONVERGENCE_CHECK_US = 20000 };
+enum {
+    RECOVERY_TIMEOUT_MS = 180000,
+    LAST_CRASH_PERCENT = 50,
+    RIVAL_PERCENT = 20,
+    CONVERGENCE_CHECK_US = 20000
+};
 enum { SHARE_GROUP_START_MS = 3000 };
 enum {
     TRANSACTIONS_EVERY_SEEDS = 3,
@@ -28,6 +33,8 @@ enum {
     TIERING_SEEDS = 4,
     HEALING_PERIOD_SEEDS = 23,
     HEALING_SEEDS = 4,
+    DISASTER_PERIOD_SEEDS = 29,
+    DISASTER_SEEDS = 3,
     DIR_MOVES_EVERY_SEEDS = 5,
     UNDELETE_PERIOD_SEEDS = 31,
     UNDELETE_SEEDS = 5,
@@ -66,7 +73,9 @@ const struct topic_plan *simulation_topic_of(const struct simulation *run, int p
 
 static void plan_topics(struct simulation *run)
 {
-    run->topic_count = 1 + (int)random_below(run, TOPICS_MAX);
+    /* A disaster costs a second cluster, which has only the restored topics. */
+    run->topic_count =
+        run->disaster != NULL ? !disaster_has_struck(run) : 1 + (int)random_below(run, TOPICS_MAX);
     for (int i = 0; i < run->topic_count; i++) {
         struct topic_plan *plan = &run->topics[i];
         snprintf(plan->name, sizeof plan->name, "numbers%d", i);
@@ -259,6 +268,22 @@ static void add_transaction_actors(struct simulation *run)
     add(run, key_deleter_new(run));
 }
 
+static void add_restore_actors(struct simulation *run)
+{
+    FOR_EACH_MUTABLE(plan, run->disaster->plans, run->disaster->plan_count) {
+        add(run, restore_operator_new(run, plan));
+        add(run, restore_consumer_new(run, plan));
+    }
+    add(run, restore_producer_new(run));
+    add(run, tiering_admin_new(run));
+    if (run->server_count > 1) {
+        add(run, offline_partitions_new(run));
+    }
+    if (run->dir_moves) {
+        add(run, dir_move_workload_new(run));
+    }
+}
+
 static void make_actors(struct simulation *run)
 {
     if (run->quorum_only) {
@@ -326,15 +351,21 @@ static void make_actors(struct simulation *run)
     }
 }
 
-static void simulation_init(struct simulation *run, const struct simulation_options *options,
-                            struct run_stats *stats)
+static bool has_usual_faults(const struct simulation_options *options)
 {
-    struct sim_options sim = {.seed = options->seed};
-    if (options->sink != NULL) {
-        sim.sink = options->sink;
-    }
-    *run = (struct simulation){
-        .seed = options->seed, .max_events = options->max_events, .stats = stats};
+    return !options->quorum && !options->blackouts && !options->full_follower &&
+           !options->link_faults && !options->hung_disk;
+}
+
+static void simulation_init(struct simulation *run, const struct simulation_options *options,
+                            struct disaster *disaster, struct run_stats *stats)
+{
+    uint64_t generation = disaster != NULL ? (uint64_t)disaster->generation : 0;
+    struct sim_options sim = {.seed = options->seed ^ generation << 56, .sink = options->sink};
+    *run = (struct simulation){.seed = options->seed,
+                               .max_events = options->max_events,
+                               .stats = stats,
+                               .disaster = disaster};
     run->blackouts = options->blackouts;
     run->full_follower = options->full_follower;
     run->link_faults = options->link_faults;
@@ -347,24 +378,24 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->sim = sim_new(&sim);
     run->rng = sim_rng(run->sim);
     run->history = client_history_new(&run->status);
-    if (!options->quorum && !options->link_faults &&
-        (options->transactions || options->seed % TRANSACTIONS_EVERY_SEEDS == 0)) {
+    if (generation == 0 && !options->quorum && !options->link_faults &&
+        (options->transactions || disaster != NULL ||
+         options->seed % TRANSACTIONS_EVERY_SEEDS == 0)) {
         run->transactions = txn_history_new(&run->status);
     }
     sim_net_timeouts(run->sim, run->link_faults ? 60000 : 8000, 3000);
     plan_topics(run);
-    if (!options->quorum && !options->link_faults &&
+    if (generation == 0 && !options->quorum && !options->link_faults &&
         (options->share_groups || options->seed % SHARE_GROUP_PERIOD_SEEDS < SHARE_GROUP_SEEDS)) {
         run->shares = share_workload_new(run);
     }
-    bool has_ordinary_faults = !options->quorum && !options->blackouts && !options->full_follower &&
-                               !options->link_faults && !options->hung_disk;
-    if (has_ordinary_faults &&
-        (options->tiering || options->seed % TIERING_PERIOD_SEEDS < TIERING_SEEDS)) {
+    bool has_ordinary_faults = has_usual_faults(options);
+    if (has_ordinary_faults && (options->tiering || disaster != NULL ||
+                                options->seed % TIERING_PERIOD_SEEDS < TIERING_SEEDS)) {
         run->tiering = tiering_new(run);
     }
     /* No other run draws a random number for this scenario. */
-    if (has_ordinary_faults && options->servers == 0 &&
+    if (has_ordinary_faults && options->servers == 0 && disaster == NULL &&
         (options->healing ||
          (options->seed + HEALING_SEEDS) % HEALING_PERIOD_SEEDS < HEALING_SEEDS)) {
         run->healing = healing_scenario_new(run);
@@ -372,13 +403,17 @@ static void simulation_init(struct simulation *run, const struct simulation_opti
     run->undeletes = options->undelete ||
                      (has_ordinary_faults &&
                       (options->seed + UNDELETE_SEEDS) % UNDELETE_PERIOD_SEEDS < UNDELETE_SEEDS);
+    run->undeletes &= generation == 0;
     run->wipes_often = options->disk_loss;
     run->is_unsynced =
         options->unsynced || (has_ordinary_faults && options->seed % UNSYNCED_EVERY_SEEDS == 0);
+    if (disaster != NULL) {
+        disaster_begin(run);
+    }
     make_servers(run, options);
     election_checker_begin(run);
     run->checker = checker_new(run);
-    make_actors(run);
+    (generation > 0 ? add_restore_actors : make_actors)(run);
     for (int i = 0; i < run->server_count; i++) {
         if (!healing_scenario_withhold(&run->servers[i])) {
             server_start(&run->servers[i]);
@@ -405,6 +440,7 @@ static void simulation_fini(struct simulation *run)
     client_history_free(run->history);
     txn_history_free(run->transactions);
     share_workload_free(run->shares);
+    disaster_free(run->disaster);
 }
 
 /* Returns true if the --events limit was reached, in which case the final checks are skipped. */
@@ -430,6 +466,9 @@ static bool check_invariants(void *ctx)
     tiering_step(run);
     healing_moves_step(run);
     checker_step(run->checker);
+    if (run->disaster != NULL && sim_now_us(run->sim) >= run->disaster->history.next_poll_us) {
+        backup_history_poll(run);
+    }
     voters_step(run);
     metadata_damage_step(run);
     epoch_jumps_check(run);
@@ -563,7 +602,7 @@ static void run_phases(struct simulation *run)
         for_ms += healing_scenario_begin(run);
         sim_run_until(run->sim, check_invariants, run, for_ms > min_ms ? for_ms : min_ms, 0);
     }
-    if (has_ended(run)) {
+    if (has_ended(run) || (run->disaster != NULL && run->disaster->ends_amid_faults)) {
         return;
     }
     run->recovering = true;
@@ -572,6 +611,10 @@ static void run_phases(struct simulation *run)
         wait_for_healing(run);
     }
     wait_for_all(run);
+    if (!has_ended(run) && disaster_has_struck(run) && random_chance(run, RIVAL_PERCENT)) {
+        disaster_run_rival(run, check_invariants);
+        wait_for_all(run);
+    }
     if (!has_ended(run) && random_chance(run, LAST_CRASH_PERCENT)) {
         crash_all(run);
         run->final_crash_done = true;
@@ -582,23 +625,26 @@ static void run_phases(struct simulation *run)
     }
 }
 
-void simulation_run(const struct simulation_options *options, struct run_stats *stats,
-                    struct simulation_result *result)
+/* Frees `disaster`, which may be NULL. Returns that of the next cluster, or NULL. */
+static struct disaster *run_cluster(const struct simulation_options *options,
+                                    struct disaster *disaster, struct run_stats *stats,
+                                    struct simulation_result *result)
 {
     struct simulation *run = mem_zalloc(sizeof *run);
-    simulation_init(run, options, stats);
+    simulation_init(run, options, disaster, stats);
     lost_records_begin(run);
     run_phases(run);
+    struct disaster *next = disaster != NULL && !has_ended(run) ? disaster_strike(run) : NULL;
     healing_scenario_end(run);
     lost_records_finish(run);
     election_checker_finish(run);
-    *result = (struct simulation_result){
-        .failed = run->status.failed, .hash = sim_hash(run->sim), .events = sim_events(run->sim)};
+    *result = (struct simulation_result){.failed = run->status.failed,
+                                         .hash = result->hash ^ sim_hash(run->sim),
+                                         .events = result->events + sim_events(run->sim)};
     snprintf(result->why, sizeof result->why, "at %lld.%06lld s: %s",
              (long long)(sim_now_us(run->sim) / 1000000),
              (long long)(sim_now_us(run->sim) % 1000000), run->status.why);
-    stats->seeds++;
-    stats->events += result->events;
+
     stats->clusters += run->server_count > 1;
     stats->starts += run->starts;
     stats->elections += checker_elections(run->checker);
@@ -609,4 +655,20 @@ void simulation_run(const struct simulation_options *options, struct run_stats *
     stats->reads += history_read_count(run->history);
     simulation_fini(run);
     mem_free(run);
+    return next;
+}
+
+void simulation_run(const struct simulation_options *options, struct run_stats *stats,
+                    struct simulation_result *result)
+{
+    bool has_disaster = options->disaster ||
+                        (has_usual_faults(options) && !options->healing &&
+                         (options->seed + DISASTER_SEEDS) % DISASTER_PERIOD_SEEDS < DISASTER_SEEDS);
+    struct disaster *disaster = has_disaster ? mem_zalloc(sizeof *disaster) : NULL;
+    *result = (struct simulation_result){0};
+    do {
+        disaster = run_cluster(options, disaster, stats, result);
+    } while (disaster != NULL);
+    stats->seeds++;
+    stats->events += result->events;
 }

@@ -225,6 +225,7 @@ struct simulation {
     struct share_workload *shares;    /* NULL if the run has no share group. */
     struct tiering *tiering;          /* NULL if the run has no tiered storage. */
     struct healing_scenario *healing; /* NULL if the run does not provoke self-healing. */
+    struct disaster *disaster;        /* NULL if the seed destroys no cluster. */
     struct run_stats *stats;
     struct server servers[SERVERS_MAX];
     int server_count;
@@ -307,6 +308,7 @@ struct simulation_options {
     bool healing;                              /* Provoke self-healing with every seed. */
     bool dir_moves;                            /* Move replicas with every seed. */
     bool undelete;                             /* Undelete topics with every seed. */
+    bool disaster;                             /* Destroy the cluster with every seed. */
     bool full_follower;                        /* The only fault is one full disk. */
     bool hung_disk;                            /* The only fault is a hung or slow disk. */
     bool damage;                               /* Damage batches with every seed. */

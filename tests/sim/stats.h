@@ -116,6 +116,27 @@ enum healing_stat {
         HEALING_STATS
 };
 
+#define DISASTER_STAT_TABLE(X)                                                                     \
+    X(FIRST, "clusters-lost")                                                                      \
+    X(SECOND, "restored-clusters-lost")                                                            \
+    X(TOPICS, "topics-restored")                                                                   \
+    X(REPEATS, "requests-repeated")                                                                \
+    X(GAPS, "gaps")                                                                                \
+    X(OPEN_TRANSACTIONS, "open-transactions")                                                      \
+    X(RECORDS, "records-read")                                                                     \
+    X(OFFSETS, "offsets-kept")                                                                     \
+    X(CLAMPED, "offsets-clamped")                                                                  \
+    X(TAKEN_OVER, "taken-over")                                                                    \
+    X(DELETED, "deleted")                                                                          \
+    X(RIVALS, "foreign-claims")
+
+enum disaster_stat {
+#define X(name, text) DISASTER_STAT_##name,
+    DISASTER_STAT_TABLE(X)
+#undef X
+        DISASTER_STATS
+};
+
 struct run_stats {
     uint64_t seeds;
     uint64_t clusters; /* Runs with more than one server. */
@@ -139,6 +160,7 @@ struct run_stats {
     uint64_t share_acks; /* Confirmed acknowledgements of single records. */
     struct tiering_stats tiering;
     uint64_t healing[HEALING_STATS];
+    uint64_t disasters[DISASTER_STATS];
     uint64_t events;
     uint64_t starts;
     uint64_t acked;

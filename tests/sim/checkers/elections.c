@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "broker/log/repair/damage.h"
+#include "broker/metadata/restores.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/mem.h"
@@ -156,7 +157,9 @@ static struct committed_log *committed_log_of(struct election_checker *self,
                                               const struct replica *replica)
 {
     int tracked = checker_find_log(self->run->checker, replica->topic, replica->key.partition);
-    return tracked > 0 && !self->logs[tracked].is_lost ? &self->logs[tracked] : NULL;
+    bool is_pending =
+        restores_is_pending(checker_committed_image(self->run->checker), &replica->key.topic_id);
+    return tracked > 0 && !is_pending && !self->logs[tracked].is_lost ? &self->logs[tracked] : NULL;
 }
 
 /* The simulated operator elects only while all replicas run. The last known leader asks the others

@@ -11,7 +11,7 @@
 #include "broker/tier/metadata/record.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/lost_records.h"
-#include "tests/sim/workloads/tiering.h"
+#include "tests/sim/workloads/disaster.h"
 
 enum { RECORD_ADD = 0, RECORD_UPDATE = 1, RECORD_HEADER_BYTES = 3, BATCH_MAX_BYTES = 1 << 22 };
 enum { OVERLAPS_MAX_BYTES = 8000 };
@@ -25,6 +25,7 @@ struct known_segment {
     struct uuid id;
     int state; /* An enum remote_segment_state, or UNANNOUNCED. */
     bool was_finished;
+    bool is_borrowed;
     bool was_diverged;     /* A replica has had other records at some of its offsets. */
     unsigned objects;      /* Those in the store, as a bit mask of indexes into `suffixes`. */
     unsigned late_objects; /* Those that arrived after their put had failed. */
@@ -140,6 +141,7 @@ static enum err replay_record(struct simulation *run, struct wire_bytes value)
                                                               : &update.remote_log_segment_id.id);
     if (adds) {
         segment->record = add;
+        segment->is_borrowed = disaster_borrowed_key(run, add.custom_metadata) != NULL;
     }
     change_state(run, segment,
                  adds ? add.remote_log_segment_state : update.remote_log_segment_state);
@@ -184,9 +186,10 @@ static struct known_segment *segment_of_key(struct remote_history *history, cons
 
 static void check_upload(struct simulation *run, const struct server *server, const char *key)
 {
-    const char *slash = strchr(key, '/');
+    const char *name = key + strlen(disaster_key_prefix(run));
+    const char *slash = strchr(name, '/');
     char topic[64];
-    snprintf(topic, sizeof topic, "%.*s", (int)(slash - key) - UUID_TEXT_BYTES, key);
+    snprintf(topic, sizeof topic, "%.*s", (int)(slash - name) - UUID_TEXT_BYTES, name);
     int tracked = checker_find_log(run->checker, topic, slash[1] - '0');
     const struct bytes *content = sim_store_peek(run->sim, key);
     struct batch batch = {0};
@@ -582,7 +585,8 @@ void remote_history_check(struct simulation *run)
             report_violation(&run->status, "remote segment %s has an object, but no metadata",
                              uuid_format(&segment->id, id));
         }
-        if (segment->state == REMOTE_COPY_FINISHED && segment->objects != ALL_OBJECTS) {
+        if (segment->state == REMOTE_COPY_FINISHED && segment->objects != ALL_OBJECTS &&
+            !segment->is_borrowed) {
             report_violation(&run->status, "data loss: %s lacks its %s object",
                              segment_text(segment).text,
                              suffixes[__builtin_ctz(~segment->objects)]);
@@ -606,9 +610,26 @@ static bool has_expired(const struct simulation *run, const struct known_segment
             later_bytes > config->retention_bytes + uncounted_bytes);
 }
 
+/* Returns true if the description of an untiered topic's backup names the segment. */
+static bool is_needed_copy(struct simulation *run, const struct known_segment *segment,
+                           const struct image_topic *topic)
+{
+    if (!backup_history_has_target(run, topic->name)) {
+        return false;
+    }
+    struct arena arena = {0};
+    struct backup_partition stored;
+    (void)backup_history_describe(
+        run, &(struct known_topic){.id = topic->id},
+        segment->record.remote_log_segment_id.topic_id_partition.partition, &stored, &arena);
+    bool is_named = ARRAY_ANY(item, stored.segments.items, stored.segments.count,
+                              uuid_equal(&item->id, &segment->id));
+    arena_free(&arena);
+    return is_named;
+}
+
 /* Returns why the segment should not exist any more, or NULL if it is needed. */
-static const char *reason_to_delete(const struct simulation *run,
-                                    const struct known_segment *segment)
+static const char *reason_to_delete(struct simulation *run, const struct known_segment *segment)
 {
     const struct remote_log_segment_metadata_record *record = &segment->record;
     /* For ten minutes, a dead broker counts as one that is paused and may continue its upload. */
@@ -628,8 +649,10 @@ static const char *reason_to_delete(const struct simulation *run,
         return "has no leader";
     }
     const struct log *log = replica_log(leader);
-    if (!log_configuration(log)->tiered) {
-        return "belongs to a topic that is not tiered";
+    bool may_finish =
+        segment->state == REMOTE_COPY_STARTED && backup_history_has_target(run, topic->name);
+    if (!log_configuration(log)->tiered && !may_finish) {
+        return is_needed_copy(run, segment, topic) ? NULL : "belongs to a topic that is not tiered";
     }
     /* As in Kafka, records that an unclean election discarded stay until retention passes them. */
     if (record->end_offset < log_start(log)) {
@@ -652,7 +675,7 @@ static void find_leftover(void *ctx, const char *key, struct bytes *content)
     /* Each broker has a key for its check of the store, which its next start uses again. No broker
      * can know of an object that has arrived after its deletion. */
     if (segment != NULL && !(segment->late_objects & object) &&
-        segment->state != REMOTE_COPY_STARTED &&
+        !disaster_is_source_key(visit->run, key) && segment->state != REMOTE_COPY_STARTED &&
         (content == NULL || segment->state != REMOTE_COPY_FINISHED)) {
         snprintf(visit->why, visit->size, "the %s %s is left over",
                  content == NULL ? "unfinished upload" : "object", key);

@@ -6,12 +6,14 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/internal_topics.h"
+#include "broker/metadata/restores.h"
 #include "broker/replica/replica_internal.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "tests/sim/checkers/replica_state_internal.h"
 #include "tests/sim/checkers/statistics.h"
 #include "tests/sim/faults/metadata_damage.h"
+#include "tests/sim/workloads/disaster.h"
 
 enum { CHECK_INTERVAL_US = 20000 };
 
@@ -58,6 +60,13 @@ static void track_log(struct checker *checker, const char *topic, int32_t partit
 
 static void track_tiered_logs(struct checker *checker)
 {
+    const struct disaster *disaster = checker->u->disaster;
+    for (int i = 0; disaster != NULL && i < disaster->plan_count; i++) {
+        const struct restore_plan *plan = &disaster->plans[i];
+        for (int32_t k = 0; plan->sequel != SEQUEL_DELETE && k < plan->partition_count; k++) {
+            track_log(checker, plan->topic->name, k, plan->topic->is_compacted);
+        }
+    }
     for (int32_t i = 0; i < EXPIRING_PARTITIONS; i++) {
         track_log(checker, EXPIRING_TOPIC, i, false);
     }
@@ -85,7 +94,7 @@ struct checker *checker_new(struct simulation *run)
         track_log(checker, plan->name, partition, false);
     }
     for (int32_t i = 0; i < OFFSETS_PARTITIONS; i++) {
-        track_log(checker, offsets_topic, i, run->transactions != NULL);
+        track_log(checker, offsets_topic, i, run->transactions != NULL || run->disaster != NULL);
     }
     for (int32_t i = 0; run->transactions != NULL && i < TXN_STATE_PARTITIONS; i++) {
         track_log(checker, TXN_STATE_TOPIC, i, true);
@@ -264,6 +273,9 @@ static void check_replica(void *ctx, struct replica *replica)
     isr_record_durable_end(&checker->isr, visit->server, at,
                            stored_end(checker, replica_log(replica)));
     cursor->epoch = epoch;
+    if (restores_is_pending(checker_committed_image(checker), replica_topic_id(replica))) {
+        return; /* Nothing is committed until the topic opens to clients. */
+    }
     /* An empty follower moves its start back if DeleteRecords has put that inside a batch. After a
      * crash, a tiered log may have kept only its local start, and no leader epoch. */
     const struct log *log = replica_log(replica);

@@ -4,7 +4,7 @@
 
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
-#include "tests/sim/workloads/tiering.h"
+#include "tests/sim/workloads/disaster.h"
 
 /* A leader may append this many records between two checks. */
 enum { UNSEEN_RECORDS = 2 * EXPIRING_BATCH_RECORDS };
@@ -49,6 +49,7 @@ void retention_history_on_metadata(struct simulation *run, const uint8_t *data,
     (void)data;
     if (value != NULL && strcmp(value, "false") == 0) {
         history->enabled_offset = INT64_MAX;
+        history->was_disabled = true;
     } else if (history->enabled_offset == INT64_MAX) {
         history->enabled_offset = batch_next_offset(batch);
     }
@@ -69,6 +70,12 @@ static int64_t first_offset_by_time(const struct retention_history *history,
 int64_t retention_history_first_offset(const struct simulation *run, const char *topic,
                                        int32_t partition)
 {
+    if (disaster_has_struck(run)) {
+        const struct restore_plan *plan =
+            ARRAY_FIND(item, run->disaster->plans, run->disaster->plan_count,
+                       strcmp(item->topic->name, topic) == 0);
+        return plan != NULL ? plan->partitions[partition].released_offset : 0;
+    }
     if (strcmp(topic, EXPIRING_TOPIC) != 0) {
         return 0;
     }

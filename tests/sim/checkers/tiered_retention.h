@@ -24,6 +24,7 @@ struct retention_history {
     int64_t max_wall_ms;     /* The latest time that any broker's clock has shown. */
     /* Tiering is enabled for a broker that has applied the metadata up to this offset. */
     int64_t enabled_offset;
+    bool was_disabled;
     struct expiring_partition partitions[EXPIRING_PARTITIONS];
 };
 
@@ -37,7 +38,8 @@ void retention_history_on_metadata(struct simulation *run, const uint8_t *data,
                                    const struct batch *batch);
 /* Notes the replicas' end offsets, and checks their log start offsets. */
 void retention_history_check(struct simulation *run);
-/* Returns the first offset that must be readable, which is 0 unless the topic is EXPIRING_TOPIC. */
+/* Returns the first offset that must be readable, which is 0 unless the topic is EXPIRING_TOPIC or
+ * restored. */
 int64_t retention_history_first_offset(const struct simulation *run, const char *topic,
                                        int32_t partition);
 

@@ -83,6 +83,11 @@ static void observe(struct txn_history *history, int64_t number, enum outcome ou
     }
 }
 
+void txn_history_backed_up_commit(struct txn_history *history, int txn)
+{
+    observe(history, txn, COMMITTED, "a restore would commit it");
+}
+
 int txn_history_add_instance(struct txn_history *history, int id)
 {
     *MEM_PUSH(history->instances, history->instance_count, history->instance_capacity) =

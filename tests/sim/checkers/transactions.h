@@ -33,6 +33,8 @@ void txn_history_offset_acked(struct txn_history *history, int txn, int64_t now_
 /* A producer may request a commit only after all its writes were acknowledged. */
 void txn_history_commit_sent(struct txn_history *history, int txn);
 void txn_history_commit_acked(struct txn_history *history, int txn);
+/* The description of a backup gives the transaction as committed. */
+void txn_history_backed_up_commit(struct txn_history *history, int txn);
 
 /* A read_committed consumer received a record of `txn`. */
 void txn_history_read(struct txn_history *history, int txn, int part, int64_t offset, int key);

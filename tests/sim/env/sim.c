@@ -199,6 +199,11 @@ static int64_t counted_us(const struct sim_node *node)
            passed % 1000000 * node->drift_ppm / 1000000;
 }
 
+int64_t sim_node_now_ms(const struct sim_node *node)
+{
+    return (counted_us(node) + node->mono_start_us) / 1000;
+}
+
 static void set_clocks(struct sim_node *node)
 {
     if (node->clocks_set_us == node->sim->now_us) {

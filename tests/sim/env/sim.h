@@ -90,6 +90,8 @@ void sim_node_restart(struct sim_node *node);
 /* Suspends the node for for_us, like a paused virtual machine. */
 void sim_node_stall(struct sim_node *node, int64_t for_us);
 bool sim_node_stalled(const struct sim_node *node);
+/* Reads the node's monotonic clock, which env_now_ms() shows as of the node's last event. */
+int64_t sim_node_now_ms(const struct sim_node *node);
 
 /* These set the wall clock's offset from virtual time, and the drift of both clocks in parts per
  * million (positive is fast). */

@@ -99,13 +99,23 @@ void sim_store_put(struct sim *sim, const char *key, const void *data, size_t si
     bucket->objects[i] = object;
 }
 
+void sim_store_walk_prefix(struct sim *sim, const char *prefix,
+                           void (*each)(void *ctx, const char *key, struct bytes *content),
+                           void *ctx)
+{
+    const struct sim_bucket *bucket = sim->bucket;
+    for (size_t i = lower_bound(bucket, prefix);
+         i < bucket->object_count && strncmp(bucket->objects[i].key, prefix, strlen(prefix)) == 0;
+         i++) {
+        each(ctx, bucket->objects[i].key, &bucket->objects[i].content);
+    }
+}
+
 void sim_store_walk(struct sim *sim,
                     void (*each)(void *ctx, const char *key, struct bytes *content), void *ctx)
 {
     const struct sim_bucket *bucket = sim->bucket;
-    for (size_t i = 0; i < bucket->object_count; i++) {
-        each(ctx, bucket->objects[i].key, &bucket->objects[i].content);
-    }
+    sim_store_walk_prefix(sim, "", each, ctx);
     for (size_t i = 0; i < bucket->upload_count; i++) {
         each(ctx, bucket->uploads[i].key, NULL);
     }
@@ -145,6 +155,7 @@ struct sim_store_totals sim_store_totals(const struct sim *sim)
     struct sim_store_totals totals = sim->bucket->totals;
     totals.objects = sim->bucket->object_count;
     totals.unfinished_uploads = sim->bucket->upload_count;
+    totals.has_late_requests = !list_empty(&sim->bucket->late_changes);
     return totals;
 }
 

@@ -50,6 +50,7 @@ struct sim_store_totals {
     uint64_t calls[SIM_STORE_OPS];
     uint64_t injected_errors;
     uint64_t aborted_uploads;
+    bool has_late_requests;    /* Some have yet to take effect. */
     size_t objects;            /* The number that exist now. */
     size_t unfinished_uploads; /* The number of multipart uploads that exist now. */
 };
@@ -66,5 +67,9 @@ void sim_store_remove(struct sim *sim, const char *key);
  * unfinished upload. The callback must not add or remove objects. */
 void sim_store_walk(struct sim *sim,
                     void (*each)(void *ctx, const char *key, struct bytes *content), void *ctx);
+/* Does the same for the objects whose keys start with `prefix`, without the uploads. */
+void sim_store_walk_prefix(struct sim *sim, const char *prefix,
+                           void (*each)(void *ctx, const char *key, struct bytes *content),
+                           void *ctx);
 
 #endif

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/sim/workloads/tiering.h"
+#include "tests/sim/workloads/disaster.h"
 
 enum { POLL_US = 500000, UPLOAD_PERCENT = 5, EPOCH_POSITION = 12, EPOCH_BYTES = 4 };
 enum damage_kind { REMOVE, CUT, OVERWRITE, FLIP, KINDS };
@@ -87,8 +87,8 @@ struct choice {
 static void consider_object(void *ctx, const char *key, struct bytes *content)
 {
     struct choice *choice = ctx;
-    if (content != NULL && strstr(key, ".rsm-manifest") != NULL &&
-        random_below(choice->run, ++choice->seen) == 0) {
+    if (content != NULL && !disaster_is_source_key(choice->run, key) &&
+        strstr(key, ".rsm-manifest") != NULL && random_below(choice->run, ++choice->seen) == 0) {
         choice->key = key;
     }
 }

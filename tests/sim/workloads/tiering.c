@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "broker/server/server_internal.h"
+#include "tests/sim/workloads/disaster.h"
 
 enum { THINK_MS = 1000, SETUP_THINK_MS = 100, SEGMENT_MAX_MS = 3000 };
 enum { LOCAL_RETENTION_MAX_MS = 1500, LOCAL_RETENTION_MAX_BYTES = 500 };
@@ -20,6 +21,9 @@ struct tiering_admin {
 static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op op, const char *key)
 {
     struct simulation *run = ctx;
+    if (run->disaster != NULL) {
+        disaster_on_object(run, op, key, node == NULL);
+    }
     if (node == NULL) {
         run->stats->tiering.late_requests++;
         remote_history_on_object(run, NULL, op, key);
@@ -115,6 +119,14 @@ static void add_local_retention(struct simulation *run, struct arena *arena,
                is_by_time ? -2 : 1 + random_below(run, LOCAL_RETENTION_MAX_BYTES));
 }
 
+void tiering_add_backup_target(struct simulation *run, struct arena *arena,
+                               struct create_topics_request_topic *topic)
+{
+    if (run->disaster != NULL && random_chance(run, 85)) {
+        add_number(arena, topic, BACKUP_TARGET, 800 + random_below(run, SEGMENT_MAX_MS));
+    }
+}
+
 void tiering_add_configs(struct simulation *run, struct arena *arena,
                          struct create_topics_request_topic *topic)
 {
@@ -128,6 +140,7 @@ void tiering_add_configs(struct simulation *run, struct arena *arena,
         add_number(arena, topic, "remote.copy.lag.ms", -1);
         add_number(arena, topic, "remote.copy.lag.bytes", -1);
     }
+    tiering_add_backup_target(run, arena, topic);
     add_local_retention(run, arena, topic);
 }
 
@@ -175,6 +188,7 @@ static void create_topic(struct tiering_admin *admin, const char *name)
                EXPIRING_BATCH_BYTES * (2 + random_below(run, 8)));
     add_number(arena, topic, "retention.ms", run->tiering->retention.retention_ms);
     add_number(arena, topic, "retention.bytes", run->tiering->retention.retention_bytes);
+    tiering_add_backup_target(run, arena, topic);
     add_local_retention(run, arena, topic);
     send(admin, call, cluster_any());
 }
@@ -205,6 +219,10 @@ static void change_topic(struct tiering_admin *admin, const char *name, enum tie
     if (change == RESUME_COPYING) {
         add_local_retention(admin->actor.simulation, arena, &wanted);
     } else if (change == DISABLE_COPYING) {
+        if (admin->actor.simulation->disaster != NULL) {
+            add_number(arena, &wanted, BACKUP_TARGET, -1);
+            add_config(arena, &wanted, "remote.log.delete.on.disable", "true");
+        }
         add_number(arena, &wanted, "local.retention.ms", -2);
         add_number(arena, &wanted, "local.retention.bytes", -2);
     }
@@ -267,18 +285,21 @@ static void step(struct actor *actor)
     struct tiering_admin *admin = CONTAINER_OF(actor, struct tiering_admin, actor);
     struct simulation *run = actor->simulation;
     const struct image *image = checker_committed_image(run->checker);
-    bool has_topic = image_topic_by_name(image, EXPIRING_TOPIC) != NULL;
+    bool has_topic = disaster_has_struck(run) || image_topic_by_name(image, EXPIRING_TOPIC) != NULL;
     actor_within(actor, has_topic && !run->recovering ? THINK_MS : SETUP_THINK_MS);
     if (admin->in_flight) {
         return;
     }
     if (!has_topic) {
         create_topic(admin, EXPIRING_TOPIC);
-    } else if (!run->recovering) {
+    } else if (!run->recovering && !disaster_has_struck(run)) {
         act(admin, image);
     } else if (run->producers_done) {
         admin->settled_pass = simulation_pass(run);
-        if (object_damage_is_settled(run, admin->unsettled, sizeof admin->unsettled)) {
+        struct err_text why;
+        if (run->disaster != NULL && !backup_history_is_settled(run, &why)) {
+            snprintf(admin->unsettled, sizeof admin->unsettled, "%.255s", why.text);
+        } else if (object_damage_is_settled(run, admin->unsettled, sizeof admin->unsettled)) {
             (void)remote_history_is_settled(run, admin->unsettled, sizeof admin->unsettled);
         }
     }

@@ -29,6 +29,10 @@ struct actor *txn_producer_new(struct simulation *run, int index, int16_t transa
 struct actor *txn_consumer_new(struct simulation *run);
 struct actor *key_deleter_new(struct simulation *run);
 
+/* An entry of the response's aborted transactions applies from its first offset until the
+ * producer's next abort marker. `ended` has a flag for each entry. */
+bool txn_is_aborted(const struct fetch_response_partition *in, bool *ended,
+                    const struct batch *batch, const struct record *record);
 /* Returns the number in a record's key or value, or -1. */
 int txn_decode_int(struct wire_bytes bytes);
 /* Returns the partition's leader, or -1 after scheduling a metadata refresh. */

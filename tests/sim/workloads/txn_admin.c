@@ -53,6 +53,8 @@ static void create_topic(struct txn_admin *admin, struct call *call, const char 
     }
     if (strcmp(name, TXN_TABLE_TOPIC) != 0) {
         tiering_add_configs(admin->actor.simulation, &call->arena, topic);
+    } else {
+        tiering_add_backup_target(admin->actor.simulation, &call->arena, topic);
     }
 }
 

@@ -58,10 +58,8 @@ static bool succeeded(struct txn_consumer *c, const char *api, int16_t error)
     return error == KAFKA_NONE;
 }
 
-/* An entry of the response's aborted transactions applies from its first offset until the
- * producer's next abort marker. `ended` has a flag for each entry. */
-static bool is_aborted(const struct fetch_response_partition *in, bool *ended,
-                       const struct batch *batch, const struct record *record)
+bool txn_is_aborted(const struct fetch_response_partition *in, bool *ended,
+                    const struct batch *batch, const struct record *record)
 {
     bool aborted = false;
     for (int32_t i = 0; i < in->aborted_transactions.count; i++) {
@@ -135,8 +133,8 @@ static void read_batches(struct txn_consumer *c, int part,
                              (long long)batch.base_offset);
         }
         while (record_iterator_next(&iterator, &record)) {
-            if (!is_aborted(in, ended, &batch, &record) && !(batch.attributes & BATCH_CONTROL) &&
-                record.offset >= c->parts[part].position) {
+            if (!txn_is_aborted(in, ended, &batch, &record) &&
+                !(batch.attributes & BATCH_CONTROL) && record.offset >= c->parts[part].position) {
                 deliver(c, part, &record);
             }
         }
