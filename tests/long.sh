@@ -218,6 +218,8 @@ run_upgrade() {
     record_result $? "alternating with the previous release"
     python3 -B tests/interop/self_healing.py "${UPGRADE_FROM:-62735d98}"
     record_result $? "going back to the previous release during a drain"
+    python3 -B tests/interop/backup_downgrade.py "${UPGRADE_FROM:-62735d98}"
+    record_result $? "going back to the previous release after restores and deletions"
 }
 
 run_interop() {

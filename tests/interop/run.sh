@@ -233,6 +233,7 @@ long_tests() {
     TIME_LIMIT=900 try self-healing python3 -B $HERE/self_healing.py kafka
     try share-state-files "$CACHE/python/bin/python" -B -m tests.interop.differential.share_state_files
     download_kafka_jars tiered_plugin
+    TIME_LIMIT=900 try backup-downgrade python3 -B $HERE/backup_downgrade.py kafka
     try tiered-swap "$CACHE/python/bin/python" -B $HERE/tiered_migration.py swap
     try tiered-mixed-cluster "$CACHE/python/bin/python" -B $HERE/tiered_migration.py mixed
     try tiered-differential "$CACHE/python/bin/python" -B -m tests.interop.differential --tiered --requests 2000

@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+"""Tests the ways back after backups, restores, a held deleted topic and an undeleted one.
+
+    backup_downgrade.py kafka             to Apache Kafka with Aiven's plug-in (run.sh sets the environment)
+    backup_downgrade.py COMMIT|PROGRAM    to an older barnabasd
+
+The node goes back once from the metadata log and once from a snapshot. It serves and extends every topic, and then
+comes forward again.
+"""
+import os
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+from self_healing import TIMEOUT_S, Node  # noqa: E402
+from cluster_fixture import BARNABAS, BARNABASD, KAFKA_TIMEOUTS, Cluster  # noqa: E402
+from differential.tiered_fixture import PLUGIN, Store, local_segments  # noqa: E402
+from kafka_client import Conn  # noqa: E402
+from rolling_upgrade import build_commit  # noqa: E402
+
+RECORDS = 20
+# An older barnabasd does not know these settings.
+NEW_SETTINGS = ['remote.backup.target.min.ms=100', 'remote.backup.interval.ms=200']
+TARGET = ('remote.backup.target.ms', '1000')
+TOPICS = {'tiered': [TARGET, ('remote.storage.enable', 'true'), ('local.retention.ms', '1')],
+          'table': [TARGET, ('cleanup.policy', 'compact')],
+          'held': [], 'undeleted': [('deleted.topic.retention.ms', '3600000')]}
+
+
+class BackedUpCluster(Cluster):
+    broker_type = Node
+    console_options = ('--timeout', '60')
+
+    def __init__(self, *settings):
+        super().__init__(1, *KAFKA_TIMEOUTS, 'log.cleaner.dedupe.buffer.size=2097152', 'log.segment.delete.delay.ms=100',
+                         'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', *settings)
+        self.node, = self.brokers
+        self.common_settings = self.node.settings
+        self.records = {}
+        self.run(BARNABASD)
+
+    def run(self, program):
+        self.node.program = program
+        self.node.settings = self.common_settings + NEW_SETTINGS * (program == BARNABASD)
+        self.node.start()
+
+    def stop(self):
+        self.node.check_log()
+        assert self.node.stop(TIMEOUT_S) in (0, 143), self.node.log()[-5000:]
+
+    def write(self, topic):
+        """Each record's key is its offset."""
+        known = self.records.setdefault(topic, [])
+        new = [b'%d:%s' % (len(known) + i, topic.encode()) for i in range(RECORDS)]
+        self.kcat('-P', '-t', topic, '-K:', '-Xenable.idempotence=true', data=b'\n'.join(new))
+        known += new
+
+    def check_records(self):
+        for topic, expected in self.records.items():
+            received = self.kcat('-C', '-t', topic, '-e', '-q', '-f', '%o:%s\n').split()
+            assert received == expected, (topic, received)
+        assert b'"held"' not in self.kcat('-L')
+
+    def restore(self, topic, name):
+        def is_backed_up():
+            done = subprocess.run([BARNABAS, '-b', self.bootstrap, 'backup', 'list', topic, '--format', 'json'], capture_output=True)
+            return done.returncode == 0 and b'"end_offset":%d,' % len(self.records[topic]) in done.stdout.replace(b' ', b'')
+        self.until('%s is backed up' % topic, is_backed_up)
+        self.command('backup', 'restore', topic, '--as', name)
+        self.records[name] = list(self.records[topic])
+
+    def held_directories(self):
+        return list(Path(self.node.data).glob('held-0*'))
+
+
+def go_back_and_forward(program, store_settings, from_snapshot):
+    cluster = BackedUpCluster(*store_settings, *['metadata.log.max.record.bytes.between.snapshots=1'] * from_snapshot)
+    with Conn(cluster.bootstrap) as conn:
+        for topic, configs in TOPICS.items():
+            assert conn.create_topic(topic, 1, 1, configs) == 0
+            cluster.write(topic)
+        assert conn.delete_topic('held') == 0 and conn.delete_topic('undeleted') == 0
+    del cluster.records['held']
+    cluster.command('topic', 'undelete', 'undeleted')
+    cluster.restore('table', 'downloaded')
+    cluster.restore('tiered', 'taken-over')
+    cluster.command('backup', 'take-over', 'taken-over')
+    for topic in 'tiered', 'taken-over':
+        cluster.until('%s has no local records' % topic, lambda: local_segments(cluster.node, topic, 0) == [RECORDS])
+    cluster.check_records()
+    cluster.until('the snapshot is as intended', lambda: (b'taken-over' in cluster.node.snapshot()) == from_snapshot)
+    cluster.stop()
+    assert cluster.held_directories()
+
+    cluster.run(program)
+    for topic in cluster.records:
+        cluster.write(topic)
+    cluster.check_records()
+    cluster.until('the held data is erased', lambda: not cluster.held_directories(), TIMEOUT_S)
+    cluster.stop()
+
+    cluster.run(BARNABASD)
+    if program == 'kafka':  # Its snapshots omit the topic configs that it does not know.
+        cluster.command('topic', 'alter-config', 'table', 'remote.backup.target.ms=900')
+    cluster.restore('table', 'after-coming-forward')
+    cluster.check_records()
+    cluster.stop()
+    cluster.close()
+    print('went back to %s from %s, and forward again' % (program, 'a snapshot' if from_snapshot else 'the log'), flush=True)
+
+
+def directory_settings(root):
+    return ['remote.log.storage.system.enable=true', 'rsm.config.storage.root=' + root,
+            'rsm.config.storage.backend.class=%sstorage.filesystem.FileSystemStorage' % PLUGIN,
+            'remote.log.manager.task.interval.ms=200', 'log.retention.check.interval.ms=200',
+            *('rlmm.config.remote.log.metadata.topic.%s=1' % name for name in ('num.partitions', 'replication.factor', 'min.isr'))]
+
+
+def main(program):
+    if program != 'kafka' and not os.path.isfile(program):
+        program = build_commit(program)
+    for from_snapshot in False, True:
+        with tempfile.TemporaryDirectory(prefix='barnabas-test.') as root:
+            settings = Store(os.environ['JARS']).settings if program == 'kafka' else directory_settings(root)
+            go_back_and_forward(program, settings, from_snapshot)
+
+
+if __name__ == '__main__':
+    if len(sys.argv) != 2 or sys.argv[1].startswith('-'):
+        sys.exit(__doc__)
+    main(sys.argv[1])
