@@ -48,7 +48,27 @@ static int64_t reliable_end(const struct tiered_partition *partition,
                : -1;
 }
 
-/* Returns a copy of the local segment as it is now, or NULL. Compaction changes the size. */
+static bool chain_contains(const struct chain *chain, const struct remote_segment *segment)
+{
+    size_t low = 0;
+    for (size_t high = chain->count; low < high;) {
+        size_t middle = (low + high) / 2;
+        if (chain->items[middle].valid_end <= segment->start_offset) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    for (; low < chain->count && chain->items[low].valid_end - 1 <= segment->end_offset; low++) {
+        if (uuid_equal(&chain->items[low].id, &segment->id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns a copy of the local segment as it is now, or NULL. Compaction changes the size. An
+ * earlier leader may still be deleting the copies that it has not described. */
 static const struct remote_segment *find_copy(const struct description *description,
                                               const struct log_segment_info *local)
 {
@@ -60,7 +80,9 @@ static const struct remote_segment *find_copy(const struct description *descript
                            ? local->bytes == description->partial_copy_bytes
                            : segment->start_offset == local->base_offset &&
                                  segment->size_bytes == local->bytes;
-        if (is_same && segment->end_offset + 1 == local->end_offset &&
+        bool is_safe = segment->upload_epoch == description->cursor.epoch ||
+                       chain_contains(&description->stored, segment);
+        if (is_same && is_safe && segment->end_offset + 1 == local->end_offset &&
             reliable_end(description->partition, segment) == local->end_offset) {
             return segment;
         }
@@ -155,25 +177,6 @@ bool chain_plan(struct description *description, struct chain *chain)
         add_link(chain, segment, offset);
     }
     return true;
-}
-
-static bool chain_contains(const struct chain *chain, const struct remote_segment *segment)
-{
-    size_t low = 0;
-    for (size_t high = chain->count; low < high;) {
-        size_t middle = (low + high) / 2;
-        if (chain->items[middle].valid_end <= segment->start_offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    for (; low < chain->count && chain->items[low].valid_end - 1 <= segment->end_offset; low++) {
-        if (uuid_equal(&chain->items[low].id, &segment->id)) {
-            return true;
-        }
-    }
-    return false;
 }
 
 bool chain_protects(const struct tiered_partition *partition, const struct remote_segment *segment)

@@ -86,10 +86,14 @@ void description_note_upload(struct tiered_partition *partition, const struct uu
                              const struct log_export *files, struct open_transactions *open)
 {
     struct description *description = description_of(partition);
-    if (description != NULL && open->offset > description->uploaded.offset) {
+    if (description == NULL) {
+        return;
+    }
+    remote_log_set_upload_epoch(partition->remote, segment_id, (int32_t)description->cursor.epoch);
+    if (open->offset > description->uploaded.offset) {
         move_transactions(&description->uploaded, open);
     }
-    if (description != NULL && files->position > 0) {
+    if (files->position > 0) {
         description->partial_copy_id = *segment_id;
         description->partial_copy_bytes = (int64_t)files->position + files->size;
     }

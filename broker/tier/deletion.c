@@ -277,13 +277,13 @@ static bool saw_topic_deleted(const struct tiered_partition *partition)
            image_topic_by_id(partition->tier->config.image, &partition->key.topic_id) == NULL;
 }
 
-/* To a replaced leader of an untiered log, its successor's copies look outdated. */
+/* To a replaced leader of an untiered log, copies that its successor describes can look outdated.
+ */
 static bool may_have_successors_copy(const struct segment_deletion *deletion)
 {
     const struct tiered_partition *partition = deletion->partition;
     FOR_EACH_ITEM(item, *deletion) {
-        if (item->segment->broker_id != partition->tier->config.settings->node_id &&
-            item->segment->end_offset >= log_start(partition->log)) {
+        if (item->segment->end_offset >= log_start(partition->log)) {
             return !log_configuration(partition->log)->tiered;
         }
     }

@@ -246,6 +246,25 @@ static void the_target_is_met_across_a_failover(void **state)
     assert_null(described());
 }
 
+/* The old leader could find such a copy outdated, and delete it after the failover. */
+static void a_new_leader_adopts_no_undescribed_copy(void **state)
+{
+    (void)state;
+    start_cluster(THREE_BROKERS);
+    create_untiered_topic("delete");
+    fail_puts(BACKUP_FOLDER);
+    brokers_produce(t, "t", 1);
+    brokers_run(t, 2 * TARGET_MS);
+    assert_int_equal(leader()->backup->remote->segment_count, 1);
+    struct uuid undescribed = leader()->backup->remote->segments[0]->id;
+    brokers_kill(t, brokers_leader(t, "t"));
+    tiered_set_outage(t, false);
+    brokers_run(t, 30000);
+    assert_int_equal(described()->end_offset, 1);
+    assert_false(uuid_equal(&described()->segments.items->id, &undescribed));
+    tiered_await_objects(t, OBJECTS);
+}
+
 static void exposure_lasts_until_the_description_is_stored(void **state)
 {
     (void)state;
@@ -576,6 +595,7 @@ int main(void)
                                   end_cluster),
         cmocka_unit_test_teardown(described_segments_are_kept_for_a_limited_time, end_cluster),
         cmocka_unit_test_teardown(the_target_is_met_across_a_failover, end_cluster),
+        cmocka_unit_test_teardown(a_new_leader_adopts_no_undescribed_copy, end_cluster),
         cmocka_unit_test_teardown(exposure_lasts_until_the_description_is_stored, end_cluster),
         cmocka_unit_test_teardown(copies_follow_compaction, end_cluster),
         cmocka_unit_test_teardown(compaction_during_an_outage_neither_revives_nor_loses_a_key,

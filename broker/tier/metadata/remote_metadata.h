@@ -63,7 +63,8 @@ struct remote_segment {
     bool txn_index_is_empty;
     /* The state is COPY_FINISHED, and the topic still has the records that say so. */
     bool is_recorded;
-    uint8_t presence; /* enum remote_presence */
+    uint8_t presence;     /* enum remote_presence */
+    int32_t upload_epoch; /* The leader epoch in which this process uploaded it, or -1. */
 };
 
 static inline bool remote_segment_is_damaged(const struct remote_segment *segment)
@@ -148,6 +149,9 @@ int64_t remote_log_next_start(const struct remote_log *log, int64_t offset);
 /* Notes what this broker has found in the object store. Does nothing if the segment is unknown. */
 void remote_log_set_presence(const struct remote_log *log, const struct uuid *segment_id,
                              enum remote_presence presence);
+/* Does the same for upload_epoch. */
+void remote_log_set_upload_epoch(const struct remote_log *log, const struct uuid *segment_id,
+                                 int32_t epoch);
 /* Returns the highest offset that remote_log_find() finds, or -1. */
 int64_t remote_log_highest_offset(const struct remote_log *log, struct remote_lineage lineage);
 /* Returns true if the replica loses no record without `segment`: each of its offsets is below

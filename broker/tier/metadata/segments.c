@@ -231,12 +231,22 @@ void remote_log_set_presence(const struct remote_log *log, const struct uuid *se
     }
 }
 
+void remote_log_set_upload_epoch(const struct remote_log *log, const struct uuid *segment_id,
+                                 int32_t epoch)
+{
+    struct stored_segment *entry = remote_segments_find(stored(log), segment_id);
+    if (entry != NULL) {
+        entry->segment.upload_epoch = epoch;
+    }
+}
+
 static struct stored_segment *new_entry(struct stored_log *log,
                                         const struct remote_segment *segment)
 {
     size_t epoch_bytes = (size_t)segment->epoch_count * sizeof *segment->epochs;
     struct stored_segment *entry = mem_zalloc(sizeof *entry + epoch_bytes);
     entry->segment = *segment;
+    entry->segment.upload_epoch = -1;
     entry->segment.epochs = memcpy(entry->epochs, segment->epochs, epoch_bytes);
     entry->log = log;
     set_custom_metadata(entry, segment->custom_metadata);
