@@ -505,10 +505,10 @@ bool follower_handle_response(struct replica *replica, const struct fetch_respon
 void follower_advance(struct replica *replica)
 {
     struct following *following = replica->following;
+    replica_mark_changed(replica); /* A restore also changes the log. */
     if (following == NULL) {
         return;
     }
-    replica_mark_changed(replica);
     int64_t local_end = replica_local_end(replica);
     int64_t high_watermark = following->leader_high_watermark;
     high_watermark = high_watermark < local_end ? high_watermark : local_end;

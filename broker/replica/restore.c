@@ -12,6 +12,7 @@ static void on_restored_log_changed(void *ctx, bool is_complete)
         replica->high_watermark = log_local_start(replica->log);
     }
     replica_clamp_high_watermark(replica);
+    replica_mark_changed(replica);
     if (is_complete) {
         replica->is_loading = false;
         replica_begin_leading(replica);

@@ -22,6 +22,7 @@ static void append_restored(struct partition_restore *r, const uint8_t *data, si
             log_append_as_follower(r->target.log, buf, 0, size, &(int64_t){0}, &r->attempt.text);
     }
     buf_unref(buf);
+    r->target.log_changed(r->target.replica, false);
 }
 
 static int find_outcome(const struct partition_restore *r, int64_t id, int64_t first_offset)
@@ -199,7 +200,6 @@ static void append_block(struct partition_restore *r)
         }
     }
     append_restored(r, a->batches.data + first, at - first);
-    r->target.log_changed(r->target.replica, false);
     r->status.restored_bytes += (int64_t)a->batches.size;
     if (at > first && a->error == ERR_NONE) {
         tier_reset_backoff(&r->backoff);
