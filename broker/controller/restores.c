@@ -71,8 +71,8 @@ static int16_t check_new_restore(struct restore_update *update, const char *name
                                             controller->config.node_id, BARNABAS_LEVEL_LATEST);
     if (other >= 0) {
         return ERR_FAIL(&update->text, KAFKA_UNSUPPORTED_VERSION,
-                        "node %" PRId32 " runs Apache Kafka or an older release, which cannot "
-                        "restore topics; upgrade or unregister it",
+                        "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
+                                        "release; start, upgrade or unregister it",
                         other);
     }
     if (internal_topic_by_name(name) != NULL || strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0) {
