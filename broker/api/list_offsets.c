@@ -326,8 +326,7 @@ static void add_next_query(struct list_offsets *operation)
                          .requested = &requested->partitions.items[operation->next_partition++]};
     next.key.topic = next.topic != NULL ? (const void *)next.topic : requested;
     next.key.partition = next.requested->partition_index;
-    struct query *query = NULL;
-    HASH_FIND(hh, operation->queries, &next.key, sizeof next.key, query);
+    struct query *query = HASH_GET(operation->queries, &next.key, sizeof next.key);
     if (query != NULL) {
         query->out->error_code = KAFKA_INVALID_REQUEST;
         return;

@@ -42,9 +42,7 @@ struct placer {
 
 static struct broker_load *find_load(struct controller *controller, int32_t broker_id)
 {
-    struct broker_load *load = NULL;
-    HASH_FIND(hh, controller->loads, &broker_id, sizeof broker_id, load);
-    return load;
+    return HASH_GET(controller->loads, &broker_id, sizeof broker_id);
 }
 
 /* Starts tracking the load of a new or returning broker. Its leader and replica counts start at the
@@ -54,10 +52,7 @@ static struct broker_load *add_load(struct controller *controller, int32_t broke
     struct broker_load *load = mem_zalloc(sizeof *load);
     load->broker_id = broker_id;
     bool any = false;
-    struct broker_load *other = NULL;
-    struct broker_load *next = NULL;
-    HASH_ITER(hh, controller->loads, other, next)
-    {
+    HASH_FOREACH(other, controller->loads) {
         load->leader_count = any && load->leader_count < other->leader_count ? load->leader_count
                                                                              : other->leader_count;
         load->replica_count = any && load->replica_count < other->replica_count
@@ -77,10 +72,7 @@ static void remove_load(struct controller *controller, struct broker_load *load)
 
 void placement_reset(struct controller *controller)
 {
-    struct broker_load *load = NULL;
-    struct broker_load *next = NULL;
-    HASH_ITER(hh, controller->loads, load, next)
-    {
+    HASH_FOREACH(load, controller->loads) {
         remove_load(controller, load);
     }
 }

@@ -21,9 +21,8 @@ static void on_block(void *ctx, const void *body)
     }
     ids->next = response->producer_id_start;
     ids->end = response->producer_id_start + response->producer_id_len;
-    struct list *node;
-    while ((node = list_pop(&ids->waiting)) != NULL) {
-        env_post(broker->env, CONTAINER_OF(node, struct env_post, node));
+    LIST_DRAIN(post, &ids->waiting, struct env_post, node) {
+        env_post(broker->env, post);
     }
 }
 

@@ -134,14 +134,12 @@ static void complete_call(struct call *call, const struct client_result *result)
 
 static void complete_acks_zero(struct client_conn *c)
 {
-    struct list *node;
     struct list now;
     list_init(&now);
     /* Detach the list first, because the callbacks below may send more acks=0 requests.
      * Those are completed on the next tick. */
     list_splice(&now, &c->acks_zero_calls);
-    while ((node = list_pop(&now)) != NULL) {
-        struct call *call = CONTAINER_OF(node, struct call, node);
+    LIST_DRAIN(call, &now, struct call, node) {
         struct client_result result = {.error_message = "", .version = call->version};
         complete_call(call, &result);
         mem_free(call);
@@ -153,10 +151,8 @@ static void fail_all(struct client_conn *c, enum err error, const char *why)
     ASSERT(error != ERR_NONE);
     c->state = CLIENT_BROKEN;
     complete_acks_zero(c);
-    struct list *node;
     list_splice(&c->calls, &c->held_calls);
-    while ((node = list_pop(&c->calls)) != NULL) {
-        struct call *call = CONTAINER_OF(node, struct call, node);
+    LIST_DRAIN(call, &c->calls, struct call, node) {
         c->outstanding--;
         if (heap_node_linked(&call->due)) {
             heap_remove(&c->due, &call->due);
@@ -234,9 +230,7 @@ static void transmit(struct client_conn *c, struct call *call)
 
 void client_conn_send_held(struct client_conn *c)
 {
-    struct list *node;
-    while ((node = list_pop(&c->held_calls)) != NULL) {
-        struct call *call = CONTAINER_OF(node, struct call, node);
+    LIST_DRAIN(call, &c->held_calls, struct call, node) {
         if (heap_node_linked(&call->due)) {
             transmit(c, call);
         } else { /* The request has timed out, and was reported as not sent. */

@@ -350,8 +350,7 @@ static bool is_read_only_api(int16_t api_key)
 static void on_rejection_timer(uv_timer_t *timer)
 {
     struct admin_client *a = timer->data;
-    LIST_FOREACH(node, &a->rejections) {
-        struct rejection *r = CONTAINER_OF(node, struct rejection, link);
+    LIST_FOREACH_ENTRY(r, &a->rejections, struct rejection, link) {
         list_remove(&r->link);
         r->done(r->ctx, &(struct client_result){
                             .error = ERR_ACCESS, .error_message = r->why, .not_sent = true});
@@ -496,8 +495,7 @@ void admin_client_probe(struct admin_client *a, const char *host, uint16_t port)
 
 void admin_client_close_probes(struct admin_client *a)
 {
-    LIST_FOREACH(node, &a->probes) {
-        struct probe *probe = CONTAINER_OF(node, struct probe, link);
+    LIST_FOREACH_ENTRY(probe, &a->probes, struct probe, link) {
         close_probe(probe, probe->conn);
     }
 }

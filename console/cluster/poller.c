@@ -92,8 +92,7 @@ static void report_first_timeout(const struct call *c)
  * it responds again, so that it cannot delay every screen update. */
 static void mark_late_brokers(struct poll *p)
 {
-    LIST_FOREACH(node, &p->calls) {
-        const struct call *c = CONTAINER_OF(node, struct call, link);
+    LIST_FOREACH_ENTRY(c, &p->calls, const struct call, link) {
         if (!poll_call_is_current(c)) {
             continue;
         }
@@ -134,8 +133,7 @@ static void clear_late(struct poll *p, int32_t broker)
 
 bool poll_has_overdue_call(const struct poll *p, int32_t broker)
 {
-    LIST_FOREACH(node, &p->calls) {
-        const struct call *c = CONTAINER_OF(node, struct call, link);
+    LIST_FOREACH_ENTRY(c, &p->calls, const struct call, link) {
         /* This request waits for the share coordinator, on a connection of its own. */
         bool is_forwarded = c->api->key == WIRE_DESCRIBE_SHARE_GROUP_OFFSETS;
         if (c->broker == broker && c->round < p->round && !is_forwarded) {
@@ -223,8 +221,7 @@ static void schedule(struct poll *p)
 static void report_overdue_calls(struct poll *p)
 {
     char text[CALL_ERROR_BYTES];
-    LIST_FOREACH(node, &p->calls) {
-        const struct call *c = CONTAINER_OF(node, struct call, link);
+    LIST_FOREACH_ENTRY(c, &p->calls, const struct call, link) {
         bool overdue = c->round < p->round || (!c->awaited && p->stage == STAGE_COUNT);
         if (overdue && c->broker != ANY_BROKER && !c->optional) {
             format_call_error(c, "no response yet", text);

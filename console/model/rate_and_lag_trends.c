@@ -91,10 +91,7 @@ void trends_free(struct trends *h)
     if (h == NULL) {
         return;
     }
-    struct entry *e;
-    struct entry *next;
-    HASH_ITER(hh, h->entries, e, next)
-    {
+    HASH_FOREACH(e, h->entries) {
         drop(h, e);
     }
     model_unref(h->last);
@@ -125,8 +122,7 @@ static struct time_series *find_series(struct trends *h, enum kind kind, int32_t
     memcpy(key + 1 + sizeof partition, &broker, sizeof broker);
     memcpy(key + 1 + 2 * sizeof partition, first, first_size);
     memcpy(key + 1 + 2 * sizeof partition + first_size, second, second_size);
-    struct entry *e = NULL;
-    HASH_FIND(hh, h->entries, key, size, e);
+    struct entry *e = HASH_GET(h->entries, key, size);
     if (e == NULL && create && h->bytes < h->max_bytes) {
         h->bytes += entry_bytes(size);
         e = mem_zalloc(sizeof *e + size);
@@ -575,10 +571,7 @@ static void update_groups(struct trends *h, struct model *draft)
 
 static void sweep(struct trends *h, int64_t now_ms, int64_t expiry_ms)
 {
-    struct entry *e;
-    struct entry *next;
-    HASH_ITER(hh, h->entries, e, next)
-    {
+    HASH_FOREACH(e, h->entries) {
         const struct time_series_point *last = time_series_last(&e->series);
         if (last == NULL || now_ms - last->at_ms > expiry_ms) {
             drop(h, e);
