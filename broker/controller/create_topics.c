@@ -292,8 +292,7 @@ static bool exceeds_partition_limit(const struct controller *controller,
                                     const struct create_topics_request *request)
 {
     int64_t total = 0;
-    for (int32_t i = 0; i < request->topics.count; i++) {
-        const struct create_topics_request_topic *requested = &request->topics.items[i];
+    FOR_EACH_ITEM(requested, request->topics) {
         if (requested->assignments.count > 0) {
             total += requested->assignments.count;
         } else if (requested->num_partitions > 0) {

@@ -199,8 +199,7 @@ static int32_t choose_leader(struct placer *placer)
 static struct candidate *choose_follower(struct placer *placer, int32_t last)
 {
     struct candidate *best = NULL;
-    for (int32_t i = 0; i < placer->count; i++) {
-        struct candidate *candidate = &placer->candidates[i];
+    FOR_EACH_MUTABLE(candidate, placer->candidates, placer->count) {
         if (!candidate->taken &&
             (best == NULL || compare_followers(placer, candidate, best, last) < 0)) {
             best = candidate;
@@ -247,8 +246,7 @@ static int32_t find_surplus(const struct placer *placer)
 {
     int32_t min = INT32_MAX;
     int32_t max = 0;
-    for (int32_t i = 0; i < placer->count; i++) {
-        const struct candidate *candidate = &placer->candidates[i];
+    FOR_EACH(candidate, placer->candidates, placer->count) {
         if (candidate->active) {
             min = MIN(min, candidate->replica_count);
             max = MAX(max, candidate->replica_count);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/arrays.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/mem.h"
@@ -248,9 +249,7 @@ const struct object_entry *object_listing_find(const struct object_listing *list
                                                const char *name)
 {
     struct object_entry wanted = {.name = name};
-    return listing->count == 0 ? NULL
-                               : bsearch(&wanted, listing->entries, listing->count, sizeof wanted,
-                                         compare_object_entries);
+    return ARRAY_SEARCH(&wanted, listing->entries, listing->count, compare_object_entries);
 }
 
 void object_listing_free(struct object_listing *listing)

@@ -67,8 +67,7 @@ bool compaction_allows_copy(const struct replica *replica, const struct follower
 int32_t compaction_discarding_follower(const struct replica *replica)
 {
     const struct isr *isr = &replica->isr;
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_ITEM(follower, replica->followers) {
         if (follower->needs_copy && isr->change == ISR_SHRINKING &&
             isr->proposed_count == replica->replica_count - 1 &&
             !ids_contain((struct image_ids){isr->proposed, isr->proposed_count}, follower->id)) {
@@ -80,8 +79,7 @@ int32_t compaction_discarding_follower(const struct replica *replica)
 
 static void remove_follower_for_copy(struct replica *replica)
 {
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
         int64_t now_ms = env_now_ms(replica->manager->env);
         if (can_spare(replica, follower) && isr_has(replica, follower->id) &&
             (replica->isr.count > replica_min_isr(replica) ||
@@ -110,8 +108,7 @@ static void update_leader(struct replica *replica)
 {
     int64_t own = replica->followers.count > 0 ? log_clean_offset(replica->log) : INT64_MAX;
     struct replica_clean_offsets lowest = {own, own};
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_ITEM(follower, replica->followers) {
         int64_t offset = follower_clean_offset(follower);
         if (offset < lowest.all) {
             lowest.all = offset;
@@ -216,8 +213,7 @@ void compaction_warn_if_waiting(struct replica *replica)
 {
     struct replica_manager *manager = replica->manager;
     const struct follower *slowest = NULL;
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_ITEM(follower, replica->followers) {
         if (slowest == NULL || follower_clean_offset(follower) < follower_clean_offset(slowest)) {
             slowest = follower;
         }

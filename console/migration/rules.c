@@ -28,7 +28,7 @@ void migration_check_feature(struct migration_report *report, const char *name, 
                      {"streams.version", 0, 1}};
     int min = 0;
     int max = 0;
-    for (size_t i = 0; i < sizeof supported / sizeof *supported; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(supported); i++) {
         if (strcmp(name, supported[i].name) == 0) {
             min = supported[i].min;
             max = supported[i].max;
@@ -180,7 +180,7 @@ static const struct rule *find_rule(const char *name)
 {
     bool has_prefix = fnmatch("listener.name.*", name, 0) == 0;
     while (name != NULL) {
-        for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+        for (size_t i = 0; i < ARRAY_LENGTH(rules); i++) {
             if (fnmatch(rules[i].pattern, name, 0) == 0) {
                 return &rules[i];
             }
@@ -225,8 +225,7 @@ char *migration_config_value(struct migration_report *report,
                              const char *name)
 {
     size_t size = strlen(name);
-    for (int32_t i = 0; i < configs->configs.count; i++) {
-        const struct describe_configs_response_config *config = &configs->configs.items[i];
+    FOR_EACH_ITEM(config, configs->configs) {
         if (config->value.size > 0 && (size_t)config->name.size == size &&
             strncasecmp(config->name.data, name, size) == 0) {
             return wire_str_dup(&report->arena, config->value);
@@ -366,8 +365,7 @@ void migration_check_configs(struct migration_report *report, const char *object
 {
     bool of_node = configs->resource_type == MIGRATION_NODE;
     struct arena scratch = {0};
-    for (int32_t i = 0; i < configs->configs.count; i++) {
-        const struct describe_configs_response_config *config = &configs->configs.items[i];
+    FOR_EACH_ITEM(config, configs->configs) {
         int8_t source = config->config_source;
         if (of_node ? source == SOURCE_DEFAULT : source != SOURCE_TOPIC && source != SOURCE_GROUP) {
             continue;

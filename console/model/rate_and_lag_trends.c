@@ -223,8 +223,7 @@ static void update_follower(struct trends *h, struct model *draft, const struct 
 /* Computes the copy rate of replicas that a reassignment is adding. */
 static void update_copy_rates(struct trends *h, struct model_partition *p)
 {
-    for (int i = 0; i < p->replica_count; i++) {
-        struct model_replica *r = &p->replicas[i];
+    FOR_EACH_MUTABLE(r, p->replicas, p->replica_count) {
         if (r->progress == NULL || r->progress->size_ms == 0) {
             continue;
         }
@@ -426,8 +425,7 @@ static bool is_idle(const struct model_partition *p, const struct model_partitio
 
 static void update_topics(struct trends *h, struct model *draft)
 {
-    for (int i = 0; i < draft->topic_count; i++) {
-        struct model_topic *t = &draft->topics[i];
+    FOR_EACH_MUTABLE(t, draft->topics, draft->topic_count) {
         if (t->is_idle) {
             continue;
         }
@@ -533,8 +531,7 @@ static void update_group(struct trends *h, struct model *draft, struct model_gro
     g->lag_ms = g->eta_ms = MODEL_UNKNOWN;
     g->lag_trend = MODEL_STEADY;
     const struct model_offset *largest = NULL;
-    for (int i = 0; i < g->offset_count; i++) {
-        struct model_offset *o = &g->offsets[i];
+    FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         update_time_lag(h, draft, o);
         g->lag_ms = o->lag_ms > g->lag_ms ? o->lag_ms : g->lag_ms;
         largest = largest == NULL || o->lag > largest->lag ? o : largest;
@@ -560,8 +557,7 @@ static void update_group(struct trends *h, struct model *draft, struct model_gro
 static void update_groups(struct trends *h, struct model *draft)
 {
     int64_t since_ms = h->last == NULL ? 0 : h->last->taken_ms;
-    for (int i = 0; i < draft->group_count; i++) {
-        struct model_group *g = &draft->groups[i];
+    FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
         if ((g->offsets_state == MODEL_READ && g->offsets_read_ms >= since_ms) ||
             g->offset_count == 0) {
             update_group(h, draft, g);

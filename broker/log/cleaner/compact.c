@@ -574,7 +574,7 @@ static enum err rename_all(struct compaction *c, struct env_fs *fs, int64_t base
                            const char *from_end, const char *to_end, struct err_text *text)
 {
     enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < sizeof swap_suffixes / sizeof swap_suffixes[0]; i++) {
+    for (size_t i = 0; e == ERR_NONE && i < ARRAY_LENGTH(swap_suffixes); i++) {
         e = rename_one(c, fs, base_offset, swap_suffixes[i], from_end, to_end, text);
         if (e == ERR_NOT_FOUND && (i < 2 || c->swap_retried)) {
             /* A missing file is not an error here: a missing index is rebuilt later, and a retried
@@ -639,8 +639,7 @@ static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_te
 
 void compaction_remove_files(const struct compaction *c, struct env_fs *fs)
 {
-    for (size_t i = 0;
-         c->group < c->source_count && i < sizeof swap_suffixes / sizeof swap_suffixes[0]; i++) {
+    for (size_t i = 0; c->group < c->source_count && i < ARRAY_LENGTH(swap_suffixes); i++) {
         struct bytes path = {0};
         char *plain_path = cleaned_path(c, swap_suffixes[i]);
         bytes_printf(&path, "%s.cleaned", plain_path);

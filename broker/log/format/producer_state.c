@@ -131,8 +131,7 @@ int16_t producers_check(const struct producers *p, const struct producer_append 
         return append->first_sequence == 0 ? in_order : KAFKA_OUT_OF_ORDER_SEQUENCE_NUMBER;
     }
     int32_t last_sequence = last_sequence_of(append);
-    for (int i = 0; i < known->count; i++) {
-        const struct producer_batch *batch = &known->batches[i];
+    FOR_EACH(batch, known->batches, known->count) {
         if (batch->epoch == append->epoch && batch->first_sequence == append->first_sequence &&
             batch->last_sequence == last_sequence) {
             *duplicate = batch;
@@ -153,8 +152,7 @@ static int64_t first_open(const struct producers *p, int64_t limit)
 int64_t producers_stable_offset(const struct producers *p, int64_t high_watermark)
 {
     int64_t limit = first_open(p, high_watermark);
-    for (size_t i = 0; i < p->ended.count; i++) {
-        const struct txn *txn = &p->ended.items[i];
+    FOR_EACH_ITEM(txn, p->ended) {
         if (txn->last_offset >= high_watermark && txn->first_offset < limit) {
             limit = txn->first_offset;
         }

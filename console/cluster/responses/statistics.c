@@ -152,8 +152,7 @@ static void confirm_partition(struct model_partition *p, int64_t now_ms)
 void confirm_partitions(struct model *draft)
 {
     for (int i = 0; i < draft->topic_count; i++) {
-        for (int j = 0; j < draft->topics[i].partition_count; j++) {
-            struct model_partition *p = &draft->topics[i].partitions[j];
+        FOR_EACH_MUTABLE(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
             const struct model_broker *b = model_find_broker(draft, p->reporter);
             if (b != NULL && b->confirmed_ms != 0) {
                 confirm_partition(p, b->confirmed_ms);
@@ -169,8 +168,7 @@ void confirm_partitions(struct model *draft)
 
 void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, int64_t now_ms)
 {
-    for (int i = 0; i < draft->group_count; i++) {
-        struct model_group *g = &draft->groups[i];
+    FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
         if (g->reporter == broker && g->offsets_state == MODEL_READ &&
             !group_type_of(g)->has_share_state) {
             g->offsets_read_ms = now_ms;
@@ -188,8 +186,7 @@ void confirm_statistics(struct model *draft, int32_t broker, int32_t sections, i
 void forget_statistics(struct model *draft, int32_t broker, int32_t sections)
 {
     for (int i = 0; (sections & STATISTICS_PARTITIONS) != 0 && i < draft->topic_count; i++) {
-        for (int j = 0; j < draft->topics[i].partition_count; j++) {
-            struct model_partition *p = &draft->topics[i].partitions[j];
+        FOR_EACH_MUTABLE(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
             p->reporter = p->reporter == broker ? MODEL_NO_BROKER : p->reporter;
         }
     }
