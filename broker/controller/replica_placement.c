@@ -112,16 +112,7 @@ static bool add_candidate(void *ctx, const struct image_broker *broker)
 
 static struct candidate *find_candidate(const struct placer *placer, int32_t id)
 {
-    int32_t low = 0;
-    int32_t high = placer->count;
-    while (low < high) {
-        int32_t middle = low + (high - low) / 2;
-        if (placer->candidates[middle].id < id) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    int32_t low = BISECT(i, placer->count, placer->candidates[i].id < id);
     return low < placer->count && placer->candidates[low].id == id ? &placer->candidates[low]
                                                                    : NULL;
 }

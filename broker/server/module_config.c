@@ -286,11 +286,7 @@ static struct streams_group_settings streams_settings_of(void *ctx, const char *
 static bool is_protocol_enabled(const struct settings *values, const char *name)
 {
     struct setting_list protocols = settings_list(values, "group.coordinator.rebalance.protocols");
-    bool enabled = false;
-    for (size_t i = 0; i < protocols.count; i++) {
-        enabled |= strcmp(protocols.items[i], name) == 0;
-    }
-    return enabled;
+    return ARRAY_ANY(protocol, protocols.items, protocols.count, strcmp(*protocol, name) == 0);
 }
 
 static struct consumer_groups_config consumer_groups_config(struct broker *broker)

@@ -158,11 +158,8 @@ static bool needs_samples(const struct model *m, const struct model_group *g, bo
 
 static int count_undecided_groups(const struct model *m)
 {
-    int count = 0;
-    for (int i = 0; i < m->group_count; i++) {
-        count += !m->groups[i].muted && needs_samples(m, &m->groups[i], false);
-    }
-    return count;
+    return ARRAY_SUM(int, group, m->groups, m->group_count,
+                     !group->muted && needs_samples(m, group, false));
 }
 
 enum err once_prepare_group_list(struct options *o, struct err_text *text)

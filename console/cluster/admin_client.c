@@ -339,12 +339,7 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_TOPIC_PARTITIONS,
         WIRE_LIST_PARTITION_REASSIGNMENTS,
     };
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        if (keys[i] == api_key) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_CONTAINS(keys, ARRAY_LENGTH(keys), api_key);
 }
 
 static void on_rejection_timer(uv_timer_t *timer)

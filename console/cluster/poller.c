@@ -400,11 +400,8 @@ static bool same_settings(const struct poll_scope *a, const struct poll_scope *b
 
 int64_t poll_partition_count(const struct poll *p)
 {
-    int64_t count = 0;
-    for (int i = 0; i < p->draft->topic_count; i++) {
-        count += p->draft->topics[i].partition_count;
-    }
-    return count;
+    return ARRAY_SUM(int64_t, topic, p->draft->topics, p->draft->topic_count,
+                     topic->partition_count);
 }
 
 /* Returns true if metadata must be refreshed. The interval grows with the number of partitions. */
@@ -691,12 +688,8 @@ void poll_free(struct poll *p)
 
 static bool contains(const struct poll_name *names, int count, const struct poll_name *wanted)
 {
-    for (int i = 0; i < count; i++) {
-        if (names[i].number == wanted->number && strcmp(names[i].name, wanted->name) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(name, names, count,
+                     name->number == wanted->number && strcmp(name->name, wanted->name) == 0);
 }
 
 /* Returns true if the UI now needs a partition, group or config (listed in `scope`) that has never

@@ -151,10 +151,9 @@ static void plan_configs(struct planner *pl, const struct manifest_topic *w,
     }
     for (int i = 0; prunes_topic(pl, t) && i < s->count; i++) {
         const struct model_setting *now = &s->settings[i];
-        bool stays = !now->set || now->sensitive || manifest_ignores_config(now);
-        for (int k = 0; !stays && k < w->config_count; k++) {
-            stays = strcmp(w->configs[k].change.key, now->name) == 0;
-        }
+        bool stays = !now->set || now->sensitive || manifest_ignores_config(now) ||
+                     ARRAY_ANY(config, w->configs, w->config_count,
+                               strcmp(config->change.key, now->name) == 0);
         if (!stays) {
             const char *key = arena_strdup(&pl->plan->arena, now->name);
             plan_config(pl, w, t, s, (struct manifest_config){{key, NULL}, w->line});

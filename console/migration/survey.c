@@ -135,10 +135,8 @@ static void check_controllers(const struct survey *s,
     survey_succeeded(s, &r, log->error_code);
     FOR_EACH_ITEM(voter, log->current_voters) {
         int32_t id = voter->replica_id;
-        bool is_broker = false;
-        FOR_EACH_ITEM(broker, cluster->brokers) {
-            is_broker |= broker->broker_id == id;
-        }
+        bool is_broker = ARRAY_ANY(broker, cluster->brokers.items, cluster->brokers.count,
+                                   broker->broker_id == id);
         struct session session;
         struct survey direct = *s;
         direct.session = &session;
@@ -262,10 +260,9 @@ static void check_restores(const struct survey *s)
         return;
     }
     FOR_EACH_ITEM(t, response.topics) {
-        bool depends = t->state != RESTORE_DONE;
-        FOR_EACH_ITEM(p, t->partitions) {
-            depends |= p->borrowed_segment_count > 0;
-        }
+        bool depends =
+            t->state != RESTORE_DONE ||
+            ARRAY_ANY(p, t->partitions.items, t->partitions.count, p->borrowed_segment_count > 0);
         if (depends) {
             migration_report_add(
                 s->report, MIGRATION_BLOCKER, survey_name(s, "topic", t->name),

@@ -155,11 +155,8 @@ static int64_t count_hanging(const struct model *m)
 
 static int64_t count_expiring(const struct model *m)
 {
-    int64_t count = 0;
-    for (int i = 0; i < m->security.certificate_count; i++) {
-        count += m->security.certificates[i].expiring;
-    }
-    return count;
+    return ARRAY_SUM(int64_t, item, m->security.certificates, m->security.certificate_count,
+                     item->expiring);
 }
 
 static void describe_certificates(const struct model *m, struct model_cause *out)

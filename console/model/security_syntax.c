@@ -43,12 +43,8 @@ static const struct resource_info {
 
 const struct quota_info *quota_info_of(const char *name)
 {
-    for (size_t i = 0; i < sizeof quotas / sizeof *quotas; i++) {
-        if (strcmp(name, quotas[i].key) == 0 || strcmp(name, quotas[i].alias) == 0) {
-            return &quotas[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(quota, quotas, ARRAY_LENGTH(quotas),
+                      strcmp(name, quota->key) == 0 || strcmp(name, quota->alias) == 0);
 }
 
 const char *quota_value(struct arena *arena, double limit)

@@ -19,16 +19,7 @@ enum { TRUNCATE_PAGES_MAX = 256 };
 /* Returns the number of open transactions that begin before `offset`. */
 static size_t count_open_before(const struct producers *p, int64_t offset)
 {
-    size_t low = 0;
-    for (size_t high = p->open.count; low < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (p->open.first_offsets[middle] < offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, p->open.count, p->open.first_offsets[i] < offset);
 }
 
 /* Sets the first offset of the producer's open transaction. A negative offset means none. */
