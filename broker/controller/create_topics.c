@@ -53,9 +53,8 @@ void create_topics_reject(struct api_call *call, int16_t error, const char *mess
 {
     const struct create_topics_request *request = call->request;
     allocate_results(call);
-    for (int32_t i = 0; i < request->topics.count; i++) {
-        struct create_topics_response_topic *result =
-            add_result(call, request->topics.items[i].name);
+    FOR_EACH_ITEM(topic, request->topics) {
+        struct create_topics_response_topic *result = add_result(call, topic->name);
         result->error_code = error;
         result->error_message = wire_str(message);
     }

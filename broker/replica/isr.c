@@ -368,9 +368,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     }
     for (int32_t i = 0; result->error == ERR_NONE && !rejected && i < response->topics.count; i++) {
         const struct alter_partition_response_topic *topic = &response->topics.items[i];
-        for (int32_t k = 0; k < topic->partitions.count; k++) {
-            retry =
-                handle_partition(manager, &topic->topic_id, &topic->partitions.items[k]) || retry;
+        FOR_EACH_ITEM(partition, topic->partitions) {
+            retry = handle_partition(manager, &topic->topic_id, partition) || retry;
         }
     }
     retry = requeue_remaining(manager) || retry;

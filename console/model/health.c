@@ -146,10 +146,9 @@ static bool is_healthy(const struct model_partition *p)
 
 static void count_partitions(const struct model *m, int64_t counts[MODEL_REASON_COUNT])
 {
-    for (int i = 0; i < m->topic_count; i++) {
-        counts[MODEL_REASON_NOT_PREFERRED] +=
-            m->topics[i].is_idle ? m->topics[i].idle_not_preferred : 0;
-        FOR_EACH(p, m->topics[i].partitions, model_active_count(&m->topics[i])) {
+    FOR_EACH(topic, m->topics, m->topic_count) {
+        counts[MODEL_REASON_NOT_PREFERRED] += topic->is_idle ? topic->idle_not_preferred : 0;
+        FOR_EACH(p, topic->partitions, model_active_count(topic)) {
             if (is_healthy(p)) {
                 continue;
             }
@@ -319,10 +318,9 @@ enum model_health model_evaluate_health_without(const struct model *m, enum mode
     }
     int count = model_reasons(m, reasons);
     bool unresponsive = false;
-    for (int i = 0; i < count; i++) {
-        worst =
-            reasons[i].id != ignored && reasons[i].severity > worst ? reasons[i].severity : worst;
-        unresponsive = unresponsive || reasons[i].id == MODEL_REASON_UNRESPONSIVE;
+    FOR_EACH(reason, reasons, count) {
+        worst = reason->id != ignored && reason->severity > worst ? reason->severity : worst;
+        unresponsive = unresponsive || reason->id == MODEL_REASON_UNRESPONSIVE;
     }
     /* Without a controller, brokers serve stale metadata that can hide failures. If the quorum may
      * be down, report the health as unknown unless it is already critical. */
