@@ -266,9 +266,7 @@ static bool alter_topic(struct isr_update *isr_update,
     isr_update->topic = image_topic_by_id(isr_update->controller->image, &requested->topic_id);
     if (out->partitions.items == NULL) {
         out->topic_id = requested->topic_id;
-        out->partitions.items =
-            arena_array(isr_update->call->arena, (size_t)requested->partitions.count + 1,
-                        sizeof *out->partitions.items);
+        ITEMS_RESERVE(isr_update->call->arena, out->partitions, requested->partitions.count);
     }
     while (out->partitions.count < requested->partitions.count &&
            task_may_continue(isr_update->controller, 0)) {
@@ -304,8 +302,7 @@ void alter_partition_handle(struct controller *controller, struct api_call *call
     if (isr_update->call == NULL) {
         *isr_update =
             (struct isr_update){.controller = controller, .call = call, .records = records};
-        response->topics.items = arena_array(call->arena, (size_t)request->topics.count + 1,
-                                             sizeof *response->topics.items);
+        ITEMS_RESERVE(call->arena, response->topics, request->topics.count);
     }
     for (int32_t i = isr_update->topic_index; i < request->topics.count;
          i = ++isr_update->topic_index) {

@@ -139,8 +139,7 @@ static void allocate_results(struct api_call *call)
 {
     const struct create_partitions_request *request = call->request;
     struct create_partitions_response *response = call->response;
-    response->results.items = arena_array(call->arena, (size_t)request->topics.count + 1,
-                                          sizeof *response->results.items);
+    ITEMS_RESERVE(call->arena, response->results, request->topics.count);
     response->results.count = 0;
 }
 

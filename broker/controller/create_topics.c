@@ -32,8 +32,7 @@ static void allocate_results(struct api_call *call)
 {
     const struct create_topics_request *request = call->request;
     struct create_topics_response *response = call->response;
-    response->topics.items =
-        arena_array(call->arena, (size_t)request->topics.count + 1, sizeof *response->topics.items);
+    ITEMS_RESERVE(call->arena, response->topics, request->topics.count);
     response->topics.count = 0;
 }
 
@@ -184,8 +183,7 @@ static response_configs default_configs(const struct controller *controller,
     while (hooks->topic_default_at(hooks->ctx, count, &entry)) {
         count++;
     }
-    configs.items = arena_array(call->arena, count + 1, sizeof *configs.items);
-    configs.count = (int32_t)count;
+    ITEMS_NEW(call->arena, configs, count);
     for (size_t i = 0; i < count && hooks->topic_default_at(hooks->ctx, i, &entry); i++) {
         configs.items[i].name = wire_str(entry.key);
         configs.items[i].value =
