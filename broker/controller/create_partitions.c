@@ -12,42 +12,39 @@ bool manual_replicas_valid(const struct image *image, const struct image_partiti
                            struct err_text *text)
 {
     if (count <= 0) {
-        err_set(text, "the replica assignment of a partition is empty");
-        return false;
+        return ERR_FAIL(text, false, "the replica assignment of a partition is empty");
     }
     for (int32_t i = 0; i < count; i++) {
         if (image_broker(image, replicas[i]) == NULL) {
-            err_set(text, "broker %" PRId32 " is in the replica assignment but is not registered",
-                    replicas[i]);
-            return false;
+            return ERR_FAIL(text, false,
+                            "broker %" PRId32 " is in the replica assignment but is not registered",
+                            replicas[i]);
         }
         if (cordons_exclude_broker(image, image_broker(image, replicas[i])) &&
             (current == NULL || !ids_contain(current->replicas, replicas[i]))) {
-            err_set(text,
-                    stored_table_has_drain(image, replicas[i])
-                        ? "broker %" PRId32
-                          " is cordoned by a drain; cancel the drain, or choose another broker"
-                        : "all log directories of broker %" PRId32
-                          " are cordoned; uncordon one, or choose another broker",
-                    replicas[i]);
-            return false;
+            return ERR_FAIL(
+                text, false,
+                stored_table_has_drain(image, replicas[i])
+                    ? "broker %" PRId32
+                      " is cordoned by a drain; cancel the drain, or choose another broker"
+                    : "all log directories of broker %" PRId32
+                      " are cordoned; uncordon one, or choose another broker",
+                replicas[i]);
         }
         for (int32_t k = 0; k < i; k++) {
             if (replicas[k] == replicas[i]) {
-                err_set(text,
-                        "broker %" PRId32
-                        " appears more than once in a partition's replica assignment",
-                        replicas[i]);
-                return false;
+                return ERR_FAIL(text, false,
+                                "broker %" PRId32
+                                " appears more than once in a partition's replica assignment",
+                                replicas[i]);
             }
         }
     }
     if (replication_factor > 0 && count != replication_factor) {
-        err_set(text,
-                "a partition is assigned %" PRId32
-                " replica(s), but the topic's other partitions have %" PRId32,
-                count, replication_factor);
-        return false;
+        return ERR_FAIL(text, false,
+                        "a partition is assigned %" PRId32
+                        " replica(s), but the topic's other partitions have %" PRId32,
+                        count, replication_factor);
     }
     return true;
 }
@@ -103,11 +100,10 @@ bool add_manual_partition(struct controller *controller, const struct uuid *topi
     }
     if (!add_partition_record(controller, topic_id, partition, replicas.ids, replicas.count, 0,
                               arena, records)) {
-        err_set(text,
-                "every broker assigned to partition %" PRId32
-                " is fenced or in controlled shutdown",
-                partition);
-        return false;
+        return ERR_FAIL(text, false,
+                        "every broker assigned to partition %" PRId32
+                        " is fenced or in controlled shutdown",
+                        partition);
     }
     return true;
 }
@@ -166,11 +162,10 @@ static int16_t add_assigned_partitions(struct growth *growth, const struct image
     int32_t first = topic->partition_count;
     int32_t factor = reassign_target_count(topic->partitions[0]);
     if (requested->assignments.count != requested->count - first) {
-        err_set(&growth->text,
-                "%" PRId32 " partition(s) would be added, but the request has %" PRId32
-                " replica assignment(s)",
-                requested->count - first, requested->assignments.count);
-        return KAFKA_INVALID_REPLICA_ASSIGNMENT;
+        return ERR_FAIL(&growth->text, KAFKA_INVALID_REPLICA_ASSIGNMENT,
+                        "%" PRId32 " partition(s) would be added, but the request has %" PRId32
+                        " replica assignment(s)",
+                        requested->count - first, requested->assignments.count);
     }
     for (int32_t i = 0; i < requested->assignments.count; i++) {
         const int32_t *ids = requested->assignments.items[i].broker_ids.items;
@@ -190,38 +185,36 @@ static int16_t add_partitions(struct growth *growth,
     struct controller *controller = growth->controller;
     const struct image_topic *topic = topic_lookup(controller->image, requested->name);
     if (topic == NULL) {
-        err_set(&growth->text, "the topic does not exist");
-        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        return ERR_FAIL(&growth->text, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
+                        "the topic does not exist");
     }
     const struct internal_topic *internal = internal_topic_by_name(topic->name);
     if (internal != NULL) {
-        err_set(
-            &growth->text,
+        return ERR_FAIL(
+            &growth->text, KAFKA_INVALID_PARTITIONS,
             "cannot add partitions to %s: %s would map to different partitions and lose their %s",
             internal->name, internal->keys, internal->contents);
-        return KAFKA_INVALID_PARTITIONS;
     }
     int32_t first = topic->partition_count;
     if (first == 0 || topic->partitions[0] == NULL) {
-        err_set(&growth->text,
-                "cannot determine the replication factor: the topic has no partition 0");
-        return KAFKA_UNKNOWN_SERVER_ERROR;
+        return ERR_FAIL(&growth->text, KAFKA_UNKNOWN_SERVER_ERROR,
+                        "cannot determine the replication factor: the topic has no partition 0");
     }
     if (requested->count <= first) {
-        err_set(&growth->text,
-                "the topic already has %" PRId32 " partition(s); the requested count of %" PRId32
-                " must be greater than the current count",
-                first, requested->count);
-        return KAFKA_INVALID_PARTITIONS;
+        return ERR_FAIL(&growth->text, KAFKA_INVALID_PARTITIONS,
+                        "the topic already has %" PRId32
+                        " partition(s); the requested count of %" PRId32
+                        " must be greater than the current count",
+                        first, requested->count);
     }
     if (requested->count > IMAGE_PARTITIONS_MAX) {
-        err_set(&growth->text, "a topic can have at most %d partitions", IMAGE_PARTITIONS_MAX);
-        return KAFKA_INVALID_PARTITIONS;
+        return ERR_FAIL(&growth->text, KAFKA_INVALID_PARTITIONS,
+                        "a topic can have at most %d partitions", IMAGE_PARTITIONS_MAX);
     }
     if (requested->count - first > *growth->allowance) {
-        err_set(&growth->text, "one request can add at most %" PRId32 " partitions",
-                controller->config.max_partitions_per_request);
-        return KAFKA_POLICY_VIOLATION;
+        return ERR_FAIL(&growth->text, KAFKA_POLICY_VIOLATION,
+                        "one request can add at most %" PRId32 " partitions",
+                        controller->config.max_partitions_per_request);
     }
     *growth->allowance -= requested->count - first;
     /* Placement also counts the existing partitions, which is much faster. */

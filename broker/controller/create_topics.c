@@ -64,19 +64,18 @@ static int16_t assign_manually(struct creation *creation)
     const struct create_topics_request_topic *requested = creation->requested;
     int32_t count = requested->assignments.count;
     if (requested->num_partitions != -1 || requested->replication_factor != -1) {
-        err_set(&creation->text, "with a manual replica assignment, the partition count and the "
-                                 "replication factor must be -1");
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(&creation->text, KAFKA_INVALID_REQUEST,
+                        "with a manual replica assignment, the partition count and the "
+                        "replication factor must be -1");
     }
     int32_t *at = arena_array(creation->call->arena, (size_t)count, sizeof *at);
     for (int32_t i = 0; i < count; i++) {
         int32_t partition = requested->assignments.items[i].partition_index;
         if (partition < 0 || partition >= count || at[partition] != 0) {
-            err_set(&creation->text,
-                    "the replica assignment must list partitions 0 to %" PRId32
-                    " exactly once each",
-                    count - 1);
-            return KAFKA_INVALID_REPLICA_ASSIGNMENT;
+            return ERR_FAIL(&creation->text, KAFKA_INVALID_REPLICA_ASSIGNMENT,
+                            "the replica assignment must list partitions 0 to %" PRId32
+                            " exactly once each",
+                            count - 1);
         }
         at[partition] = i + 1;
     }
@@ -102,12 +101,12 @@ static int16_t assign_by_placement(struct creation *creation)
     int32_t count = creation->requested->num_partitions;
     int32_t factor = creation->requested->replication_factor;
     if (factor == 0 || factor < -1) {
-        err_set(&creation->text, "the replication factor must be above 0, or -1 for the default");
-        return KAFKA_INVALID_REPLICATION_FACTOR;
+        return ERR_FAIL(&creation->text, KAFKA_INVALID_REPLICATION_FACTOR,
+                        "the replication factor must be above 0, or -1 for the default");
     }
     if (count == 0 || count < -1) {
-        err_set(&creation->text, "the partition count must be above 0, or -1 for the default");
-        return KAFKA_INVALID_PARTITIONS;
+        return ERR_FAIL(&creation->text, KAFKA_INVALID_PARTITIONS,
+                        "the partition count must be above 0, or -1 for the default");
     }
     count = count == -1 ? controller->config.num_partitions : count;
     factor = factor == -1 ? controller->config.default_replication_factor : factor;
@@ -149,9 +148,8 @@ static int16_t add_configs(struct creation *creation)
             return error;
         }
         if (value.size < 0) {
-            err_set(&creation->text, "config %.*s must not have a null value", (int)key.size,
-                    key.data);
-            return KAFKA_INVALID_CONFIG;
+            return ERR_FAIL(&creation->text, KAFKA_INVALID_CONFIG,
+                            "config %.*s must not have a null value", (int)key.size, key.data);
         }
         error = config_check(creation->controller, IMAGE_RESOURCE_TOPIC, creation->name,
                              wire_str_dup(creation->call->arena, key),
@@ -225,22 +223,21 @@ static int16_t check_name(struct creation *creation)
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
     if (wire_str_is(name, METADATA_TOPIC)) {
-        err_set(&creation->text, "the topic name %s is reserved for the metadata log",
-                METADATA_TOPIC);
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(&creation->text, KAFKA_INVALID_REQUEST,
+                        "the topic name %s is reserved for the metadata log", METADATA_TOPIC);
     }
     creation->name = wire_str_dup(creation->call->arena, name);
     if (image_topic_by_name(creation->controller->image, creation->name) != NULL) {
-        err_set(&creation->text, "topic %s already exists", creation->name);
-        return KAFKA_TOPIC_ALREADY_EXISTS;
+        return ERR_FAIL(&creation->text, KAFKA_TOPIC_ALREADY_EXISTS, "topic %s already exists",
+                        creation->name);
     }
     const struct image_topic *other =
         topic_collisions_find(creation->controller->image, creation->name);
     if (other != NULL) {
-        err_set(&creation->text,
-                "topic %s collides with topic %s: '.' and '_' are equivalent in metric names",
-                creation->name, other->name);
-        return KAFKA_INVALID_TOPIC_EXCEPTION;
+        return ERR_FAIL(
+            &creation->text, KAFKA_INVALID_TOPIC_EXCEPTION,
+            "topic %s collides with topic %s: '.' and '_' are equivalent in metric names",
+            creation->name, other->name);
     }
     return 0;
 }

@@ -285,12 +285,12 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
     image_each_broker(controller->image, count_usable, &counted);
     int32_t usable = counted.count;
     if (replication_factor > usable) {
-        err_set(text,
-                "%" PRId32 " replica(s) per partition were requested, but only %" PRId32
-                " broker(s) can host them; lower the replication factor, add brokers, cancel a "
-                "drain or uncordon log directories",
-                replication_factor, usable);
-        return false;
+        return ERR_FAIL(
+            text, false,
+            "%" PRId32 " replica(s) per partition were requested, but only %" PRId32
+            " broker(s) can host them; lower the replication factor, add brokers, cancel a "
+            "drain or uncordon log directories",
+            replication_factor, usable);
     }
     struct placer placer = {.controller = controller};
     placer.candidates = arena_array(arena, (size_t)usable, sizeof *placer.candidates);
@@ -298,8 +298,7 @@ bool placement_assign(struct controller *controller, const struct image_topic *t
     placer.in_rack = arena_array(arena, (size_t)usable, sizeof *placer.in_rack);
     image_each_broker(controller->image, add_candidate, &placer);
     if (placer.active_count == 0) {
-        err_set(text, "every broker is fenced or in controlled shutdown");
-        return false;
+        return ERR_FAIL(text, false, "every broker is fenced or in controlled shutdown");
     }
     count_existing(&placer, topic);
     for (int32_t i = 0; i < usable; i++) {

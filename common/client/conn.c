@@ -286,8 +286,8 @@ enum err client_conn_version(const struct client_conn *c, int16_t api_key, int16
     ASSERT(api != NULL && c->versions_frame != NULL);
     int16_t broker_min, broker_max;
     if (!client_conn_range(c, api_key, &broker_min, &broker_max)) {
-        err_set(text, "%s: %s: not supported by this broker", c->peer, api->name);
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(text, ERR_UNSUPPORTED, "%s: %s: not supported by this broker", c->peer,
+                        api->name);
     }
     int16_t client_min = wire_message_min(api->request);
     int16_t client_max = wire_api_advertised_max(api);
@@ -296,9 +296,9 @@ enum err client_conn_version(const struct client_conn *c, int16_t api_key, int16
     int16_t low = broker_min > client_min ? broker_min : client_min;
     int16_t high = broker_max < client_max ? broker_max : client_max;
     if (low > high) {
-        err_set(text, "%s: %s: this broker supports versions %d to %d, but %d to %d is required",
-                c->peer, api->name, broker_min, broker_max, client_min, client_max);
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(text, ERR_UNSUPPORTED,
+                        "%s: %s: this broker supports versions %d to %d, but %d to %d is required",
+                        c->peer, api->name, broker_min, broker_max, client_min, client_max);
     }
     *version = high;
     return ERR_NONE;
@@ -310,8 +310,7 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
     ASSERT(request->timeout_ms > 0);
     ASSERT(request->body != NULL || request->build_body != NULL);
     if (c->state == CLIENT_BROKEN) {
-        err_set(text, "%s: the connection is closed", c->peer);
-        return ERR_CLOSED;
+        return ERR_FAIL(text, ERR_CLOSED, "%s: the connection is closed", c->peer);
     }
     ASSERT(c->state == CLIENT_READY);
     int16_t version = 0;
@@ -453,8 +452,7 @@ static int64_t silence_deadline(const struct client_conn *c)
 enum err client_conn_tick(struct client_conn *c, int64_t now_ms, struct err_text *text)
 {
     if (c->state == CLIENT_BROKEN) {
-        err_set(text, "%s: the connection is closed", c->peer);
-        return ERR_CLOSED;
+        return ERR_FAIL(text, ERR_CLOSED, "%s: the connection is closed", c->peer);
     }
     complete_acks_zero(c);
     struct heap_node *first;

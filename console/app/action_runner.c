@@ -102,9 +102,8 @@ static bool submit_names(struct runner *p)
         const char *typed = i < OPTIONS_MAX_CONFIRM ? p->options->confirm[i] : NULL;
         typed = p->run->confirmed ? required : typed;
         if (typed == NULL || !action_submit_name(p->action, typed, clock_ms())) {
-            err_set(&p->start_error, "nothing was changed: this action requires --confirm %.300s",
-                    required);
-            return false;
+            return ERR_FAIL(&p->start_error, false,
+                            "nothing was changed: this action requires --confirm %.300s", required);
         }
     }
     return true;
@@ -169,11 +168,10 @@ static bool open_action(struct runner *p, const struct model *m)
     struct action_spec *spec = p->spec;
     identify_contexts_remember(&target, m->cluster_id);
     if (target.read_only && !p->options->dry_run) {
-        err_set(&p->start_error,
-                "this console is read-only, because read.only is set for cluster %.60s in "
-                "console.ini; use --dry-run to preview the action",
-                m->cluster_id);
-        return false;
+        return ERR_FAIL(&p->start_error, false,
+                        "this console is read-only, because read.only is set for cluster %.60s in "
+                        "console.ini; use --dry-run to preview the action",
+                        m->cluster_id);
     }
     p->spec = NULL;
     if (action_open(p->action, m, p->options->target.bootstrap, spec, &p->start_error) !=

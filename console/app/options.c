@@ -485,10 +485,9 @@ static enum err split_arguments(int argc, char **argv, struct arguments *out, st
         if (out->option_count == MAX_GIVEN_OPTIONS ||
             (out->word_count == OPTIONS_MAX_WORDS &&
              (options_ended || !command_word_is_option(argv[i])))) {
-            err_set(first_error,
-                    "too many arguments: a command has at most %d words and %d options",
-                    OPTIONS_MAX_WORDS, MAX_GIVEN_OPTIONS);
-            return ERR_INVALID;
+            return ERR_FAIL(first_error, ERR_INVALID,
+                            "too many arguments: a command has at most %d words and %d options",
+                            OPTIONS_MAX_WORDS, MAX_GIVEN_OPTIONS);
         }
         if (options_ended || !command_word_is_option(argv[i])) {
             out->words[out->word_count++] = argv[i];
@@ -578,14 +577,13 @@ static enum err store_options(struct options *o, const struct arguments *a, cons
             return ERR_INVALID;
         }
         if (replaces_value(a, g, row)) {
-            err_set(text, "--%s is given twice; use it once, as --%s %s", row->name, row->name,
-                    row->value);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "--%s is given twice; use it once, as --%s %s",
+                            row->name, row->name, row->value);
         }
         const char *expected = store_option(o, row, g->value);
         if (expected != NULL) {
-            err_set(text, "--%s %.80s: expected %s", row->name, g->value, expected);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "--%s %.80s: expected %s", row->name, g->value,
+                            expected);
         }
     }
     return ERR_NONE;
@@ -608,9 +606,8 @@ enum err options_merge_new_topic(struct options *o, struct err_text *text)
     for (int i = 0; i < 2; i++) {
         bool positional = next < o->word_count && strchr(o->words[next], '=') == NULL;
         if (positional && counts[i] != NULL) {
-            err_set(text, "topic create: the number of %s is given twice",
-                    i == 0 ? "partitions" : "replicas");
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "topic create: the number of %s is given twice",
+                            i == 0 ? "partitions" : "replicas");
         }
         words[count++] = positional ? o->words[next++] : counts[i] != NULL ? counts[i] : "-1";
     }
@@ -621,8 +618,8 @@ enum err options_merge_new_topic(struct options *o, struct err_text *text)
         words[count++] = o->new_topic.configs[i];
     }
     if (count >= OPTIONS_MAX_WORDS) {
-        err_set(text, "topic create: too many settings; add the others with topic alter-config");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "topic create: too many settings; add the others with topic alter-config");
     }
     set_words(o, words, count);
     return ERR_NONE;
@@ -665,9 +662,8 @@ static enum err prepare_command(struct options *o, struct err_text *text)
         return ERR_INVALID;
     }
     if (!options_format_applies(o->format, c)) {
-        err_set(text, "--format %s does not apply to %s; use table or json",
-                format_names[o->format], c->name);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "--format %s does not apply to %s; use table or json",
+                        format_names[o->format], c->name);
     }
     o->view = c->view == NULL ? VIEW_OVERVIEW : view_id_of(c->view);
     enum err e = c->prepare == NULL ? ERR_NONE : c->prepare(o, text);
@@ -728,8 +724,7 @@ enum err options_parse_prompt(const struct command_call *call, struct options *o
     for (int i = 0; i < a.option_count; i++) {
         const struct option_row *row = row_for(&a.options[i], call->command);
         if (!row->at_prompt) {
-            err_set(text, "--%s works only in a shell", row->name);
-            return ERR_INVALID;
+            return ERR_FAIL(text, ERR_INVALID, "--%s works only in a shell", row->name);
         }
     }
     set_words(out, a.words, a.word_count);
@@ -752,9 +747,8 @@ static enum err apply_display_setting(void *ctx, const struct ini_entry *e, stru
     struct ui_display *to = (is_theme ? o->theme_is_set : o->mouse_is_set) ? &unused : &o->display;
     if (is_theme ? !theme_by_name(e->value, &to->theme)
                  : strcmp(e->value, "true") != 0 && strcmp(e->value, "false") != 0) {
-        err_set(text, "%.300s:%d: %s = %.60s: expected %s", e->file, e->line, e->key, e->value,
-                is_theme ? THEME_NAMES : "true or false");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID, "%.300s:%d: %s = %.60s: expected %s", e->file, e->line,
+                        e->key, e->value, is_theme ? THEME_NAMES : "true or false");
     }
     to->no_mouse = is_theme ? o->display.no_mouse : strcmp(e->value, "false") == 0;
     return ERR_NONE;

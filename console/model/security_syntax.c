@@ -224,8 +224,7 @@ struct parser {
 
 static bool reject(const struct parser *p, const char *word, const char *why)
 {
-    err_set(p->text, "%.100s: %s", word, why);
-    return false;
+    return ERR_FAIL(p->text, false, "%.100s: %s", word, why);
 }
 
 static void reserve_entries(const struct parser *p, int count)
@@ -613,8 +612,8 @@ bool security_parse_command(struct arena *arena, const char *line, struct securi
         }
     }
     *out = (struct security_command){0};
-    err_set(text, "%.200s: expected a user, acl or quota command with its arguments", line);
-    return false;
+    return ERR_FAIL(text, false, "%.200s: expected a user, acl or quota command with its arguments",
+                    line);
 }
 
 static bool selects_acl(struct acl filter, const struct acl *acl, bool indirectly)

@@ -226,30 +226,28 @@ static enum err check_exportable(const struct log *log, size_t i, struct log_exp
 {
     if (log->state != LOG_OPEN || log->failed || log_is_truncating(log) || !is_closed(log, i) ||
         log->segments[i]->base_offset != segment->base_offset) {
-        err_set(&segment->text, "the log was changed or closed meanwhile");
-        return ERR_CANCELLED;
+        return ERR_FAIL(&segment->text, ERR_CANCELLED, "the log was changed or closed meanwhile");
     }
     if (!arbiter_admits(log, ACCESS_SCAN, log->segments[i])) {
-        err_set(&segment->text, "the segment is being moved or changed");
-        return ERR_BUSY;
+        return ERR_FAIL(&segment->text, ERR_BUSY, "the segment is being moved or changed");
     }
     int64_t end_offset = end_of_segment(log, i);
     const struct log_damage *range = log_damage_from(log, segment->base_offset);
     if (range != NULL && range->first_offset < end_offset) {
-        err_set(&segment->text, "offsets %lld to %lld are damaged, and must be repaired or skipped",
-                (long long)range->first_offset, (long long)range->next_offset - 1);
-        return ERR_CORRUPT;
+        return ERR_FAIL(&segment->text, ERR_CORRUPT,
+                        "offsets %lld to %lld are damaged, and must be repaired or skipped",
+                        (long long)range->first_offset, (long long)range->next_offset - 1);
     }
     const struct producers_damage *damage = &log->producers->damage;
     if (segment->base_snapshot == NULL && damage->found && damage->first_offset < end_offset) {
-        err_set(&segment->text, "its transactions are unknown until offset %lld is repaired",
-                (long long)damage->first_offset);
-        return ERR_BUSY;
+        return ERR_FAIL(&segment->text, ERR_BUSY,
+                        "its transactions are unknown until offset %lld is repaired",
+                        (long long)damage->first_offset);
     }
     if (epochs_at(&log->epochs, end_offset - 1) < 0) {
-        err_set(&segment->text, "its batches have no leader epoch, which remote storage needs; "
-                                "delete these records");
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(&segment->text, ERR_UNSUPPORTED,
+                        "its batches have no leader epoch, which remote storage needs; "
+                        "delete these records");
     }
     return ERR_NONE;
 }
