@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "broker/config/config_internal.h"
 #include "common/base/assert.h"

@@ -17,7 +17,6 @@
  * member becomes the leader. Apache Kafka rejects such a request. A leader that its followers
  * cannot reach lets the controller choose (reachability.c). */
 #include <inttypes.h>
-#include <string.h>
 
 #include "broker/controller/broker_failover.h"
 #include "common/wire/messages.h"

@@ -1,6 +1,5 @@
 /* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
 #include <inttypes.h>
-#include <string.h>
 
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/cordons.h"

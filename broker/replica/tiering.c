@@ -1,6 +1,5 @@
 /* Connects the online replicas of tiered topics to the tier module (KIP-405). */
 #include "broker/replica/replica_internal.h"
-#include "broker/replica/statistics.h"
 
 const char replica_tiering_disabled_message[] =
     "the topic is tiered, but this broker lacks remote.log.storage.system.enable=true, so it "

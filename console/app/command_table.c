@@ -11,7 +11,6 @@
 #include "console/app/mute_group.h"
 #include "console/app/print_view_once.h"
 #include "console/app/prompt_options.h"
-#include "console/app/run_action.h"
 #include "console/app/shell_completion.h"
 #include "console/app/subscription_list.h"
 #include "console/app/token_export.h"

@@ -1,18 +1,15 @@
 #include "console/app/print_view_once.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "console/app/csv_output.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/cluster/session.h"
 #include "console/model/broker_status.h"
-#include "console/model/clock.h"
 #include "console/app/recording_playback.h"
 #include "console/model/text_format.h"
 #include "console/app/json_output.h"

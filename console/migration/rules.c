@@ -4,7 +4,6 @@
 #include <string.h>
 #include <strings.h>
 
-#include "common/acl/acl.h"
 #include "common/sasl/mechanism.h"
 
 /* Kafka's ConfigSource codes (KIP-226). */

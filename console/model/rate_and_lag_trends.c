@@ -12,7 +12,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash.h"
-#include "common/base/list.h"
 #include "common/base/mem.h"
 #include "console/model/broker_status.h"
 #include "console/model/lag_history.h"

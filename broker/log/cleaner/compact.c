@@ -21,8 +21,6 @@
  * files and completes .swap files (load.c). */
 #include "broker/log/cleaner/compact.h"
 
-#include <string.h>
-
 #include "broker/log/format/batch_rewrite.h"
 #include "common/base/assert.h"
 
