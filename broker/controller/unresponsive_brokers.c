@@ -12,16 +12,12 @@
  *   timeout then starts again when they are back.
  * - Time in which this node did not run is not counted, here or in the session. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "broker/controller/broker_failover.h"
 
 /* Twice the longest wait of an idle node's Fetch, in Kafka as in Barnabas. */
 enum { FETCH_SILENCE_MS = 1000 };
-
-static int64_t max_of(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* Returns the broker's session if it is in this epoch and both nodes allow the short timeout. */
 static struct session *begin_watching(struct controller *controller, int32_t broker_id,
@@ -49,7 +45,7 @@ int32_t controller_broker_pinged(struct controller *controller, int32_t broker_i
     }
     int64_t now_ms = env_now_ms(controller->env);
     int64_t gap_ms = now_ms - session->evidence.last_ping_ms;
-    controller->longest_ping_gap_ms = max_of(controller->longest_ping_gap_ms, gap_ms);
+    controller->longest_ping_gap_ms = MAX(controller->longest_ping_gap_ms, gap_ms);
     if (evidence_withdraw(&session->evidence, controller->config.node_id)) {
         logger_info(controller_logger(controller),
                     "controller: broker %" PRId32 " responds again after %" PRId64 " ms", broker_id,
@@ -95,7 +91,7 @@ static int64_t last_fetch_ms(const struct controller *controller, int32_t node_i
 static int64_t silence_of(const struct controller *controller, const struct session *session)
 {
     return env_now_ms(controller->env) -
-           max_of(session->evidence.last_ping_ms, last_fetch_ms(controller, session->broker_id));
+           MAX(session->evidence.last_ping_ms, last_fetch_ms(controller, session->broker_id));
 }
 
 static bool is_watched(const struct controller *controller, const struct session *session)
@@ -109,7 +105,7 @@ static bool is_fetching(const struct controller *controller, int32_t node_id)
 {
     return node_id == controller->config.node_id ||
            last_fetch_ms(controller, node_id) >=
-               max_of(env_now_ms(controller->env) - FETCH_SILENCE_MS, 0);
+               MAX(env_now_ms(controller->env) - FETCH_SILENCE_MS, 0);
 }
 
 static bool hears_most_voters(const struct controller *controller)

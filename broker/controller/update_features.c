@@ -59,28 +59,27 @@ static bool supports(const struct update *update, const struct image_feature_ran
                    : update->level == 0;
 }
 
-static bool check_broker(void *ctx, const struct image_broker *broker)
+static bool check_node(struct update *update, const char *role, int32_t id,
+                       const struct image_feature_range *ranges, int32_t count)
 {
-    struct update *update = ctx;
-    if (!supports(update, broker->features, broker->feature_count)) {
+    if (!supports(update, ranges, count)) {
         char reason[64];
-        snprintf(reason, sizeof reason, "broker %" PRId32 " does not support this feature level",
-                 broker->id);
+        snprintf(reason, sizeof reason, "%s %" PRId32 " does not support this feature level", role,
+                 id);
         reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
     }
     return update->error == 0;
 }
 
+static bool check_broker(void *ctx, const struct image_broker *broker)
+{
+    return check_node(ctx, "broker", broker->id, broker->features, broker->feature_count);
+}
+
 static bool check_controller(void *ctx, const struct image_controller *controller)
 {
-    struct update *update = ctx;
-    if (!supports(update, controller->features, controller->feature_count)) {
-        char reason[64];
-        snprintf(reason, sizeof reason,
-                 "controller %" PRId32 " does not support this feature level", controller->id);
-        reject_update(update, KAFKA_INVALID_UPDATE_VERSION, reason);
-    }
-    return update->error == 0;
+    return check_node(ctx, "controller", controller->id, controller->features,
+                      controller->feature_count);
 }
 
 /* Rejects the update if a voter has never registered. Its supported levels are unknown, and it

@@ -206,9 +206,7 @@ struct pmap_key configs_key(enum image_resource type, const char *name, size_t s
     ASSERT(scratch->size == 0);
     uint8_t first = (uint8_t)type;
     bytes_append(scratch, &first, 1);
-    if (size > 0) {
-        bytes_append(scratch, name, size);
-    }
+    bytes_append(scratch, name, size);
     return (struct pmap_key){scratch->data, scratch->size};
 }
 

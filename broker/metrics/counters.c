@@ -29,12 +29,10 @@ void counters_free(struct counters *counters)
     if (counters == NULL) {
         return;
     }
-    struct topic_counters *topic = counters->topics;
+    struct topic_counters *first = counters->topics;
     HASH_CLEAR(hh, counters->topics);
-    while (topic != NULL) {
-        struct topic_counters *next = topic->hh.next;
+    HASH_FOREACH(topic, first) {
         mem_free(topic);
-        topic = next;
     }
     for (int i = 0; i < REQUEST_TYPES; i++) {
         mem_free(counters->requests[i]);

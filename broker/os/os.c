@@ -27,26 +27,22 @@ enum { BUF_POOL_BYTES = 32 << 20 };
 
 enum { CALLBACK_PASSES_MAX = 4 };
 
-static int64_t thread_cpu_us(void)
-{
-    struct timespec now;
-    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
-static int64_t clock_ms(clockid_t clock)
+static int64_t clock_us(clockid_t clock)
 {
     struct timespec now;
     int rc = clock_gettime(clock, &now);
     ASSERT(rc == 0);
-    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+static int64_t thread_cpu_us(void)
+{
+    return clock_us(CLOCK_THREAD_CPUTIME_ID);
 }
 
 int64_t os_monotonic_us(void)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (int64_t)now.tv_sec * 1000000 + now.tv_nsec / 1000;
+    return clock_us(CLOCK_MONOTONIC);
 }
 
 void os_update_clock(struct os *os)
@@ -57,7 +53,7 @@ void os_update_clock(struct os *os)
     int64_t now = os->env.callback_start_us / 1000;
     ASSERT(now >= os->env.now_ms);
     os->env.now_ms = now;
-    os->env.wall_ms = clock_ms(CLOCK_REALTIME);
+    os->env.wall_ms = clock_us(CLOCK_REALTIME) / 1000;
     if (os->env.on_clock_update != NULL) {
         os->env.on_clock_update(os->env.clock_ctx);
     }
@@ -217,7 +213,7 @@ static int watch_finished(struct os *os)
 static void on_trim_due(struct env_timer *timer)
 {
     struct os *os = CONTAINER_OF(timer, struct os, trim_timer);
-    int64_t used_ms = clock_ms(CLOCK_PROCESS_CPUTIME_ID);
+    int64_t used_ms = clock_us(CLOCK_PROCESS_CPUTIME_ID) / 1000;
     if (used_ms - os->trim_cpu_ms < OS_TRIM_EVERY_MS / 10) {
         buf_pool_set_limit(0);
         malloc_trim(0);

@@ -53,9 +53,7 @@ bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms)
 
 static int compare_partitions(const void *left, const void *right)
 {
-    long a = *(const long *)left;
-    long b = *(const long *)right;
-    return COMPARE(a, b);
+    return COMPARE(*(const long *)left, *(const long *)right);
 }
 
 void throttle_parse_list(const char *text, int32_t broker_id, struct throttled_partitions *out)

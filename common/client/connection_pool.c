@@ -357,24 +357,19 @@ void links_tick(struct cluster *c, int64_t now_ms)
     }
 }
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return MIN(a, b);
-}
-
 int64_t links_next_deadline(const struct cluster *c)
 {
     int64_t due = INT64_MAX;
     LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
         if (link->state == LINK_CONNECTING) {
-            due = earlier(due, link->deadline_ms);
+            due = MIN(due, link->deadline_ms);
         } else if (link->state == LINK_IDLE) {
             bool may_connect = !list_empty(&c->waiting) && link->retry_ms > c->now_ms;
-            due = may_connect ? earlier(due, link->retry_ms) : due;
+            due = may_connect ? MIN(due, link->retry_ms) : due;
         } else {
-            due = earlier(due, client_conn_next_deadline(link->conn));
+            due = MIN(due, client_conn_next_deadline(link->conn));
         }
     }
     int64_t stagger_ms = c->next_attempt_ms;
-    return c->needs_any_broker && stagger_ms > c->now_ms ? earlier(due, stagger_ms) : due;
+    return c->needs_any_broker && stagger_ms > c->now_ms ? MIN(due, stagger_ms) : due;
 }

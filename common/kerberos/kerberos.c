@@ -129,9 +129,7 @@ static gss_buffer_desc buffer_of(const void *data, size_t size)
 static void take_buffer(gss_buffer_t buffer, struct bytes *to)
 {
     OM_uint32 unused = 0;
-    if (buffer->length > 0) {
-        bytes_append(to, buffer->value, buffer->length);
-    }
+    bytes_append(to, buffer->value, buffer->length);
     gss_release_buffer(&unused, buffer);
 }
 

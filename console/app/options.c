@@ -506,12 +506,7 @@ static enum err split_arguments(int argc, char **argv, struct arguments *out, st
 
 static bool has_option(const struct arguments *a, const char *name)
 {
-    for (const struct given_option *g = a->options; g < a->options + a->option_count; g++) {
-        if (strcmp(g->row->name, name) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(g, a->options, a->option_count, strcmp(g->row->name, name) == 0);
 }
 
 /* Finds the command. Returns false if there is none. */

@@ -42,9 +42,7 @@ struct statistics_source {
 static void set_cursor(struct bytes *to, const uint8_t *data, size_t size)
 {
     to->size = 0;
-    if (size > 0) {
-        bytes_append(to, data, size);
-    }
+    bytes_append(to, data, size);
 }
 
 static void free_source(struct statistics_source *s)

@@ -48,9 +48,8 @@ void compaction_free(struct compaction *c)
 
 static enum err open_source(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
-    enum err e = segment_open_file(fs, c->path, c->sources[c->at].base_offset, ".log",
-                                   ENV_OPEN_READ, &c->from, text);
-    return e;
+    return segment_open_file(fs, c->path, c->sources[c->at].base_offset, ".log", ENV_OPEN_READ,
+                             &c->from, text);
 }
 
 static void close_source(struct compaction *c)

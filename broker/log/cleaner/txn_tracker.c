@@ -39,12 +39,10 @@ void txn_tracker_init(struct txn_tracker *tracker, const struct txns *aborted)
 
 void txn_tracker_free(struct txn_tracker *tracker)
 {
-    struct producer_with_data *producer = tracker->with_data;
+    struct producer_with_data *first = tracker->with_data;
     HASH_CLEAR(hh, tracker->with_data);
-    while (producer != NULL) {
-        struct producer_with_data *next = producer->hh.next;
+    HASH_FOREACH(producer, first) {
         mem_free(producer);
-        producer = next;
     }
     mem_free(tracker->aborts);
     txns_free(&tracker->empty);

@@ -166,12 +166,10 @@ static struct checked_producer *find_or_add_producer(struct derived_check *check
 
 static void free_producers(struct derived_check *check)
 {
-    struct checked_producer *producer = check->producers;
+    struct checked_producer *first = check->producers;
     HASH_CLEAR(hh, check->producers);
-    while (producer != NULL) {
-        struct checked_producer *next = producer->hh.next;
+    HASH_FOREACH(producer, first) {
         mem_free(producer);
-        producer = next;
     }
 }
 

@@ -55,18 +55,11 @@ static size_t read_entries(struct env_fs *fs, struct env_file *file, int64_t bas
 static int64_t search(struct env_fs *fs, struct env_file *file, int64_t base_offset, int64_t offset)
 {
     int64_t size = 0;
-    int64_t low = 0;
-    int64_t high = env_fs_size(fs, file, &size, NULL) == ERR_NONE ? size / ENTRY_BYTES : 0;
-    while (low < high) {
-        struct gap_entry entry;
-        int64_t middle = low + (high - low) / 2;
-        if (read_entries(fs, file, base_offset, middle, &entry, 1) == 1 && entry.end <= offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    int64_t count = env_fs_size(fs, file, &size, NULL) == ERR_NONE ? size / ENTRY_BYTES : 0;
+    struct gap_entry entry;
+    return BISECT(middle, count,
+                  read_entries(fs, file, base_offset, middle, &entry, 1) == 1 &&
+                      entry.end <= offset);
 }
 
 static void read_window(struct gap_reader *r, int64_t offset)

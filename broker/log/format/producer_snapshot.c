@@ -121,9 +121,7 @@ static void restore_entry(struct producers *p, struct wire_in *in)
 
 static int compare_offsets(const void *a, const void *b)
 {
-    int64_t x = *(const int64_t *)a;
-    int64_t y = *(const int64_t *)b;
-    return COMPARE(x, y);
+    return COMPARE(*(const int64_t *)a, *(const int64_t *)b);
 }
 
 static void list_open_txns(struct producers *p)

@@ -100,16 +100,8 @@ const struct producer *producer_table_next(const struct producer_table *table,
 
 size_t producer_table_page_of(const struct producer_table *table, int64_t id)
 {
-    size_t low = 0;
-    for (size_t high = table->page_count; low + 1 < high;) {
-        size_t middle = low + (high - low) / 2;
-        if (table->pages[middle].first_id <= id) {
-            low = middle;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    size_t after = BISECT(i, table->page_count, i == 0 || table->pages[i].first_id <= id);
+    return after > 0 ? after - 1 : 0;
 }
 
 /* Sets *at to the position that `id` has or would get, and returns true if it is present. */

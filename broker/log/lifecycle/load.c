@@ -113,9 +113,7 @@ static void on_name(void *ctx, const char *name, bool is_dir)
 
 static int by_offset(const void *a, const void *b)
 {
-    int64_t x = *(const int64_t *)a;
-    int64_t y = *(const int64_t *)b;
-    return COMPARE(x, y);
+    return COMPARE(*(const int64_t *)a, *(const int64_t *)b);
 }
 
 static enum err list_names(struct load *load, struct env_fs *fs)

@@ -29,8 +29,7 @@ static struct task_list tasks_of(const struct streams_group_describe_response_as
 
 static size_t count_tasks(struct task_list list)
 {
-    size_t count = COUNT_NESTED(list, partitions);
-    return count;
+    return COUNT_NESTED(list, partitions);
 }
 
 static void add_topic(struct model *draft, struct subtopology *s, struct wire_str name,

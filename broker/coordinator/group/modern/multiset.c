@@ -42,11 +42,9 @@ int64_t multiset_entry_bytes(size_t size)
 
 void multiset_free(struct multiset **set)
 {
-    struct multiset *entry = *set;
+    struct multiset *first = *set;
     HASH_CLEAR(hh, *set);
-    while (entry != NULL) {
-        struct multiset *next = entry->hh.next;
+    HASH_FOREACH(entry, first) {
         mem_free(entry);
-        entry = next;
     }
 }
