@@ -242,7 +242,9 @@ bool topic_config_default_at(const struct broker_settings *bs, size_t index,
                              struct config_view *out)
 {
     for (size_t i = 0; i < settings_table_count(bs->topic_table); i++) {
-        if (!(settings_table_at(bs->topic_table, i)->flags & SETTING_INTERNAL) && index-- == 0) {
+        if (!(settings_table_at(bs->topic_table, i)->flags &
+              (SETTING_INTERNAL | SETTING_UNLISTED)) &&
+            index-- == 0) {
             *out = view_topic(bs, i, NULL);
             return true;
         }

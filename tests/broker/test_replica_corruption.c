@@ -944,6 +944,7 @@ static void a_log_without_a_topic_id_does_not_join_a_recreated_topic(void **stat
     *strrchr(path, '.') = '\0';
     sim_disk_remove(node, path);
     brokers_run(t, 3000);
+    brokers_set_topic_config(t, "t", "deleted.topic.retention.ms", "0");
     brokers_delete_topic(t, "t");
     brokers_create_topic(t, "t");
     brokers_produce(t, "t", 5);

@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/held_topics.h"
 #include "broker/metadata/owned_moves.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
@@ -436,7 +437,9 @@ static bool check_topic(void *ctx, const struct image_topic *topic)
         for (int32_t i = 0; i < change.after->replicas.count; i++) {
             int32_t id = change.after->replicas.ids[i];
             healing->unfilled_id = id == healing->unfilled_id ? 0 : healing->unfilled_id;
+            /* An undeleted replica returns where its files are, and must be drained again. */
             if (stored_table_has_drain(self->before, id) &&
+                !held_topic_exists(self->before, &topic->id) &&
                 (change.before == NULL || !ids_contain(change.before->replicas, id))) {
                 report_violation(&self->run->status,
                                  "self-healing: the drained broker %d got a replica of %s-%d", id,
