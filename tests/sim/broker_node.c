@@ -293,6 +293,9 @@ static void set_leader_rebalance(struct server *server)
 
 static void set_log_internals(struct server *server)
 {
+    if (!server->simulation->undeletes) {
+        set(server, "deleted.topic.retention.ms", "0");
+    }
     struct simulation *run = server->simulation;
     if (run->is_unsynced) {
         set_number(server, "log.flush.interval.messages",
@@ -329,9 +332,6 @@ void server_configure(struct server *server, const char *voters)
     struct err_text why = {""};
     server->settings = broker_settings_new();
     set_number(server, "node.id", server->id);
-    if (!run->undeletes) {
-        set(server, "deleted.topic.retention.ms", "0");
-    }
     set(server, "log.dirs",
         run->dir_moves || run->hung_disk || random_chance(run, run->healing != NULL ? 50 : 25)
             ? SERVER_METADATA_DIR ",/data/b"
