@@ -286,7 +286,9 @@ static void check_description(struct simulation *run, const struct known_topic *
     struct arena arena = {0};
     struct backup_partition stored;
     (void)backup_history_describe(run, topic, index, &stored, &arena);
-    if (stored.end_offset < known->reported_end || stored.log_start_offset > known->max_start) {
+    /* A new leader may have expired records that its predecessor skipped. */
+    if (MAX(stored.end_offset, known->max_start) < known->reported_end ||
+        stored.log_start_offset > known->max_start) {
         report_violation(&run->status,
                          "data loss: the backup of %s-%d has the offsets [%lld, %lld), but "
                          "[%lld, %lld) were reported",
