@@ -2,7 +2,7 @@
 
 #include "broker/log/trim/tiering.h"
 #include "broker/server/server_internal.h"
-#include "tests/sim/workloads/tiering.h"
+#include "tests/sim/workloads/disaster.h"
 
 enum { FAULTY_RUNS_PERCENT = 75, GAP_MAX_US = 4000000, FAULT_MAX_US = 4000000 };
 enum { DELAY_MAX_US = 1000000, POLL_US = 200000, UPLOADER_FAULT_PERCENT = 20 };
@@ -73,8 +73,9 @@ static void begin_fault(void *ctx)
     if (run->recovering) {
         return;
     }
-    /* In a cluster, a write may need a follower that needs the store. */
-    faults->outlasts_producers = run->broker_count == 1 && random_chance(run, 15);
+    /* In a cluster, a write may need a follower that needs the store. So does a restore. */
+    faults->outlasts_producers =
+        run->broker_count == 1 && random_chance(run, 15) && !disaster_has_struck(run);
     if (faults->outlasts_producers) {
         sim_store_set_fault(run->sim,
                             (struct sim_store_fault){.op_mask = SIM_STORE_ANY_OP, .hangs = true});
