@@ -38,7 +38,7 @@ class BackedUpCluster(Cluster):
                          'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', *settings)
         self.node, = self.brokers
         self.common_settings = self.node.settings
-        self.records = {}
+        self.records, self.end_offsets = {}, {}
         self.run(BARNABASD)
 
     def run(self, program):
@@ -53,9 +53,10 @@ class BackedUpCluster(Cluster):
     def write(self, topic):
         """Each record's key is its offset."""
         known = self.records.setdefault(topic, [])
-        new = [b'%d:%s' % (len(known) + i, topic.encode()) for i in range(RECORDS)]
+        new = [b'%d:%s' % (self.end_offsets.get(topic, 0) + i, topic.encode()) for i in range(RECORDS)]
         self.kcat('-P', '-t', topic, '-K:', '-Xenable.idempotence=true', data=b'\n'.join(new))
         known += new
+        self.end_offsets[topic] = self.end_offsets.get(topic, 0) + RECORDS
 
     def check_records(self):
         for topic, expected in self.records.items():
@@ -70,6 +71,7 @@ class BackedUpCluster(Cluster):
         self.until('%s is backed up' % topic, is_backed_up)
         self.command('backup', 'restore', topic, '--as', name)
         self.records[name] = list(self.records[topic])
+        self.end_offsets[name] = self.end_offsets[topic] + 1  # A marker resets the source's producers.
 
     def held_directories(self):
         return list(Path(self.node.data).glob('held-0*'))
@@ -88,7 +90,7 @@ def go_back_and_forward(program, store_settings, from_snapshot):
     cluster.restore('tiered', 'taken-over')
     cluster.command('backup', 'take-over', 'taken-over')
     for topic in 'tiered', 'taken-over':
-        cluster.until('%s has no local records' % topic, lambda: local_segments(cluster.node, topic, 0) == [RECORDS])
+        cluster.until('%s has no local records' % topic, lambda: local_segments(cluster.node, topic, 0)[0] >= RECORDS)
     cluster.check_records()
     cluster.until('the snapshot is as intended', lambda: (b'taken-over' in cluster.node.snapshot()) == from_snapshot)
     cluster.stop()
