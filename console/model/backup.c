@@ -41,6 +41,7 @@ struct backup_totals backup_totals_of(const struct model_topic *t)
             sum.error = sum.error != NULL ? sum.error : b->error;
         }
     }
+    sum.target_ms = model_known(sum.exposure_ms.number) ? sum.target_ms : sum.exposure_ms.number;
     return sum;
 }
 

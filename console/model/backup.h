@@ -16,6 +16,10 @@ struct partition_backup {
     const char *error;        /* May be NULL. */
 };
 
+struct restore_note {
+    const char *text;
+};
+
 /* One topic of DescribeRestores, summed over its partitions. backup_fields.c describes the members.
  */
 struct model_restore {
@@ -25,15 +29,14 @@ struct model_restore {
     struct uuid source_id;
     bool is_done;
     bool is_taking_over;
+    bool has_omission;
     int64_t partitions_done;
     int64_t total_bytes;
     int64_t restored_bytes;
     int64_t borrowed_segments;
     int64_t aborted_count;
     const char *error; /* May be NULL. */
-    struct restore_note {
-        const char *text;
-    } * notes;
+    struct restore_note *notes;
     int note_count;
 };
 

@@ -34,6 +34,9 @@ static void release(struct action_query *q)
         action_query_free(q);
         return;
     }
+    if (q->is_optional) {
+        q->error.text[0] = '\0';
+    }
     action_query_free(a->query);
     a->query = q;
     a->spec.queried = q->data;

@@ -14,6 +14,7 @@ struct action_query {
     struct arena arena; /* For `data`, request bodies and copies of response strings. */
     void *data;
     struct err_text error; /* Set by a transport error or by the kind; empty on success. */
+    bool is_optional; /* Set by the kind: an error leaves `data` as it is, and is not reported. */
     /* The remaining fields belong to the engine. */
     struct action *action; /* NULL once the action has been closed. */
     struct admin_client *client;

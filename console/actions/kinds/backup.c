@@ -130,13 +130,23 @@ static char *describe_partition(const struct catalog_partition *p, enum restore_
 
 /* Adds a row for each partition, whose `detail` is the topic's name. Returns false if the topic is
  * left out. */
-static bool plan_topic(struct action_plan *plan, const struct recovery_options *o,
-                       const struct model *m, const struct catalog_topic *t)
+static bool plan_topic(struct action_plan *plan, const struct catalog *c, const struct model *m,
+                       const struct catalog_topic *t)
 {
+    const struct recovery_options *o = &c->options;
     const char *name = o->new_name != NULL ? o->new_name : t->name;
     const struct model_restore *earlier = backup_find_restore(m, name);
-    bool repeats = earlier != NULL && uuid_equal(&earlier->source_id, &t->is.topic_id);
-    if (!repeats && model_find_topic(m, name) != NULL) {
+    const struct model_topic *live = model_find_topic(m, name);
+    /* In a cluster with the source's id and prefix, the name now selects the restored topic. */
+    bool repeats = earlier != NULL && strcmp(earlier->key_prefix, c->key_prefix) == 0 &&
+                   wire_str_is(c->source->cluster_id, earlier->cluster_id) &&
+                   (uuid_equal(&earlier->source_id, &t->is.topic_id) ||
+                    (live != NULL && uuid_equal(&live->id, &t->is.topic_id)));
+    if (!repeats && t + 1 < c->topics.items + c->topics.count && strcmp(t[1].name, t->name) == 0) {
+        text_add(action_add_notice(plan), "The id %s selects an older topic named %s.",
+                 uuid_format(&t[1].is.topic_id, TEXT_BUFFER), TEXT_SAFE(t->name));
+    }
+    if (!repeats && live != NULL) {
         action_leave_out(plan, name, -1, "the topic exists; choose another name with --as");
         return false;
     }
@@ -156,7 +166,7 @@ static bool plan_topic(struct action_plan *plan, const struct recovery_options *
                 ? "only its settings: its records were not backed up"
                 : describe_partition(&t->partitions.items[i], o->on_gap, TEXT_BUFFER));
         row->detail = name;
-        row->topic_id = t->is.topic_id;
+        row->topic_id = repeats ? earlier->source_id : t->is.topic_id;
         row->joins_previous = i > 0;
     }
     return true;
@@ -220,7 +230,7 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     }
     plan_security(plan, c, m);
     FOR_EACH_ITEM(t, c->topics) {
-        borrows |= t->is_selected && plan_topic(plan, &c->options, m, t) && t->is.is_tiered;
+        borrows |= t->is_selected && plan_topic(plan, c, m, t) && t->is.is_tiered;
     }
     if (borrows) {
         text_add(action_add_detail(plan, "depends on"),
@@ -377,6 +387,9 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_restore *r =
             row->detail == NULL || row->joins_previous ? NULL : backup_find_restore(m, row->detail);
+        if (r != NULL && r->has_omission && now[0] == '\0') {
+            text_add(now, "--on-gap has left out records; ");
+        }
         borrowed = model_sum(borrowed, r == NULL ? 0 : r->borrowed_segments);
         aborted = model_sum(aborted, r == NULL ? 0 : r->aborted_count);
     }
@@ -461,14 +474,16 @@ static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, const struct action_plan *previewed,
                        struct err_text *text)
 {
-    const char *owner =
-        spec->queried == NULL ? "unknown" : catalog_format_cluster(spec->queried, TEXT_BUFFER);
+    const char *owner = spec->queried == NULL ? "none, or a cluster without a backup"
+                                              : catalog_format_cluster(spec->queried, TEXT_BUFFER);
     (void)previewed, (void)text;
     action_resource_begin(plan, 1);
     action_resource_row(plan, "owner", owner, m->cluster_id);
     text_add(plan->title, "Claim the key prefix");
     text_add(action_add_detail(plan, "owner"), "%s", owner);
-    text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up.");
+    text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up. "
+                           "Finish all restores first: if a lost cluster had the same id, this "
+                           "replaces its saved offsets, ACLs and quotas.");
     snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
     plan->possible = plan->volatile_rows = true;
     return true;

@@ -28,11 +28,8 @@ static enum err resolve_deletion(struct action_spec *spec, const struct model *m
 
 static bool is_held(const struct list_deleted_topics_response *held, const struct action_row *row)
 {
-    bool found = false;
-    FOR_EACH_ITEM(t, held->topics) {
-        found |= uuid_equal(&t->topic_id, &row->topic_id);
-    }
-    return found;
+    return ARRAY_ANY(t, held->topics.items, held->topics.count,
+                     uuid_equal(&t->topic_id, &row->topic_id));
 }
 
 static void read_held_topics(struct action_query *q, const void *response, void *item)
@@ -50,8 +47,8 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
 {
     struct list_deleted_topics_request *body = arena_alloc(&q->arena, sizeof *body);
     (void)m;
-    body->name = spec->ops == &action_topic_hold ? wire_str(arena_strdup(&q->arena, spec->topic))
-                                                 : WIRE_STR_NULL;
+    q->is_optional = spec->ops == &action_topic_hold; /* The preview then promises nothing. */
+    body->name = q->is_optional ? wire_str(arena_strdup(&q->arena, spec->topic)) : WIRE_STR_NULL;
     action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, body, read_held_topics, NULL);
 }
 
@@ -243,11 +240,8 @@ static void send_held(struct admin_request *r, const struct action *a)
 
 static bool verify_purge(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
-    bool remains = false;
+    bool remains = ARRAY_ANY(row, a->plan.rows, a->plan.row_count, is_held(a->spec.queried, row));
     (void)m;
-    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
-        remains |= is_held(a->spec.queried, row);
-    }
     text_add(now, "%s", remains ? "still held" : "no longer held; the brokers erase its data");
     return !remains;
 }

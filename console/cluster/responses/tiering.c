@@ -171,6 +171,7 @@ static struct model_restore read_restore(struct arena *arena,
                                    p->error_message.size, p->error_message.data);
         }
         if (p->omission.size > 0) {
+            r.has_omission = true;
             add_restore_note(arena, &r,
                              TEXT_FORMAT("partition %d: %.*s", (int)p->partition, p->omission.size,
                                          p->omission.data));

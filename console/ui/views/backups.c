@@ -37,7 +37,8 @@ static void details(const struct view *v, const struct row *row, struct view_hea
     const struct model_restore *r =
         row == NULL ? NULL : backup_find_restore(v->model, row->id.name);
     const char *error = row == NULL ? NULL : backup_totals_of(row->item).error;
-    view_head_text(out, STYLE_NORMAL, r != NULL || error != NULL ? row->id.name : NULL);
+    view_head_text(out, STYLE_NORMAL,
+                   r != NULL || error != NULL ? TEXT_FORMAT("topic %s", row->id.name) : NULL);
     view_head_text(out, STYLE_WARNING, error);
     if (r != NULL) {
         text_add(view_head_line(out, STYLE_NORMAL), "source: cluster %s under the key prefix '%s'",
