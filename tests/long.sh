@@ -10,6 +10,7 @@
 #   power        200 simulated power failures of a whole cluster
 #   power-cuts   100 rounds of power cuts of a real broker, and 30 of three, on ext4 and on XFS images (needs root)
 #   damage       truncated files and flipped bits, and 300 crashes of three nodes with damage to a file or an object on MinIO
+#   disaster     the loss of all disks of three nodes, and their restore from MinIO, SeaweedFS and Garage
 #   namespaces   network and process faults, with brokers in network namespaces
 #   kills        50 SIGKILLs of one broker under load
 #   restarts     repeated failover of leaders, controllers and group coordinators
@@ -210,6 +211,13 @@ run_damage() {
     integration ../interop/crash_with_damage ROUNDS=300 SEED="$SIM_FIRST"
 }
 
+run_disaster() {
+    build release
+    for store in minio seaweedfs garage; do
+        integration test_disaster STORE="$store"
+    done
+}
+
 run_upgrade() {
     build release
     python3 -B tests/integration/rolling_upgrade.py "${UPGRADE_FROM:-62735d98}"
@@ -252,7 +260,7 @@ service() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-[ $# -gt 0 ] || set -- fuzz sim exhaustive clang power power-cuts damage namespaces kills restarts maintenance upgrade interop kafka-tests full overload image debian arm64 soak
+[ $# -gt 0 ] || set -- fuzz sim exhaustive clang power power-cuts damage disaster namespaces kills restarts maintenance upgrade interop kafka-tests full overload image debian arm64 soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
@@ -264,6 +272,7 @@ for suite in "$@"; do
     overload) run_overload ;;
     soak) run_soak ;;
     damage) run_damage ;;
+    disaster) run_disaster ;;
     kills) run_kills ;;
     restarts) run_restarts ;;
     maintenance) run_maintenance ;;
@@ -275,7 +284,7 @@ for suite in "$@"; do
     image | arm64) service "$suite" ;;
     debian) for release in bookworm trixie; do service fresh_debian "$release"; done ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, clang, power, power-cuts, damage, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, overload, image, debian, arm64, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, clang, power, power-cuts, damage, disaster, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, overload, image, debian, arm64, soak" >&2
         exit 2
         ;;
     esac

@@ -1,0 +1,145 @@
+"""The backup commands, their refusals, and the health of backups. tests/integration/test_disaster.py checks the records."""
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / 'integration'))
+from backup_fixture import TARGET, TIERED, BackupCluster
+from cluster_fixture import BARNABAS, need
+from test_ui_with_faulty_cluster import Mock
+
+AUTHORIZER = ['super.users=User:ANONYMOUS', 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer']
+
+
+class Backup(unittest.TestCase):
+    def start(self, prefix, *settings):
+        return BackupCluster(self, 1, {'rsm.config.storage.root': str(self.store)}, prefix, *AUTHORIZER, *settings)
+
+    def setUp(self):
+        self.store = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.old = self.start('old/')
+
+    def fill(self, topic, settings, segments):
+        self.old.run('topic create %s 1 1 %s' % (topic, settings))
+        for number in range(segments):
+            self.old.write(topic, 0, str(number))
+            self.old.wait_backed_up(topic)
+        return self.old.read(topic)
+
+    def wait_for_check(self, cluster, text):
+        cluster.until(text, lambda: text in cluster.attempt('cluster check --sample 0.1').stdout)
+        cluster.run('cluster check --sample 0.1', 1)
+
+    def test_restore_into_an_existing_cluster(self):
+        old, new = self.old, self.start('new/')
+        old.run('topic create scratch 2 1')
+        old.run('acl allow alice read,write topic:orders')
+        old.run('quota set user=alice produce=1000 fetch=2000')
+        records = self.fill('orders', TIERED, 1)
+        old.commit('billing', 'orders', 0, 3)
+        old.until('a description', lambda: 'groups: 1, ACLs: 2, quotas: 2' in old.attempt('backup list').stdout)
+        self.assertEqual([old.status(topic)['state'] for topic in ('orders', 'scratch')], ['ok', 'no backup'])
+        old.close()
+
+        self.assertIn("'other/' has no backup", new.run('backup list --source other/', 3))
+        self.assertRegex(new.run('backup list --source old/ --format csv'), r'orders,\S+,1,tiered,false\nscratch,\S+,2,none,false')
+        self.assertIn('has no topic odrers', new.run('backup restore odrers --source old/', 1))
+        self.assertIn('2 are selected', new.run("backup restore '*' --source old/ --as x", 1))
+        new.run('topic create orders 1 1')
+        self.assertRegex(new.run("backup restore '*' --source old/", 1), '(?s)not backed up.*orders  left out: the topic exists')
+        self.assertEqual((new.read('orders'), len(new.partitions('scratch'))), ([], 2))
+
+        restore = 'backup restore orders retention.ms=9d --source old/ --as copy --no-groups'
+        new.run(restore + ' --acls --quotas --dry-run --read-only')
+        new.run(restore)
+        self.assertEqual((new.read('copy'), new.committed('billing', 'copy')), (records, -1))
+        self.assertEqual(new.rows('acl list') + new.rows('quota list'), [])
+        self.assertIn('retention.ms=777600000', new.run('topic describe copy'))
+        with self.assertRaisesRegex(AssertionError, 'cannot be undone'):
+            new.command('change', 'undo', 'last')
+        new.run('quota set user=alice produce=5000')
+        self.assertRegex(new.run(restore + ' --acls --quotas', 1), '(?s)requested earlier.*already set to 5000')
+        self.assertEqual((len(new.rows('acl list')), sorted(row['limit'] for row in new.rows('quota list'))), (2, [2000, 5000]))
+
+        self.assertEqual(new.status('copy')['state'], 'borrowing')
+        self.assertRegex(new.run('cluster check-migration', 2), r"borrowed\s+from\s+the\s+key\s+prefix\s+'old/'")
+        self.assertIn('no restored topic', new.run('backup take-over orders', 1))
+        new.run('backup take-over copy')
+        self.assertIn('Nothing to do', new.run('backup take-over copy'))
+        self.assertNotIn('borrowed', new.run('cluster check-migration', 1))
+        shutil.rmtree(self.store / 'old')
+        new.broker(1).stop()
+        new.start()
+        self.assertEqual(new.read('copy'), records)
+
+    def test_gaps_and_damage(self):
+        records = self.fill('orders', TIERED, 3)
+        self.fill('plain', TARGET, 1)
+        self.old.close()
+        missing = sorted(self.store.glob('old/orders-*/0/*.log'))[1]
+        missing.unlink()
+        new = self.start('new/')
+        self.assertIn(missing.name, new.run('backup list orders --source old/', 1))
+        self.assertRegex(new.run('backup restore orders --source old/', 1), '--on-gap.*' + missing.name)
+        for side, offsets, expected in ('before', '0 to 9', records[:10]), ('after', '20 to 29', records[20:]):
+            self.assertRegex(new.run('backup restore orders --source old/ --as %s --on-gap keep-%s' % (side, side)),
+                             '(?s)offsets %s.*has left out records' % offsets)
+            self.assertEqual(new.read(side), expected)
+            self.assertIn(missing.name, str(new.status(side)['restore']['differences']))
+
+        damaged, = self.store.glob('old/plain-*/0/*.log')
+        intact = damaged.read_bytes()
+        damaged.write_bytes(intact[:-3] + b'bad')
+        self.assertIn('Started', new.run('backup restore plain --source old/ --no-wait'))
+        self.wait_for_check(new, 'the restore of plain is failing')
+        self.assertIn(damaged.stem, new.run('backup status'))
+        damaged.write_bytes(intact)
+        new.run('backup restore plain --source old/')
+        self.assertEqual(len(new.read('plain')), 10)
+
+    def test_cluster_with_the_lost_id_and_prefix(self):
+        records = self.fill('orders', TIERED, 1)
+        self.old.commit('billing', 'orders', 0, 3)
+        self.old.until('a description', lambda: 'groups: 1' in self.old.attempt('backup list').stdout)
+        cluster_id = self.old.rows('cluster check')['cluster_id']
+        self.old.close()
+        new = self.start('old/', 'cluster.id=' + cluster_id)
+        new.run("backup restore '*'")
+        self.assertEqual((new.read('orders'), new.committed('billing', 'orders')), (records, 3))
+        new.wait_backed_up('orders')
+        self.assertIn('requested earlier', new.run("backup restore '*'"))
+
+    def test_two_clusters_with_one_prefix(self):
+        records = self.fill('orders', TIERED, 1)
+        old, new = self.old, self.start('old/')
+        new.run('backup restore orders')
+        self.assertEqual(new.read('orders'), records)
+        self.assertIn('--confirm cluster', new.run('backup claim', 1))
+        new.run('backup claim --confirm cluster')
+        self.wait_for_check(old, 'owns the key prefix')
+        old.write('orders', 0, 'exposed')
+        self.wait_for_check(old, '1 topic misses its backup target')
+        self.assertEqual(old.status('orders')['state'], 'target missed')
+        self.assertIn('one of these ids', old.run('backup list --source-cluster other', 3))
+        old.run('backup claim --confirm cluster')
+        old.wait_backed_up('orders')
+
+
+class WithoutPrivateApis(unittest.TestCase):
+    def test_commands_name_the_cause(self):
+        with Mock() as mock, tempfile.TemporaryDirectory() as state:
+            for line, status in [('backup list', 3), ('backup status', 3), ('topic list-deleted', 3), ('backup restore a', 1),
+                                 ('backup take-over a', 1), ('backup claim', 1), ('topic undelete a', 1), ('topic purge a', 1)]:
+                done = subprocess.run([BARNABAS, '-b', mock.bootstrap, '--timeout', '30', *line.split()], capture_output=True, text=True,
+                                      timeout=60, env=dict(os.environ, XDG_STATE_HOME=state))
+                self.assertIn('Apache Kafka and Barnabas 0.9.0 cannot', done.stdout + done.stderr, line)
+                self.assertEqual(done.returncode, status, line)
+
+
+if __name__ == '__main__':
+    need('kcat')
+    unittest.main()
