@@ -1,5 +1,7 @@
 #include "console/app/listing_gaps.h"
 
+#include "console/model/backup.h"
+
 /* What each view needs besides the success of the requests for its view_ops.parts. */
 static const unsigned needs[VIEW_COUNT] = {
     [VIEW_OVERVIEW] = NEEDS_LIVE_BROKERS | NEEDS_PARTITIONS | NEEDS_GROUPS,
@@ -28,6 +30,18 @@ struct gaps listing_gaps_find(const struct model *m, const struct view_target *t
 {
     struct gap_scope scope = {view_ops_of(target->id)->parts | more_parts, needs[target->id],
                               target->topic, target->group, target->broker};
+    /* A topic has no offsets while it is being restored, which leaves no gap in its state. */
+    bool has_states = m != NULL && target->id == VIEW_BACKUPS;
+    for (int i = 0; has_states && i < m->topic_count; i++) {
+        const struct model_restore *r = backup_find_restore(m, m->topics[i].name);
+        struct field_value exposure = backup_totals_of(&m->topics[i]).exposure_ms;
+        has_states = (r != NULL && !r->is_done) || exposure.number == MODEL_NONE ||
+                     value_is_complete(exposure);
+    }
+    if (has_states) {
+        scope.parts &= ~(1u << MODEL_OFFSETS);
+        scope.needs = 0;
+    }
     return m != NULL && scope.parts != 0 ? gaps_find(m, &scope) : (struct gaps){0};
 }
 

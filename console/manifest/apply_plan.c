@@ -114,7 +114,7 @@ static void plan_config(struct planner *pl, const struct manifest_topic *w,
 {
     char description[TEXT_MAX] = "";
     const char *key = c.change.key;
-    const struct model_setting *now = model_find_setting(s, key);
+    const struct model_setting *now = alter_configs_find_topic_setting(s, key);
     if (now == NULL || now->sensitive) {
         refuse(pl, name_config(pl, w->name, key), c.line,
                now == NULL ? "unknown config name"

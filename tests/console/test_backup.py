@@ -8,6 +8,7 @@ import unittest
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / 'integration'))
+import guide_steps
 from backup_fixture import TARGET, TIERED, BackupCluster
 from cluster_fixture import BARNABAS, need
 from test_ui_with_faulty_cluster import Mock
@@ -33,6 +34,20 @@ class Backup(unittest.TestCase):
     def wait_for_check(self, cluster, text):
         cluster.until(text, lambda: text in cluster.attempt('cluster check --sample 0.1').stdout)
         cluster.run('cluster check --sample 0.1', 1)
+
+    def test_set_up_as_in_the_guide(self):
+        self.old.run('topic create orders 1 1')
+        for step in 2, 3, 4:
+            for words in guide_steps.commands('backup.md', 'Setting up backups', step, {'15m': '1s'}):
+                self.old.command(*words[1:], '--timeout', '30')
+            self.old.write('orders', 0, str(step))
+            self.old.wait_backed_up('orders')
+        self.old.run('topic alter-config orders remote.backup.target.ms')
+        self.old.until('no backup', lambda: self.old.status('orders')['state'] == 'no backup')
+        self.assertEqual(len(self.old.rows('topic list-deleted')), 1)
+        self.old.run('cluster alter-config deleted.topic.retention.ms=0', 1)
+        self.old.run('cluster alter-config deleted.topic.retention.ms=0 --confirm cluster')
+        self.old.until('the purge', lambda: not self.old.rows('topic list-deleted'))
 
     def test_restore_into_an_existing_cluster(self):
         old, new = self.old, self.start('new/')

@@ -198,7 +198,7 @@ static bool adds_policy(const char *from, const char *to, const char *policy)
 static bool may_delete_records(const char *key, const char *from, const char *to)
 {
     static const char *const bounds[] = {"retention.ms", "retention.bytes", "retention.minutes",
-                                         "retention.hours"};
+                                         "retention.hours", "deleted.topic.retention.ms"};
     /* Strip the "log." prefix, so that broker configs match their topic-level names. */
     key += strncmp(key, "log.", 4) == 0 ? 4 : 0;
     if (strcmp(key, "cleanup.policy") == 0) {
@@ -273,6 +273,7 @@ static bool is_barnabasd_config(const char *key)
     return command_list_contains("client.memory.max.bytes client.memory.max.bytes.per.principal "
                                  "log.scrubber.backoff.ms log.scrubber.io.max.bytes.per.second "
                                  "network.threads.min.load.percent remote.log.reader.cache.bytes "
+                                 "deleted.topic.retention.ms remote.backup.interval.ms "
                                  "metrics.detail remote.log.scrubber.interval.ms "
                                  "remote.log.scrubber.read.max.bytes.per.day "
                                  "self.healing.disk.mode self.healing.disk.threshold.percent "
@@ -283,6 +284,18 @@ static bool is_barnabasd_config(const char *key)
                                  key);
 }
 
+const struct model_setting *alter_configs_find_topic_setting(const struct model_settings *s,
+                                                             const char *key)
+{
+    static const struct model_setting unlisted[] = {
+        {.name = "deleted.topic.retention.ms", .source = "default"},
+        {.name = "remote.backup.target.ms", .source = "default"}};
+    const struct model_setting *now = model_find_setting(s, key);
+    return now != NULL
+               ? now
+               : ARRAY_FIND(one, unlisted, ARRAY_LENGTH(unlisted), strcmp(one->name, key) == 0);
+}
+
 /* Returns a config's current state, or NULL if the resource has no such config. Brokers list the
  * throttle rates, barnabasd's own configs and those of one listener only while they are set. */
 static const struct model_setting *find_setting(const struct action_spec *spec,
@@ -291,7 +304,9 @@ static const struct model_setting *find_setting(const struct action_spec *spec,
     static const char prefix[] = "listener.name.";
     static const struct model_setting unset = {.source = "default"};
     static const struct model_setting unset_secret = {.source = "default", .sensitive = true};
-    const struct model_setting *now = model_find_setting(s, key);
+    const struct model_setting *now = resource_of(spec) == CONFIG_RESOURCE_TOPIC
+                                          ? alter_configs_find_topic_setting(s, key)
+                                          : model_find_setting(s, key);
     if (now != NULL || resource_of(spec) != CONFIG_RESOURCE_BROKER) {
         return now;
     }
@@ -361,7 +376,7 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
                          : "unknown config name";
         return;
     }
-    if (to != NULL && is_barnabasd_config(change.key)) {
+    if (to != NULL && t == NULL && is_barnabasd_config(change.key)) {
         pl->barnabasd_config = change.key;
     }
     /* A broker's own override hides the values that the other brokers use. */

@@ -4,6 +4,10 @@
 
 #include "console/actions/kinds/config_list.h"
 
+/* Like model_find_setting(), but also knows the configs that barnabasd lists only while they are
+ * set. Apache Kafka refuses to set them. */
+const struct model_setting *alter_configs_find_topic_setting(const struct model_settings *s,
+                                                             const char *key);
 /* Adds and returns a row that changes the config `now` of `t`. Appends "OLD -> NEW" to `out`. */
 struct action_row *alter_configs_add_topic_row(struct action_plan *plan,
                                                const struct model_topic *t,
