@@ -42,7 +42,7 @@ class Backup(unittest.TestCase):
                 self.old.command(*words[1:], '--timeout', '30')
             self.old.write('orders', 0, str(step))
             self.old.wait_backed_up('orders')
-        self.old.run('topic alter-config orders remote.backup.target.ms')
+        self.old.run('topic alter-config orders remote.backup.target.ms remote.log.delete.on.disable=true')
         self.old.until('no backup', lambda: self.old.status('orders')['state'] == 'no backup')
         self.assertEqual(len(self.old.rows('topic list-deleted')), 1)
         self.old.run('cluster alter-config deleted.topic.retention.ms=0', 1)
