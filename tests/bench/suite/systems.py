@@ -143,9 +143,10 @@ class BrokerCluster:
 
 
 class Barnabas(BrokerCluster):
-    def __init__(self, binary, nodes=1, *settings):
+    def __init__(self, binary, nodes=1, *settings, extra_dirs=0):
         class Broker(cluster_fixture.Broker):
             def arguments(self):
+                self.more_dirs = self.more_dirs or ['%s-%d' % (self.data, i) for i in range(extra_dirs)]
                 return [binary] + super().arguments()[1:]
 
         class Cluster(cluster_fixture.Cluster):
