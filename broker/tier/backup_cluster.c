@@ -16,13 +16,18 @@
 #include "broker/tier/backup.h"
 #include "common/wire/kafka_error.h"
 
-enum { FETCH_WINDOW = 32, GROUPS_MAX_BYTES = BACKUP_OBJECT_MAX_BYTES / 4 * 3 };
+enum {
+    FETCH_WINDOW = 32,
+    ABSENT_ROUNDS_MAX = 2,
+    GROUPS_MAX_BYTES = BACKUP_OBJECT_MAX_BYTES / 4 * 3
+};
 
 struct saved_group {
     UT_hash_handle hh;
     struct backup_cluster_offset *offsets; /* Their metadata follows them in the same block. */
     size_t bytes;
     int32_t offset_count;
+    int32_t absent_rounds; /* The consecutive responses that have lacked a saved offset. */
     char id[];
 };
 
@@ -369,6 +374,14 @@ static bool note_failure(struct rpc_entry *entry, const struct client_result *re
     return result->response == NULL || code != KAFKA_NONE;
 }
 
+static int compare_saved_offsets(const void *left, const void *right)
+{
+    const struct backup_cluster_offset *a = left;
+    const struct backup_cluster_offset *b = right;
+    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
+    return order != 0 ? order : COMPARE(a->partition, b->partition);
+}
+
 static void on_offsets_fetched(struct rpc_entry *entry, const struct client_result *result)
 {
     struct cluster_description *cluster = entry->ctx;
@@ -396,13 +409,24 @@ static void on_offsets_fetched(struct rpc_entry *entry, const struct client_resu
                 count -= partition->committed_offset < 0;
             }
         }
-        FOR_EACH(offset, group->offsets, group->offset_count) { /* OffsetFetch hides these. */
-            if (held_topic_exists(image, &offset->topic_id)) {
+        /* OffsetFetch hides a held topic, and the coordinator may learn of a deletion earlier, or
+         * of an undelete later, than this broker. */
+        size_t fetched_count = count;
+        bool has_absent = false;
+        ARRAY_SORT(offsets, count, compare_saved_offsets);
+        FOR_EACH(offset, group->offsets, group->offset_count) {
+            bool is_absent =
+                group->absent_rounds < ABSENT_ROUNDS_MAX &&
+                image_topic_by_id(image, &offset->topic_id) != NULL &&
+                ARRAY_SEARCH(offset, offsets, fetched_count, compare_saved_offsets) == NULL;
+            has_absent |= is_absent;
+            if (is_absent || held_topic_exists(image, &offset->topic_id)) {
                 *MEM_PUSH(offsets, count, capacity) = *offset;
                 offsets[count - 1].metadata.data =
                     arena_dup(&entry->arena, offset->metadata.data, (size_t)offset->metadata.size);
             }
         }
+        group->absent_rounds = has_absent ? group->absent_rounds + 1 : 0;
         save_offsets(cluster, group, offsets, count);
         mem_free(offsets);
     }

@@ -479,6 +479,30 @@ static void offsets_are_saved_and_outlast_their_coordinator(void **state)
     assert_non_null(tier_status(brokers_get(t, writer)->broker->tier).description.message);
 }
 
+/* The coordinator gives the same answer while it hides the offsets of a held topic. */
+static void one_response_without_an_offset_does_not_remove_it(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("delete");
+    brokers_create_topic(t, "__consumer_offsets");
+    brokers_run(t, 3000);
+    struct txn_fixture f = {.cluster = t};
+    struct offset_commit_request *request = request_new(WIRE_OFFSET_COMMIT, &arena);
+    request->group_id = wire_str("g");
+    ITEMS_NEW(&arena, request->topics, 1)->name = wire_str("t");
+    ITEMS_NEW(&arena, request->topics.items->partitions, 1)->committed_offset = 7;
+    call_leader(&f, "__consumer_offsets", WIRE_OFFSET_COMMIT, 8, request);
+    brokers_run(t, 3000);
+    request->topics.items->partitions.items->committed_offset = -1;
+    call_leader(&f, "__consumer_offsets", WIRE_OFFSET_COMMIT, 8, request);
+    arena_free(&f.arena);
+    brokers_run(t, 1500);
+    assert_int_equal(described_cluster()->groups.count, 1);
+    brokers_run(t, 3000);
+    assert_int_equal(described_cluster()->groups.count, 0);
+}
+
 static void copy_object(void *ctx, const char *key, struct bytes *object)
 {
     sim_store_put(ctx, key, object->data, object->size);
@@ -604,6 +628,7 @@ int main(void)
         cmocka_unit_test_teardown(a_foreign_claim_stops_writes_and_deletions, end_cluster),
         cmocka_unit_test_teardown(tiering_needs_no_listing, end_cluster),
         cmocka_unit_test_teardown(a_description_goes_with_its_topic_after_a_restart, end_cluster),
+        cmocka_unit_test_teardown(one_response_without_an_offset_does_not_remove_it, end_cluster),
         cmocka_unit_test_teardown(offsets_are_saved_and_outlast_their_coordinator, end_cluster),
         cmocka_unit_test_teardown(a_new_cluster_with_the_old_id_keeps_the_old_descriptions,
                                   end_cluster),
