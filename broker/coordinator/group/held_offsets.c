@@ -16,7 +16,7 @@ bool held_offsets_is_hidden(const struct committed_offset *offset,
 static void copy_offset(struct coordinator_batch *batch, const struct group *group, const char *to,
                         const struct committed_offset *offset)
 {
-    const struct offset_value *from = &offset->value;
+    const struct offset_value *from = offset_latest_value(offset);
     struct offset_commit_key key = {wire_str(group->id), wire_str(to), offset->partition};
     struct offset_commit_value value = {.offset = from->offset,
                                         .leader_epoch = from->leader_epoch,
@@ -36,8 +36,7 @@ const struct committed_offset *held_offsets_find(const struct group *group,
         stored_table_count(image, STORED_HELD_TOPICS) > 0
             ? offsets_find(&group->offsets, wire_str(topic->name), partition)
             : NULL;
-    return offset != NULL && held_offsets_is_hidden(offset, topic) &&
-                   held_topic_exists(image, &offset->value.topic_id)
+    return offset != NULL && held_topic_exists(image, &offset_latest_value(offset)->topic_id)
                ? offset
                : NULL;
 }
@@ -46,7 +45,7 @@ void held_offsets_save(struct coordinator_batch *batch, const struct group *grou
                        const struct committed_offset *offset)
 {
     char alias[1 + UUID_TEXT_BYTES] = {HELD_ALIAS_PREFIX};
-    (void)uuid_format(&offset->value.topic_id, alias + 1);
+    (void)uuid_format(&offset_latest_value(offset)->topic_id, alias + 1);
     copy_offset(batch, group, alias, offset);
 }
 
@@ -69,7 +68,8 @@ static bool restore_batch(struct group *group, const struct topic_offsets *alias
         if (held_offsets_find(group, topic, key.partition) != NULL) {
             held_offsets_save(&batch, group, newer);
         }
-        if (newer == NULL || !offset_has_topic_id(newer, &topic->id)) {
+        if (newer == NULL || !(uuid_equal(&offset_latest_value(newer)->topic_id, &topic->id) ||
+                               uuid_equal(offset_newest_topic_id(newer), &topic->id))) {
             copy_offset(&batch, group, topic->name, offset);
         }
         offset_record_add(&batch, &key, NULL);

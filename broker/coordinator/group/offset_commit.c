@@ -127,7 +127,8 @@ static void save_held_offset(struct commit *commit, const struct image_topic *to
     const struct committed_offset *held =
         commit->group != NULL ? held_offsets_find(commit->group, topic, partition) : NULL;
     struct offset_commit_key new_key = {commit->group_id, wire_str(topic->name), -1};
-    if (held != NULL && admit_offset(commit, &new_key, topic, wire_str(held->value.metadata))) {
+    if (held != NULL &&
+        admit_offset(commit, &new_key, topic, wire_str(offset_latest_value(held)->metadata))) {
         held_offsets_save(&commit->batch, commit->group, held);
     }
 }

@@ -194,6 +194,15 @@ const struct uuid *offset_newest_topic_id(const struct committed_offset *offset)
     return offset->pending != NULL ? &offset->pending->value.topic_id : &offset->value.topic_id;
 }
 
+const struct offset_value *offset_latest_value(const struct committed_offset *offset)
+{
+    const struct pending_commit *commit = offset->pending;
+    while (commit != NULL && (commit->transactional || commit->superseded)) {
+        commit = commit->older;
+    }
+    return commit != NULL ? &commit->value : &offset->value;
+}
+
 static struct topic_offsets *get_or_create_topic(struct group_offsets *offsets,
                                                  struct wire_str name)
 {

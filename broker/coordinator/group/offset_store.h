@@ -76,6 +76,8 @@ void offsets_seek(const struct group_offsets *offsets, struct wire_str topic, in
 bool offset_has_topic_id(const struct committed_offset *offset, const struct uuid *topic_id);
 /* Returns the topic ID of the newest commit, which may be pending. */
 const struct uuid *offset_newest_topic_id(const struct committed_offset *offset);
+/* Returns the newest pending commit outside a transaction, or else the current value. */
+const struct offset_value *offset_latest_value(const struct committed_offset *offset);
 /* Stores a copy of a non-transactional commit whose record is known to be committed. */
 void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *key,
                  const struct offset_commit_value *value);
