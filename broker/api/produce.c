@@ -14,6 +14,10 @@
  * closes the connection, as in Kafka, so that the producer refreshes its metadata. */
 #include <stdio.h>
 
+#include <string.h>
+
+#include "broker/metadata/internal_topics.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/api/handlers.h"
 #include "broker/api/batch_validation_job.h"
 #include "broker/coordinator/transaction/verification.h"
@@ -524,6 +528,12 @@ static int16_t authorize_topic(const struct request *request, const struct image
     }
     if (topic == NULL && by_id) {
         return KAFKA_UNKNOWN_TOPIC_ID;
+    }
+    /* A restored topic may borrow any object, so a forged record could expose another topic. */
+    if (topic != NULL && strcmp(topic->name, REMOTE_LOG_METADATA_TOPIC) == 0 &&
+        stored_table_count(request->api->image, STORED_RESTORES) > 0 &&
+        api_authorize(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME) != KAFKA_NONE) {
+        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
     }
     return api_authorize(request, ACL_WRITE, ACL_TOPIC, by_id ? wire_str(topic->name) : name);
 }

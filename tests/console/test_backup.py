@@ -11,6 +11,8 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / 'integration'))
 import guide_steps
 from backup_fixture import TARGET, TIERED, BackupCluster
 from cluster_fixture import BARNABAS, need
+from kafka_client import Conn, text
+from record_batch_builder import batch_of
 from test_ui_with_faulty_cluster import Mock
 
 AUTHORIZER = ['super.users=User:ANONYMOUS', 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer']
@@ -48,6 +50,19 @@ class Backup(unittest.TestCase):
         self.old.run('cluster alter-config deleted.topic.retention.ms=0', 1)
         self.old.run('cluster alter-config deleted.topic.retention.ms=0 --confirm cluster')
         self.old.until('the purge', lambda: not self.old.rows('topic list-deleted'))
+
+    def test_only_brokers_write_remote_metadata_after_a_restore(self):
+        self.fill('orders', TIERED, 1)
+        self.old.close()
+        new = self.start('new/', 'super.users=User:nobody', 'allow.everyone.if.no.acl.found=true')
+        new.run('backup restore orders --source old/ --no-groups')
+        with Conn(new.brokers[0].address) as conn:
+            def write_error():
+                return conn.produce('__remote_log_metadata', {0: batch_of([b'harmless'])})[0][0]
+            self.assertEqual(write_error(), 0)
+            # CreateAcls: an ACL for another user ends everybody's access to the cluster resource.
+            conn.request(30, 1, b'\0\0\0\1\4' + text('kafka-cluster') + b'\3' + text('User:other') + text('*') + b'\2\3')
+            new.until('TOPIC_AUTHORIZATION_FAILED', lambda: write_error() == 29)
 
     def test_restore_into_an_existing_cluster(self):
         old, new = self.old, self.start('new/')
