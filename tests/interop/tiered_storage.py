@@ -74,7 +74,7 @@ class Scenario:
         self.write('small', 3 * MIB)
         self.write('large', 14 * MIB)
         remote_bytes = sum(row['tiering']['remote_bytes'] for row in self.await_tiered().values())
-        assert remote_bytes > 17 * MIB and len(self.s3.keys()) >= 3 * 8, (remote_bytes, self.s3.keys())
+        assert remote_bytes > 17 * MIB and len(self.segment_keys()) >= 3 * 8, (remote_bytes, self.s3.keys())
 
     def kill_store(self):
         """Writes and local reads continue, also after a failover, and no segment is deleted before it is copied."""
@@ -96,10 +96,10 @@ class Scenario:
         """Each write closes a segment just before the kill, so the kill often interrupts its upload."""
         victim = self.cluster.broker(self.rows()['large', 0]['leader'])
         for kill, start in (victim.kill9, victim.start), (self.s3.kill, self.s3.start):
-            keys = len(self.s3.keys())
+            keys = len(self.segment_keys())
             per_segment = LARGE_SEGMENT_BYTES // BATCH_BYTES
             self.write('large', (per_segment - max(self.acknowledged['large', 0]) % per_segment) * BATCH_BYTES)
-            self.cluster.until('an upload has begun', lambda: self.s3.uploads() or len(self.s3.keys()) > keys)
+            self.cluster.until('an upload has begun', lambda: self.s3.uploads() or len(self.segment_keys()) > keys)
             kill()
             self.write('small', MIB)
             start()
@@ -117,6 +117,9 @@ class Scenario:
         assert abs(copied - predicted) < copied / 20 and copied + 5 * MIB < kept, (predicted, replicas)
         self.cluster.command('partition', 'elect', 'large-0')
 
+    def segment_keys(self):
+        return [key for key in self.s3.keys() if 'barnabas.backup/' not in key]
+
     def read_everything(self):
         for key in PARTITIONS:
             self.verify(*key)
@@ -125,7 +128,7 @@ class Scenario:
         self.cluster.command('topic', 'alter-config', 'small', 'remote.storage.enable=false', 'remote.log.delete.on.disable=true', '--confirm', 'small')
         self.cluster.command('topic', 'delete', 'large', '--confirm', 'large')
         try:
-            self.cluster.until('the bucket is empty', lambda: not self.s3.keys() and not self.s3.uploads())
+            self.cluster.until('the bucket has no segments', lambda: not self.segment_keys() and not self.s3.uploads())
         finally:
             print('left over:', self.s3.keys(), self.s3.uploads())
 
