@@ -5,12 +5,14 @@
  * descriptions of the topics that have gone since, and writes a new version.
  *
  * Failure modes: a group keeps its saved offsets until its coordinator answers. A cluster that was
- * formatted again with the same id leaves the old description alone until the operator claims the
- * prefix, and never deletes the descriptions of the old topics. */
+ * formatted again with the same id leaves the old description alone until the operator has restored
+ * its topics and claimed the prefix, or claimed it twice. It never deletes the descriptions of the
+ * old topics. */
 #include <string.h>
 #include <sys/param.h>
 
 #include "broker/metadata/held_topics.h"
+#include "broker/metadata/restores.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"
@@ -260,6 +262,35 @@ static void remember_topics(struct cluster_description *cluster,
     }
 }
 
+/* Clears is_backed_up of the old description's topic that this row has restored. */
+static bool drop_restored_topic(void *ctx, const struct stored_row *row)
+{
+    struct cluster_task *task = ctx;
+    const restored_topic *restored = restores_parse_topic(row->value, &task->arena);
+    if (restored != NULL && restored->state == RESTORE_DONE) {
+        FOR_EACH_MUTABLE(topic, task->content.topics.items, task->content.topics.count) {
+            topic->is_backed_up &= !uuid_equal(&topic->topic_id, &restored->source_topic_id);
+        }
+    }
+    return true;
+}
+
+/* The old description has the only copy of the offsets, so an early claim must not delete it. */
+static enum err check_all_restored(struct cluster_task *task)
+{
+    stored_table_each(task->image, STORED_RESTORES, "", drop_restored_topic, task);
+    FOR_EACH_ITEM(topic, task->content.topics) {
+        if (topic->is_backed_up && topic->deleted_ms == 0) {
+            return ERR_FAIL(
+                &task->text, ERR_IN_USE,
+                "the topic %.*s of an earlier cluster with the same id is not restored. Restore "
+                "it, or discard its offsets with another `barnabas backup claim`",
+                topic->name.size, topic->name.data);
+        }
+    }
+    return ERR_NONE;
+}
+
 static enum err load_cluster(struct cluster_task *task, const struct object_call *call,
                              const struct backup_location *location)
 {
@@ -275,7 +306,8 @@ static enum err load_cluster(struct cluster_task *task, const struct object_call
         is_own |= image_topic_by_id(task->image, &topic->topic_id) != NULL;
     }
     if (!is_own && task->generation > old->generation) {
-        return backup_delete(call, location, INT64_MAX, &task->text);
+        error = task->generation - 1 > old->generation ? ERR_NONE : check_all_restored(task);
+        return error != ERR_NONE ? error : backup_delete(call, location, INT64_MAX, &task->text);
     }
     if (!is_own || old->metadata_offset > image_offset(task->image)) {
         return ERR_FAIL(&task->text, ERR_IN_USE, "the stored one is %s",

@@ -529,6 +529,9 @@ static void a_new_cluster_with_the_old_id_keeps_the_old_descriptions(void **stat
     assert_true(wire_str_is(described_cluster()->topics.items->name, "t"));
     assert_non_null(strstr(tier_status(first_tier()).description.message, "earlier cluster"));
     claim_prefix(first_tier()->config.cluster_id, 1);
+    assert_true(wire_str_is(described_cluster()->topics.items->name, "t"));
+    assert_non_null(strstr(tier_status(first_tier()).description.message, "is not restored"));
+    claim_prefix(first_tier()->config.cluster_id, 2);
     assert_true(wire_str_is(described_cluster()->topics.items->name, "new"));
     assert_non_null(tiered_find_object(t, folder, ""));
 }

@@ -10,6 +10,7 @@ enum { THINK_MS = 300, TIMEOUT_MS = 4000, REPEAT_PERCENT = 15 };
 
 struct restore_operator {
     struct actor actor;
+    int claims;
     struct restore_plan *plan;
     bool in_flight;
     bool has_seen_gap;
@@ -121,7 +122,11 @@ static void on_response(struct call *call, const struct client_result *result)
     } else if (api_key == WIRE_CLAIM_PREFIX) {
         const struct claim_prefix_response *response = result->response;
         check_error(self, response->error_code, response->error_message);
-        self->actor.simulation->disaster->must_claim &= response->error_code != KAFKA_NONE;
+        /* The second claim gives up the source's topics that the operator has not restored. */
+        self->claims += response->error_code == KAFKA_NONE;
+        self->actor.simulation->disaster->must_claim &=
+            response->error_code != KAFKA_NONE ||
+            (self->claims < 2 && disaster_has_source_identity(self->actor.simulation));
     }
 }
 
