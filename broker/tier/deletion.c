@@ -316,8 +316,8 @@ static void start_deletion(struct segment_deletion *deletion)
 void deletion_dispatch(struct tier *tier)
 {
     struct job_slots *slots = &tier->deletions;
-    while (slots->running_count < slots->limit && !list_empty(&slots->waiting) &&
-           ownership_permits(tier)) {
+    while (slots->running_count < slots->limit && ownership_permits(tier) &&
+           !list_empty(&slots->waiting)) {
         start_deletion(CONTAINER_OF(list_pop(&slots->waiting), struct segment_deletion, node));
     }
 }

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
-#include "broker/coordinator/group/modern/modern_group.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 
@@ -34,6 +33,15 @@ static int compare_keys(const void *left, const void *right)
     return memcmp(left, right, sizeof(struct uuid));
 }
 
+static int compare_names(const void *left, const void *right)
+{
+    const struct wire_str *a = left;
+    const struct wire_str *b = right;
+    int32_t common = a->size < b->size ? a->size : b->size;
+    int order = common > 0 ? memcmp(a->data, b->data, (size_t)common) : 0;
+    return order != 0 ? order : a->size - b->size;
+}
+
 const struct subtopology *topology_find_subtopology(const struct topology *topology,
                                                     const struct uuid *key)
 {
@@ -46,7 +54,7 @@ const struct subtopology *topology_find_subtopology(const struct topology *topol
 struct topology_topic *topology_find_topic(const struct topology *topology, struct wire_str name)
 {
     return topology != NULL ? bsearch(&name, topology->topics, (size_t)topology->topic_count,
-                                      sizeof *topology->topics, topic_names_compare)
+                                      sizeof *topology->topics, compare_names)
                             : NULL;
 }
 
@@ -60,7 +68,7 @@ static bool store_record(struct topology *t, struct streams_group_topology_value
         t->subtopologies[i].spec = &record.subtopologies.items[i];
         t->subtopologies[i].key = subtopology_key(record.subtopologies.items[i].subtopology_id);
     }
-    ARRAY_SORT(t->subtopologies, count, compare_keys);
+    qsort(t->subtopologies, count, sizeof *t->subtopologies, compare_keys);
     record.subtopologies.items = mem_array(count, sizeof *record.subtopologies.items);
     for (size_t i = 0; i < count; i++) {
         record.subtopologies.items[i] = *t->subtopologies[i].spec;
@@ -101,7 +109,9 @@ static void list_topics(struct topology *t)
             *MEM_PUSH(names, count, capacity) = spec->state_changelog_topics.items[i].name;
         }
     }
-    ARRAY_SORT(names, count, topic_names_compare);
+    if (count > 1) {
+        qsort(names, count, sizeof *names, compare_names);
+    }
     t->topics = arena_array(&t->arena, count, sizeof *t->topics);
     for (size_t i = 0; i < count; i++) {
         if (i == 0 || !wire_str_equal(names[i - 1], names[i])) {
@@ -138,7 +148,12 @@ static void link_topics(struct topology *t, int32_t index)
 
 static bool are_indexes_below(const int16_t *indexes, int32_t count, int32_t limit)
 {
-    return !ARRAY_ANY(item, indexes, count, *item < 0 || *item >= limit);
+    for (int32_t i = 0; i < count; i++) {
+        if (indexes[i] < 0 || indexes[i] >= limit) {
+            return false;
+        }
+    }
+    return true;
 }
 
 static const char *find_subtopology_defect(const struct subtopology *sub)
@@ -160,7 +175,9 @@ static const char *find_subtopology_defect(const struct subtopology *sub)
             return "has a repartition topic with a negative partition count";
         }
     }
-    FOR_EACH_ITEM(group, spec->copartition_groups) {
+    for (int32_t i = 0; i < spec->copartition_groups.count; i++) {
+        const struct streams_group_topology_value_copartition_group *group =
+            &spec->copartition_groups.items[i];
         if (!are_indexes_below(group->source_topics.items, group->source_topics.count,
                                spec->source_topics.count) ||
             !are_indexes_below(group->repartition_source_topics.items,
@@ -176,13 +193,14 @@ static const char *find_subtopology_defect(const struct subtopology *sub)
  * writer. Returns a topic that this leaves without a count, or NULL. */
 static const struct topology_topic *size_repartition_topics(struct topology *t)
 {
-    FOR_EACH_MUTABLE(topic, t->topics, t->topic_count) {
+    for (struct topology_topic *topic = t->topics; topic < t->topics + t->topic_count; topic++) {
         topic->required_partitions = topic->is_repartition ? topic->internal->partitions : 0;
     }
     bool progressed = true;
     for (int pass = 0; progressed && pass < REPARTITION_PASSES_MAX; pass++) {
         progressed = false;
-        FOR_EACH_MUTABLE(sub, t->subtopologies, t->subtopology_count) {
+        for (int32_t s = 0; s < t->subtopology_count; s++) {
+            struct subtopology *sub = &t->subtopologies[s];
             sub->task_count = pass > 0 ? sub->task_count : 0;
             bool was_sized = sub->task_count > 0;
             for (int32_t i = 0; !was_sized && i < sub->input_count; i++) {
@@ -203,8 +221,12 @@ static const struct topology_topic *size_repartition_topics(struct topology *t)
             }
         }
     }
-    return ARRAY_FIND(topic, t->topics, t->topic_count,
-                      topic->is_repartition && topic->required_partitions == 0);
+    for (struct topology_topic *topic = t->topics; topic < t->topics + t->topic_count; topic++) {
+        if (topic->is_repartition && topic->required_partitions == 0) {
+            return topic;
+        }
+    }
+    return NULL;
 }
 
 static const char *find_defect(struct topology *t)
@@ -288,7 +310,7 @@ static const char *list_missing(const struct topology *t, bool sources, struct a
 {
     const char *names = NULL;
     int32_t count = 0;
-    FOR_EACH_MUTABLE(topic, t->topics, t->topic_count) {
+    for (struct topology_topic *topic = t->topics; topic < t->topics + t->topic_count; topic++) {
         if (topology_topic_is_missing(topic) && topic->is_source == sources &&
             ++count <= NAMES_SHOWN_MAX) {
             names = arena_printf(arena, "%s%s%.*s", count > 1 ? names : "", count > 1 ? ", " : "",
@@ -373,15 +395,17 @@ static bool count_tasks(struct topology *t, struct arena *arena)
 {
     int64_t total = 0;
     t->task_count = 0;
-    FOR_EACH_MUTABLE(sub, t->subtopologies, t->subtopology_count) {
+    for (int32_t s = 0; s < t->subtopology_count; s++) {
+        struct subtopology *sub = &t->subtopologies[s];
         sub->task_count = 0;
         for (int32_t i = 0; i < sub->input_count; i++) {
             int32_t count = partitions_of(sub->inputs[i]);
             total += count;
             sub->task_count = count > sub->task_count ? count : sub->task_count;
         }
-        FOR_EACH_ITEM(topic, sub->spec->state_changelog_topics) {
-            struct topology_topic *changelog = topology_find_topic(t, topic->name);
+        for (int32_t i = 0; i < sub->spec->state_changelog_topics.count; i++) {
+            struct topology_topic *changelog =
+                topology_find_topic(t, sub->spec->state_changelog_topics.items[i].name);
             if (changelog->reader < 0) {
                 changelog->required_partitions = sub->task_count;
             }
@@ -401,7 +425,7 @@ static bool count_tasks(struct topology *t, struct arena *arena)
 
 static bool check_internal_topics(struct topology *t, struct arena *arena)
 {
-    FOR_EACH_MUTABLE(topic, t->topics, t->topic_count) {
+    for (struct topology_topic *topic = t->topics; topic < t->topics + t->topic_count; topic++) {
         if (topic->internal != NULL && partitions_of(topic) != topic->required_partitions) {
             return set_status(
                 t, STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
@@ -428,7 +452,8 @@ static bool configure(struct topology *t, struct arena *arena)
     }
     const struct topology_topic *unsized = size_repartition_topics(t);
     ASSERT(unsized == NULL);
-    FOR_EACH(sub, t->subtopologies, t->subtopology_count) {
+    for (int32_t s = 0; s < t->subtopology_count; s++) {
+        const struct subtopology *sub = &t->subtopologies[s];
         for (int32_t i = 0; i < sub->spec->copartition_groups.count; i++) {
             if (!copartition(t, sub, &sub->spec->copartition_groups.items[i], arena)) {
                 return false;
