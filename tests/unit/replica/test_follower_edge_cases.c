@@ -462,7 +462,6 @@ static void test_new_dir_is_reported_after_open(void **state)
     /* The replica has been recreated in /data/a, which must be reported to the controller. */
     assert_int_equal(misplaced(f), 1);
     assert_int_equal(replica_check(fixture_replica(f, id, 0), -1, false), 0);
-    sim_node_crash(f->node, SIM_KILL);
     replicas_free(f->replicas);
     f->replicas = NULL;
     log_dir_free(two.dirs[1]);
