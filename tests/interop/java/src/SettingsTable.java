@@ -66,6 +66,8 @@ public class SettingsTable {
         intend("extra", "self.healing.rebuild.mode");
         // Kafka cannot undo the deletion of a topic.
         intend("extra", "deleted.topic.retention.ms");
+        // Kafka has no backups.
+        intend("extra", "remote.backup.interval.ms", "remote.backup.target.min.ms", "remote.backup.target.ms");
         // Kafka has no cache of recent batches.
         intend("extra", "log.batch.cache.bytes");
         intend("extra", "log.cleaner.replica.timeout.ms");
