@@ -1,5 +1,5 @@
 # The rows of a deleted topic whose data is held. See broker/metadata/held_topics.h.
-data held_topic versions 0 flexible 0-
+data held_topic versions 0 flexible 0- key 20004
   name string 0-
   topic_id uuid 0-
   partition_count int32 0-
@@ -10,7 +10,7 @@ data held_topic versions 0 flexible 0-
   retention_ms int64 0-
   has_remote_data bool 0-
   part_count int32 0-  # the number of rows that hold the held_topic_state
-data held_topic_state versions 0 flexible 0-
+data held_topic_state versions 0 flexible 0- key 20005
   next_epoch int32 0-  # above all leader epochs
   configs []config 0-
     name string 0-
