@@ -5,10 +5,8 @@
 #include <sys/param.h>
 
 #include "broker/coordinator/group/group_internal.h"
-#include "broker/metadata/internal_topics.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/tier/backup.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "tests/sim/workloads/disaster.h"
@@ -336,11 +334,7 @@ static void check_report(const struct server *server, struct known_topic *topic,
      * estimates the age from timestamps, which clients choose. */
     const struct known_record *oldest = known_record_find(known, offset, leader->leader_epoch);
     bool is_from_restore = oldest != NULL && oldest->marker >= 0 && disaster_has_struck(run);
-    /* It does so too after an isolation, which discards its samples. */
-    const struct description *description = description_of(leader->backup);
-    bool is_skewed = (run->fault_kinds & (1U << FAULT_WALL_JUMP)) != 0 && description != NULL &&
-                     offset < description->arrivals[0].offset;
-    int64_t age_ms = oldest != NULL && !is_skewed && !is_from_restore && status.end_offset >= 0
+    int64_t age_ms = oldest != NULL && !is_from_restore && status.end_offset >= 0
                          ? (sim_now_us(run->sim) - oldest->seen_us) / 1000
                          : 0;
     int64_t exposure_ms = sim_node_now_ms(server->node) - status.exposed_since_ms;
@@ -424,8 +418,7 @@ static void check_cluster_description(struct simulation *run)
     (void)read_newest(run, locate(run, (struct uuid){0}, 0), &wire_backup_cluster, &newest, &arena);
     FOR_EACH_ITEM(group, history->cluster.groups) {
         FOR_EACH_ITEM(offset, group->offsets) {
-            if (!history->is_from_old_writer &&
-                image_topic_by_id(checker_committed_image(run->checker), &offset->topic_id) !=
+            if (image_topic_by_id(checker_committed_image(run->checker), &offset->topic_id) !=
                     NULL &&
                 described_offset(&newest, group->group_id, &offset->topic_id, offset->partition) <
                     0) {
@@ -447,18 +440,11 @@ static void check_cluster_description(struct simulation *run)
     history->cluster = newest;
 }
 
-void backup_history_on_object(struct simulation *run, const char *key, bool is_deleted,
-                              const struct sim_node *node)
+void backup_history_on_object(struct simulation *run, const char *key, bool is_deleted)
 {
     struct backup_history *history = &run->disaster->history;
     if (strstr(key, "/cluster/") != NULL) {
-        const struct image_topic *metadata =
-            image_topic_by_name(checker_committed_image(run->checker), REMOTE_LOG_METADATA_TOPIC);
-        int32_t writer = metadata != NULL ? metadata->partitions[0]->leader : -1;
         check_cluster_description(run);
-        if (!is_deleted) {
-            history->is_from_old_writer = writer < 0 || run->servers[writer - 1].node != node;
-        }
     }
     FOR_EACH_MUTABLE(topic, history->topics, history->topic_count) {
         char id[UUID_TEXT_BYTES];

@@ -59,8 +59,6 @@ struct backup_history {
     char cluster_id[64];
     struct backup_cluster cluster; /* The newest description of the cluster, in `arena`. */
     struct arena arena;
-    bool is_from_old_writer; /* The current writer may have read the store before `cluster` arrived.
-                              */
     int64_t next_poll_us;
 };
 
@@ -70,8 +68,7 @@ void backup_history_free(struct backup_history *history);
 /* Notes the replicas' committed records, and checks the leaders' reports. */
 void backup_history_poll(struct simulation *run);
 /* Call this when an object has been stored or deleted. */
-void backup_history_on_object(struct simulation *run, const char *key, bool is_deleted,
-                              const struct sim_node *node);
+void backup_history_on_object(struct simulation *run, const char *key, bool is_deleted);
 /* Returns true if the descriptions are current, and otherwise sets `why`. */
 bool backup_history_is_settled(struct simulation *run, struct err_text *why);
 

@@ -90,9 +90,9 @@ void disaster_begin(struct simulation *run);
 /* Returns the part of the next cluster, or NULL if there is none or nothing to restore. */
 struct disaster *disaster_strike(struct simulation *run);
 void disaster_free(struct disaster *disaster); /* Accepts NULL. */
-/* Call this when a broker has stored or deleted an object. `node` is NULL for a late request. */
+/* Call this when a broker has stored or deleted an object. */
 void disaster_on_object(struct simulation *run, enum sim_store_op op, const char *key,
-                        const struct sim_node *node);
+                        bool is_late);
 /* Lets another cluster claim the prefix of a recovered cluster, until the operator claims it back.
  */
 void disaster_run_rival(struct simulation *run, bool (*check_invariants)(void *run));

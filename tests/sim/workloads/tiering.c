@@ -22,7 +22,7 @@ static void on_store_change(void *ctx, struct sim_node *node, enum sim_store_op 
 {
     struct simulation *run = ctx;
     if (run->disaster != NULL) {
-        disaster_on_object(run, op, key, node);
+        disaster_on_object(run, op, key, node == NULL);
     }
     if (node == NULL) {
         run->stats->tiering.late_requests++;
