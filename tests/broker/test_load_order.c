@@ -91,7 +91,8 @@ static void test_producers(void **state)
 static void test_transaction_markers(void **state)
 {
     (void)state;
-    struct write_txn_markers_request_topic topic = {wire_str("idle"), {&(int32_t){100}, 1}};
+    struct write_txn_markers_request_topic topic = {
+        wire_str("idle"), {&(int32_t){100}, 1}, uuid_zero()};
     struct write_txn_markers_request_marker marker = {.topics = {&topic, 1}};
     struct write_txn_markers_request request = {.markers = {&marker, 1}};
     assert_int_equal(count_prioritized(WIRE_WRITE_TXN_MARKERS, 1, &request), 1);

@@ -328,7 +328,8 @@ static void test_one_change_of_a_transaction_per_request(void **state)
 {
     (void)state;
     struct txn_fixture *f = txn_fixture_new(ONE_BROKER);
-    struct add_partitions_to_txn_request_topic topic = {wire_str("t"), {&(int32_t){0}, 1}};
+    struct add_partitions_to_txn_request_topic topic = {
+        wire_str("t"), {&(int32_t){0}, 1}, uuid_zero()};
     struct add_partitions_to_txn_request_transaction entry = {
         .transactional_id = wire_str("x"), .producer_id = f->id, .topics = {&topic, 1}};
     struct add_partitions_to_txn_request_transaction entries[] = {entry, entry};

@@ -72,7 +72,8 @@ int16_t init_producer(struct txn_fixture *f, int epoch)
 
 int16_t add_partition(struct txn_fixture *f, int epoch)
 {
-    struct add_partitions_to_txn_request_topic topic = {wire_str("t"), {&(int32_t){0}, 1}};
+    struct add_partitions_to_txn_request_topic topic = {
+        wire_str("t"), {&(int32_t){0}, 1}, uuid_zero()};
     struct add_partitions_to_txn_request r = {.v3_and_below_transactional_id = wire_str("x"),
                                               .v3_and_below_producer_id = f->id,
                                               .v3_and_below_producer_epoch = (int16_t)epoch,
@@ -124,7 +125,7 @@ int16_t end_txn(struct txn_fixture *f, int16_t version, int epoch, bool commit)
 int16_t write_abort_marker(struct txn_fixture *f, int epoch, int32_t coordinator_epoch,
                            int8_t transaction_version)
 {
-    struct write_txn_markers_request_topic topic = {wire_str("t"), {&(int32_t){0}, 1}};
+    struct write_txn_markers_request_topic topic = {wire_str("t"), {&(int32_t){0}, 1}, uuid_zero()};
     struct write_txn_markers_request_marker marker = {
         f->id, (int16_t)epoch, false, {&topic, 1}, coordinator_epoch, transaction_version};
     struct write_txn_markers_request r = {{&marker, 1}};

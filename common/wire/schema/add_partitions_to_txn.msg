@@ -7,6 +7,7 @@ request add_partitions_to_txn_request versions 0-5 flexible 3- key 24
     topics []topic 4-
       name string 0-
       partitions []int32 0-
+      topic_id uuid 4- tag 10140 4- ignorable  # the topic to which the leader would append
   v3_and_below_transactional_id string 0-3
   v3_and_below_producer_id int64 0-3
   v3_and_below_producer_epoch int16 0-3

@@ -6,6 +6,7 @@ request write_txn_markers_request versions 1-2 flexible 1- key 27
     topics []topic 0-
       name string 0-
       partition_indexes []int32 0-
+      topic_id uuid 1- tag 10140 1- ignorable  # no other topic of this name may get the marker
     coordinator_epoch int32 0-
     transaction_version int8 2- default 0 ignorable
 response write_txn_markers_response versions 1-2 flexible 1- key 27
