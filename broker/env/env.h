@@ -236,6 +236,8 @@ enum err env_fs_lock(struct env_fs *fs, struct env_file *file, struct err_text *
 /* Gets the available and total bytes of the file system that contains `path`. */
 enum err env_fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text);
+/* Returns a number that is equal for the paths of one file system, or 0 if it is unknown. */
+uint64_t env_fs_volume_id(struct env_fs *fs, const char *path);
 
 /* Open files are reference-counted, so that a pending sendfile survives the deletion, replacement
  * or cache eviction of its segment. Releasing the last reference closes the file. Thread-safe. */
@@ -477,7 +479,8 @@ struct env_fs_ops {
     enum err (*lock)(struct env_fs *fs, struct env_file *file, struct err_text *text);
     enum err (*space)(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text);
-    const struct env_http_ops *http; /* See http.h. NULL if HTTP is not available. */
+    uint64_t (*volume_id)(const char *path); /* NULL if there is only one file system. */
+    const struct env_http_ops *http;         /* See http.h. NULL if HTTP is not available. */
 };
 
 struct env_fs {

@@ -582,6 +582,12 @@ static enum err fs_space(struct env_fs *fs, const char *path, int64_t *free_byte
     return ERR_NONE;
 }
 
+static uint64_t fs_volume_id(const char *path)
+{
+    struct stat st;
+    return stat(path, &st) == 0 ? st.st_dev : 0;
+}
+
 const struct env_fs_ops os_fs_ops = {
     .running_job = os_running_job,
     .open = fs_open,
@@ -604,5 +610,6 @@ const struct env_fs_ops os_fs_ops = {
     .list = fs_list,
     .lock = fs_lock,
     .space = fs_space,
+    .volume_id = fs_volume_id,
     .http = &os_http_ops,
 };

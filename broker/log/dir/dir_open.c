@@ -46,6 +46,7 @@ struct open_task {
     size_t deletion_capacity;
     int64_t free_bytes;
     int64_t total_bytes;
+    uint64_t volume_id;
 };
 
 static void open_release(struct task *task)
@@ -499,6 +500,7 @@ static void open_run(struct task *task, struct env_fs *fs)
     }
     t->free_bytes = -1;
     t->total_bytes = -1;
+    t->volume_id = env_fs_volume_id(fs, t->task.path);
     if (e == ERR_NONE) {
         e = env_fs_space(fs, t->task.path, &t->free_bytes, &t->total_bytes, &task->text);
     }
@@ -608,6 +610,7 @@ static void open_finished(struct task *task)
             t->found.intact_broker_epoch = -1;
         }
         dir->meta = t->found.meta;
+        dir->held.volume_id = t->volume_id;
         dir_record_space(dir, t->free_bytes, t->total_bytes);
         list_splice(&dir->remnants, &t->remnants);
         for (size_t i = 0; i < t->deletion_count; i++) {

@@ -247,6 +247,9 @@ void disk_space_mark_full(struct log_dir *dir, const struct err_text *text)
     }
     dir->space.full = true;
     dir->space.poll_timer.fire = poll_due;
+    if (!dir->space.was_freed) {
+        held_logs_on_failed_write(dir);
+    }
     held_logs_reclaim(dir, waiting_bytes(dir));
     dir->space.is_reclaiming = dir->space.was_freed || held_logs_are_reclaiming(dir);
     if (dir->space.is_reclaiming) {

@@ -339,9 +339,10 @@ static void measure_finished(struct task *task)
     int64_t wanted_bytes = dir->held.wanted_bytes;
     dir->held.is_measuring = false;
     dir->held.wanted_bytes = 0;
-    /* A write can also fail for lack of inodes or quota, which the measurement does not show. */
-    bool lacks_room = t->free_bytes < wanted_bytes + held_logs_margin_bytes(t->total_bytes) ||
-                      (dir->space.is_reclaiming && !dir->space.was_freed);
+    bool must_erase = dir->held.must_erase;
+    dir->held.must_erase = false;
+    bool lacks_room =
+        must_erase || t->free_bytes < wanted_bytes + held_logs_margin_bytes(t->total_bytes);
     struct held_log *oldest = dir->held.logs;
     while (oldest != NULL && is_held_needed(dir, oldest)) {
         oldest = oldest->hh.next;
@@ -352,11 +353,12 @@ static void measure_finished(struct task *task)
     }
     if (!list_empty(&dir->deletions)) {
         dir_run_deletions_now(dir);
+        dir->held.must_erase = must_erase;
     } else {
-        logger_warn(
-            env_logger(dir->env),
-            "erasing %s, a replica of a deleted topic, before its time: the disk is almost full",
-            oldest->path);
+        logger_warn(env_logger(dir->env),
+                    "erasing %s, a replica of a deleted topic, before its time: the disk lacks "
+                    "space, inodes or quota",
+                    oldest->path);
         erase_held(dir, oldest);
     }
     reclaim_in(dir, wanted_bytes);
@@ -380,6 +382,18 @@ void held_logs_reclaim(struct log_dir *dir, int64_t bytes)
     reclaim_in(dir, bytes);
     for (int i = 0; i < dir->held.dir_count; i++) {
         reclaim_in(dir->held.dirs[i], bytes);
+    }
+}
+
+void held_logs_on_failed_write(struct log_dir *dir)
+{
+    for (int i = 0; i < dir->held.dir_count; i++) {
+        struct log_dir *other = dir->held.dirs[i];
+        if (other->held.volume_id == dir->held.volume_id && other->held.logs != NULL &&
+            other->held.erasing_count == 0) {
+            other->held.must_erase = true;
+            reclaim_in(other, 0);
+        }
     }
 }
 

@@ -23,6 +23,9 @@ int64_t held_logs_find(const struct log_dir *dir, const char *topic, int32_t par
                        const struct uuid *topic_id);
 /* Erases the held logs for which `keeps`, with the attached context, returns false. */
 void held_logs_prune(struct log_dir *dir, held_log_filter *keeps);
+/* Call this after ERR_NO_SPACE. It starts erasing at least one held log on the directory's volume,
+ * because the free space does not show a lack of inodes or quota. */
+void held_logs_on_failed_write(struct log_dir *dir);
 
 /* The rest is private to the log module. */
 

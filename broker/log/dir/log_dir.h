@@ -167,6 +167,8 @@ struct dir_held_logs {
     void *ctx;
     int erasing_count;
     bool is_measuring;
+    bool must_erase;    /* A write on the volume has failed, whatever the measurement shows. */
+    uint64_t volume_id; /* See env_fs_volume_id(). */
     int64_t wanted_bytes;
 };
 
