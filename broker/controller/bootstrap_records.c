@@ -55,7 +55,9 @@ void bootstrap_records(struct controller *controller, struct record_list *record
     for (enum image_entry_kind kind = 0; bootstrap != NULL && kind < IMAGE_ENTRY_KINDS; kind++) {
         image_each_entry(bootstrap, kind, add_entry, records);
     }
-    stored_table_put(records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER, "true");
+    char id[UUID_TEXT_BYTES];
+    stored_table_put(records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
+                     uuid_format(&controller->config.incarnation_id, id));
     struct end_transaction_record end;
     wire_defaults(&wire_end_transaction_record, &end);
     record_list_add(records, RECORD_END_TRANSACTION, 0, &end);

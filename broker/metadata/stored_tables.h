@@ -28,7 +28,8 @@ enum stored_table {
     STORED_TABLE_COUNT
 };
 
-/* A key of STORED_CLUSTER. Its row exists if a release with self-healing created the cluster. */
+/* A key of STORED_CLUSTER. Its row exists if a release with self-healing created the cluster. The
+ * value is random, and tells apart clusters that were created with the same id. */
 #define STORED_KEY_NEW_CLUSTER "created.with.self.healing"
 
 struct stored_row {

@@ -125,7 +125,7 @@ static inline int64_t tier_backup_interval_ms(const struct tier *tier)
 static inline struct backup_location tier_locate_description(const struct tier *tier,
                                                              struct tiered_key key)
 {
-    return (struct backup_location){tier->storage.key_prefix, tier->config.cluster_id, key.topic_id,
+    return (struct backup_location){tier->storage.key_prefix, tier->backup_id, key.topic_id,
                                     key.partition};
 }
 

@@ -4,15 +4,13 @@
  * once. Every remote.backup.interval.ms it fetches the offsets from the coordinators, deletes the
  * descriptions of the topics that have gone since, and writes a new version.
  *
- * Failure modes: a group keeps its saved offsets until its coordinator answers. A cluster that was
- * formatted again with the same id leaves the old description alone until the operator has restored
- * its topics and claimed the prefix, or claimed it twice. It never deletes the descriptions of the
- * old topics. */
+ * Failure modes: a group keeps its saved offsets until its coordinator answers. Two clusters have
+ * the same folder only if older software created both with one id. The second then writes nothing.
+ */
 #include <string.h>
 #include <sys/param.h>
 
 #include "broker/metadata/held_topics.h"
-#include "broker/metadata/restores.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"
@@ -56,7 +54,6 @@ struct cluster_task {
     struct cluster_description *cluster;
     struct image *image;
     bool was_quorum_recovered;
-    int64_t generation;
     struct backup_cluster content;
     struct arena arena;
     enum err error;
@@ -229,7 +226,6 @@ static void describe_cluster(struct cluster_task *task)
     out->next_producer_id = image_next_producer_id(image);
     out->metadata_offset = image_offset(image);
     out->metadata_topic_id = task->cluster->topic_id;
-    out->generation = task->generation;
     ITEMS_RESERVE(&task->arena, out->topics,
                   image_topic_count(image) + stored_table_count(image, STORED_HELD_TOPICS));
     ITEMS_RESERVE(&task->arena, out->acls, image_entry_count(image, IMAGE_ACL));
@@ -262,35 +258,6 @@ static void remember_topics(struct cluster_description *cluster,
     }
 }
 
-/* Clears is_backed_up of the old description's topic that this row has restored. */
-static bool drop_restored_topic(void *ctx, const struct stored_row *row)
-{
-    struct cluster_task *task = ctx;
-    const restored_topic *restored = restores_parse_topic(row->value, &task->arena);
-    if (restored != NULL && restored->state == RESTORE_DONE) {
-        FOR_EACH_MUTABLE(topic, task->content.topics.items, task->content.topics.count) {
-            topic->is_backed_up &= !uuid_equal(&topic->topic_id, &restored->source_topic_id);
-        }
-    }
-    return true;
-}
-
-/* The old description has the only copy of the offsets, so an early claim must not delete it. */
-static enum err check_all_restored(struct cluster_task *task)
-{
-    stored_table_each(task->image, STORED_RESTORES, "", drop_restored_topic, task);
-    FOR_EACH_ITEM(topic, task->content.topics) {
-        if (topic->is_backed_up && topic->deleted_ms == 0) {
-            return ERR_FAIL(
-                &task->text, ERR_IN_USE,
-                "the topic %.*s of an earlier cluster with the same id is not restored. Restore "
-                "it, or discard its offsets with another `barnabas backup claim`",
-                topic->name.size, topic->name.data);
-        }
-    }
-    return ERR_NONE;
-}
-
 static enum err load_cluster(struct cluster_task *task, const struct object_call *call,
                              const struct backup_location *location)
 {
@@ -305,15 +272,12 @@ static enum err load_cluster(struct cluster_task *task, const struct object_call
     FOR_EACH_ITEM(topic, old->topics) {
         is_own |= image_topic_by_id(task->image, &topic->topic_id) != NULL;
     }
-    if (!is_own && task->generation > old->generation) {
-        error = task->generation - 1 > old->generation ? ERR_NONE : check_all_restored(task);
-        return error != ERR_NONE ? error : backup_delete(call, location, INT64_MAX, &task->text);
-    }
     if (!is_own || old->metadata_offset > image_offset(task->image)) {
-        return ERR_FAIL(&task->text, ERR_IN_USE, "the stored one is %s",
+        return ERR_FAIL(&task->text, ERR_IN_USE, "%s is %s",
+                        backup_folder(location, BACKUP_OF_DESCRIPTION, &task->arena),
                         is_own ? "newer than this broker's metadata"
-                               : "from an earlier cluster with the same id. Restore what you need "
-                                 "from it, and then run `barnabas backup claim`");
+                               : "from an earlier cluster with the same id. Restore what you need, "
+                                 "and then delete that folder");
     }
     remember_topics(cluster, old);
     FOR_EACH_ITEM(group, old->groups) {
@@ -385,7 +349,6 @@ static void submit_cluster_task(struct cluster_description *cluster)
     struct tier *tier = cluster->tier;
     struct cluster_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
     task->cluster = cluster;
-    task->generation = tier->ownership.generation;
     task->image = image_clone(tier->config.image);
     task->was_quorum_recovered = tier->config.was_quorum_recovered(tier->config.ctx);
     task->content.time_ms = env_wall_ms(tier->env);

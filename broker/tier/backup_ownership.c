@@ -45,11 +45,10 @@ static void ownership_finished(void *ctx)
         return;
     }
     if (task->error == ERR_NONE) {
-        bool is_own = wire_str_is(task->owner.cluster_id, tier->config.cluster_id);
+        bool is_own = wire_str_is(task->owner.cluster_id, tier->backup_id);
         mem_free(ownership->foreign_owner);
         ownership->foreign_owner =
             is_own ? NULL : mem_strdup(wire_str_dup(&task->arena, task->owner.cluster_id));
-        ownership->generation = is_own ? task->owner.generation : 0;
     }
     if (ownership->foreign_owner != NULL) {
         err_set(

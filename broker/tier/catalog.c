@@ -24,6 +24,9 @@ static void run_query(void *task, struct env_fs *fs)
     struct remote_call call = {{query->tier->store, fs, &query->cancelled}, &query->tier->storage};
     query->response = arena_alloc(&query->arena, sizeof *query->response);
     backup_describe(&call, &query->request, query->response, &query->arena);
+    FOR_EACH_MUTABLE(cluster, query->response->clusters.items, query->response->clusters.count) {
+        cluster->is_own = wire_str_is(cluster->cluster_id, query->tier->backup_id);
+    }
 }
 
 static void finish_query(void *task)

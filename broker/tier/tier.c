@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"
 
@@ -295,6 +296,12 @@ void tier_apply(struct tier *tier, const struct image_delta *delta)
 {
     if (tier == NULL || tier->is_stopping) {
         return;
+    }
+    if (tier->backup_id[0] == '\0') {
+        const char *suffix =
+            stored_table_get(tier->config.image, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER);
+        snprintf(tier->backup_id, sizeof tier->backup_id, "%s%s%.8s", tier->config.cluster_id,
+                 suffix != NULL ? "_" : "", suffix != NULL ? suffix : "");
     }
     int64_t offset = image_offset(tier->config.image);
     tier->was_image_replaced =

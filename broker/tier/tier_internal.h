@@ -198,7 +198,6 @@ struct ownership {
     bool is_running;
     int64_t read_ms; /* When the last read of the marker began. */
     int64_t permitted_until_ms;
-    int64_t generation;  /* Of this cluster's marker, or 0. */
     char *foreign_owner; /* The id of the cluster that has claimed the prefix instead, or NULL. */
     struct backoff backoff;
     struct logger_limit warning;
@@ -209,6 +208,9 @@ struct tier {
     struct tier_config config;
     struct remote_storage_config storage;
     struct object_store *store;
+    /* The cluster's id in descriptions and ownership markers. The first image sets it. It has a
+     * random suffix, because a cluster that is rebuilt from its configuration has the same id. */
+    char backup_id[80];
     struct remote_metadata *metadata;
     struct list tasks; /* All unfinished jobs, as struct env_task. */
     struct tiered_partition *by_key;

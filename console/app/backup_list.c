@@ -23,11 +23,6 @@ static void on_listed(void *ctx, const struct client_result *result)
     } else if (l->api_key == WIRE_LIST_DELETED_TOPICS) {
         l->held =
             recovery_copy_response(l->api_key, result->response, &l->arena, &l->catalog.error);
-    } else if (l->api_key == WIRE_DESCRIBE_CLUSTER) {
-        l->catalog.own_cluster_id = wire_str_dup(
-            &l->arena, ((const struct describe_cluster_response *)result->response)->cluster_id);
-        l->continues = catalog_advance(&l->catalog, NULL);
-        l->api_key = WIRE_DESCRIBE_BACKUP;
     } else {
         l->continues = catalog_advance(&l->catalog, result->response);
     }
@@ -95,7 +90,7 @@ static int print_listing(struct backup_listing *l, const struct options *o, int 
 
 int backup_list_run(const struct options *o)
 {
-    struct backup_listing l = {.api_key = WIRE_DESCRIBE_CLUSTER};
+    struct backup_listing l = {.api_key = WIRE_DESCRIBE_BACKUP};
     struct catalog *c = &l.catalog;
     *c = (struct catalog){&l.arena, o->recovery, .patterns = o->words, o->word_count};
     if (c->options.verifies && c->pattern_count == 0) {
@@ -103,7 +98,8 @@ int backup_list_run(const struct options *o)
         c->patterns = &everything;
         c->pattern_count = 1;
     }
-    if (!read_listing(&l, o, &(struct describe_cluster_request){.endpoint_type = 1},
+    (void)catalog_advance(c, NULL);
+    if (!read_listing(&l, o, &c->request,
                       c->pattern_count > 0 ? &catalog_partition_fields : &catalog_topic_fields)) {
         return 3;
     }

@@ -120,9 +120,8 @@ static void choose_source(struct catalog *c)
     int count = 0;
     FOR_EACH_ITEM(one, c->clusters) {
         text_add(choices, "; %s", catalog_format_cluster(one, TEXT_BUFFER));
-        if (c->options.cluster_id != NULL
-                ? wire_str_is(one->cluster_id, c->options.cluster_id)
-                : c->clusters.count == 1 || !wire_str_is(one->cluster_id, c->own_cluster_id)) {
+        if (c->options.cluster_id != NULL ? wire_str_is(one->cluster_id, c->options.cluster_id)
+                                          : c->clusters.count == 1 || !one->is_own) {
             c->source = one;
             c->request.cluster_id = one->cluster_id;
             count++;

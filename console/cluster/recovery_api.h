@@ -56,7 +56,6 @@ struct catalog {
     /* The caller sets these, and zeroes the rest. */
     struct arena *arena; /* Holds the results. */
     struct recovery_options options;
-    const char *own_cluster_id;
     const char *const *patterns; /* Names, shell patterns or ids. Each must select a topic. */
     int pattern_count;
 

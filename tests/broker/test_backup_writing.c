@@ -407,7 +407,7 @@ static void a_foreign_claim_stops_writes_and_deletions(void **state)
     brokers_run(t, 5000);
     assert_non_null(strstr(tier_status(first_tier()).store.message, "backup claim"));
     sim_store_watch(t->sim, NULL, NULL);
-    claim_prefix(first_tier()->config.cluster_id, 2);
+    claim_prefix(first_tier()->backup_id, 2);
     tiered_await_objects(t, 2 * OBJECTS);
     assert_null(tier_status(first_tier()).store.message);
 }
@@ -508,15 +508,14 @@ static void copy_object(void *ctx, const char *key, struct bytes *object)
     sim_store_put(ctx, key, object->data, object->size);
 }
 
-static void a_new_cluster_with_the_old_id_keeps_the_old_descriptions(void **state)
+/* Replaces a cluster by one with its id and its store. Returns the old id in the store. */
+static const char *rebuild_cluster(void)
 {
-    (void)state;
     start_cluster(ONE_BROKER);
     create_untiered_topic("delete");
     put("key", "value");
     brokers_run(t, 3000);
-    char id[UUID_TEXT_BYTES];
-    const char *folder = arena_printf(&arena, "/%s/", uuid_format(&leader()->key.topic_id, id));
+    const char *old_id = arena_strdup(&arena, first_tier()->backup_id);
     struct three_brokers *old = t;
     const char *same_id = arena_printf(&arena, "cluster.id=%s", first_tier()->config.cluster_id);
     t = tiered_brokers_new(2, ONE_BROKER,
@@ -524,16 +523,19 @@ static void a_new_cluster_with_the_old_id_keeps_the_old_descriptions(void **stat
     sim_store_walk(old->sim, copy_object, t->sim);
     three_brokers_free(old);
     brokers_run(t, 20000); /* The new metadata log becomes the longer one. */
+    return old_id;
+}
+
+static void a_new_cluster_with_the_old_id_keeps_the_old_descriptions(void **state)
+{
+    (void)state;
+    const char *old_id = rebuild_cluster();
+    /* Clusters that older software has created have no suffix to tell them apart. */
+    snprintf(first_tier()->backup_id, sizeof first_tier()->backup_id, "%s", old_id);
     tiered_create_topic(t, "new");
     brokers_run(t, 5000);
     assert_true(wire_str_is(described_cluster()->topics.items->name, "t"));
     assert_non_null(strstr(tier_status(first_tier()).description.message, "earlier cluster"));
-    claim_prefix(first_tier()->config.cluster_id, 1);
-    assert_true(wire_str_is(described_cluster()->topics.items->name, "t"));
-    assert_non_null(strstr(tier_status(first_tier()).description.message, "is not restored"));
-    claim_prefix(first_tier()->config.cluster_id, 2);
-    assert_true(wire_str_is(described_cluster()->topics.items->name, "new"));
-    assert_non_null(tiered_find_object(t, folder, ""));
 }
 
 static void a_description_outlasts_the_loss_of_all_remote_log_metadata(void **state)
@@ -610,6 +612,20 @@ static void acls_and_quotas_are_saved_and_denied_offsets_are_reported(void **sta
                            "GROUP_AUTHORIZATION_FAILED"));
 }
 
+static void a_rebuilt_cluster_is_another_owner(void **state)
+{
+    (void)state;
+    const char *old_id = rebuild_cluster();
+    tiered_create_topic(t, "new");
+    claim_prefix(first_tier()->backup_id, 1);
+    assert_null(tier_status(first_tier()).description.message);
+    assert_non_null(tiered_find_object(t, arena_printf(&arena, "%s/cluster/", old_id), ""));
+    assert_non_null(
+        tiered_find_object(t, arena_printf(&arena, "%s/cluster/", first_tier()->backup_id), ""));
+    claim_prefix(old_id, 2);
+    assert_false(ownership_permits(first_tier()));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -635,6 +651,7 @@ int main(void)
         cmocka_unit_test_teardown(offsets_are_saved_and_outlast_their_coordinator, end_cluster),
         cmocka_unit_test_teardown(a_new_cluster_with_the_old_id_keeps_the_old_descriptions,
                                   end_cluster),
+        cmocka_unit_test_teardown(a_rebuilt_cluster_is_another_owner, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

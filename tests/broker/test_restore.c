@@ -34,7 +34,7 @@ static int start_source(void **state)
 {
     (void)state;
     start_cluster(1, ONE_BROKER);
-    const char *id = brokers_get(f.cluster, 1)->broker->tier->config.cluster_id;
+    const char *id = brokers_get(f.cluster, 1)->broker->tier->backup_id;
     request = (struct restore_topic_request){.key_prefix = wire_str("old/"),
                                              .cluster_id = wire_str(arena_strdup(&f.arena, id)),
                                              .topic_id = tiered_create_topic(f.cluster, "t"),
@@ -213,7 +213,7 @@ static void a_restored_topic_is_restorable_and_can_be_taken_over(void **state)
     struct uuid id = restore()->topic_id;
     brokers_run(f.cluster, 5000);
     request.key_prefix = WIRE_STR_NULL;
-    request.cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->config.cluster_id);
+    request.cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->backup_id);
     request.topic_id = id;
     send_restore(KAFKA_TOPIC_ALREADY_EXISTS);
     request.name = wire_str("u");
@@ -415,7 +415,7 @@ static void a_mixed_cluster_refuses(void **state)
     const struct image_broker *own = image_broker(brokers_get(f.cluster, 1)->broker->image, 1);
     struct broker_registration_request *body = request_new(WIRE_BROKER_REGISTRATION, &f.arena);
     body->broker_id = 9;
-    body->cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->config.cluster_id);
+    body->cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->backup_id);
     *ITEMS_NEW(&f.arena, body->log_dirs, 1) = body->incarnation_id = uuid_from_number(1000);
     *ITEMS_NEW(&f.arena, body->listeners, 1) =
         (__typeof__(*body->listeners.items)){wire_str("PLAINTEXT"), wire_str("10.0.0.9"), 9092, 0};

@@ -38,7 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         struct restore_offsets_request *offsets = body;
         if (key == WIRE_RESTORE_TOPIC && uuid_is_zero(&restore->topic_id)) {
             restore->topic_id = source;
-            restore->cluster_id = wire_str(node->broker->tier->config.cluster_id);
+            restore->cluster_id = wire_str(node->broker->tier->backup_id);
         } else if (key == WIRE_UPDATE_RESTORE && uuid_is_zero(&update->topic_id)) {
             update->topic_id = restored;
         } else if (key == WIRE_RESTORE_OFFSETS && uuid_is_zero(&offsets->topic_id)) {

@@ -307,7 +307,7 @@ static void write_claim(void *task, struct env_fs *fs)
     } else if (job->error != ERR_NONE) {
         return;
     }
-    struct backup_owner own = {wire_str(r->tier->config.cluster_id), old.generation + 1,
+    struct backup_owner own = {wire_str(r->tier->backup_id), old.generation + 1,
                                r->topic.started_ms};
     r->claim.previous_cluster_id = old.cluster_id;
     r->claim.generation = own.generation;

@@ -52,7 +52,6 @@ data backup_cluster versions 0 flexible 0- key 20002
   next_producer_id int64 0-
   metadata_offset int64 0-  # Of the writer's image.
   metadata_topic_id uuid 0-  # That of __remote_log_metadata, which tells clusters with one id apart.
-  generation int64 0-  # Of the cluster's ownership marker, or 0.
   topics []topic 0-
     name string 0-
     topic_id uuid 0-

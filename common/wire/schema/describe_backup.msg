@@ -25,9 +25,10 @@ response describe_backup_response versions 0 flexible 0- key 20005
     message string 0-  # Complete: it names the object.
 
   clusters []cluster 0-  # All that have written under the prefix, possibly including this one.
-    cluster_id string 0-
+    cluster_id string 0-  # With a random suffix, unless Apache Kafka or 0.9.0 created the cluster.
     time_ms int64 0-  # Of its description, or -1 if none is intact. The counts are then 0.
     is_owner bool 0-
+    is_own bool 0-  # It is the cluster that answers.
     topic_count int32 0-
     group_count int32 0-
     acl_count int32 0-

@@ -94,7 +94,6 @@ static void query_catalog(struct action_query *q, const struct action_spec *spec
     }
     c->arena = &q->action->spec.arena;
     c->options = spec->recovery;
-    c->own_cluster_id = q->action->cluster_id;
     read_catalog(q, NULL, c);
 }
 
@@ -481,9 +480,7 @@ static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
     action_resource_row(plan, "owner", owner, m->cluster_id);
     text_add(plan->title, "Claim the key prefix");
     text_add(action_add_detail(plan, "owner"), "%s", owner);
-    text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up. "
-                           "Finish all restores first: if a lost cluster had the same id, this "
-                           "replaces its saved offsets, ACLs and quotas.");
+    text_add(plan->notice, "Any other cluster with this prefix stops tiering and backing up.");
     snprintf(plan->confirm_name, sizeof plan->confirm_name, "cluster");
     plan->possible = plan->volatile_rows = true;
     return true;
@@ -505,7 +502,7 @@ static void read_claim(struct admin_request *r, const void *body)
 static bool verify_claim(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct describe_backup_response_cluster *owner = a->spec.queried;
-    bool is_foreign = owner != NULL && !wire_str_is(owner->cluster_id, a->cluster_id);
+    bool is_foreign = owner != NULL && !owner->is_own;
     (void)m;
     text_add(now, "%s",
              is_foreign ? "another cluster is the owner"

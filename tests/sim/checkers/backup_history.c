@@ -7,6 +7,7 @@
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
+#include "broker/tier/backup.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "tests/sim/workloads/disaster.h"
@@ -386,9 +387,9 @@ void backup_history_poll(struct simulation *run)
     struct backup_history *history = &run->disaster->history;
     history->next_poll_us = sim_now_us(run->sim) + POLL_US;
     FOR_EACH(server, run->servers, run->broker_count) {
-        if (history->cluster_id[0] == '\0' && server->ready) {
+        if (history->cluster_id[0] == '\0' && server->ready && server->broker->tier != NULL) {
             snprintf(history->cluster_id, sizeof history->cluster_id, "%s",
-                     broker_cluster_id(server->broker));
+                     server->broker->tier->backup_id);
         }
     }
     FOR_EACH_MUTABLE(topic, history->topics, history->topic_count) {

@@ -56,7 +56,7 @@ struct backup_history {
     struct known_topic topics[BACKUP_TOPICS_MAX];
     int topic_count;
     const char *key_prefix;
-    char cluster_id[64];
+    char cluster_id[80];
     struct backup_cluster cluster; /* The newest description of the cluster, in `arena`. */
     struct arena arena;
     int64_t next_poll_us;

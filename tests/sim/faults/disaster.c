@@ -34,8 +34,7 @@ void disaster_begin(struct simulation *run)
                 arena_printf(&disaster->arena, "restoring-cluster-no%dA", disaster->generation);
         }
         /* The previous cluster may have claimed the prefix too. */
-        disaster->must_claim =
-            disaster->generation > 1 || disaster_has_source_identity(run) || random_chance(run, 50);
+        disaster->must_claim = disaster->generation > 1 || random_chance(run, 50);
         return;
     }
     (void)backup_history_add_topic(history, TXN_TABLE_TOPIC, true);
@@ -60,12 +59,6 @@ void disaster_free(struct disaster *disaster)
 const char *disaster_key_prefix(const struct simulation *run)
 {
     return run->disaster != NULL ? run->disaster->history.key_prefix : "";
-}
-
-bool disaster_has_source_identity(const struct simulation *run)
-{
-    return run->disaster->cluster_id == NULL &&
-           run->disaster->source_prefix == disaster_key_prefix(run);
 }
 
 bool disaster_is_restored(const struct simulation *run)
@@ -112,10 +105,7 @@ void disaster_on_object(struct simulation *run, enum sim_store_op op, const char
      */
     bool is_probe = strstr(key, BACKUP_FOLDER) == NULL && strstr(key, "/0000000000") == NULL;
     bool is_marker = strcmp(key + prefix_size, BACKUP_OWNER_KEY) == 0;
-    bool is_claimed = disaster_has_source_identity(run) && disaster_is_restored(run) &&
-                      strstr(key, "/cluster/") != NULL &&
-                      strstr(key, run->disaster->history.cluster_id) != NULL;
-    if (!is_probe && !is_marker && !is_claimed && disaster_is_source_key(run, key)) {
+    if (!is_probe && !is_marker && disaster_is_source_key(run, key)) {
         report_violation(&run->status, "a broker has %s the source's object %s", verb, key);
     }
     if (run->disaster->must_not_write && !is_late && !is_probe) {

@@ -96,9 +96,6 @@ void disaster_on_object(struct simulation *run, enum sim_store_op op, const char
 /* Lets another cluster claim the prefix of a recovered cluster, until the operator claims it back.
  */
 void disaster_run_rival(struct simulation *run, bool (*check_invariants)(void *run));
-/* Returns true if the cluster may have the id and the prefix of an earlier one. A claim then
- * discards that cluster's description, as the guide says. */
-bool disaster_has_source_identity(const struct simulation *run);
 bool disaster_is_restored(const struct simulation *run); /* No restore is pending. */
 /* Removes the objects that the topic may have borrowed. */
 void disaster_remove_source(struct simulation *run, const struct restore_plan *plan);

@@ -10,7 +10,6 @@ enum { THINK_MS = 300, TIMEOUT_MS = 4000, REPEAT_PERCENT = 15 };
 
 struct restore_operator {
     struct actor actor;
-    int claims;
     struct restore_plan *plan;
     bool in_flight;
     bool has_seen_gap;
@@ -44,9 +43,6 @@ static void on_restored(struct restore_operator *self, struct call *call,
     if (must_fail && response->error_code == KAFKA_CORRUPT_MESSAGE &&
         strstr(wire_str_dup(&call->arena, response->error_message), plan->missing_key) != NULL) {
         self->has_seen_gap = true;
-    } else if (response->error_code == KAFKA_CORRUPT_MESSAGE && disaster_has_source_identity(run) &&
-               disaster_is_restored(run)) {
-        sim_note(run->sim, "the claim has discarded the source of a repeated request");
     } else if (response->error_code != KAFKA_NONE) {
         check_error(self, response->error_code, response->error_message);
     } else if (must_fail) {
@@ -122,11 +118,7 @@ static void on_response(struct call *call, const struct client_result *result)
     } else if (api_key == WIRE_CLAIM_PREFIX) {
         const struct claim_prefix_response *response = result->response;
         check_error(self, response->error_code, response->error_message);
-        /* The second claim gives up the source's topics that the operator has not restored. */
-        self->claims += response->error_code == KAFKA_NONE;
-        self->actor.simulation->disaster->must_claim &=
-            response->error_code != KAFKA_NONE ||
-            (self->claims < 2 && disaster_has_source_identity(self->actor.simulation));
+        self->actor.simulation->disaster->must_claim &= response->error_code != KAFKA_NONE;
     }
 }
 
@@ -221,8 +213,7 @@ static void step(struct actor *actor)
     struct restore_operator *self = CONTAINER_OF(actor, struct restore_operator, actor);
     struct simulation *run = actor->simulation;
     const struct restore_plan *plan = self->plan;
-    bool claims = run->disaster->must_claim && plan == run->disaster->plans &&
-                  (!disaster_has_source_identity(run) || disaster_is_restored(run));
+    bool claims = run->disaster->must_claim && plan == run->disaster->plans;
     actor_within(actor, THINK_MS);
     if (claims && !self->in_flight && random_chance(run, 30)) {
         call_send(begin(self, WIRE_CLAIM_PREFIX, 0), cluster_any(), TIMEOUT_MS, 0);
