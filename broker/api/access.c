@@ -24,9 +24,20 @@ static struct acl_action action_of(const struct request *request, enum acl_opera
                                operation, type, name.size > 0 ? name : wire_str("")};
 }
 
+/* The client id only keeps Kafka's behaviour for other clients. It grants nothing new, because
+ * ClusterAction allows fetching any partition as a follower. */
+static bool is_from_broker(const struct request *request)
+{
+    struct acl_action action =
+        action_of(request, ACL_CLUSTER_ACTION, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    return wire_str_is(request->header.client_id, "barnabasd") &&
+           authorizer_allows(request->api->authorizer, &action);
+}
+
 static bool is_unrestricted(const struct request *request)
 {
-    return request->api->authorizer == NULL || request->is_own;
+    return request->api->authorizer == NULL || request->is_own ||
+           (request->row != NULL && request->row->access[0].or_broker && is_from_broker(request));
 }
 
 bool api_is_allowed(const struct request *request, enum acl_operation operation,

@@ -33,7 +33,8 @@ struct access_check {
     /* The remaining fields are optional. */
     enum acl_operation or_cluster; /* This operation on the cluster also passes the check. */
     bool controller_only;          /* The check applies only on controller listeners. */
-    bool audit; /* In a row's first check: api_admit_change() must allow the request too. */
+    bool or_broker; /* In a row's first check: no other ACL applies to a Barnabas broker. */
+    bool audit;     /* In a row's first check: api_admit_change() must allow the request too. */
     /* Replaces the decision for one element of ACCESS_EACH. Returns 0 or its error code. */
     int16_t (*decide)(struct request *request, void *element);
 };

@@ -528,7 +528,8 @@ void cluster_description_review(struct tier *tier)
         cluster->problem.text[0] = '\0';
         if (cluster->is_loaded && image_entry_count(image, IMAGE_ACL) > 0 &&
             image_topic_by_name(image, internal_topics[COORDINATOR_GROUP].name) != NULL) {
-            /* ListGroups omits the groups that ACLs deny to this broker, but OffsetFetch fails. */
+            /* Apache Kafka and 0.9.0 apply the groups' ACLs to a broker. ListGroups then omits
+             * groups silently, but OffsetFetch fails. */
             char id[UUID_TEXT_BYTES];
             struct uuid probe = env_random_uuid(tier->env);
             (void)get_group(cluster, wire_str(uuid_format(&probe, id)));

@@ -450,6 +450,18 @@ static void a_description_goes_with_its_topic_after_a_restart(void **state)
     assert_int_equal(described_cluster()->topics.count, 0);
 }
 
+static void commit_for_g(int64_t offset)
+{
+    struct txn_fixture f = {.cluster = t};
+    struct offset_commit_request *request = request_new(WIRE_OFFSET_COMMIT, &arena);
+    request->group_id = wire_str("g");
+    ITEMS_NEW(&arena, request->topics, 1)->name = wire_str("t");
+    ITEMS_NEW(&arena, request->topics.items->partitions, 1)->committed_offset = offset;
+    request->topics.items->partitions.items->committed_metadata = wire_str("note");
+    call_leader(&f, "__consumer_offsets", WIRE_OFFSET_COMMIT, 8, request);
+    arena_free(&f.arena);
+}
+
 static void offsets_are_saved_and_outlast_their_coordinator(void **state)
 {
     (void)state;
@@ -459,14 +471,7 @@ static void offsets_are_saved_and_outlast_their_coordinator(void **state)
     int32_t writer = brokers_leader(t, REMOTE_LOG_METADATA_TOPIC);
     brokers_reassign(t, "__consumer_offsets", &writer, 1);
     brokers_run(t, 3000);
-    struct txn_fixture f = {.cluster = t};
-    struct offset_commit_request *request = request_new(WIRE_OFFSET_COMMIT, &arena);
-    request->group_id = wire_str("g");
-    ITEMS_NEW(&arena, request->topics, 1)->name = wire_str("t");
-    ITEMS_NEW(&arena, request->topics.items->partitions, 1)->committed_offset = 7;
-    request->topics.items->partitions.items->committed_metadata = wire_str("note");
-    call_leader(&f, "__consumer_offsets", WIRE_OFFSET_COMMIT, 8, request);
-    arena_free(&f.arena);
+    commit_for_g(7);
     brokers_run(t, 3000);
     int64_t epoch = newest_version(&wire_backup_cluster).header.epoch;
     brokers_kill(t, writer);
@@ -487,16 +492,9 @@ static void one_response_without_an_offset_does_not_remove_it(void **state)
     create_untiered_topic("delete");
     brokers_create_topic(t, "__consumer_offsets");
     brokers_run(t, 3000);
-    struct txn_fixture f = {.cluster = t};
-    struct offset_commit_request *request = request_new(WIRE_OFFSET_COMMIT, &arena);
-    request->group_id = wire_str("g");
-    ITEMS_NEW(&arena, request->topics, 1)->name = wire_str("t");
-    ITEMS_NEW(&arena, request->topics.items->partitions, 1)->committed_offset = 7;
-    call_leader(&f, "__consumer_offsets", WIRE_OFFSET_COMMIT, 8, request);
+    commit_for_g(7);
     brokers_run(t, 3000);
-    request->topics.items->partitions.items->committed_offset = -1;
-    call_leader(&f, "__consumer_offsets", WIRE_OFFSET_COMMIT, 8, request);
-    arena_free(&f.arena);
+    commit_for_g(-1);
     brokers_run(t, 1500);
     assert_int_equal(described_cluster()->groups.count, 1);
     brokers_run(t, 3000);
@@ -563,7 +561,27 @@ static void a_description_outlasts_the_loss_of_all_remote_log_metadata(void **st
     assert_int_equal(described()->log_start_offset, 2 * SEGMENT);
 }
 
-static void acls_and_quotas_are_saved_and_denied_offsets_are_reported(void **state)
+/* Leaves the brokers' principal all other operations on the resource. */
+static void deny(int32_t broker, int8_t type, const char *name, int8_t operation)
+{
+    struct create_acls_request *acls = request_new(WIRE_CREATE_ACLS, &arena);
+    ITEMS_NEW(&arena, acls->creations, 2);
+    for (int i = 0; i < 2; i++) {
+        acls->creations.items[i] = (__typeof__(*acls->creations.items)){
+            .resource_type = type,
+            .resource_name = wire_str(name),
+            .resource_pattern_type = ACL_LITERAL,
+            .principal = wire_str("User:*"),
+            .host = wire_str("*"),
+            .operation = (int8_t)(i == 0 ? ACL_ALL : operation),
+            .permission_type = i == 0 ? ACL_ALLOW : ACL_DENY};
+    }
+    struct raw_conn *c = raw_conn_new(brokers_get(t, broker));
+    raw_conn_call(c, WIRE_CREATE_ACLS, 3, acls, &arena);
+    raw_conn_free(c);
+}
+
+static void acls_quotas_and_the_offsets_that_acls_hide_are_saved(void **state)
 {
     (void)state;
     t = tiered_brokers_new(
@@ -584,15 +602,12 @@ static void acls_and_quotas_are_saved_and_denied_offsets_are_reported(void **sta
         broker_settings_set(brokers_get(t, coordinator)->settings, "super.users=User:a", NULL),
         ERR_NONE);
     brokers_start(t, coordinator);
-    struct create_acls_request *acls = request_new(WIRE_CREATE_ACLS, &arena);
-    *ITEMS_NEW(&arena, acls->creations, 1) =
-        (__typeof__(*acls->creations.items)){.resource_type = ACL_GROUP,
-                                             .resource_name = wire_str("*"),
-                                             .resource_pattern_type = ACL_LITERAL,
-                                             .principal = wire_str("User:a"),
-                                             .host = wire_str("*"),
-                                             .operation = ACL_READ,
-                                             .permission_type = ACL_ALLOW};
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.interval.ms", "3600000");
+    brokers_run(t, 8000);
+    commit_for_g(7);
+    deny(writer, ACL_GROUP, "*", ACL_DESCRIBE);
+    deny(writer, ACL_TOPIC, "t", ACL_DESCRIBE);
+    deny(writer, ACL_CLUSTER, "kafka-cluster", ACL_DESCRIBE);
     struct alter_client_quotas_request *quotas = request_new(WIRE_ALTER_CLIENT_QUOTAS, &arena);
     ITEMS_NEW(&arena, quotas->entries, 1);
     ITEMS_NEW(&arena, quotas->entries.items->entity, 1)->entity_type = wire_str("client-id");
@@ -600,14 +615,18 @@ static void acls_and_quotas_are_saved_and_denied_offsets_are_reported(void **sta
     ITEMS_NEW(&arena, quotas->entries.items->ops, 1)->key = wire_str("producer_byte_rate");
     quotas->entries.items->ops.items->value = 5;
     struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
-    raw_conn_call(c, WIRE_CREATE_ACLS, 3, acls, &arena);
     raw_conn_call(c, WIRE_ALTER_CLIENT_QUOTAS, 1, quotas, &arena);
     raw_conn_free(c);
+    assert_int_equal(described_cluster()->groups.count, 0);
+    brokers_set_config(t, IMAGE_RESOURCE_BROKER, "", "remote.backup.interval.ms", "1000");
     brokers_run(t, 6000);
     const struct backup_cluster *cluster = described_cluster();
-    assert_true(cluster->acls.count == 1 && wire_str_is(cluster->acls.items->principal, "User:a"));
+    assert_true(cluster->acls.count == 6 && wire_str_is(cluster->acls.items->principal, "User:*"));
     assert_true(cluster->quotas.count == 1 && cluster->quotas.items->entity.count == 1);
     assert_true(wire_str_is(cluster->quotas.items->entity.items->entity_name, "c"));
+    assert_true(cluster->groups.count == 1 && cluster->groups.items->offsets.items->offset == 7);
+    deny(writer, ACL_CLUSTER, "kafka-cluster", ACL_CLUSTER_ACTION);
+    brokers_run(t, 2000);
     assert_non_null(strstr(tier_status(brokers_get(t, writer)->broker->tier).description.message,
                            "GROUP_AUTHORIZATION_FAILED"));
 }
@@ -631,7 +650,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_description_outlasts_the_loss_of_all_remote_log_metadata,
                                   end_cluster),
-        cmocka_unit_test_teardown(acls_and_quotas_are_saved_and_denied_offsets_are_reported,
+        cmocka_unit_test_teardown(acls_quotas_and_the_offsets_that_acls_hide_are_saved,
                                   end_cluster),
         cmocka_unit_test_teardown(a_segment_costs_one_put_and_an_idle_partition_none, end_cluster),
         cmocka_unit_test_teardown(open_transactions_have_their_outcome_also_after_an_upgrade,
