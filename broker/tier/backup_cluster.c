@@ -1,8 +1,9 @@
 /* Writes the cluster's description: its topics, committed offsets, ACLs and quotas.
  *
- * Happy path: the leader of the first partition of __remote_log_metadata reads the old description
- * once. Every remote.backup.interval.ms it fetches the offsets from the coordinators, deletes the
- * descriptions of the topics that have gone since, and writes a new version.
+ * Happy path: every remote.backup.interval.ms, the leader of the first partition of
+ * __remote_log_metadata fetches the offsets from the coordinators, deletes the descriptions of the
+ * topics that have gone since, and writes a new version. Its first version also takes over the
+ * offsets of the stored one, which it reads last, because a replaced writer may still be at work.
  *
  * Failure modes: a group keeps its saved offsets until its coordinator answers. Two clusters have
  * the same folder only if older software created both with one id. The second then writes nothing.
@@ -22,6 +23,12 @@ enum {
     GROUPS_MAX_BYTES = BACKUP_OBJECT_MAX_BYTES / 4 * 3
 };
 
+struct offset_list {
+    struct backup_cluster_offset *items;
+    size_t count;
+    size_t capacity;
+};
+
 struct saved_group {
     UT_hash_handle hh;
     struct backup_cluster_offset *offsets; /* Their metadata follows them in the same block. */
@@ -39,7 +46,7 @@ struct cluster_description {
     int64_t started_ms; /* Of the last round, or -1 if the next one is due. */
     struct tier *tier;
     struct backup_cursor cursor;
-    bool is_loaded;
+    bool is_written;
     struct tiered_key *described; /* The last partition of each backed-up topic. */
     size_t described_count;
     size_t described_capacity;
@@ -92,12 +99,13 @@ static void save_offsets(struct cluster_description *cluster, struct saved_group
     FOR_EACH(offset, offsets, count) {
         bytes += (size_t)offset->metadata.size;
     }
-    if (group == NULL || !has_group_room(cluster, bytes - MIN(bytes, group->bytes))) {
+    if (!has_group_room(cluster, bytes - MIN(bytes, group->bytes))) {
         return;
     }
     cluster->group_bytes -= group->bytes - MIN(bytes, group->bytes);
-    mem_free(group->offsets);
+    void *replaced = group->offsets; /* `offsets` may point to its metadata. */
     if (count == 0) {
+        mem_free(replaced);
         cluster->group_bytes -= sizeof *group + group->hh.keylen;
         HASH_DEL(cluster->groups, group);
         mem_free(group);
@@ -111,6 +119,39 @@ static void save_offsets(struct cluster_description *cluster, struct saved_group
         offset->metadata.data = memcpy(text, offset->metadata.data, (size_t)offset->metadata.size);
         text += offset->metadata.size;
     }
+    mem_free(replaced);
+}
+
+static int compare_saved_offsets(const void *left, const void *right)
+{
+    const struct backup_cluster_offset *a = left;
+    const struct backup_cluster_offset *b = right;
+    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
+    return order != 0 ? order : COMPARE(a->partition, b->partition);
+}
+
+/* Saves and frees `current`, and keeps the `old` offsets that it lacks for some rounds. OffsetFetch
+ * hides a held topic, and the coordinator may learn of a deletion earlier, or of an undelete later,
+ * than this broker. */
+static void merge_offsets(struct cluster_description *cluster, const struct image *image,
+                          struct saved_group *group, struct offset_list current,
+                          const struct backup_cluster_offset *old, int32_t old_count)
+{
+    size_t sorted_count = current.count;
+    bool has_absent = false;
+    ARRAY_SORT(current.items, current.count, compare_saved_offsets);
+    FOR_EACH(offset, old, old_count) {
+        bool may_return = group->absent_rounds < ABSENT_ROUNDS_MAX &&
+                          image_topic_by_id(image, &offset->topic_id) != NULL;
+        if ((may_return || held_topic_exists(image, &offset->topic_id)) &&
+            ARRAY_SEARCH(offset, current.items, sorted_count, compare_saved_offsets) == NULL) {
+            *MEM_PUSH(current.items, current.count, current.capacity) = *offset;
+            has_absent |= may_return;
+        }
+    }
+    group->absent_rounds = has_absent ? group->absent_rounds + 1 : 0;
+    save_offsets(cluster, group, current.items, current.count);
+    mem_free(current.items);
 }
 
 void cluster_description_free(struct tier *tier)
@@ -262,9 +303,9 @@ static enum err load_cluster(struct cluster_task *task, const struct object_call
                              const struct backup_location *location)
 {
     struct cluster_description *cluster = task->cluster;
-    const struct backup_cluster *old = &task->content;
-    enum err error = backup_read(call, location, &task->content, &(struct backup_problems){0},
-                                 &task->arena, &task->text);
+    struct backup_cluster *old = arena_alloc(&task->arena, sizeof *old);
+    enum err error =
+        backup_read(call, location, old, &(struct backup_problems){0}, &task->arena, &task->text);
     if (error != ERR_NONE) {
         return error == ERR_NOT_FOUND || error == ERR_CORRUPT ? ERR_NONE : error;
     }
@@ -280,9 +321,17 @@ static enum err load_cluster(struct cluster_task *task, const struct object_call
                                  "and then delete that folder");
     }
     remember_topics(cluster, old);
-    FOR_EACH_ITEM(group, old->groups) {
-        save_offsets(cluster, get_group(cluster, group->group_id), group->offsets.items,
-                     (size_t)group->offsets.count);
+    FOR_EACH_ITEM(stored, old->groups) {
+        struct saved_group *group = get_group(cluster, stored->group_id);
+        struct offset_list current = {0};
+        if (group != NULL) {
+            FOR_EACH(offset, group->offsets, group->offset_count) {
+                *MEM_PUSH(current.items, current.count, current.capacity) = *offset;
+            }
+            group->absent_rounds = 0;
+            merge_offsets(cluster, task->image, group, current, stored->offsets.items,
+                          stored->offsets.count);
+        }
     }
     return ERR_NONE;
 }
@@ -294,8 +343,8 @@ static void cluster_run(void *ctx, struct env_fs *fs)
     struct object_call call = {.store = cluster->tier->store, .fs = fs};
     struct backup_location location =
         tier_locate_description(cluster->tier, (struct tiered_key){0});
-    if (!cluster->is_loaded) {
-        task->error = load_cluster(task, &call, &location);
+    task->error = cluster->is_written ? ERR_NONE : load_cluster(task, &call, &location);
+    if (task->error != ERR_NONE) {
         return;
     }
     /* The old version lists these topics until their descriptions are gone. */
@@ -321,14 +370,12 @@ static void cluster_finished(void *ctx)
     struct tier *tier = cluster->tier;
     struct err_text *text = task->error != ERR_NONE ? &task->text : &cluster->problem;
     cluster->is_running = false;
-    if (text->text[0] != '\0' || !cluster->is_loaded) {
-        cluster->started_ms = -1;
-    }
-    cluster->is_loaded |= task->error == ERR_NONE;
+    cluster->is_written |= task->error == ERR_NONE;
     if (text->text[0] == '\0' || tier->is_stopping) {
         tier_reset_backoff(&tier->cluster_backoff);
         return;
     }
+    cluster->started_ms = -1;
     err_wrap(text, "cannot update the description of the cluster");
     logger_line(env_logger(tier->env),
                 tier->cluster_backoff.message == NULL ? LOGGER_WARN : LOGGER_DEBUG,
@@ -343,10 +390,21 @@ static void cluster_release(void *ctx)
     arena_free(&task->arena);
 }
 
+static bool is_replaced(const struct cluster_description *cluster)
+{
+    const struct image_partition *first =
+        image_partition_of(cluster->tier->config.image, &cluster->topic_id, 0);
+    return first == NULL || first->leader_epoch != cluster->leader_epoch;
+}
+
 static void submit_cluster_task(struct cluster_description *cluster)
 {
     static const struct env_task_ops ops = {cluster_run, cluster_finished, cluster_release};
     struct tier *tier = cluster->tier;
+    if (is_replaced(cluster) || !ownership_permits(tier)) { /* Fetching may have taken long. */
+        cluster->is_running = false;
+        return;
+    }
     struct cluster_task *task = env_task_new(sizeof *task, &tier->tasks, &ops);
     task->cluster = cluster;
     task->image = image_clone(tier->config.image);
@@ -369,14 +427,6 @@ static bool note_failure(struct rpc_entry *entry, const struct client_result *re
     return result->response == NULL || code != KAFKA_NONE;
 }
 
-static int compare_saved_offsets(const void *left, const void *right)
-{
-    const struct backup_cluster_offset *a = left;
-    const struct backup_cluster_offset *b = right;
-    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : COMPARE(a->partition, b->partition);
-}
-
 static void on_offsets_fetched(struct rpc_entry *entry, const struct client_result *result)
 {
     struct cluster_description *cluster = entry->ctx;
@@ -384,9 +434,7 @@ static void on_offsets_fetched(struct rpc_entry *entry, const struct client_resu
     const struct offset_fetch_response *response = result->response;
     if (!note_failure(entry, result, response != NULL ? response->error_code : KAFKA_NONE)) {
         struct saved_group *group = get_group(cluster, entry->key);
-        struct backup_cluster_offset *offsets = NULL;
-        size_t count = 0;
-        size_t capacity = 0;
+        struct offset_list fetched = {0};
         FOR_EACH_ITEM(named, response->topics) {
             const struct image_topic *topic =
                 image_topic_by_text(image, named->name.data, (size_t)named->name.size);
@@ -396,34 +444,16 @@ static void on_offsets_fetched(struct rpc_entry *entry, const struct client_resu
                 continue;
             }
             FOR_EACH_ITEM(partition, named->partitions) {
-                *MEM_PUSH(offsets, count, capacity) = (struct backup_cluster_offset){
+                *MEM_PUSH(fetched.items, fetched.count,
+                          fetched.capacity) = (struct backup_cluster_offset){
                     .topic_id = topic->id,
                     .partition = partition->partition_index,
                     .offset = partition->committed_offset,
                     .metadata = partition->metadata.size > 0 ? partition->metadata : wire_str("")};
-                count -= partition->committed_offset < 0;
+                fetched.count -= partition->committed_offset < 0;
             }
         }
-        /* OffsetFetch hides a held topic, and the coordinator may learn of a deletion earlier, or
-         * of an undelete later, than this broker. */
-        size_t fetched_count = count;
-        bool has_absent = false;
-        ARRAY_SORT(offsets, count, compare_saved_offsets);
-        FOR_EACH(offset, group->offsets, group->offset_count) {
-            bool is_absent =
-                group->absent_rounds < ABSENT_ROUNDS_MAX &&
-                image_topic_by_id(image, &offset->topic_id) != NULL &&
-                ARRAY_SEARCH(offset, offsets, fetched_count, compare_saved_offsets) == NULL;
-            has_absent |= is_absent;
-            if (is_absent || held_topic_exists(image, &offset->topic_id)) {
-                *MEM_PUSH(offsets, count, capacity) = *offset;
-                offsets[count - 1].metadata.data =
-                    arena_dup(&entry->arena, offset->metadata.data, (size_t)offset->metadata.size);
-            }
-        }
-        group->absent_rounds = has_absent ? group->absent_rounds + 1 : 0;
-        save_offsets(cluster, group, offsets, count);
-        mem_free(offsets);
+        merge_offsets(cluster, image, group, fetched, group->offsets, group->offset_count);
     }
     fetch_next_groups(cluster);
 }
@@ -517,8 +547,7 @@ void cluster_description_review(struct tier *tier)
     if (cluster == NULL || cluster->is_running) {
         return;
     }
-    if (!leads || first->leader_epoch != cluster->leader_epoch ||
-        !uuid_equal(&topic->id, &cluster->topic_id)) {
+    if (is_replaced(cluster)) {
         cluster_description_free(tier);
     } else if (ownership_permits(tier) && now_ms >= tier->cluster_backoff.due_ms &&
                (cluster->started_ms < 0 ||
@@ -526,7 +555,7 @@ void cluster_description_review(struct tier *tier)
         cluster->is_running = true;
         cluster->started_ms = now_ms;
         cluster->problem.text[0] = '\0';
-        if (cluster->is_loaded && image_entry_count(image, IMAGE_ACL) > 0 &&
+        if (image_entry_count(image, IMAGE_ACL) > 0 &&
             image_topic_by_name(image, internal_topics[COORDINATOR_GROUP].name) != NULL) {
             /* Apache Kafka and 0.9.0 apply the groups' ACLs to a broker. ListGroups then omits
              * groups silently, but OffsetFetch fails. */
@@ -534,9 +563,7 @@ void cluster_description_review(struct tier *tier)
             struct uuid probe = env_random_uuid(tier->env);
             (void)get_group(cluster, wire_str(uuid_format(&probe, id)));
         }
-        if (cluster->is_loaded) {
-            image_each_broker(image, list_groups_of, tier);
-        }
+        image_each_broker(image, list_groups_of, tier);
         fetch_next_groups(cluster);
     }
 }

@@ -645,6 +645,34 @@ static void a_rebuilt_cluster_is_another_owner(void **state)
     assert_false(ownership_permits(first_tier()));
 }
 
+static void a_new_writer_keeps_what_its_predecessor_wrote_late(void **state)
+{
+    (void)state;
+    start_cluster(THREE_BROKERS);
+    create_untiered_topic("delete");
+    brokers_create_topic(t, "__consumer_offsets");
+    int32_t writer = brokers_leader(t, REMOTE_LOG_METADATA_TOPIC);
+    brokers_reassign(t, "__consumer_offsets", &writer, 1);
+    brokers_run(t, 3000);
+    commit_for_g(7);
+    brokers_run(t, 4000);
+    int64_t epoch = newest_version(&wire_backup_cluster).header.epoch;
+    fail_puts("/cluster/");
+    brokers_kill(t, writer);
+    const char *late_key = arena_strdup(&arena, tiered_find_object(t, "/cluster/", ""));
+    struct bytes late = *sim_store_peek(t->sim, late_key);
+    late.data = arena_dup(&arena, late.data, late.size);
+    for (const char *key; (key = tiered_find_object(t, "/cluster/", "")) != NULL;) {
+        sim_store_remove(t->sim, arena_strdup(&arena, key));
+    }
+    brokers_run(t, 15000);
+    sim_store_put(t->sim, late_key, late.data, late.size);
+    tiered_set_outage(t, false);
+    brokers_run(t, 5000);
+    assert_true(newest_version(&wire_backup_cluster).header.epoch > epoch);
+    assert_int_equal(described_cluster()->groups.count, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -671,6 +699,7 @@ int main(void)
         cmocka_unit_test_teardown(a_new_cluster_with_the_old_id_keeps_the_old_descriptions,
                                   end_cluster),
         cmocka_unit_test_teardown(a_rebuilt_cluster_is_another_owner, end_cluster),
+        cmocka_unit_test_teardown(a_new_writer_keeps_what_its_predecessor_wrote_late, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
