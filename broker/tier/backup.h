@@ -33,14 +33,6 @@ struct open_transactions {
     int64_t max_producer_id;
 };
 
-/* The records from `offset` on arrived after the monotonic time `ms`. */
-struct arrival {
-    int64_t offset;
-    int64_t ms;
-};
-
-enum { ARRIVALS_MAX = 8 };
-
 /* A leader's knowledge of its partition's description, for one leader epoch. */
 struct description {
     struct list node; /* In tier->descriptions.waiting. */
@@ -49,7 +41,7 @@ struct description {
     bool is_running;       /* A job uses the struct. */
     bool is_retired;       /* The epoch has ended, or the replica was detached. */
     bool is_to_be_deleted; /* The topic was deleted, or is no longer backed up. */
-    bool is_loaded;        /* `stored` has what an earlier leader wrote. */
+    bool is_loaded;        /* `stored` has been read or written. */
     bool is_written;       /* This leader has written `stored`. */
     bool is_in_doubt;      /* The store may have a later version than `stored`. */
     struct chain stored;
@@ -64,8 +56,6 @@ struct description {
     struct uuid partial_copy_id;
     int64_t partial_copy_bytes;
     int64_t copy_offset; /* In the next segment of an untiered log to copy, or -1. */
-    struct arrival arrivals[ARRIVALS_MAX];
-    size_t arrival_count;
     struct backoff backoff;
 };
 
@@ -103,7 +93,7 @@ enum err description_delete(const struct tier *tier, struct env_fs *fs, struct t
                             struct err_text *text);
 
 /* backup_target.c */
-/* Rolls the replica's log in time for its target, and notes when a leader's records arrive. */
+/* Rolls the replica's log in time for its target, and notes when its records arrive. */
 void backup_target_review(struct tiered_partition *partition);
 
 /* backup_cluster.c */

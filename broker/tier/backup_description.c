@@ -364,11 +364,15 @@ static void description_finished(void *ctx)
         description->stored = task->chain;
         task->chain.items = NULL;
         description->min_end_offset = task->chain.end_offset;
-        description->is_written = true;
+        description->is_loaded = description->is_written = true;
         description->is_in_doubt = false;
         description->written_ms = env_now_ms(description->partition->tier->env);
     } else if (!description->is_retired) {
         adopt_content(description, &task->content);
+    }
+    if (task->error == ERR_NONE && description->is_loaded) {
+        description->partition->exposure.described_end = description->stored.end_offset;
+        description->partition->exposure.described_epoch = description->cursor.epoch;
     }
     /* The writer of the cluster's description makes up for a deletion that has failed. */
     description->is_to_be_deleted &= task->step != STEP_DELETE;

@@ -4,9 +4,9 @@
  * Happy path: every replica rolls its log twice per target, which leaves half of the target for the
  * copy. Followers roll too, so that a new leader need not copy a large segment again.
  *
- * Failure modes: clients choose the timestamps of records, so the leader samples its log end offset
- * instead, which can only overstate the exposure. It has no samples for earlier leaders' records.
- */
+ * Failure modes: clients choose the timestamps of records, and clocks jump, so every replica
+ * samples its log end offset on the monotonic clock. Only timestamps can show how old a record
+ * already was when the broker started, or when a lagging follower fetched it. */
 #include <string.h>
 #include <sys/param.h>
 
@@ -14,41 +14,54 @@
 
 enum { REVIEWS_PER_TARGET = 16, REVIEW_PAUSE_MIN_MS = 50 };
 
-static void remove_arrival(struct description *description, size_t index)
+/* Returns the first offset that a restore would lack. A replica that has not seen the description
+ * assumes that the copied segments are described. */
+static int64_t exposed_offset(const struct tiered_partition *partition)
 {
-    struct arrival *at = &description->arrivals[index];
-    memmove(at, at + 1, (--description->arrival_count - index) * sizeof *at);
+    const struct exposure *exposure = &partition->exposure;
+    bool is_known =
+        exposure->described_epoch == partition->ops->state(partition->replica).leader_epoch;
+    int64_t end =
+        MIN(partition->summary.end_offset, is_known ? exposure->described_end : INT64_MAX);
+    return MAX(end, log_start(partition->log));
 }
 
-static void note_arrival(struct description *description, struct arrival arrival)
+/* Dropping any sample but the first can only overstate the exposure. Up to half of the samples are
+ * for records that seem to be backed up, in case a new leader finds that they are not. */
+static void drop_arrival(struct exposure *exposure, int64_t offset)
 {
-    const struct arrival *all = description->arrivals;
-    while (description->is_written && description->arrival_count > 1 &&
-           all[1].offset <= description->stored.end_offset) {
-        remove_arrival(description, 0);
-    }
-    if (description->arrival_count > 1 &&
-        all[description->arrival_count - 1].offset >= arrival.offset) {
-        description->arrival_count--;
-    } else if (description->arrival_count == ARRIVALS_MAX) {
-        size_t densest = 1;
-        for (size_t i = 2; i + 1 < ARRIVALS_MAX; i++) {
-            if (all[i + 1].ms - all[i - 1].ms < all[densest + 1].ms - all[densest - 1].ms) {
-                densest = i;
-            }
+    struct arrival *all = exposure->arrivals;
+    size_t index = 1;
+    for (size_t i = 2; all[ARRIVALS_MAX / 2].offset > offset && i + 1 < ARRIVALS_MAX; i++) {
+        if (all[i + 1].ms - all[i - 1].ms < all[index + 1].ms - all[index - 1].ms) {
+            index = i;
         }
-        remove_arrival(description, densest);
     }
-    description->arrivals[description->arrival_count++] = arrival;
+    memmove(&all[index], &all[index + 1], (--exposure->count - index) * sizeof *all);
+}
+
+static void note_arrival(struct tiered_partition *partition, struct arrival arrival)
+{
+    struct exposure *exposure = &partition->exposure;
+    if (description_of(partition) == NULL &&
+        arrival.offset < exposure->arrivals[exposure->count - 1].offset) {
+        return; /* A follower may fetch the same records again after a truncation. */
+    }
+    while (exposure->count > 1 &&
+           exposure->arrivals[exposure->count - 1].offset >= arrival.offset) {
+        exposure->count--;
+    }
+    if (exposure->count == ARRIVALS_MAX) {
+        drop_arrival(exposure, exposed_offset(partition));
+    }
+    exposure->arrivals[exposure->count++] = arrival;
 }
 
 void backup_target_review(struct tiered_partition *partition)
 {
     int64_t target_ms = partition->ops->state(partition->replica).settings->backup_target_ms;
     int64_t now_ms = env_now_ms(partition->tier->env);
-    if (description_of(partition) != NULL) {
-        note_arrival(partition->description, (struct arrival){log_end(partition->log), now_ms});
-    }
+    note_arrival(partition, (struct arrival){log_end(partition->log), now_ms});
     if (target_ms <= 0) {
         return;
     }
@@ -68,18 +81,19 @@ struct backup_status tiered_partition_backup(const struct tiered_partition *part
     struct backup_status status = {.end_offset = is_written ? description->stored.end_offset : -1,
                                    .exposed_since_ms = env_now_ms(env)};
     status.is_exposed = log_end(partition->log) > MAX(status.end_offset, log_start(partition->log));
-    /* An earlier leader has probably described what it copied. */
-    int64_t offset = MAX(is_written ? status.end_offset : partition->summary.end_offset,
-                         log_start(partition->log));
-    bool is_sampled = false;
-    for (size_t i = 0; description != NULL && i < description->arrival_count; i++) {
-        if (i == 0 || (is_written && description->arrivals[i].offset <= offset)) {
-            status.exposed_since_ms = description->arrivals[i].ms;
-            is_sampled = description->arrivals[i].offset <= offset;
-        }
+    int64_t offset = exposed_offset(partition);
+    FOR_EACH(arrival, partition->exposure.arrivals, partition->exposure.count) {
+        status.exposed_since_ms = arrival->offset <= offset ? arrival->ms : status.exposed_since_ms;
     }
+    if (description != NULL && !is_written) { /* The assumption must not hide a lasting failure. */
+        status.exposed_since_ms = MIN(status.exposed_since_ms, description->current_ms);
+    }
+    bool is_sampled = offset >= partition->overdue.attached_end &&
+                      log_epoch_at(partition->log, offset) ==
+                          partition->ops->state(partition->replica).leader_epoch;
     struct log_segment_info local;
-    if (!is_sampled && log_find_segment(partition->log, offset, &local)) {
+    if (!is_sampled && offset < log_end(partition->log) &&
+        log_find_segment(partition->log, offset, &local)) {
         int64_t age_ms = env_wall_ms(env) - MIN(local.first_timestamp_ms, env_wall_ms(env));
         status.exposed_since_ms = MIN(status.exposed_since_ms, env_now_ms(env) - age_ms);
     }

@@ -104,6 +104,22 @@ struct start_recovery {
     struct backoff backoff;
 };
 
+enum { ARRIVALS_MAX = 16 };
+
+/* What a replica knows about the age of its records. It outlasts changes of the role. */
+struct exposure {
+    /* The records from `offset` on reached the replica after the monotonic time `ms`. */
+    struct arrival {
+        int64_t offset;
+        int64_t ms;
+    } arrivals[ARRIVALS_MAX];
+    size_t count;
+    /* The end of the description that the replica last read or wrote, in this leader epoch or -1.
+     */
+    int64_t described_end;
+    int64_t described_epoch;
+};
+
 struct tiered_partition {
     struct tiered_key key;
     struct tier *tier;
@@ -128,6 +144,7 @@ struct tiered_partition {
     struct verification *verification;
     struct description *description; /* NULL unless the replica leads, or just did. */
     int64_t roll_ms;                 /* When the log was last rolled for its backup target, or 0. */
+    struct exposure exposure;
     /* An unbroken series of checks has passed the local records below verified_end, at verified_ms.
      */
     int64_t verified_end;

@@ -673,6 +673,31 @@ static void a_new_writer_keeps_what_its_predecessor_wrote_late(void **state)
     assert_int_equal(described_cluster()->groups.count, 1);
 }
 
+static void exposure_outlasts_a_failover_and_a_clock_jump(void **state)
+{
+    (void)state;
+    start_cluster(THREE_BROKERS);
+    create_untiered_topic("delete");
+    for (int i = 0; i < 2 * ARRIVALS_MAX; i++) {
+        put("key", "saved");
+        brokers_run(t, 150);
+    }
+    brokers_run(t, TARGET_MS);
+    fail_puts(".log");
+    put("key", "exposed");
+    int64_t sent_us = sim_now_us(t->sim);
+    brokers_run(t, 5000);
+    for (int id = 1; id <= THREE_BROKERS; id++) {
+        sim_node_wall_offset(brokers_get(t, id)->node, -60000);
+    }
+    brokers_kill(t, brokers_leader(t, "t"));
+    brokers_run(t, 10000);
+    int64_t age_ms = (sim_now_us(t->sim) - sent_us) / 1000;
+    assert_in_range(env_now_ms(leader()->manager->env) -
+                        replica_backup(leader()).status.exposed_since_ms,
+                    age_ms, age_ms + TARGET_MS);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -700,6 +725,7 @@ int main(void)
                                   end_cluster),
         cmocka_unit_test_teardown(a_rebuilt_cluster_is_another_owner, end_cluster),
         cmocka_unit_test_teardown(a_new_writer_keeps_what_its_predecessor_wrote_late, end_cluster),
+        cmocka_unit_test_teardown(exposure_outlasts_a_failover_and_a_clock_jump, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -165,6 +165,24 @@ static void note_records(const struct server *server, struct known_topic *topic,
     }
 }
 
+static void note_holder(const struct server *server, struct known_partition *known,
+                        const struct replica *replica)
+{
+    const struct log *log = replica_log(replica);
+    struct holder now = {replica->backup->start.attached_ms, sim_now_us(server->simulation->sim)};
+    for (size_t i = known->count; i-- > 0;) {
+        const struct known_record *record = &known->items[i];
+        struct holder *holder = &known->items[i].holders[server->id - 1];
+        if (record->offset >= log_end(log) || record->epoch != log_epoch_at(log, record->offset)) {
+            holder->since_us = 0;
+        } else if (holder->since_us == 0 || holder->attached_ms != now.attached_ms) {
+            *holder = now;
+        } else {
+            break;
+        }
+    }
+}
+
 static struct backup_location locate(const struct simulation *run, struct uuid id, int32_t index)
 {
     const struct backup_history *history = &run->disaster->history;
@@ -287,7 +305,7 @@ static void check_description(struct simulation *run, const struct known_topic *
     struct arena arena = {0};
     struct backup_partition stored;
     (void)backup_history_describe(run, topic, index, &stored, &arena);
-    /* A new leader may have expired records that its predecessor skipped. */
+    /* The reported range is empty once retention has passed its end. */
     if (MAX(stored.end_offset, known->max_start) < known->reported_end ||
         stored.log_start_offset > known->max_start) {
         report_violation(&run->status,
@@ -331,13 +349,21 @@ static void check_report(const struct server *server, struct known_topic *topic,
         check_description(run, topic, index);
     }
     int64_t offset = MAX(status.end_offset, log_start(log));
-    /* For an earlier leader's record, and until it has confirmed an end offset, the leader
-     * estimates the age from timestamps, which clients choose. */
     const struct known_record *oldest = known_record_find(known, offset, leader->leader_epoch);
     bool is_from_restore = oldest != NULL && oldest->marker >= 0 && disaster_has_struck(run);
     int64_t age_ms = oldest != NULL && !is_from_restore && status.end_offset >= 0
                          ? (sim_now_us(run->sim) - oldest->seen_us) / 1000
                          : 0;
+    /* Any other record counts from when this process had it, because only its timestamp can show an
+     * earlier time. A leader that has not confirmed an end offset answers for the uncopied records.
+     */
+    int64_t first =
+        status.end_offset >= 0 ? offset : MAX(offset, leader->backup->summary.end_offset);
+    const struct known_record *held = known_record_find(known, first, log_epoch_at(log, first));
+    struct holder holder = held != NULL ? held->holders[server->id - 1] : (struct holder){0};
+    if (holder.since_us > 0 && holder.attached_ms == leader->backup->start.attached_ms) {
+        age_ms = MAX(age_ms, (sim_now_us(run->sim) - holder.since_us) / 1000);
+    }
     int64_t exposure_ms = sim_node_now_ms(server->node) - status.exposed_since_ms;
     if (offset < replica_high_watermark(leader) &&
         (!status.is_exposed || exposure_ms + ROUNDING_MS < age_ms * SLOWEST_CLOCK_PERCENT / 100)) {
@@ -374,6 +400,9 @@ static void poll_topic(struct simulation *run, struct known_topic *topic)
                 continue;
             }
             note_records(server, topic, replica);
+            if (replica->backup != NULL) {
+                note_holder(server, &topic->partitions[i], replica);
+            }
             if (replica->leading && replica->backup != NULL && !may_be_discarded(run, topic) &&
                 replica->leader_epoch >= topic->partitions[i].reported_leader_epoch) {
                 check_report(server, topic, replica);
@@ -585,6 +614,7 @@ void backup_history_select(struct simulation *run, const struct known_topic *top
         }
         struct known_record *copy = MEM_PUSH(out->items, out->count, out->capacity);
         *copy = *record;
+        memset(copy->holders, 0, sizeof copy->holders);
         copy->is_visible &= !record->is_transactional || is_committed(known, record, description);
         previous_epoch = record->epoch;
     }

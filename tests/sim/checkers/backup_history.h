@@ -30,6 +30,12 @@ struct known_record {
     bool is_visible;
     bool was_read;   /* In the consumer's current pass. */
     int64_t seen_us; /* The record was committed no later than this. */
+    /* For each server: the replica that joined the tier at attached_ms has had it since since_us.
+     */
+    struct holder {
+        int64_t attached_ms;
+        int64_t since_us;
+    } holders[SERVERS_MAX];
 };
 
 struct known_partition {
