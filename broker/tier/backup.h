@@ -45,7 +45,7 @@ struct description {
     bool is_written;       /* This leader has written `stored`. */
     bool is_in_doubt;      /* The store may have a later version than `stored`. */
     struct chain stored;
-    int64_t min_end_offset; /* No shorter chain may replace the stored one of an untiered log. */
+    int64_t min_end_offset; /* No shorter chain may replace the stored one of a mirrored log. */
     int64_t written_ms;
     int64_t current_ms; /* When `stored` last had the log start offset, or the epoch began. */
     struct open_transactions at_end;   /* At the end of the chain. */
@@ -55,11 +55,14 @@ struct description {
      */
     struct uuid partial_copy_id;
     int64_t partial_copy_bytes;
-    int64_t copy_offset; /* In the next segment of an untiered log to copy, or -1. */
+    int64_t copy_offset; /* In the next segment of a mirrored log to copy, or -1. */
     struct backoff backoff;
 };
 
 /* backup_chain.c */
+/* Returns true if the remote segments only mirror the local ones, and must not take their place:
+ * the log is not tiered, or it was compacted and its copies may not fit together yet. */
+bool chain_must_mirror_log(const struct tiered_partition *partition);
 /* Builds the chain that a synced leader should describe, and sets copy_offset. Returns false if no
  * chain may replace the stored one yet. The caller frees chain->items in either case. */
 bool chain_plan(struct description *description, struct chain *chain);
@@ -68,7 +71,7 @@ const struct remote_segment *chain_segment(const struct remote_log *remote,
                                            const struct chain_link *link);
 /* Returns true if a description in the store may name the finished segment. */
 bool chain_protects(const struct tiered_partition *partition, const struct remote_segment *segment);
-/* Returns true if the log is not tiered, and has no local segment of which `segment` is a copy. */
+/* Returns true if the log is mirrored, and has no local segment of which `segment` is a copy. */
 bool chain_is_outdated_copy(const struct tiered_partition *partition,
                             const struct remote_segment *segment);
 
@@ -85,9 +88,11 @@ struct description *description_of(const struct tiered_partition *partition);
 /* Fills the zeroed `out` from the producer snapshot at `offset`. Any thread. */
 void description_parse_snapshot(const struct bytes *snapshot, int64_t offset,
                                 struct open_transactions *out);
-/* Reports an upload, and takes over the content of `open`, so that a write needs no download. */
+/* Reports an upload, and takes over the content of `open`, so that a write needs no download.
+ * `clean_offset` is the log's highest one when the export began. */
 void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
-                             const struct log_export *files, struct open_transactions *open);
+                             int64_t clean_offset, const struct log_export *files,
+                             struct open_transactions *open);
 /* Deletes a partition's description, unless the store denies that. Jobs only. */
 enum err description_delete(const struct tier *tier, struct env_fs *fs, struct tiered_key key,
                             struct err_text *text);

@@ -8,7 +8,10 @@
  * - An old copy may have a record whose tombstone or marker a new copy lacks. A chain that ends
  *   below the log's removed offset is therefore replaced, and not extended.
  * - A new copy lacks the records that later ones have replaced. A chain is therefore described only
- *   if it reaches the offset up to which compaction has read the keys. */
+ *   if it reaches the offset up to which compaction has read the keys.
+ * - Reads of a tiered log use any copy. When a compacted log becomes tiered, its replicas therefore
+ *   keep their local segments until the leader has replaced the chain and deleted the old copies.
+ */
 #include <sys/param.h>
 
 #include "broker/log/cleaner/removal.h"
@@ -17,7 +20,9 @@
 enum {
     /* A full store accepts no description until something is deleted. */
     PROTECTION_MAX_MS = 600000,
-    COMPACTION_DELAY_MAX_MS = 3600000
+    COMPACTION_DELAY_MAX_MS = 3600000,
+    /* Copies also overlap for harmless reasons, which a follower cannot recognize. */
+    OVERLAP_WAIT_MAX_MS = 86400000
 };
 
 static void add_link(struct chain *chain, const struct remote_segment *segment, int64_t valid_end)
@@ -67,22 +72,36 @@ static bool chain_contains(const struct chain *chain, const struct remote_segmen
     return false;
 }
 
-/* Returns a copy of the local segment as it is now, or NULL. Compaction changes the size. An
+static bool has_same_extent(const struct description *description,
+                            const struct remote_segment *segment,
+                            const struct log_segment_info *local)
+{
+    return segment->end_offset + 1 == local->end_offset &&
+           (uuid_equal(&segment->id, &description->partial_copy_id)
+                ? local->bytes == description->partial_copy_bytes
+                : segment->start_offset == local->base_offset &&
+                      segment->size_bytes == local->bytes);
+}
+
+/* Returns a copy of the local segment as it is now, or NULL. The leader epochs reveal a truncation.
+ * The size may not reveal a compaction, which also enlarges batches, so the clean offset must. An
  * earlier leader may still be deleting the copies that it has not described. */
 static const struct remote_segment *find_copy(const struct description *description,
                                               const struct log_segment_info *local)
 {
     const struct remote_log *remote = description->partition->remote;
+    const struct log *log = description->partition->log;
+    int64_t clean_offset = log_highest_clean_offset(log);
+    bool is_compacted = clean_offset > MAX(MAX(local->base_offset, log_start(log)), 1);
+    int64_t required = is_compacted ? clean_offset : 0;
     for (size_t i = remote_log_count_up_to(remote, local->base_offset - 1);
          i < remote->segment_count && remote->segments[i]->start_offset < local->end_offset; i++) {
         const struct remote_segment *segment = remote->segments[i];
-        bool is_same = uuid_equal(&segment->id, &description->partial_copy_id)
-                           ? local->bytes == description->partial_copy_bytes
-                           : segment->start_offset == local->base_offset &&
-                                 segment->size_bytes == local->bytes;
-        bool is_safe = segment->upload_epoch == description->cursor.epoch ||
-                       chain_contains(&description->stored, segment);
-        if (is_same && is_safe && segment->end_offset + 1 == local->end_offset &&
+        bool is_current = (segment->upload_epoch == description->cursor.epoch &&
+                           segment->upload_clean_offset >= required) ||
+                          (chain_contains(&description->stored, segment) &&
+                           description->stored.clean_offset >= required);
+        if (is_current && has_same_extent(description, segment, local) &&
             reliable_end(description->partition, segment) == local->end_offset) {
             return segment;
         }
@@ -127,7 +146,42 @@ static void keep_stored_links(const struct description *description, struct chai
     }
 }
 
-static bool plan_untiered(struct description *description, struct chain *chain)
+bool chain_must_mirror_log(const struct tiered_partition *partition)
+{
+    const struct log *log = partition->log;
+    int64_t mapped_offset = log_mapped_offset(log);
+    if (!log_configuration(log)->tiered || log_local_start(log) > log_start(log) ||
+        mapped_offset <= log_start(log)) {
+        return !log_configuration(log)->tiered;
+    }
+    /* Old and new copies overlap. Without an overlap the copies fit together, and only a leader
+     * that has seen tiering begin compares them with its segments, which differ between replicas.
+     */
+    const struct description *leader = description_of(partition);
+    bool may_wait =
+        leader != NULL ||
+        (!log_disk_is_full(log) &&
+         env_now_ms(partition->tier->env) - partition->start.attached_ms < OVERLAP_WAIT_MAX_MS);
+    int64_t previous_end = -1;
+    for (size_t i = 0, count = remote_log_count_up_to(partition->remote, mapped_offset - 1);
+         may_wait && i < count; i++) {
+        const struct remote_segment *segment = partition->remote->segments[i];
+        int64_t end = reliable_end(partition, segment);
+        struct log_segment_info local;
+        if (end <= MAX(segment->start_offset, log_start(log))) {
+            continue;
+        }
+        if (segment->start_offset < previous_end ||
+            (leader != NULL && partition->was_untiered && log_find_segment(log, end - 1, &local) &&
+             !has_same_extent(leader, segment, &local))) {
+            return true;
+        }
+        previous_end = end;
+    }
+    return partition->summary.covered_end < mapped_offset;
+}
+
+static bool plan_mirror(struct description *description, struct chain *chain)
 {
     struct log *log = description->partition->log;
     int64_t clean_offset = log_highest_clean_offset(log);
@@ -135,7 +189,8 @@ static bool plan_untiered(struct description *description, struct chain *chain)
     struct chain fresh = *chain;
     keep_stored_links(description, chain);
     struct chain kept = *chain;
-    bool may_extend = kept.end_offset >= MAX(kept.mapped_offset, log_removed_offset(log));
+    bool may_extend = !log_configuration(log)->tiered &&
+                      kept.end_offset >= MAX(kept.mapped_offset, log_removed_offset(log));
     if (may_extend && extend_chain(description, chain)) {
         description->copy_offset = chain->end_offset;
     }
@@ -154,6 +209,14 @@ static bool plan_untiered(struct description *description, struct chain *chain)
             mem_free(fresh.items);
         }
     }
+    struct log_segment_info last;
+    if (log_configuration(log)->tiered &&
+        log_find_segment(
+            log, MAX(description->partition->summary.end_offset, log_mapped_offset(log)) - 1,
+            &last) &&
+        last.later_segments == 0) {
+        log_roll(log); /* The new chain must reach that offset, and the topic may have no target. */
+    }
     /* The next compaction would outdate the copies before they form a chain. */
     bool is_copying = description->copy_offset >= 0 &&
                       description->copy_offset < log_mapped_offset(log) &&
@@ -167,8 +230,8 @@ bool chain_plan(struct description *description, struct chain *chain)
     const struct tiered_partition *partition = description->partition;
     int64_t offset = log_start(partition->log);
     *chain = (struct chain){.start_offset = offset, .end_offset = offset};
-    if (!log_configuration(partition->log)->tiered) {
-        return plan_untiered(description, chain);
+    if (partition->mirrors_log) {
+        return plan_mirror(description, chain);
     }
     /* A gap that the next copy will fill ends the chain. A restore reports any other. */
     const struct remote_segment *segment;
@@ -195,7 +258,11 @@ bool chain_is_outdated_copy(const struct tiered_partition *partition,
                             const struct remote_segment *segment)
 {
     struct log_segment_info local;
-    return !log_configuration(partition->log)->tiered && description_of(partition) != NULL &&
+    /* The followers of a tiered log may rely on a copy that the chain does not reach yet. */
+    return partition->mirrors_log && description_of(partition) != NULL &&
+           (!log_configuration(partition->log)->tiered ||
+            remote_segment_valid_end(segment, tier_lineage(partition)) <=
+                partition->description->stored.end_offset) &&
            !(log_find_segment(partition->log, segment->end_offset, &local) &&
              find_copy(partition->description, &local) == segment);
 }

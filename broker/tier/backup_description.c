@@ -23,6 +23,7 @@ struct description_task {
     struct env_task task;
     struct description *description;
     enum description_step step;
+    bool is_load_optional; /* Tiering must work without the right to list objects. */
     struct chain chain;
     struct backup_partition content;
     struct arena arena;
@@ -83,13 +84,15 @@ static void move_transactions(struct open_transactions *to, struct open_transact
 }
 
 void description_note_upload(struct tiered_partition *partition, const struct uuid *segment_id,
-                             const struct log_export *files, struct open_transactions *open)
+                             int64_t clean_offset, const struct log_export *files,
+                             struct open_transactions *open)
 {
     struct description *description = description_of(partition);
     if (description == NULL) {
         return;
     }
-    remote_log_set_upload_epoch(partition->remote, segment_id, (int32_t)description->cursor.epoch);
+    remote_log_note_upload(partition->remote, segment_id, (int32_t)description->cursor.epoch,
+                           clean_offset);
     if (open->offset > description->uploaded.offset) {
         move_transactions(&description->uploaded, open);
     }
@@ -211,7 +214,7 @@ static enum description_step plan_step(struct description *description, struct c
             "lost. Restore the topic under another name, or delete those records");
         return STEP_NONE;
     }
-    if (description->is_loaded || (log_configuration(partition->log)->tiered && !has_loss)) {
+    if (description->is_loaded || (!partition->mirrors_log && !has_loss)) {
         if (!chain_plan(description, chain)) {
             return STEP_NONE;
         }
@@ -318,7 +321,8 @@ static void description_run(void *ctx, struct env_fs *fs)
     } else {
         task->error = backup_read(&call, &location, &task->content, &(struct backup_problems){0},
                                   &task->arena, &task->text);
-        if (task->error == ERR_NOT_FOUND || task->error == ERR_CORRUPT) {
+        if (task->error == ERR_NOT_FOUND || task->error == ERR_CORRUPT ||
+            (task->error == ERR_ACCESS && task->is_load_optional)) {
             task->content = (struct backup_partition){0};
             task->error = ERR_NONE;
         }
@@ -469,6 +473,8 @@ static void start_step(struct description *description)
     task->description = description;
     task->step = step;
     task->chain = chain;
+    task->is_load_optional = step == STEP_LOAD && description->partition->mirrors_log &&
+                             log_configuration(description->partition->log)->tiered;
     if (step == STEP_WRITE) {
         describe_partition(task);
         description->is_in_doubt = true;

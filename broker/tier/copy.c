@@ -14,6 +14,7 @@
  * Source: KIP-405, KIP-956, KIP-1241; Kafka's RLMCopyTask. */
 #include <sys/param.h>
 
+#include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/memory/account.h"
 #include "broker/tier/backup.h"
@@ -34,7 +35,8 @@ struct segment_copy {
     struct tiered_partition *partition;
     enum copy_step step;
     _Atomic bool cancelled;
-    int32_t base_epoch; /* The leader epoch just before the segment, when the replay began. */
+    int32_t base_epoch;   /* The leader epoch just before the segment, when the replay began. */
+    int64_t clean_offset; /* The log's highest one when the export began. */
     struct log_export files;
     struct remote_segment *source; /* The segment that is being rebuilt, or NULL. */
     struct remote_segment segment; /* Borrows the epochs of `files` or `source`. */
@@ -225,7 +227,8 @@ static void upload_finished(void *ctx)
         fail_copy(copy, task->text.text);
     } else {
         tier_reset_backoff(&tier->copier.backoff);
-        description_note_upload(copy->partition, &copy->segment.id, &copy->files, &task->open);
+        description_note_upload(copy->partition, &copy->segment.id, copy->clean_offset,
+                                &copy->files, &task->open);
         copy->step = COPY_FINISHING;
         copy->request.done = on_finish_written;
         remote_log_write(copy->partition->remote, &copy->segment, REMOTE_COPY_FINISHED,
@@ -320,6 +323,7 @@ static void on_exported(struct log_export *files)
 static void start_export(struct segment_copy *copy, const struct bytes *base_snapshot)
 {
     copy->step = COPY_EXPORTING;
+    copy->clean_offset = log_highest_clean_offset(copy->partition->log);
     copy->files.base_offset = copy->segment.start_offset;
     copy->files.base_snapshot = base_snapshot;
     copy->files.done = on_exported;
@@ -426,7 +430,7 @@ static bool find_due_segment(const struct tiered_partition *partition,
     }
     int64_t from_offset = remote_log_covered_end(partition->remote, tier_lineage(partition),
                                                  log_local_start(partition->log));
-    if (!log_configuration(partition->log)->tiered) {
+    if (partition->mirrors_log) {
         from_offset = description_of(partition) != NULL ? partition->description->copy_offset : -1;
     }
     if (!tiered_partition_leads(partition) || from_offset < 0 ||

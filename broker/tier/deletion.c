@@ -277,14 +277,14 @@ static bool saw_topic_deleted(const struct tiered_partition *partition)
            image_topic_by_id(partition->tier->config.image, &partition->key.topic_id) == NULL;
 }
 
-/* To a replaced leader of an untiered log, copies that its successor describes can look outdated.
+/* To a replaced leader of a mirrored log, copies that its successor describes can look outdated.
  */
 static bool may_have_successors_copy(const struct segment_deletion *deletion)
 {
     const struct tiered_partition *partition = deletion->partition;
     FOR_EACH_ITEM(item, *deletion) {
         if (item->segment->end_offset >= log_start(partition->log)) {
-            return !log_configuration(partition->log)->tiered;
+            return partition->mirrors_log;
         }
     }
     return false;

@@ -265,6 +265,8 @@ static void review_replica(struct tiered_partition *partition)
         start_recovery_review(partition);
     }
     retention_summarize(partition);
+    partition->mirrors_log = chain_must_mirror_log(partition);
+    partition->was_untiered = !is_tiered || (partition->was_untiered && partition->mirrors_log);
     if (tiered_partition_leads(partition)) {
         review_leader(partition);
     }
@@ -277,8 +279,9 @@ static void review_replica(struct tiered_partition *partition)
         copy_review(partition);
     }
     /* The log also rolls its expired active segment, for which no metadata is needed. */
-    int64_t expired_end = log_apply_local_retention(partition->log, verification_end(partition));
-    verification_review(partition, expired_end);
+    int64_t expired_end = log_apply_local_retention(
+        partition->log, partition->mirrors_log ? 0 : verification_end(partition));
+    verification_review(partition, partition->mirrors_log ? 0 : expired_end);
     start_recovery_review_saved_start(partition);
 }
 

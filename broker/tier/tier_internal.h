@@ -132,6 +132,8 @@ struct tiered_partition {
     bool was_leader;      /* At the last review with a replica. */
     bool saw_removal;     /* The replica was detached by an ordinary change of the metadata. */
     bool is_synced;       /* A remote_log_sync() has ended since the replica was attached. */
+    bool mirrors_log;     /* See chain_must_mirror_log(), as of the last review. */
+    bool was_untiered;    /* The log has been mirrored ever since it was not tiered. */
     bool is_taking_over;  /* The leader copies the borrowed segments. */
     int32_t sync_epoch;   /* The leader epoch at the start of the pending sync. */
     int32_t synced_epoch; /* The same for the last successful one, or -1. */

@@ -315,10 +315,11 @@ static void check_each_version(void *ctx, struct sim_node *node, enum sim_store_
     assert_int_equal(backup_contains("erased value"), described()->end_offset <= *(int64_t *)ctx);
 }
 
-static void compaction_during_an_outage_neither_revives_nor_loses_a_key(void **state)
+/* Leaves the store down, with a copy of a record whose tombstone is gone. Returns the backup's end.
+ */
+static int64_t compact_during_an_outage(int broker_count)
 {
-    (void)state;
-    start_cluster(ONE_BROKER);
+    start_cluster(broker_count);
     create_untiered_topic("compact");
     configure("internal.segment.bytes", "400"); /* The cleaner cannot merge the segments. */
     put("erased", "erased value");
@@ -335,6 +336,13 @@ static void compaction_during_an_outage_neither_revives_nor_loses_a_key(void **s
         brokers_run(t, TARGET_MS);
     }
     assert_true(log_removed_offset(leader()->log) > end);
+    return end;
+}
+
+static void compaction_during_an_outage_neither_revives_nor_loses_a_key(void **state)
+{
+    (void)state;
+    int64_t end = compact_during_an_outage(ONE_BROKER);
     sim_store_watch(t->sim, check_each_version, &end);
     tiered_set_outage(t, false);
     brokers_run(t, 10000);
@@ -698,6 +706,69 @@ static void exposure_outlasts_a_failover_and_a_clock_jump(void **state)
                     age_ms, age_ms + TARGET_MS);
 }
 
+static void tiering_does_not_adopt_outdated_copies(void **state)
+{
+    (void)state;
+    (void)compact_during_an_outage(THREE_BROKERS);
+    struct uuid outdated = described()->segments.items->id;
+    configure("cleanup.policy", "delete");
+    configure("local.retention.bytes", "1");
+    configure("remote.storage.enable", "true");
+    fail_puts(".log");
+    brokers_run(t, 5000);
+    fail_puts(BACKUP_FOLDER);
+    brokers_run(t, 10000);
+    for (int id = 1; id <= THREE_BROKERS; id++) {
+        assert_int_equal(log_local_start(brokers_replica(t, id, "t")->log), 0);
+    }
+    int32_t first = brokers_leader(t, "t");
+    brokers_kill(t, first);
+    tiered_set_outage(t, false);
+    brokers_run(t, 5000);
+    brokers_start(t, first);
+    for (int id = 1; id <= THREE_BROKERS; id++) {
+        tiered_await_local_start(t, id, "t", log_end(leader()->log) - 1);
+    }
+    assert_null(remote_log_segment(leader()->backup->remote, &outdated));
+    assert_true(backup_contains("replaced") && !backup_contains("erased value"));
+}
+
+static void an_equal_size_does_not_make_a_copy_current(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    create_untiered_topic("compact");
+    configure("internal.segment.bytes", "400");
+    put("first", arena_printf(&arena, "%250d", 0));
+    brokers_run(t, 2 * TARGET_MS);
+    struct backup_partition_segment before = *described()->segments.items;
+    put("second", arena_printf(&arena, "%250d", 0));
+    brokers_run(t, 2 * TARGET_MS);
+    assert_int_equal(described()->segments.items->size_bytes, before.size_bytes);
+    assert_false(uuid_equal(&described()->segments.items->id, &before.id));
+}
+
+static void a_formerly_compacted_topic_is_tiered_without_listing(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    sim_store_set_fault(
+        t->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_LIST, .error = ERR_ACCESS});
+    brokers_create_topic(t, "t");
+    configure("cleanup.policy", "compact");
+    configure("internal.segment.bytes", "400");
+    brokers_run(t, 1000);
+    for (int i = 0; i < 6; i++) {
+        put(arena_printf(&arena, "key %d", i % 3), arena_printf(&arena, "%250d", 0));
+    }
+    brokers_run(t, 3000);
+    assert_true(log_mapped_offset(leader()->log) > 0);
+    configure("cleanup.policy", "delete");
+    configure("local.retention.bytes", "1");
+    configure("remote.storage.enable", "true");
+    tiered_await_local_start(t, 1, "t", 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -726,6 +797,10 @@ int main(void)
         cmocka_unit_test_teardown(a_rebuilt_cluster_is_another_owner, end_cluster),
         cmocka_unit_test_teardown(a_new_writer_keeps_what_its_predecessor_wrote_late, end_cluster),
         cmocka_unit_test_teardown(exposure_outlasts_a_failover_and_a_clock_jump, end_cluster),
+        cmocka_unit_test_teardown(tiering_does_not_adopt_outdated_copies, end_cluster),
+        cmocka_unit_test_teardown(an_equal_size_does_not_make_a_copy_current, end_cluster),
+        cmocka_unit_test_teardown(a_formerly_compacted_topic_is_tiered_without_listing,
+                                  end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

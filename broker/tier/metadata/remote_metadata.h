@@ -63,8 +63,9 @@ struct remote_segment {
     bool txn_index_is_empty;
     /* The state is COPY_FINISHED, and the topic still has the records that say so. */
     bool is_recorded;
-    uint8_t presence;     /* enum remote_presence */
-    int32_t upload_epoch; /* The leader epoch in which this process uploaded it, or -1. */
+    uint8_t presence;            /* enum remote_presence */
+    int32_t upload_epoch;        /* The leader epoch in which this process uploaded it, or -1. */
+    int64_t upload_clean_offset; /* The log's highest clean offset when that copy began. */
 };
 
 static inline bool remote_segment_is_damaged(const struct remote_segment *segment)
@@ -149,9 +150,9 @@ int64_t remote_log_next_start(const struct remote_log *log, int64_t offset);
 /* Notes what this broker has found in the object store. Does nothing if the segment is unknown. */
 void remote_log_set_presence(const struct remote_log *log, const struct uuid *segment_id,
                              enum remote_presence presence);
-/* Does the same for upload_epoch. */
-void remote_log_set_upload_epoch(const struct remote_log *log, const struct uuid *segment_id,
-                                 int32_t epoch);
+/* Does the same for upload_epoch and upload_clean_offset. */
+void remote_log_note_upload(const struct remote_log *log, const struct uuid *segment_id,
+                            int32_t epoch, int64_t clean_offset);
 /* Returns the highest offset that remote_log_find() finds, or -1. */
 int64_t remote_log_highest_offset(const struct remote_log *log, struct remote_lineage lineage);
 /* Returns true if the replica loses no record without `segment`: each of its offsets is below

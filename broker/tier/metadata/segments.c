@@ -231,12 +231,13 @@ void remote_log_set_presence(const struct remote_log *log, const struct uuid *se
     }
 }
 
-void remote_log_set_upload_epoch(const struct remote_log *log, const struct uuid *segment_id,
-                                 int32_t epoch)
+void remote_log_note_upload(const struct remote_log *log, const struct uuid *segment_id,
+                            int32_t epoch, int64_t clean_offset)
 {
     struct stored_segment *entry = remote_segments_find(stored(log), segment_id);
     if (entry != NULL) {
         entry->segment.upload_epoch = epoch;
+        entry->segment.upload_clean_offset = clean_offset;
     }
 }
 
