@@ -5,9 +5,10 @@
  * Failure modes: the cluster's description can be a period old, or lost, so the topics' folders are
  * listed too. A problem of an object is part of the answer; a failure of the store fails the page.
  */
-#include <stdlib.h>
+#include <sys/param.h>
 
 #include "broker/tier/format/backup_objects.h"
+#include "common/base/arrays.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
 
@@ -17,8 +18,7 @@ enum {
     PAGE_REQUESTS = 200,
     DESCRIPTION_REQUESTS = 4,
     SEGMENTS_PER_LISTING = 333,
-    DELETION_MARGIN_MS =
-        60000 /* For the lag and the clock of the broker that describes the cluster. */
+    DELETION_MARGIN_MS = 60000 /* For the lag and the clock of the description's writer. */
 };
 
 struct catalog_page {
@@ -58,8 +58,8 @@ static enum err read_last_partition(const struct object_call *call, struct backu
     if (e != ERR_NONE) {
         return e == ERR_CORRUPT ? ERR_IO : e;
     }
-    err_set(text, "%s has no description; check the prefix and the ids", folder);
-    e = ERR_NOT_FOUND;
+    e = ERR_FAIL(text, ERR_NOT_FOUND, "%s has no description; check the prefix and the ids",
+                 folder);
     size_t max_bytes = arena->used_bytes + BACKUP_OBJECT_MAX_BYTES;
     /* Names of the same length are in numerical order. */
     for (size_t digits = strlen("1048576"); digits > 0; digits--) {
@@ -107,7 +107,7 @@ enum err backup_read_topic(const struct object_call *call, const struct backup_l
         wire_value_copy(to, wire_value_view(&wire_backup_partition, 0, &last), arena);
         topic->name = last.topic;
     }
-    topic->partition_count = count > last.partition_count ? count : last.partition_count;
+    topic->partition_count = MAX(count, last.partition_count);
     topic->is_backed_up = true;
     return ERR_NONE;
 }
@@ -138,8 +138,7 @@ static void finish_entry(struct catalog_page *page)
     arena_free(&page->entry_arena);
 }
 
-/* Sets page->cluster, and *folders to the cluster's folder. Returns ERR_NOT_FOUND if that is empty.
- */
+/* Sets page->cluster, and lists the cluster's folder. Returns ERR_NOT_FOUND if that is empty. */
 static enum err read_cluster(struct catalog_page *page, struct object_listing *folders,
                              struct arena *arena)
 {
@@ -288,14 +287,12 @@ static enum err summarize_partition(struct catalog_page *page,
     wire_value_copy(entry, wire_value_view(&wire_backup_partition, 0, description), page->arena);
     out->segment_count = description->segments.count;
     out->borrowed_segment_count = extent.borrowed_segment_count;
-    for (int32_t i = 0; i < out->segment_count; i++) {
-        int64_t time_ms = description->segments.items[i].max_timestamp_ms;
-        out->size_bytes += description->segments.items[i].size_bytes;
-        out->max_timestamp_ms = time_ms > out->max_timestamp_ms ? time_ms : out->max_timestamp_ms;
+    FOR_EACH_ITEM(segment, description->segments) {
+        out->size_bytes += segment->size_bytes;
+        out->max_timestamp_ms = MAX(out->max_timestamp_ms, segment->max_timestamp_ms);
     }
-    for (int32_t i = 0; i < description->open_transactions.count; i++) {
-        out->open_transaction_count +=
-            description->open_transactions.items[i].outcome == BACKUP_OUTCOME_UNKNOWN;
+    FOR_EACH_ITEM(txn, description->open_transactions) {
+        out->open_transaction_count += txn->outcome == BACKUP_OUTCOME_UNKNOWN;
     }
     page->request_count += out->segment_count / (page->request->verify ? 1 : SEGMENTS_PER_LISTING);
     return e;

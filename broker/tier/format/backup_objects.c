@@ -7,8 +7,8 @@
 #include "broker/tier/format/backup_objects.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
+#include "common/base/arrays.h"
 #include "common/base/crc32c.h"
 
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"
@@ -80,11 +80,9 @@ static bool is_within(int64_t value, int64_t min, int64_t max)
 
 static bool is_valid_topic(struct wire_str name, int32_t partition_count)
 {
-    bool is_valid = is_within(name.size, 1, BACKUP_TOPIC_MAX_BYTES);
-    for (int32_t i = 0; is_valid && i < name.size; i++) {
-        is_valid = strchr(NAME_CHARACTERS ".", name.data[i]) != NULL;
-    }
-    return is_valid && is_within(partition_count, 1, BACKUP_PARTITIONS_MAX);
+    return is_within(name.size, 1, BACKUP_TOPIC_MAX_BYTES) &&
+           ARRAY_ALL(c, name.data, name.size, strchr(NAME_CHARACTERS ".", *c) != NULL) &&
+           is_within(partition_count, 1, BACKUP_PARTITIONS_MAX);
 }
 
 static bool is_valid_segment(const struct backup_partition_segment *segment)
@@ -128,13 +126,10 @@ static bool is_valid_description(const struct wire_message *type, const void *de
         return is_within(((const struct backup_owner *)description)->generation, 0, INT64_MAX - 1);
     }
     const struct backup_cluster *cluster = description;
-    bool is_valid = cluster->time_ms >= 0;
-    for (int32_t i = 0; is_valid && i < cluster->topics.count; i++) {
-        const struct backup_cluster_topic *topic = &cluster->topics.items[i];
-        is_valid = is_valid_topic(topic->name, topic->partition_count) &&
-                   !uuid_is_zero(&topic->topic_id) && topic->max_leader_epoch < INT32_MAX;
-    }
-    return is_valid;
+    return cluster->time_ms >= 0 &&
+           ARRAY_ALL(topic, cluster->topics.items, cluster->topics.count,
+                     is_valid_topic(topic->name, topic->partition_count) &&
+                         !uuid_is_zero(&topic->topic_id) && topic->max_leader_epoch < INT32_MAX);
 }
 
 enum err backup_decode(struct slice object, const struct wire_message *type,
@@ -237,11 +232,10 @@ static enum err skip_used_pairs(const char *folder, const struct object_listing 
             continue;
         }
         if (version.epoch > cursor->epoch) {
-            err_set(text,
-                    "%s%s is newer than this broker's epoch %" PRId64
-                    "; if no other broker has taken over, delete that object",
-                    folder, listing->entries[i].name, cursor->epoch);
-            return ERR_IN_USE;
+            return ERR_FAIL(text, ERR_IN_USE,
+                            "%s%s is newer than this broker's epoch %" PRId64
+                            "; if no other broker has taken over, delete that object",
+                            folder, listing->entries[i].name, cursor->epoch);
         }
         if (cursor->sequence == 0 || is_earlier_pair(cursor, &version)) {
             cursor->slot = (version.slot | 1) + 1;
@@ -332,8 +326,8 @@ static enum err read_version(struct version_search *search, const char *key,
                           !uuid_equal(&header.topic_id, &location->topic_id) ||
                           header.partition != location->partition ||
                           header.epoch != version.epoch || header.slot != version.slot)) {
-        err_set(&search->text, "%s was written under another key; remove it", key);
-        e = ERR_UNSUPPORTED;
+        e = ERR_FAIL(&search->text, ERR_UNSUPPORTED, "%s was written under another key; remove it",
+                     key);
     }
     if (e == ERR_NONE && (search->newest.epoch < 0 || header.sequence > search->newest.sequence)) {
         search->newest = version;
@@ -380,10 +374,9 @@ static enum err search_versions(struct version_search *search)
     }
     object_listing_free(&listing);
     if (e == ERR_NONE && read_count == 0) {
-        err_set(&search->text,
-                "%s in %s has no description: none was written yet, or it was deleted", folder,
-                search->call->store->location);
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(&search->text, ERR_NOT_FOUND,
+                        "%s in %s has no description: none was written yet, or it was deleted",
+                        folder, search->call->store->location);
     }
     return e == ERR_NONE && search->newest.epoch < 0 ? ERR_CORRUPT : e == ERR_CORRUPT ? ERR_IO : e;
 }

@@ -246,8 +246,7 @@ void partition_restore_stop(struct partition_restore *restore)
     restore->is_stopped = true;
     env_timer_cancel(restore->tier->env, &restore->timer);
     controller_request_cancel(&restore->report, restore->tier->env);
-    if (!restore
-             ->has_job) { /* Otherwise the job is all that is pending, and its end calls again. */
+    if (!restore->has_job) { /* Otherwise release_restore_task() calls this again. */
         free_attempt(restore);
         tier_reset_backoff(&restore->backoff);
         arena_free(&restore->arena);

@@ -10,8 +10,7 @@
 enum {
     RESTORE_REQUESTS_MAX = 4,
     RESTORE_CHECK_JOBS = 8,
-    /* A source that is still running can have elections before the leaders read its descriptions.
-     */
+    /* A running source can have elections before the leaders read its descriptions. */
     RESTORE_EPOCH_MARGIN = 100
 };
 

@@ -31,8 +31,8 @@ struct restore_attempt {
     struct borrowed_write *writes; /* NULL, or TIER_BATCH_SEGMENTS of them. */
     struct follower_state_load *state_load;
     struct object_scan scan;
-    struct slice batches;
-    bool found_damage; /* In that block. `text` explains it, and on_gap accepts it. */
+    struct slice batches; /* The intact ones of the last downloaded block. */
+    bool found_damage;    /* In that block. `text` explains it, and on_gap accepts it. */
     struct backup_cluster cluster;
     enum err error; /* Of the last job. */
     struct err_text text;
@@ -84,8 +84,7 @@ void restore_end_operation(struct partition_restore *restore, const char *failur
 void restore_run_job(struct partition_restore *restore, restore_job *job, restore_step *then);
 /* Returns true if an attempt may begin. Long downloads have slots of their own. */
 bool restore_take_slot(struct partition_restore *restore, bool is_download);
-/* Frees the attempt after its success, and goes on to wait for the other replicas and partitions.
- */
+/* Frees a successful attempt, and waits for the other replicas and partitions. */
 void restore_finish_attempt(struct partition_restore *restore);
 
 restore_step restore_load_log;       /* load.c */
