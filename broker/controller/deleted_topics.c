@@ -268,6 +268,7 @@ static void purge_topics(struct controller *controller, bool is_crowded)
                                    : "too many deleted topics are held");
         }
     }
+    restores_prune(controller, &records);
     if (records.count > 0) {
         (void)controller_append(controller, &records, false); /* A failure is logged. */
     }
@@ -292,7 +293,8 @@ void deleted_topics_review(struct controller *controller)
         stored_table_room(controller->image, STORED_HELD_TOPICS) < SPARE_PARTS / PARTS_PER_TOPIC) {
         purge_topics(controller, true);
     }
-    size_t count = stored_table_count(controller->image, STORED_HELD_TOPICS);
+    size_t count = stored_table_count(controller->image, STORED_HELD_TOPICS) +
+                   stored_table_count(controller->image, STORED_RESTORES);
     if (count > 0 && !env_timer_armed(&controller->purge_timer)) {
         /* A check reads every row, so the interval grows with their number. */
         controller->purge_timer.fire = on_purge_timer;

@@ -9,9 +9,8 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/mixed_cluster.h"
-#include "broker/metadata/held_topics.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/owned_moves.h"
 
@@ -40,14 +39,21 @@ static bool prune_restore(void *ctx, const struct stored_row *row)
         (image_topic_by_id(image, &id) != NULL || held_topic_exists(image, &id))) {
         return true;
     }
-    stored_table_put(update->records, STORED_RESTORES, row->key, NULL);
-    for (int32_t i = 0;
-         stored_table_get(image, STORED_RESTORED_PARTITIONS, owned_move_key(&id, i).text) != NULL;
-         i++) {
-        stored_table_put(update->records, STORED_RESTORED_PARTITIONS, owned_move_key(&id, i).text,
-                         NULL);
+    int32_t count = FIND_INDEX(
+        i, INT32_MAX,
+        stored_table_get(image, STORED_RESTORED_PARTITIONS, owned_move_key(&id, i).text) == NULL);
+    while (count-- > 0) { /* In this order, the next controller finds the rest after a failover. */
+        stored_table_put(update->records, STORED_RESTORED_PARTITIONS,
+                         owned_move_key(&id, count).text, NULL);
     }
+    stored_table_put(update->records, STORED_RESTORES, row->key, NULL);
     return update->records->count < PRUNED_ROWS_MAX;
+}
+
+void restores_prune(struct controller *controller, struct record_list *records)
+{
+    stored_table_each(controller->image, STORED_RESTORES, "", prune_restore,
+                      &(struct restore_update){controller, .records = records});
 }
 
 static void raise_producer_ids(const struct restore_update *update, int64_t next_id)
@@ -72,7 +78,7 @@ static int16_t check_new_restore(struct restore_update *update, const char *name
     if (other >= 0) {
         return ERR_FAIL(&update->text, KAFKA_UNSUPPORTED_VERSION,
                         "node %" PRId32 " has not registered yet, or runs Apache Kafka or an older "
-                                        "release; start, upgrade or unregister it",
+                        "release; start, upgrade or unregister it",
                         other);
     }
     if (internal_topic_by_name(name) != NULL || strcmp(name, REMOTE_LOG_METADATA_TOPIC) == 0) {
@@ -101,20 +107,26 @@ static int16_t begin_restore(struct restore_update *update, restored_topic *row)
     const restored_topic *old = topic != NULL ? restores_get_topic(image, &topic->id, arena) : NULL;
     if (old != NULL && uuid_equal(&old->source_topic_id, &row->source_topic_id) &&
         wire_str_equal(old->key_prefix, row->key_prefix)) {
+        /* Other options are harmless only if the earlier restore has left out nothing. */
+        bool is_whole =
+            old->state == RESTORE_DONE && old->on_gap == RESTORE_GAP_FAIL && !old->skip_groups;
+        if (!is_whole && (row->skip_groups != old->skip_groups ||
+                          (row->on_gap != old->on_gap && row->on_gap != RESTORE_GAP_FAIL))) {
+            return ERR_FAIL(&update->text, KAFKA_TOPIC_ALREADY_EXISTS,
+                            "the restore of topic %s began with another --on-gap or --no-groups; "
+                            "delete the topic first, or use --as",
+                            name);
+        }
         response->is_repeated = true;
         response->topic_id = topic->id;
         response->replication_factor = (int16_t)topic->partitions[0]->replicas.count;
         return KAFKA_NONE;
     }
-    stored_table_each(image, STORED_RESTORES, "", prune_restore, update);
-    size_t pruned_count = update->records->count;
     int brokers =
         request->may_lower_replication_factor ? (int)image_broker_count(image) : INT16_MAX;
     response->replication_factor = (int16_t)MIN(request->replication_factor, brokers);
-    struct create_topics_request_topic wanted = {.name = row->name,
-                                                 .num_partitions = row->partition_count,
-                                                 .replication_factor =
-                                                     response->replication_factor};
+    struct create_topics_request_topic wanted = {
+        row->name, row->partition_count, .replication_factor = response->replication_factor};
     ITEMS_RESERVE(arena, wanted.configs, request->configs.count);
     FOR_EACH_ITEM(config, request->configs) {
         wanted.configs.items[wanted.configs.count].name = config->name;
@@ -127,7 +139,7 @@ static int16_t begin_restore(struct restore_update *update, restored_topic *row)
                               update->records, &row->topic_id, &update->text);
     }
     if (error != KAFKA_NONE || request->validate_only) {
-        record_list_truncate(update->records, pruned_count);
+        record_list_truncate(update->records, 0);
         return error;
     }
     put_restore(update->records, row, arena);

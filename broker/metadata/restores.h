@@ -1,6 +1,6 @@
 /* The intent and the progress of restores. STORED_RESTORES has a row for each topic id, and
- * STORED_RESTORED_PARTITIONS has rows "ID:PARTITION". The rows of a deleted topic remain until the
- * next restore begins. Threading is as in image.h. */
+ * STORED_RESTORED_PARTITIONS has rows "ID:PARTITION". The rows of a deleted topic remain until it
+ * is purged. Threading is as in image.h. */
 #ifndef BROKER_METADATA_RESTORES_H
 #define BROKER_METADATA_RESTORES_H
 

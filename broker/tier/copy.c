@@ -556,9 +556,13 @@ static void start_copy(struct segment_copy *copy)
     }
     copy->step = COPY_REPLAYING;
     copy->base_epoch = log_epoch_at(partition->log, segment.base_offset - 1);
+    /* After a failure, a take-over replays the batches, because that records their damage. */
+    bool is_intact = copy->source != NULL && !remote_segment_is_damaged(copy->source) &&
+                     partition->copy_backoff.message == NULL;
     remote_replay_start(&(struct remote_replay){.partition = partition,
                                                 .offset = segment.base_offset,
                                                 .indexed = copy->source,
+                                                .reuses_indexes = is_intact,
                                                 .cancelled = &copy->cancelled,
                                                 .done = on_replayed});
 }

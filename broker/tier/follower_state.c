@@ -61,31 +61,36 @@ static void finish(struct follower_state_load *load, struct log_remote_state *st
     done(ctx, state, why);
 }
 
+enum err follower_state_read(const struct remote_call *call, const struct remote_location *at,
+                             int32_t segment_bytes, struct log_remote_state *state,
+                             struct err_text *text)
+{
+    struct remote_manifest *manifest = NULL;
+    struct bytes epochs = {0};
+    char key[OBJECT_KEY_MAX_BYTES + 1];
+    enum err e = remote_objects_read_manifest(call, at, segment_bytes, &manifest, text);
+    if (e == ERR_NONE) {
+        e = remote_objects_read_index(call, at, manifest, REMOTE_INDEX_LEADER_EPOCH, &epochs, text);
+    }
+    if (e == ERR_NONE) {
+        e = remote_objects_read_index(call, at, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
+                                      &state->producer_snapshot, text);
+    }
+    if (e == ERR_NONE && (e = log_remote_state_parse(state, &epochs, text)) != ERR_NONE &&
+        remote_objects_key(call->config, at, REMOTE_OBJECT_INDEXES, key, NULL) == ERR_NONE) {
+        err_wrap(text, "object %s is damaged", key);
+    }
+    remote_manifest_free(manifest);
+    bytes_free(&epochs);
+    return e;
+}
+
 static void download_run(void *task, struct env_fs *fs)
 {
     struct state_download *d = task;
     struct remote_call call = {{d->tier->store, fs, &d->cancelled}, &d->tier->storage};
-    struct remote_manifest *manifest = NULL;
-    struct bytes epochs = {0};
-    char key[OBJECT_KEY_MAX_BYTES + 1];
-    enum err e = remote_objects_read_manifest(&call, &d->location, d->segment->size_bytes,
-                                              &manifest, &d->text);
-    if (e == ERR_NONE) {
-        e = remote_objects_read_index(&call, &d->location, manifest, REMOTE_INDEX_LEADER_EPOCH,
-                                      &epochs, &d->text);
-    }
-    if (e == ERR_NONE) {
-        e = remote_objects_read_index(&call, &d->location, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
-                                      &d->state.producer_snapshot, &d->text);
-    }
-    if (e == ERR_NONE && (e = log_remote_state_parse(&d->state, &epochs, &d->text)) != ERR_NONE &&
-        remote_objects_key(call.config, &d->location, REMOTE_OBJECT_INDEXES, key, NULL) ==
-            ERR_NONE) {
-        err_wrap(&d->text, "object %s is damaged", key);
-    }
-    remote_manifest_free(manifest);
-    bytes_free(&epochs);
-    d->error = e;
+    d->error =
+        follower_state_read(&call, &d->location, d->segment->size_bytes, &d->state, &d->text);
 }
 
 static void download_finished(void *task)

@@ -26,20 +26,30 @@ struct replay_task {
     struct producers producers;
 };
 
-static enum err load_snapshot(struct replay_task *t, const struct remote_segment *segment)
+/* Appends each index for which `out` has an array. */
+static enum err load_indexes(struct replay_task *t, const struct remote_segment *segment,
+                             struct bytes *out[REMOTE_INDEXES])
 {
     struct err_text *text = &t->replay.files.text;
     struct remote_location at = tier_locate(t->replay.partition->remote, segment);
     struct remote_manifest *manifest = NULL;
-    struct bytes content = {0};
     enum err e = remote_objects_read_manifest(&t->call, &at, segment->size_bytes, &manifest, text);
-    if (e == ERR_NONE) {
-        e = remote_objects_read_index(&t->call, &at, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
-                                      &content, text);
+    for (enum remote_index i = 0; e == ERR_NONE && i < REMOTE_INDEXES; i++) {
+        e = out[i] != NULL ? remote_objects_read_index(&t->call, &at, manifest, i, out[i], text)
+                           : e;
     }
+    remote_manifest_free(manifest);
+    return e;
+}
+
+static enum err load_snapshot(struct replay_task *t, const struct remote_segment *segment)
+{
+    struct err_text *text = &t->replay.files.text;
+    struct bytes content = {0};
+    struct bytes *wanted[REMOTE_INDEXES] = {[REMOTE_INDEX_PRODUCER_SNAPSHOT] = &content};
+    enum err e = load_indexes(t, segment, wanted);
     e = e == ERR_NONE ? producers_restore(&t->producers, content.data, content.size, text) : e;
     bytes_free(&content);
-    remote_manifest_free(manifest);
     return e;
 }
 
@@ -95,6 +105,13 @@ static void replay_run(void *ctx, struct env_fs *fs)
     enum err e = ERR_NOT_FOUND;
     size_t i = 0;
     t->call.objects.fs = fs;
+    struct bytes *wanted[] = {
+        &files->offset_index, &files->time_index,
+        &files->producer_snapshot, [REMOTE_INDEX_TRANSACTION] = &files->txn_index};
+    if (t->replay.reuses_indexes && load_indexes(t, t->replay.indexed, wanted) == ERR_NONE) {
+        return;
+    }
+    log_export_free(files);
     err_set(&files->text, "no remote segment has a producer snapshot from which to replay");
     for (; i < t->count; i++) {
         if (t->segments[i]->end_offset + 1 == t->ends[i]) {

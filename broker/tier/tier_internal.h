@@ -398,6 +398,12 @@ struct object_scan {
 enum err object_scan_next(struct object_scan *scan, struct slice *batches, struct err_text *text);
 void object_scan_free(struct object_scan *scan);
 
+/* follower_state.c */
+/* Jobs only. The caller sets state->end_offset, and frees *state, also after an error. */
+enum err follower_state_read(const struct remote_call *call, const struct remote_location *at,
+                             int32_t segment_bytes, struct log_remote_state *state,
+                             struct err_text *text);
+
 /* remote_replay.c */
 struct remote_replay {
     /* Inputs. */
@@ -405,8 +411,8 @@ struct remote_replay {
     int64_t offset;                     /* The producer state is wanted at this offset. */
     /* If not NULL, a segment that starts there. It is replayed too, and its indexes are built. */
     const struct remote_segment *indexed;
-    bool skips_lost_start; /* The replay may begin with the first remote segment, even after a gap.
-                            */
+    bool reuses_indexes;   /* If the stored indexes of `indexed` are intact, nothing is replayed. */
+    bool skips_lost_start; /* The replay may begin with the first remote segment, after a gap. */
     const _Atomic bool *cancelled; /* May be NULL. */
     void (*done)(struct remote_replay *replay);
     /* Results. Of `files`, only the error, the snapshot and the indexes are set. `done` may take

@@ -1,4 +1,6 @@
 /* Restores topics into a new cluster, whose store has a lost cluster's objects under "old/". */
+#include <fnmatch.h>
+
 #include "broker/metadata/restores.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier_internal.h"
@@ -52,8 +54,8 @@ static int free_cluster(void **state)
 
 struct saved_objects {
     size_t count;
-    const char *keys[200];
-    struct slice contents[200];
+    const char *keys[1000];
+    struct slice contents[1000];
 };
 
 static void save_object(void *ctx, const char *key, struct bytes *content)
@@ -175,6 +177,32 @@ static void fail_gets(const char *key_part)
                                                                  .error = ERR_UNREACHABLE});
 }
 
+static size_t count_rows(void)
+{
+    const struct image *image = brokers_get(f.cluster, 1)->broker->image;
+    return stored_table_count(image, STORED_RESTORES) +
+           stored_table_count(image, STORED_RESTORED_PARTITIONS);
+}
+
+static void damage_object(void *part, const char *key, struct bytes *content)
+{
+    if (content != NULL && fnmatch(part, key, 0) == 0) {
+        memset(content->data, '?', content->size);
+    }
+}
+
+static void damage_objects(const char *pattern)
+{
+    sim_store_walk(f.cluster->sim, damage_object, arena_strdup(&f.arena, pattern));
+}
+
+static void take_over(void)
+{
+    const struct take_over_topic_response *response =
+        call(1, WIRE_TAKE_OVER_TOPIC, 0, &(struct take_over_topic_request){wire_str("t")});
+    assert_int_equal(response->error_code, KAFKA_NONE);
+}
+
 static void borrows_segments_and_never_deletes_them(void **state)
 {
     (void)state;
@@ -200,9 +228,8 @@ static void borrows_segments_and_never_deletes_them(void **state)
     brokers_delete_topic(f.cluster, "t");
     brokers_run(f.cluster, 15000);
     assert_int_equal(count_old_objects(), objects);
+    assert_int_equal(count_rows(), 0);
     assert_int_equal(restore()->partitions.items->end_offset, END);
-    const struct image *image = brokers_get(f.cluster, 1)->broker->image;
-    assert_int_equal(stored_table_count(image, STORED_RESTORED_PARTITIONS), 1);
 }
 
 static void a_restored_topic_is_restorable_and_can_be_taken_over(void **state)
@@ -220,9 +247,7 @@ static void a_restored_topic_is_restorable_and_can_be_taken_over(void **state)
     restore();
     assert_int_equal(read_from("u", 0), END);
     size_t objects = count_old_objects();
-    const struct take_over_topic_response *response =
-        call(1, WIRE_TAKE_OVER_TOPIC, 0, &(struct take_over_topic_request){wire_str("t")});
-    assert_int_equal(response->error_code, KAFKA_NONE);
+    take_over();
     assert_int_equal(status_after(20000, id)->partitions.items->borrowed_segment_count, 0);
     assert_int_equal(count_old_objects(), objects);
     fail_gets("old/");
@@ -318,11 +343,17 @@ static void either_side_of_a_damaged_batch_can_be_downloaded(void **state)
     replace_cluster(ONE_BROKER);
     request_download();
     const char *key = old_log_key(SEGMENT);
-    sim_store_peek(f.cluster->sim, key)->data[100] ^= 1;
+    struct bytes *content = sim_store_peek(f.cluster->sim, key);
+    content->data[content->size - 1] ^= 1;
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    assert_contains(status_after(5000, id)->partitions.items->error_message, "--on-gap");
     request.on_gap = RESTORE_GAP_KEEP_BEFORE;
+    assert_contains(send_restore(KAFKA_TOPIC_ALREADY_EXISTS)->error_message, "delete the topic");
+    brokers_delete_topic(f.cluster, "t");
     assert_contains(restore()->partitions.items->omission, key);
-    assert_int_equal(read_from("t", 0), SEGMENT);
+    assert_int_equal(read_from("t", 0), 2 * SEGMENT - 1);
     request.on_gap = RESTORE_GAP_KEEP_AFTER;
+    send_restore(KAFKA_TOPIC_ALREADY_EXISTS);
     request.name = wire_str("u");
     const restored_partition *status = restore()->partitions.items;
     assert_contains(status->omission, key);
@@ -330,20 +361,27 @@ static void either_side_of_a_damaged_batch_can_be_downloaded(void **state)
     assert_int_equal(read_from("u", 2 * SEGMENT), 2 * SEGMENT);
 }
 
+static int16_t send_report(const restored_topic *topic, int32_t epoch, restored_partition row)
+{
+    struct update_restore_request report = {.topic_id = topic->topic_id,
+                                            .partition = row.partition,
+                                            .leader_epoch = epoch,
+                                            .partition_row =
+                                                wire_str(restores_format_partition(row, &f.arena))};
+    struct raw_conn *conn = raw_conn_new_at(brokers_get(f.cluster, 1), 9093);
+    const struct update_restore_response *response =
+        raw_conn_call(conn, WIRE_UPDATE_RESTORE, 0, &report, &f.arena);
+    raw_conn_free(conn);
+    return response->error_code;
+}
+
 static void a_replaced_leader_cannot_report(void **state)
 {
     (void)state;
     replace_cluster(ONE_BROKER);
     const restored_topic *status = restore();
-    struct update_restore_request report = {
-        .topic_id = status->topic_id,
-        .leader_epoch = status->first_leader_epoch - 1,
-        .partition_row = wire_str(restores_format_partition(*status->partitions.items, &f.arena))};
-    struct raw_conn *conn = raw_conn_new_at(brokers_get(f.cluster, 1), 9093);
-    const struct update_restore_response *response =
-        raw_conn_call(conn, WIRE_UPDATE_RESTORE, 0, &report, &f.arena);
-    raw_conn_free(conn);
-    assert_int_equal(response->error_code, KAFKA_FENCED_LEADER_EPOCH);
+    assert_int_equal(send_report(status, status->first_leader_epoch - 1, *status->partitions.items),
+                     KAFKA_FENCED_LEADER_EPOCH);
 }
 
 /* The transaction begins at offset 0 with epoch 1, and its marker is not backed up. */
@@ -447,6 +485,143 @@ static void a_claim_raises_the_generation(void **state)
     assert_int_equal(second->error_code, KAFKA_KAFKA_STORAGE_ERROR);
 }
 
+static void a_delayed_report_does_not_rewind_a_group(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    commit("g", 7);
+    replace_cluster(ONE_BROKER);
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    fail_gets("/cluster/");
+    const restored_topic *status = status_after(3000, id);
+    assert_int_equal(status->state, RESTORE_OFFSETS);
+    tiered_set_outage(f.cluster, false);
+    for (int i = 0; i < 300; i++) {
+        assert_int_equal(send_report(status, status->first_leader_epoch, (restored_partition){0}),
+                         KAFKA_NONE);
+        brokers_run(f.cluster, 20);
+    }
+    await_done(id);
+    assert_int_equal(stable_offset(&f), 7);
+}
+
+static void last_segments_with_damaged_indexes_are_downloaded(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(THREE_BROKERS);
+    damage_objects("old/*00015-*.indexes");
+    damage_objects("old/*00010-*.rsm-manifest");
+    const restored_partition *status = restore()->partitions.items;
+    assert_int_equal(status->borrowed_segment_count, 2);
+    assert_int_equal(status->omission.size, 0);
+    assert_int_equal(read_from("t", 0), END);
+
+    const char *key = old_log_key(2 * SEGMENT);
+    damage_objects(key);
+    request.on_gap = RESTORE_GAP_KEEP_BEFORE;
+    request.name = wire_str("u");
+    assert_contains(restore()->partitions.items->omission, key);
+    assert_int_equal(read_from("u", 0), 2 * SEGMENT);
+    request.on_gap = RESTORE_GAP_KEEP_AFTER;
+    request.name = wire_str("v");
+    assert_contains(restore()->partitions.items->omission, key);
+    assert_int_equal(read_from("v", 3 * SEGMENT), SEGMENT);
+    assert_int_equal(read_from("v", 0), -KAFKA_OFFSET_OUT_OF_RANGE);
+}
+
+static void unreadable_group_offsets_are_reported(void **state)
+{
+    (void)state;
+    commit("g", 0);
+    replace_cluster(ONE_BROKER);
+    damage_objects("old/*/cluster/*");
+    assert_contains(send_restore(KAFKA_CORRUPT_MESSAGE)->error_message, "/cluster/");
+    request.on_gap = RESTORE_GAP_KEEP_BEFORE;
+    struct uuid id = restore()->topic_id;
+    brokers_cycle_power(f.cluster);
+    assert_contains(status_after(5000, id)->partitions.items->omission, "/cluster/");
+}
+
+/* Only the upload reads the log object, so the copy has begun when that read hangs. */
+static void a_take_over_downloads_once_and_passes_damage(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    struct uuid id = restore()->topic_id;
+    sim_store_set_fault(f.cluster->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_GET,
+                                                                 .key_part = ".log",
+                                                                 .hangs = true});
+    take_over();
+    brokers_run(f.cluster, 3000);
+    const struct tiered_partition *tiered = replica_tiered(brokers_replica(f.cluster, 1, "t"));
+    assert_int_equal(tiered->remote->segment_count, 5);
+    damage_objects("old/*00005-*.log");
+    damage_objects("old/*00015-*.indexes");
+    tiered_set_outage(f.cluster, false);
+    const restored_partition *status = status_after(40000, id)->partitions.items;
+    assert_int_equal(status->borrowed_segment_count, 1);
+    assert_contains(status->error_message, "damaged");
+    fail_gets("old/");
+    assert_int_equal(read_from("t", 2 * SEGMENT), 2 * SEGMENT);
+}
+
+static void a_take_over_keeps_aborted_records_hidden(void **state)
+{
+    (void)state;
+    assert_int_equal(init_producer(&f, -1), KAFKA_NONE);
+    assert_int_equal(add_partition(&f, 0), KAFKA_NONE);
+    assert_int_equal(produce(&f, 9, 0, 0), KAFKA_NONE);
+    brokers_produce(f.cluster, "t", 2 * SEGMENT);
+    assert_int_equal(end_txn(&f, 3, 0, ABORT), KAFKA_NONE);
+    brokers_produce(f.cluster, "t", END);
+    replace_cluster(ONE_BROKER);
+    struct uuid id = restore()->topic_id;
+    take_over();
+    assert_int_equal(status_after(20000, id)->partitions.items->borrowed_segment_count, 0);
+    fail_gets("old/");
+    assert_int_equal(fetch_committed(&f, 0)->aborted_transactions.count, 1);
+}
+
+static void a_held_topic_keeps_its_rows_until_the_purge(void **state)
+{
+    (void)state;
+    replace_cluster(ONE_BROKER);
+    brokers_set_config(f.cluster, IMAGE_RESOURCE_BROKER, "", "deleted.topic.retention.ms", "10000");
+    restore();
+    brokers_delete_topic(f.cluster, "t");
+    brokers_run(f.cluster, 5000);
+    assert_int_equal(count_rows(), 2);
+    brokers_run(f.cluster, 10000);
+    assert_int_equal(count_rows(), 0);
+}
+
+static void many_partitions_keep_the_download_slots_busy(void **state)
+{
+    (void)state;
+    struct create_partitions_request *body = request_new(WIRE_CREATE_PARTITIONS, &f.arena);
+    *ITEMS_NEW(&f.arena, body->topics, 1) =
+        (__typeof__(*body->topics.items)){wire_str("t"), 300, .assignments.count = -1};
+    body->timeout_ms = 10000;
+    call(1, WIRE_CREATE_PARTITIONS, 3, body);
+    replace_cluster(ONE_BROKER);
+    request_download();
+    const restored_topic *status = status_after(8000, send_restore(KAFKA_NONE)->topic_id);
+    assert_int_equal(status->partition_count, 300);
+    assert_int_equal(status->state, RESTORE_DONE);
+}
+
+static void a_source_cannot_leave_the_store(void **state)
+{
+    (void)state;
+    static const char *const prefixes[] = {"../", "a/../../", "//etc/", "/../"};
+    FOR_EACH(prefix, prefixes, ARRAY_LENGTH(prefixes)) {
+        request.key_prefix = wire_str(*prefix);
+        send_restore(KAFKA_INVALID_REQUEST);
+    }
+}
+
 #define RESTORE_TEST(test) cmocka_unit_test_setup_teardown(test, start_source, free_cluster)
 
 int main(void)
@@ -462,6 +637,14 @@ int main(void)
         RESTORE_TEST(a_known_outcome_holds_and_a_live_producer_may_have_the_same_id),
         RESTORE_TEST(a_transaction_that_is_cut_is_aborted_and_reported),
         RESTORE_TEST(a_download_obeys_the_fetch_quota),
+        RESTORE_TEST(a_delayed_report_does_not_rewind_a_group),
+        RESTORE_TEST(last_segments_with_damaged_indexes_are_downloaded),
+        RESTORE_TEST(unreadable_group_offsets_are_reported),
+        RESTORE_TEST(a_take_over_downloads_once_and_passes_damage),
+        RESTORE_TEST(a_take_over_keeps_aborted_records_hidden),
+        RESTORE_TEST(a_held_topic_keeps_its_rows_until_the_purge),
+        RESTORE_TEST(many_partitions_keep_the_download_slots_busy),
+        RESTORE_TEST(a_source_cannot_leave_the_store),
         RESTORE_TEST(a_mixed_cluster_refuses),
         RESTORE_TEST(a_claim_raises_the_generation),
     };

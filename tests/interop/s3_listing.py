@@ -5,6 +5,7 @@ Each case asserts how the servers differ, so that a new version which behaves ot
 listing is right all the same. test_backup_objects.c shows that the descriptions need no conditional write.
 """
 
+import hashlib
 import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -90,6 +91,26 @@ class Cases:
         self.only_on(['seaweedfs'], len(self.page('objects/', max_keys=5000)[0]) > 1000)
         assert self.listed('objects/') == names
         assert self.listed('folders/') == self.listed('/folders/')[:1010] == [name + '/' for name in names]
+
+    def test_changes_between_pages(self):
+        """test_s3_store.c and test_backup_objects.c show that repeated and omitted keys do no harm."""
+        for method in 'PUT', 'DELETE':
+            keys = [f'{method}/{name}' for name in 'abcd']
+            for key in keys:
+                self.put(key)
+                time.sleep(0.02)
+            names, token = self.page(method + '/', max_keys=2)
+            self.s3.request(method, names[-1], body=b'y' * (method == 'PUT'))
+            self.only_on(['rclone'], self.page(method + '/', continuation_token=token)[0] != keys[2:])
+
+    def test_conditional_multipart_upload(self):
+        self.put('multipart/a')
+        upload = {'uploadId': ElementTree.fromstring(self.s3.request('POST', 'multipart/a', {'uploads': ''})[1]).findtext('{*}UploadId')}
+        assert self.s3.request('PUT', 'multipart/a', {**upload, 'partNumber': '1'}, body=b'y')[0] == 200
+        body = (f'<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"{hashlib.md5(b"y").hexdigest()}"</ETag></Part>'
+                '</CompleteMultipartUpload>')
+        status = self.s3.request('POST', 'multipart/a', upload, body=body.encode(), unsigned_headers={'if-none-match': '*'})[0]
+        assert status == (412 if self.s3.kind in ('minio', 'seaweedfs') else 200), status
 
     def test_conditional_writes(self):
         def is_refused(method, key, header, value):

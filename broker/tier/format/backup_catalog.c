@@ -96,6 +96,7 @@ enum err backup_read_topic(const struct object_call *call, const struct backup_l
                      ? ERR_NOT_FOUND
                      : read_last_partition(call, *location, &last, problems, arena, text);
     if (e != ERR_NONE) {
+        topic->is_backed_up |= e == ERR_CORRUPT; /* It must not be restored as an empty topic. */
         return is_unreadable(e) && topic->time_ms >= 0 ? ERR_NONE : e;
     }
     if (topic->time_ms < 0 && cluster != NULL &&

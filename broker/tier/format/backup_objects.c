@@ -81,7 +81,7 @@ static bool is_within(int64_t value, int64_t min, int64_t max)
 static bool is_valid_topic(struct wire_str name, int32_t partition_count)
 {
     return is_within(name.size, 1, BACKUP_TOPIC_MAX_BYTES) &&
-           ARRAY_ALL(c, name.data, name.size, strchr(NAME_CHARACTERS ".", *c) != NULL) &&
+           ARRAY_ALL(c, name.data, name.size, *c != 0 && strchr(NAME_CHARACTERS ".", *c) != NULL) &&
            is_within(partition_count, 1, BACKUP_PARTITIONS_MAX);
 }
 
@@ -89,7 +89,8 @@ static bool is_valid_segment(const struct backup_partition_segment *segment)
 {
     const struct backup_partition_epoch *epochs = segment->epochs.items;
     bool is_valid =
-        segment->epochs.count > 0 && segment->size_bytes >= 0 && segment->start_offset >= 0 &&
+        segment->epochs.count > 0 && epochs[0].offset >= 0 && segment->size_bytes >= 0 &&
+        segment->start_offset >= 0 &&
         is_within(segment->end_offset, segment->start_offset, INT64_MAX - 1) &&
         is_within(segment->valid_end, segment->start_offset + 1, segment->end_offset + 1);
     for (int32_t i = 1; is_valid && i < segment->epochs.count; i++) {
@@ -105,7 +106,7 @@ static bool is_valid_partition(const struct backup_partition *partition, int32_t
     const struct backup_partition_segment *segments = partition->segments.items;
     bool is_valid = is_valid_topic(partition->topic, partition->partition_count) &&
                     is_within(index, 0, partition->partition_count - 1) &&
-                    partition->time_ms >= 0 &&
+                    partition->time_ms >= 0 && partition->end_offset < INT64_MAX / 2 &&
                     is_within(partition->leader_epoch, 0, INT32_MAX - 1) &&
                     is_within(partition->log_start_offset, 0, partition->end_offset);
     for (int32_t i = 0; is_valid && i < partition->segments.count; i++) {

@@ -5,9 +5,14 @@
  * offsets and leader epochs. Markers then end the open transactions and reset the producer state.
  *
  * Failure modes: every replica's log is a prefix of the same records, so a new attempt or a new
- * leader continues at its log end offset. */
+ * leader continues at its log end offset. If the indexes of the last segment are damaged, the log
+ * restarts before that segment, which is downloaded. */
 #include "broker/log/write/txn_marker.h"
 #include "broker/tier/restore/restore_internal.h"
+
+enum { DAMAGED_STATES_MAX = 8 }; /* Limits what a tiered partition downloads. */
+
+static const struct remote_log BORROWING_LOG = {.topic = "", .may_borrow = true};
 
 static bool has_pending_writes(const struct log *log)
 {
@@ -120,10 +125,10 @@ static void end_transactions(struct partition_restore *r)
     restore_continue(r, finish_loading);
 }
 
-/* Describes the next segment as one of the restored partition, with the source's key. */
-static struct remote_segment describe_borrowed(struct restore_attempt *a)
+/* Describes a segment as one of the restored partition, with the source's key. */
+static struct remote_segment describe_borrowed(struct restore_attempt *a, int32_t index)
 {
-    const struct backup_partition_segment *in = &a->plan.description.segments.items[a->next_index];
+    const struct backup_partition_segment *in = &a->plan.description.segments.items[index];
     struct epoch_entry *epochs = arena_array(&a->arena, (size_t)in->epochs.count, sizeof *epochs);
     for (int32_t i = 0; i < in->epochs.count; i++) {
         epochs[i] =
@@ -148,25 +153,29 @@ static enum err download_block(struct partition_restore *r, const struct remote_
     struct restore_attempt *a = &r->attempt;
     char key[OBJECT_KEY_MAX_BYTES + 1];
     a->scan.call = call;
+    a->batches.size = 0;
     enum err e = object_scan_next(&a->scan, &a->batches, &a->text);
-    if (e == ERR_CORRUPT && remote_objects_key(call->config, &a->scan.location, REMOTE_OBJECT_LOG,
-                                               key, NULL) == ERR_NONE) {
-        err_wrap(&a->text, "object %s", key);
+    bool is_damaged = e == ERR_CORRUPT || e == ERR_UNSUPPORTED;
+    a->found_damage = is_damaged && r->topic.on_gap != RESTORE_GAP_FAIL;
+    if (is_damaged && remote_objects_key(call->config, &a->scan.location, REMOTE_OBJECT_LOG, key,
+                                         NULL) == ERR_NONE) {
+        err_wrap(&a->text, "object %s%s", key,
+                 a->found_damage ? "" : " (replace it, or delete the topic and use --on-gap)");
     }
-    a->found_damage = e == ERR_CORRUPT && r->topic.on_gap != RESTORE_GAP_FAIL;
     return a->found_damage ? ERR_NONE : e;
 }
 
 static void download_segments(struct partition_restore *r);
 
 /* Applies on_gap to damage inside an object, which the plan cannot have seen. */
-static void omit_damaged(struct partition_restore *r, int64_t segment_end)
+static void omit_damaged(struct partition_restore *r)
 {
     struct restore_attempt *a = &r->attempt;
     a->plan.omission = arena_printf(&a->arena, "%s%s%.600s", a->text.text,
                                     a->plan.omission[0] != 0 ? "; " : "", a->plan.omission);
     if (r->topic.on_gap == RESTORE_GAP_KEEP_AFTER) {
-        log_truncate_fully(r->target.log, segment_end);
+        log_truncate_fully(r->target.log,
+                           a->plan.description.segments.items[a->next_index].valid_end);
         r->target.log_changed(r->target.replica, false);
         restore_continue(r, download_segments);
     } else {
@@ -181,14 +190,11 @@ static void append_block(struct partition_restore *r)
     struct restore_attempt *a = &r->attempt;
     struct log *log = r->target.log;
     int64_t valid_end = a->plan.description.segments.items[a->next_index].valid_end;
-    if (a->found_damage) {
-        omit_damaged(r, valid_end);
-        return;
-    }
     size_t first = 0;
     size_t at = 0;
     struct batch batch;
-    for (; batch_parse(a->batches.data + at, a->batches.size - at, &batch, NULL) == ERR_NONE &&
+    for (; at < a->batches.size &&
+           batch_parse(a->batches.data + at, a->batches.size - at, &batch, NULL) == ERR_NONE &&
            batch.base_offset < valid_end;
          at += batch.size) {
         int64_t end = log_assigned_end(log);
@@ -199,13 +205,16 @@ static void append_block(struct partition_restore *r)
             log_truncate_fully(log, batch.base_offset); /* The log starts inside this batch. */
         }
     }
-    append_restored(r, a->batches.data + first, at - first);
+    if (at > first) {
+        append_restored(r, a->batches.data + first, at - first);
+    }
     r->status.restored_bytes += (int64_t)a->batches.size;
     if (at > first && a->error == ERR_NONE) {
         tier_reset_backoff(&r->backoff);
     }
     (void)remote_reader_charge(r->tier->reads.reader, (int64_t)a->batches.size);
-    restore_continue(r, download_segments);
+    restore_continue(r, a->found_damage && log_assigned_end(log) < valid_end ? omit_damaged
+                                                                             : download_segments);
 }
 
 static void download_segments(struct partition_restore *r)
@@ -227,34 +236,13 @@ static void download_segments(struct partition_restore *r)
     } else if (!has_pending_writes(r->target.log) &&
                remote_reader_charge(r->tier->reads.reader, 0)) {
         if (a->scan.segment == NULL) {
-            struct remote_segment segment = describe_borrowed(a);
+            struct remote_segment segment = describe_borrowed(a, a->next_index);
             a->scan.segment = arena_dup(&a->arena, &segment, sizeof segment);
-            a->scan.location =
-                tier_locate(&(struct remote_log){.topic = "", .may_borrow = true}, &segment);
+            a->scan.location = tier_locate(&BORROWING_LOG, &segment);
             a->scan.max_message_bytes = log_configuration(r->target.log)->max_message_bytes;
         }
         restore_run_job(r, download_block, append_block);
     }
-}
-
-static const struct backup_partition_segment *last_borrowed(const struct restore_attempt *a)
-{
-    return &a->plan.description.segments.items[a->borrowed_count - 1];
-}
-
-static void restart_after_borrowed(void *ctx, struct log_remote_state *state, const char *why)
-{
-    struct partition_restore *r = ctx;
-    r->attempt.state_load = NULL;
-    if (state != NULL && (state->end_offset != last_borrowed(&r->attempt)->valid_end ||
-                          !log_configuration(r->target.log)->tiered)) {
-        why = "the source's segments or the topic's remote.storage.enable have changed";
-    } else if (state != NULL) {
-        log_restart_from_remote(r->target.log, r->status.start_offset, state);
-        r->target.log_changed(r->target.replica, false);
-        why = NULL;
-    }
-    restore_end_operation(r, why);
 }
 
 static void on_borrow_finished(struct remote_request *request, enum err error, const char *why)
@@ -283,7 +271,8 @@ static void borrow_segments(struct partition_restore *r)
     for (int i = 0; i < TIER_BATCH_SEGMENTS && a->next_index < a->borrowed_count;
          i++, a->next_index++) {
         struct borrowed_write *write = &a->writes[i];
-        *write = (struct borrowed_write){{.done = on_borrow_started}, r, describe_borrowed(a)};
+        *write = (struct borrowed_write){
+            {.done = on_borrow_started}, r, describe_borrowed(a, a->next_index)};
         const struct remote_segment *known = remote_log_segment(a->remote, &write->segment.id);
         r->status.restored_bytes += write->segment.size_bytes;
         if (known == NULL || !known->is_recorded) {
@@ -294,16 +283,11 @@ static void borrow_segments(struct partition_restore *r)
     if (r->pending_count > 0 || a->next_index < a->borrowed_count) {
         return;
     }
-    const struct backup_partition_segment *last = last_borrowed(a);
-    const struct tiered_partition *tiered =
-        tier_find_partition(r->tier, &r->target.topic_id, r->target.partition);
-    if (tiered == NULL || tiered->log == NULL) {
+    if (!log_configuration(r->target.log)->tiered) {
         a->error = ERR_FAIL(&a->text, ERR_STALE, "the topic is no longer tiered");
-    } else if (log_assigned_end(r->target.log) < last->valid_end) {
-        r->pending_count++;
-        a->state_load = follower_state_load(tiered, last->end_offset,
-                                            last->epochs.items[last->epochs.count - 1].leader_epoch,
-                                            restart_after_borrowed, r);
+    } else if (log_assigned_end(r->target.log) < a->state.end_offset) {
+        log_restart_from_remote(r->target.log, r->status.start_offset, &a->state);
+        r->target.log_changed(r->target.replica, false);
     }
     restore_continue(r, download_segments);
 }
@@ -330,11 +314,10 @@ static void apply_plan(struct partition_restore *r)
     r->next_producer_id = a->plan.next_producer_id;
     FOR_EACH_ITEM(segment, source->segments) {
         r->status.total_bytes += segment->size_bytes;
-        /* The log can restart only where a segment has stored the producer state. */
-        if (source->is_tiered && log_configuration(log)->tiered &&
-            segment->valid_end > segment->end_offset) {
-            a->borrowed_count = (int32_t)(segment - source->segments.items) + 1;
-        }
+    }
+    if (a->text.text[0] != '\0') {
+        logger_line(env_logger(r->tier->env), LOGGER_WARN, "%.*s-%d: %s; downloading the segment",
+                    r->topic.name.size, r->topic.name.data, r->target.partition, a->text.text);
     }
     r->status.borrowed_segment_count = a->borrowed_count;
     log_truncate(log, log_assigned_end(log)); /* Drops the leader epochs without records. */
@@ -346,7 +329,8 @@ static void apply_plan(struct partition_restore *r)
             a->plan.description.open_transactions.count = 0;
         }
         restore_continue(r, end_transactions);
-    } else if (source->leader_epoch >= r->topic.first_leader_epoch) {
+    } else if (MAX(source->leader_epoch, epochs_last(&a->state.epochs)) >=
+               r->topic.first_leader_epoch) {
         a->error = ERR_FAIL(&a->text, ERR_STALE,
                             "the source's leader epoch has overtaken this "
                             "topic's; delete the topic and restore it again");
@@ -368,9 +352,40 @@ static enum err read_plan(struct partition_restore *r, const struct remote_call 
                                   &a->text);
 }
 
+/* The log can restart only where a segment has stored an intact producer state. On success, the
+ * attempt's text names a damaged object that was skipped, if any. */
+static enum err read_tiered_plan(struct partition_restore *r, const struct remote_call *call)
+{
+    struct restore_attempt *a = &r->attempt;
+    const struct backup_partition *source = &a->plan.description;
+    enum err e = read_plan(r, call);
+    int damaged_count = 0;
+    for (int32_t i = source->segments.count; e == ERR_NONE && source->is_tiered && i-- > 0;) {
+        struct remote_segment segment = describe_borrowed(a, i);
+        struct remote_location at = tier_locate(&BORROWING_LOG, &segment);
+        a->state.end_offset = source->segments.items[i].valid_end;
+        if (a->state.end_offset <= segment.end_offset) {
+            continue;
+        }
+        struct err_text text = {""};
+        e = follower_state_read(call, &at, segment.size_bytes, &a->state, &text);
+        if (e == ERR_NONE) {
+            a->borrowed_count = i + 1;
+            break;
+        }
+        a->text = text;
+        log_remote_state_free(&a->state);
+        e = (e == ERR_CORRUPT || e == ERR_UNSUPPORTED) && damaged_count++ < DAMAGED_STATES_MAX
+                ? ERR_NONE
+                : e;
+    }
+    return e;
+}
+
 void restore_load_log(struct partition_restore *restore)
 {
-    if (restore_take_slot(restore, !log_configuration(restore->target.log)->tiered)) {
-        restore_run_job(restore, read_plan, apply_plan);
+    bool is_tiered = log_configuration(restore->target.log)->tiered;
+    if (restore_take_slot(restore, !is_tiered)) {
+        restore_run_job(restore, is_tiered ? read_tiered_plan : read_plan, apply_plan);
     }
 }

@@ -60,10 +60,8 @@ static void send_group(struct partition_restore *r, struct backup_cluster_group 
     ITEMS_NEW(arena, e->request.offsets, MIN(group->offsets.count, OFFSETS_PER_REQUEST));
     FOR_EACH_MUTABLE(out, e->request.offsets.items, e->request.offsets.count) {
         const struct backup_cluster_offset *in = &group->offsets.items[--group->offsets.count];
-        restored_partition restored = restores_get_partition(
-            r->tier->config.image, &r->target.topic_id, in->partition, arena);
         out->partition = in->partition;
-        out->offset = MIN(in->offset, restored.end_offset);
+        out->offset = MIN(in->offset, r->attempt.end_offsets[in->partition]);
         out->metadata = wire_str(wire_str_dup(arena, in->metadata));
         r->topic.offset_count++;
         r->topic.clamped_offset_count += out->offset < in->offset;
@@ -82,6 +80,11 @@ static void send_groups(struct partition_restore *r)
         }
     }
     if (r->pending_count == 0) {
+        if (a->text.text[0] != '\0') { /* One report carries this omission and the state. */
+            const char *old = wire_str_dup(&a->arena, r->status.omission);
+            r->status.omission = wire_str(
+                arena_printf(&r->arena, "%s%s%s", old, old[0] != 0 ? "; " : "", a->text.text));
+        }
         r->topic.state = RESTORE_DONE;
         r->report_after_ms = 0;
         restore_finish_attempt(r);
@@ -108,8 +111,20 @@ static enum err read_groups(struct partition_restore *r, const struct remote_cal
 void restore_commit_offsets(struct partition_restore *restore)
 {
     restored_topic *topic = &restore->topic;
-    if (restore_take_slot(restore, false)) {
-        topic->offset_count = topic->clamped_offset_count = topic->kept_offset_count = 0;
-        restore_run_job(restore, read_groups, send_groups);
+    struct restore_attempt *a = &restore->attempt;
+    if (!restore_take_slot(restore, false)) {
+        return;
     }
+    a->end_offsets = arena_array(&a->arena, (size_t)topic->partition_count, sizeof(int64_t));
+    for (int32_t i = 0; i < topic->partition_count; i++) {
+        restored_partition row =
+            restores_get_partition(restore->tier->config.image, &topic->topic_id, i, &a->arena);
+        if (!row.is_done) { /* After an unclean election or a delayed report. */
+            a->error = ERR_FAIL(&a->text, ERR_STALE, "partition %d is being restored again", i);
+            return;
+        }
+        a->end_offsets[i] = row.end_offset;
+    }
+    topic->offset_count = topic->clamped_offset_count = topic->kept_offset_count = 0;
+    restore_run_job(restore, read_groups, send_groups);
 }

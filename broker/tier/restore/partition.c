@@ -23,7 +23,7 @@ static void free_attempt(struct partition_restore *r)
     for (int i = 0; r->attempt.writes != NULL && i < TIER_BATCH_SEGMENTS; i++) {
         remote_request_cancel(&r->attempt.writes[i].request);
     }
-    follower_state_cancel(r->attempt.state_load);
+    log_remote_state_free(&r->attempt.state);
     rpc_cancel_entries(&r->offset_entries);
     if (r->attempt.slot_count != NULL) {
         --*r->attempt.slot_count;
@@ -188,10 +188,11 @@ static void run_restore_step(struct env_timer *timer)
     if (tier->is_stopping) {
         return;
     }
-    /* Polling lengthens a wait by an eighth at most. */
-    env_timer_after(
-        tier->env, timer,
-        MIN(RESTORE_POLL_MIN_MS + (now_ms - r->step_since_ms) / 8, RESTORE_POLL_MAX_MS));
+    /* Polling lengthens a wait by an eighth at most. Without the random part, all partitions would
+     * ask for a slot at the same moment, and the slots would be idle in between. */
+    int64_t poll_ms =
+        MIN(RESTORE_POLL_MIN_MS + (now_ms - r->step_since_ms) / 8, RESTORE_POLL_MAX_MS);
+    env_timer_after(tier->env, timer, poll_ms - (uint32_t)env_random(tier->env) % poll_ms / 2);
     if (r->pending_count == 0 && r->attempt.error != ERR_NONE) {
         bool warns =
             logger_limit_is_first(&tier->failure_warning, now_ms, TIER_WARNING_INTERVAL_MS);
@@ -220,12 +221,8 @@ partition_restore_start(struct tier *tier, const struct restore_target *target, 
         return NULL;
     }
     struct partition_restore *r = mem_alloc(sizeof *r);
-    *r = (struct partition_restore){tier,
-                                    *target,
-                                    arena,
-                                    *topic,
-                                    .retry_step = restore_load_log,
-                                    .timer.fire = run_restore_step};
+    *r = (struct partition_restore){tier, *target, arena, *topic, .retry_step = restore_load_log};
+    r->timer.fire = run_restore_step;
     list_init(&r->offset_entries);
     r->status = restores_get_partition(image, &target->topic_id, target->partition, &r->arena);
     /* An unclean election can undo a partition while the others are being restored. */

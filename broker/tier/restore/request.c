@@ -56,6 +56,8 @@ static void cut_description(struct backup_partition *kept, int64_t start, int64_
     int32_t count = 0;
     FOR_EACH_ITEM(segment, kept->segments) {
         if (segment->valid_end > start && segment->valid_end <= end) {
+            int32_t epoch = segment->epochs.items[segment->epochs.count - 1].leader_epoch;
+            kept->leader_epoch = MAX(kept->leader_epoch, epoch);
             kept->segments.items[count++] = *segment;
         }
     }
@@ -78,6 +80,7 @@ enum err restore_plan_partition(const struct remote_call *call, const restored_t
     } else if (e == ERR_NOT_FOUND || e == ERR_CORRUPT) {
         *found = (struct backup_partition){.max_producer_id = -1};
         problem = arena_strdup(arena, text->text);
+        text->text[0] = '\0';
         e = ERR_NONE;
     }
     if (e != ERR_NONE) {
@@ -85,9 +88,7 @@ enum err restore_plan_partition(const struct remote_call *call, const restored_t
     }
     problem = problems.count > 0 ? problems.items[0].message.data : problem;
     if (problem != NULL && topic->on_gap == RESTORE_GAP_FAIL) {
-        return ERR_FAIL(text, ERR_CORRUPT,
-                        "partition %d: %s; put the object back, or restore the records before or "
-                        "after the gap",
+        return ERR_FAIL(text, ERR_CORRUPT, "partition %d: %s; put the object back, or use --on-gap",
                         partition, problem);
     }
     bool keeps_after = topic->on_gap == RESTORE_GAP_KEEP_AFTER;
@@ -121,8 +122,10 @@ enum err restore_read_cluster(const struct remote_call *call, const restored_top
     if (e != ERR_NOT_FOUND && e != ERR_CORRUPT) {
         return e;
     }
-    err_wrap(text, "cannot read the latest committed offsets (skip the groups, or accept gaps)");
-    return topic->skip_groups || topic->on_gap != RESTORE_GAP_FAIL ? ERR_NONE : ERR_CORRUPT;
+    bool is_accepted = topic->skip_groups || topic->on_gap != RESTORE_GAP_FAIL;
+    err_wrap(text, "the topic's latest committed offsets are missing%s",
+             is_accepted ? "" : " (use --no-groups or --on-gap)");
+    return is_accepted ? ERR_NONE : ERR_CORRUPT;
 }
 
 static void merge_configs(struct restore_request *r,
@@ -250,12 +253,9 @@ static void on_creation_response(void *ctx, const void *body)
         start_request_jobs(r, &ops, RESTORE_CHECK_JOBS);
         return;
     }
-    struct restore_topic_response response = {0,
-                                              in->error_code,
-                                              in->error_message,
-                                              in->topic_id,
-                                              in->replication_factor,
-                                              in->is_repeated};
+    struct restore_topic_response response = {0};
+    wire_value_copy(wire_value_of(&wire_restore_topic_response, 0, &response),
+                    wire_value_view(&wire_update_restore_response, 0, in), &r->arena);
     const restored_topic *t = &r->topic;
     const char *change = arena_printf(
         &r->arena,

@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "broker/metadata/restores.h"
-#include "broker/tier/follower_state.h"
 #include "broker/tier/format/backup_objects.h"
 #include "broker/tier/restore/restore.h"
 #include "broker/tier/tier_internal.h"
@@ -29,12 +28,13 @@ struct restore_attempt {
     int32_t borrowed_count; /* The leading segments that are not downloaded. */
     struct remote_log *remote;
     struct borrowed_write *writes; /* NULL, or TIER_BATCH_SEGMENTS of them. */
-    struct follower_state_load *state_load;
+    struct log_remote_state state; /* At the end of the borrowed segments. */
     struct object_scan scan;
     struct slice batches; /* The intact ones of the last downloaded block. */
     bool found_damage;    /* In that block. `text` explains it, and on_gap accepts it. */
     struct backup_cluster cluster;
-    enum err error; /* Of the last job. */
+    int64_t *end_offsets; /* Of each partition, for the committed offsets. */
+    enum err error;       /* Of the last job. */
     struct err_text text;
 };
 
@@ -72,7 +72,7 @@ struct partition_restore {
 enum err restore_plan_partition(const struct remote_call *call, const restored_topic *topic,
                                 int32_t partition, struct restore_plan *plan, struct arena *arena,
                                 struct err_text *text);
-/* An accepted problem can leave *cluster empty. */
+/* An accepted problem also sets `text`, and can leave *cluster empty. */
 enum err restore_read_cluster(const struct remote_call *call, const restored_topic *topic,
                               struct backup_cluster *cluster, struct arena *arena,
                               struct err_text *text);

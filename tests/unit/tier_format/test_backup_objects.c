@@ -309,6 +309,33 @@ static void topics_are_found_without_the_cluster_description(void **state)
     describe(BACKUP_CLUSTERS, KAFKA_INVALID_REQUEST, 0);
 }
 
+static void a_damaged_backup_is_not_an_empty_topic(void **state)
+{
+    (void)state;
+    restart_writer();
+    memory_store_match("*")->content.size--;
+    struct backup_cluster_topic before_backup = {
+        .name = partition.topic, .topic_id = orders.topic_id, .partition_count = 1};
+    struct backup_cluster cluster = {.topics = {&before_backup, 1}};
+    struct describe_backup_response_topic topic;
+    assert_int_equal(backup_read_topic(&CALL.objects, &orders, &cluster, &topic,
+                                       &(struct backup_problems){0}, &arena, &text),
+                     ERR_NONE);
+    assert_true(topic.is_backed_up);
+}
+
+/* The reader applies the same validation. */
+static void offsets_that_a_log_cannot_have_are_invalid(void **state)
+{
+    (void)state;
+    upload_segments();
+    partition.end_offset = INT64_MAX;
+    write_version(&(struct backup_cursor){0}, 1, ERR_INVALID);
+    partition.end_offset = 50;
+    partition.segments.items->epochs.items = &(struct backup_partition_epoch){.offset = -1};
+    write_version(&(struct backup_cursor){0}, 1, ERR_INVALID);
+}
+
 static void pages_are_bounded_and_complete(void **state)
 {
     (void)state;
@@ -350,6 +377,8 @@ int main(void)
         TEST(the_preview_names_bad_objects),
         TEST(gaps_are_reported),
         TEST(topics_are_found_without_the_cluster_description),
+        TEST(a_damaged_backup_is_not_an_empty_topic),
+        TEST(offsets_that_a_log_cannot_have_are_invalid),
         TEST(pages_are_bounded_and_complete),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
