@@ -34,7 +34,7 @@ struct controller_connection {
     int32_t id;
     char host[256];
     uint16_t port;
-    bool forwards; /* The connection carries topic creations and client requests. */
+    bool forwards; /* The connection carries topic creations, restores and client requests. */
     struct node_client *peer;
 };
 
@@ -392,8 +392,10 @@ static void dispatch_call(struct pending_call *pending)
         return;
     }
     bool elsewhere = leader >= 0 && leader != client->settings->node_id;
-    /* The controller queues this node's own CreateTopics with the requests of clients. */
-    bool forwards = pending->outer->client != NULL || pending->outer->api_key == WIRE_CREATE_TOPICS;
+    /* The controller queues these requests of this node with those of clients. */
+    bool forwards = pending->outer->client != NULL ||
+                    pending->outer->api_key == WIRE_CREATE_TOPICS ||
+                    pending->outer->api_key == WIRE_UPDATE_RESTORE;
     pending->remote = elsewhere ? client_for_leader(client, leader, forwards) : NULL;
     if (pending->remote == NULL) {
         schedule_retry(pending);
