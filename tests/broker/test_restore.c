@@ -453,7 +453,7 @@ static void a_mixed_cluster_refuses(void **state)
     const struct image_broker *own = image_broker(brokers_get(f.cluster, 1)->broker->image, 1);
     struct broker_registration_request *body = request_new(WIRE_BROKER_REGISTRATION, &f.arena);
     body->broker_id = 9;
-    body->cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->backup_id);
+    body->cluster_id = wire_str(brokers_get(f.cluster, 1)->broker->tier->config.cluster_id);
     *ITEMS_NEW(&f.arena, body->log_dirs, 1) = body->incarnation_id = uuid_from_number(1000);
     *ITEMS_NEW(&f.arena, body->listeners, 1) =
         (__typeof__(*body->listeners.items)){wire_str("PLAINTEXT"), wire_str("10.0.0.9"), 9092, 0};
