@@ -8,7 +8,9 @@
 #include "common/base/list.h"
 #include "common/base/mem.h"
 #include "common/net/net.h"
+#include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
+#include "common/wire/reflection.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/responses/response_limits.h"
 
@@ -32,9 +34,8 @@ struct admin_client {
     bool read_only;
     bool has_lost_connection;
     bool has_received_frame;
-    uv_timer_t rejection_timer;
-    /* Requests rejected by read-only mode whose error callbacks have not run yet. */
-    struct list rejections;
+    uv_timer_t queue_timer;
+    struct list queue; /* Of struct queued_request. */
     struct list probes;
     uv_timer_t defer_timer;
     void (*deferred)(void *ctx);
@@ -42,11 +43,13 @@ struct admin_client {
     int open_handles;
 };
 
-struct rejection {
+/* A request that read-only mode forbids, or one that is repeated while the broker is busy. */
+struct queued_request {
     struct list link;
-    char why[120];
-    void (*done)(void *ctx, const struct client_result *result);
-    void *ctx;
+    struct admin_client *client;
+    struct cluster_target target;
+    struct client_request request; /* Each delay is deducted from its timeout. */
+    bool is_in_flight;
 };
 
 static int64_t now_ms(const struct admin_client *a)
@@ -186,13 +189,13 @@ enum err admin_client_new(struct uv_loop_s *loop, const char *bootstrap,
     a->max_response_bytes = MAX_FRAME_BYTES;
     a->net = net_new(loop, NULL);
     uv_timer_init(loop, &a->timer);
-    uv_timer_init(loop, &a->rejection_timer);
+    uv_timer_init(loop, &a->queue_timer);
     a->timer.data = a;
-    a->rejection_timer.data = a;
+    a->queue_timer.data = a;
     uv_timer_init(loop, &a->defer_timer);
     a->defer_timer.data = a;
     a->open_handles = 3;
-    list_init(&a->rejections);
+    list_init(&a->queue);
     list_init(&a->probes);
     *out = a;
     return ERR_NONE;
@@ -247,11 +250,11 @@ void admin_client_free(struct admin_client *a)
     mem_free(a->bootstrap);
     admin_client_close_probes(a);
     net_free(a->net);
-    LIST_FOREACH(node, &a->rejections) {
-        mem_free(CONTAINER_OF(node, struct rejection, link));
+    LIST_FOREACH(node, &a->queue) {
+        mem_free(CONTAINER_OF(node, struct queued_request, link));
     }
     uv_close((uv_handle_t *)&a->timer, on_closed_handle);
-    uv_close((uv_handle_t *)&a->rejection_timer, on_closed_handle);
+    uv_close((uv_handle_t *)&a->queue_timer, on_closed_handle);
     uv_close((uv_handle_t *)&a->defer_timer, on_closed_handle);
 }
 
@@ -342,29 +345,54 @@ static bool is_read_only_api(int16_t api_key)
     return ARRAY_CONTAINS(keys, ARRAY_LENGTH(keys), api_key);
 }
 
-static void on_rejection_timer(uv_timer_t *timer)
+static bool forbids_request(const struct admin_client *a, const struct client_request *request)
 {
-    struct admin_client *a = timer->data;
-    LIST_FOREACH_ENTRY(r, &a->rejections, struct rejection, link) {
-        list_remove(&r->link);
-        r->done(r->ctx, &(struct client_result){
-                            .error = ERR_ACCESS, .error_message = r->why, .not_sent = true});
-        mem_free(r);
-    }
+    return a->read_only && !is_read_only_api(request->api_key) && !only_validates(request);
 }
 
-/* Fails a request that read-only mode forbids. The error is delivered from a timer, so that the
- * callback never runs inside admin_client_send(). */
-static void reject(struct admin_client *a, const struct client_request *request)
+static void on_queue_timer(uv_timer_t *timer);
+
+static void on_queued_response(void *ctx, const struct client_result *result)
 {
-    struct rejection *r = mem_zalloc(sizeof *r);
-    snprintf(r->why, sizeof r->why,
-             "this console is read-only: request with API key %d was not sent",
-             (int)request->api_key);
-    r->done = request->done;
-    r->ctx = request->ctx;
-    list_push(&a->rejections, &r->link);
-    uv_timer_start(&a->rejection_timer, on_rejection_timer, 0, 0);
+    enum { RETRY_MS = 250 };
+    struct queued_request *q = ctx;
+    q->is_in_flight = false;
+    q->request.timeout_ms -= RETRY_MS;
+    if (result->response != NULL && q->request.timeout_ms > RETRY_MS) {
+        struct wire_value response =
+            wire_value_view(wire_api_of(q->request.api_key)->response, 0, result->response);
+        const int16_t *code = wire_value_field(response, "error_code").at;
+        if (*code == KAFKA_THROTTLING_QUOTA_EXCEEDED) {
+            uv_timer_start(&q->client->queue_timer, on_queue_timer, RETRY_MS, 0);
+            return;
+        }
+    }
+    list_remove(&q->link);
+    q->request.done(q->request.ctx, result);
+    mem_free(q);
+}
+
+/* A timer delivers the rejections, so that no callback runs inside admin_client_send(). */
+static void on_queue_timer(uv_timer_t *timer)
+{
+    struct admin_client *a = timer->data;
+    LIST_FOREACH_ENTRY(q, &a->queue, struct queued_request, link) {
+        struct client_request attempt = q->request;
+        if (forbids_request(a, &attempt)) {
+            struct err_text why;
+            err_set(&why, "this console is read-only: request with API key %d was not sent",
+                    (int)attempt.api_key);
+            on_queued_response(q, &(struct client_result){.error = ERR_ACCESS,
+                                                          .error_message = why.text,
+                                                          .not_sent = true});
+        } else if (!q->is_in_flight) {
+            q->is_in_flight = true;
+            attempt.done = on_queued_response;
+            attempt.ctx = q;
+            cluster_send(a->cluster, q->target, &attempt, now_ms(a));
+        }
+    }
+    arm_timer(a);
 }
 
 /* Returns the slot for the connections that carry the request, or NULL if it is not forwarded. */
@@ -416,8 +444,12 @@ void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request)
 {
     ASSERT(request->timeout_ms > 0);
-    if (a->read_only && !is_read_only_api(request->api_key) && !only_validates(request)) {
-        reject(a, request);
+    if (forbids_request(a, request) || request->api_key == WIRE_DESCRIBE_BACKUP ||
+        request->api_key == WIRE_RESTORE_TOPIC || request->api_key == WIRE_CLAIM_PREFIX) {
+        struct queued_request *q = mem_alloc(sizeof *q);
+        *q = (struct queued_request){.client = a, target, *request};
+        list_push(&a->queue, &q->link);
+        uv_timer_start(&a->queue_timer, on_queue_timer, 0, 0);
         return;
     }
     if (target.kind == CLUSTER_COORDINATOR) {

@@ -29,8 +29,8 @@ void admin_client_free(struct admin_client *a);
 /* Sends a Kafka request to `target`. Its `done` callback runs exactly once, asynchronously. Group
  * coordinators are looked up for every request, because they may have moved.
  *
- * Queries that need the controller use separate connections, so
- * that they cannot block other requests. */
+ * Queries that need the controller use separate connections, so that they cannot block other
+ * requests. A request that reads the object store is repeated while the broker is busy. */
 void admin_client_send(struct admin_client *a, struct cluster_target target,
                        const struct client_request *request);
 /* Calls `callback` after a delay, unless the client is freed first. Only one call may be pending.
