@@ -45,7 +45,7 @@ struct backup_totals backup_totals_of(const struct model_topic *t)
     return sum;
 }
 
-static bool misses_target(struct backup_totals sum)
+bool backup_misses_target(struct backup_totals sum)
 {
     return sum.target_ms >= 0 && sum.exposure_ms.number > sum.target_ms;
 }
@@ -56,7 +56,7 @@ const char *backup_state_of(const struct model *m, const struct model_topic *t)
     struct backup_totals sum = backup_totals_of(t);
     return r != NULL && r->error != NULL ? "failing"
            : r != NULL && !r->is_done    ? "restoring"
-           : misses_target(sum)          ? "target missed"
+           : backup_misses_target(sum)   ? "target missed"
            : sum.error != NULL           ? "failing"
            : r != NULL && r->borrowed_segments > 0
                ? (r->is_taking_over ? "taking over" : "borrowing")
@@ -82,7 +82,7 @@ int backup_describe_problems(const struct model *m, const struct model_reason *r
             "if that cluster is gone for good, run: barnabas backup claim --confirm cluster");
     }
     FOR_EACH(t, m->topics, m->topic_count) {
-        if (!t->is_idle && misses_target(backup_totals_of(t)) && missed++ == 0) {
+        if (!t->is_idle && backup_misses_target(backup_totals_of(t)) && missed++ == 0) {
             *c = blank;
             text_add(c->symptoms, "a restore of %s would lack the last %s", t->name,
                      TEXT_AGE(backup_totals_of(t).exposure_ms.number));

@@ -52,6 +52,7 @@ struct backup_totals {
     const char *error; /* That of one partition, or NULL. */
 };
 struct backup_totals backup_totals_of(const struct model_topic *t);
+bool backup_misses_target(struct backup_totals sum);
 /* Returns a state such as "ok" or "restoring", or NULL if it is unknown. */
 const char *backup_state_of(const struct model *m, const struct model_topic *t);
 

@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "common/base/mem.h"
+#include "console/model/backup.h"
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"
 #include "console/model/totals.h"
@@ -51,6 +52,9 @@ static void state_value(const struct row *row, struct cell *c)
         cell_text(c, "tiering failing");
         c->style = STYLE_WARNING;
         faulty = tiering_totals_of(t).failing_count;
+    } else if (worst == MODEL_HEALTHY && backup_misses_target(backup_totals_of(t))) {
+        cell_text(c, "backup overdue");
+        c->style = STYLE_WARNING;
     } else {
         cell_text(c, model_fault_name(worst));
         c->style = view_fault_style(worst);
@@ -96,6 +100,7 @@ static const struct column tiering_columns[] = {
     {FIELD(topic, "tiering.remote_bytes"), 9, 0, TEXT_RIGHT, 4},
     {FIELD(topic, "tiering.copy_lag_bytes"), 8, 0, TEXT_RIGHT, 5},
 };
+static const struct column exposure_column = {FIELD(backup, "exposure_ms"), 8, 0, TEXT_RIGHT, 5};
 
 /* Adds the group to each topic that it reads. A group's offsets are sorted by topic. */
 static void add_group(const struct model *m, const struct model_group *g,
@@ -138,6 +143,10 @@ static void load(struct view *v)
 {
     struct consumers *by_topic = find_consumers(v->model);
     v->extra = by_topic;
+    if (ARRAY_ANY(t, v->model->topics, v->model->topic_count,
+                  t->partition_count > 0 && t->partitions->backup != NULL)) {
+        view_insert_columns(v, "size", &exposure_column, 1);
+    }
     if (tiering_is_used(v->model)) {
         view_insert_columns(v, "size", tiering_columns, ARRAY_LENGTH(tiering_columns));
     }
@@ -154,7 +163,8 @@ static bool has_problem(const struct row *row)
     const struct model_topic *t = row->item;
     int faulty = 0;
     return model_worst_fault(t, &faulty) != MODEL_HEALTHY || t->error != NULL ||
-           count_unresponsive_leaders(row) > 0 || tiering_totals_of(t).failing_count > 0;
+           count_unresponsive_leaders(row) > 0 || tiering_totals_of(t).failing_count > 0 ||
+           backup_misses_target(backup_totals_of(t));
 }
 
 const struct view_ops view_topics = {

@@ -381,8 +381,9 @@ struct column view_column(const struct view_ops *ops, const char *title, int ran
 void view_insert_columns(struct view *v, const char *after, const struct column *added, int count)
 {
     struct table *t = &v->table;
+    const char *title = column_bind(*added).title;
     int at = 0;
-    if (t->column_count > v->ops->column_count) {
+    if (ARRAY_ANY(c, t->columns, t->column_count, strcmp(c->title, title) == 0)) {
         return;
     }
     ASSERT(t->column_count + count <= TABLE_MAX_COLUMNS);
