@@ -1,14 +1,18 @@
 """The backup commands, their refusals, and the health of backups. tests/integration/test_disaster.py checks the records."""
+import contextlib
 import os
 import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import unittest
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / 'integration'))
 import guide_steps
+import socks_proxy
+import test_dropped_responses
 from backup_fixture import TARGET, TIERED, BackupCluster
 from cluster_fixture import BARNABAS, need
 from kafka_client import Conn, text
@@ -16,6 +20,31 @@ from record_batch_builder import batch_of
 from test_ui_with_faulty_cluster import Mock
 
 AUTHORIZER = ['super.users=User:ANONYMOUS', 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer']
+DESCRIBE_BACKUP, RESTORE_TOPIC, THROTTLING_QUOTA_EXCEEDED = 20005, 20006, 89
+
+
+class BusyProxy(socks_proxy.Proxy):
+    """Puts THROTTLING_QUOTA_EXCEEDED into one response for each API key in `busy`."""
+
+    def __init__(self, *busy):
+        self.busy = list(busy)
+        super().__init__({})
+
+    def forward(self, client, broker):
+        keys = {}
+
+        def note(request):
+            keys[request[4:8]] = int.from_bytes(request[:2], 'big')
+            return True
+
+        threading.Thread(target=test_dropped_responses.Proxy.forward, args=(client, broker, note), daemon=True).start()
+        with broker.makefile('rb') as responses, contextlib.suppress(OSError):
+            while size := responses.read(4):
+                frame = responses.read(int.from_bytes(size, 'big'))
+                if keys.get(frame[:4]) in self.busy:
+                    self.busy.remove(keys[frame[:4]])
+                    frame = frame[:9] + THROTTLING_QUOTA_EXCEEDED.to_bytes(2, 'big') + frame[11:]
+                client.sendall(size + frame)
 
 
 class Backup(unittest.TestCase):
@@ -46,7 +75,8 @@ class Backup(unittest.TestCase):
             self.old.wait_backed_up('orders')
         self.old.run('topic alter-config orders remote.backup.target.ms remote.log.delete.on.disable=true')
         self.old.until('no backup', lambda: self.old.status('orders')['state'] == 'no backup')
-        self.assertEqual(len(self.old.rows('topic list-deleted')), 1)
+        self.old.run('topic delete orders --confirm orders')
+        self.assertEqual([row['topic'] for row in self.old.rows('topic list-deleted')], ['orders'])
         self.old.run('cluster alter-config deleted.topic.retention.ms=0', 1)
         self.old.run('cluster alter-config deleted.topic.retention.ms=0 --confirm cluster')
         self.old.until('the purge', lambda: not self.old.rows('topic list-deleted'))
@@ -84,7 +114,8 @@ class Backup(unittest.TestCase):
         self.assertEqual((new.read('orders'), len(new.partitions('scratch'))), ([], 2))
 
         restore = 'backup restore orders retention.ms=9d --source old/ --as copy --no-groups'
-        new.run(restore + ' --acls --quotas --dry-run --read-only')
+        self.assertIn('depends on', new.run(restore + ' --acls --quotas --dry-run --read-only'))
+        self.assertNotIn('depends on', new.run(restore + ' remote.storage.enable=false --dry-run'))
         new.run(restore)
         self.assertEqual((new.read('copy'), new.committed('billing', 'copy')), (records, -1))
         self.assertEqual(new.rows('acl list') + new.rows('quota list'), [])
@@ -105,6 +136,14 @@ class Backup(unittest.TestCase):
         new.broker(1).stop()
         new.start()
         self.assertEqual(new.read('copy'), records)
+
+    def test_busy_broker(self):
+        records = self.fill('orders', TIERED, 1)
+        with contextlib.closing(BusyProxy(DESCRIBE_BACKUP, RESTORE_TOPIC, RESTORE_TOPIC)) as proxy:
+            self.old.run('backup restore orders --as copy --no-groups --socks5 ' + proxy.address)
+            self.assertEqual((proxy.busy, self.old.read('copy')), ([], records))
+            proxy.busy = [DESCRIBE_BACKUP] * 100
+            self.old.run('backup list --timeout 1 --socks5 ' + proxy.address, 3)
 
     def test_gaps_and_damage(self):
         records = self.fill('orders', TIERED, 3)
@@ -131,6 +170,12 @@ class Backup(unittest.TestCase):
         new.run('backup restore plain --source old/')
         self.assertEqual(len(new.read('plain')), 10)
 
+        for description in self.store.glob('old/barnabas.backup/*/cluster/*'):
+            description.write_bytes(b'damaged')
+        self.assertNotIn('Try again', new.run('backup restore plain --source old/ --as open', 1))
+        self.assertIn('omit --acls', new.run('backup restore plain --source old/ --as open --no-groups --acls', 1))
+        self.assertIn('is damaged', new.run('backup restore plain --source old/ --as open --no-groups'))
+
     def test_cluster_with_the_lost_id_and_prefix(self):
         records = self.fill('orders', TIERED, 1)
         self.old.commit('billing', 'orders', 0, 3)
@@ -154,6 +199,7 @@ class Backup(unittest.TestCase):
         old.write('orders', 0, 'exposed')
         self.wait_for_check(old, '1 topic misses its backup target')
         self.assertEqual(old.status('orders')['state'], 'target missed')
+        self.assertRegex(old.run('topic list'), r'(?is)exposure.*\norders [^\n]* [\d.]+ ?s [^\n]*backup overdue')
         self.assertIn('one of these ids', old.run('backup list --source-cluster other', 3))
         old.run('backup claim --confirm cluster')
         old.wait_backed_up('orders')

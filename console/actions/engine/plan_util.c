@@ -117,8 +117,9 @@ const char *action_common_advice(int16_t code)
     if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) {
         return "The topic or partition no longer exists.";
     }
-    return kafka_error_retriable(code) ? "Nothing was changed. Try again in a few seconds."
-                                       : "Nothing was changed.";
+    return kafka_error_retriable(code) && code != KAFKA_CORRUPT_MESSAGE
+               ? "Nothing was changed. Try again in a few seconds."
+               : "Nothing was changed.";
 }
 
 int action_rows_of_topic(const struct action_plan *plan, int first)

@@ -8,6 +8,7 @@
  * restore without end, so the action reports the error and stops following it. */
 #include <fnmatch.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/param.h>
 
 #include "console/actions/kinds/alter_security.h"
@@ -201,6 +202,7 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     int rows = c->entries.count;
     int topics = 0;
     bool borrows = false;
+    const char *tiers = NULL; /* The value that replaces remote.storage.enable. */
     (void)previewed;
     FOR_EACH_ITEM(t, c->topics) {
         rows += t->partitions.count + 1;
@@ -209,6 +211,11 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     if (topics > 1 && c->options.new_name != NULL) {
         return ERR_FAIL(text, false, "--as renames one topic, but %d are selected", topics);
     }
+    if (c->source->time_ms < 0 && (c->options.with_acls || c->options.with_quotas)) {
+        return ERR_FAIL(text, false,
+                        "the backup has no intact description of its cluster; create the ACLs and "
+                        "quotas yourself, and omit --acls and --quotas");
+    }
     text_add(plan->title, "Restore %d topic%s", topics, action_plural(topics));
     text_add(action_add_detail(plan, "source"), "key prefix '%s', %s", TEXT_SAFE(c->key_prefix),
              catalog_format_cluster(c->source, TEXT_BUFFER));
@@ -216,9 +223,12 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
              c->options.skips_groups || c->source->group_count == 0
                  ? "no offsets are restored"
                  : "resume at their offsets of that time, or at the restored end");
+    text_add(action_add_detail(plan, "retention"),
+             "applies at once; add retention.ms=-1 to keep records that have expired since");
     char *configs = s->configs.count > 0 ? action_add_detail(plan, "settings") : NULL;
     FOR_EACH_ITEM(config, s->configs) {
         text_add(configs, "%s=%s ", TEXT_SAFE(config->key), TEXT_SAFE(config->value));
+        tiers = strcmp(config->key, "remote.storage.enable") == 0 ? config->value : tiers;
     }
     if (c->problems.count > 0) {
         text_add(action_add_detail(plan, "problem"), "1 of %d: %s", c->problems.count,
@@ -229,7 +239,8 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     }
     plan_security(plan, c, m);
     FOR_EACH_ITEM(t, c->topics) {
-        borrows |= t->is_selected && plan_topic(plan, c, m, t) && t->is.is_tiered;
+        borrows |= t->is_selected && plan_topic(plan, c, m, t) && t->is.is_tiered &&
+                   (tiers == NULL || strcasecmp(tiers, "true") == 0);
     }
     if (borrows) {
         text_add(action_add_detail(plan, "depends on"),

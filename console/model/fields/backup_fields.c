@@ -88,7 +88,8 @@ struct field_table catalog_partition_fields = TABLE(
         OUTPUT("max_timestamp_ms", TIME, "newest (UTC)", "The highest record timestamp")},
     {MEMBER(size_bytes), OUTPUT("size_bytes", BYTES, "size", "The size of the segments")},
     {MEMBER(segment_count), OUTPUT("segments", COUNT, "segments", "Their number")},
-    {MEMBER(borrowed_segment_count), JSON("borrowed_segments", COUNT, "Those of another source")},
+    {MEMBER(borrowed_segment_count),
+        OUTPUT("borrowed_segments", COUNT, "borrowed", "Those of another source")},
     {MEMBER(open_transaction_count), JSON("open_transactions", COUNT, "A restore aborts them")},
     {MEMBER(problem_count), OUTPUT("problems", COUNT, "problems", "Gaps and unusable objects")},
 );
