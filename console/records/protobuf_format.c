@@ -4,6 +4,7 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/mem.h"
 #include "common/secrets/read_file.h"
@@ -120,6 +121,14 @@ static const char *absolute_path(const char *path, struct arena *arena, struct e
         return ERR_FAIL(error, NULL, "cannot read %s: %s", path, strerror(errno));
     }
     path = arena_strdup(arena, resolved);
+    /* The links of a Kubernetes volume lead into a directory such as "..2026_01_31_12_00_00.1".
+     * With that in its name, protoc would take a file and its import for two files. */
+    char *version = strstr(resolved, "/..");
+    if (version != NULL) {
+        const char *rest = version + 1 + strcspn(version + 1, "/");
+        memmove(version, rest, strlen(rest) + 1);
+        path = access(resolved, F_OK) == 0 ? arena_strdup(arena, resolved) : path;
+    }
     free(resolved);
     return path;
 }

@@ -190,6 +190,14 @@ class Schemas(RecordsTest):
         self.env['PATH'] = self.home
         self.assertEqual(self.values('--from', '4', '--proto-file', 'set.pb', '--value-message', 'Node'), ['{"id":7}'])
 
+    def test_files_in_a_kubernetes_volume(self):
+        cluster_fixture.write_volume(os.path.join(self.home, 'volume'), {
+            'a.proto': 'syntax = "proto3"; import "sub/b.proto"; message A { B b = 1; }',
+            'sub/b.proto': 'syntax = "proto3"; message B { int32 id = 1; }'})
+        self.append(b'\n\2\x08\7')
+        for search in ([], ['--proto-path', 'volume']):
+            self.assertEqual(self.values('--proto-file', 'volume/a.proto,volume/sub/b.proto', '--value-message', 'A', *search), ['{"b":{"id":7}}'])
+
     def test_unusable_schemas(self):
         add, node = self.registry.add, self.registry.add('node', NODE, 'PROTOBUF')
         many = [reference('%d.proto' % i, node) for i in range(256)]

@@ -32,6 +32,24 @@ def read(path):
         return file.read()
 
 
+def write_volume(folder, files):
+    """Creates or updates a ConfigMap or Secret mount from {path: text}, with the links of the kubelet's AtomicWriter."""
+    os.makedirs(folder, exist_ok=True)
+    version = tempfile.mkdtemp(prefix='..2026_01_31_12_00_00.', dir=folder)
+    for name, contents in files.items():
+        os.makedirs(os.path.dirname(f'{version}/{name}'), exist_ok=True)
+        with open(f'{version}/{name}', 'w') as file:
+            file.write(contents)
+        os.chmod(file.name, 0o440)
+    previous = os.path.islink(folder + '/..data') and os.path.realpath(folder + '/..data')
+    os.symlink(os.path.basename(version), folder + '/..data_tmp')
+    os.rename(folder + '/..data_tmp', folder + '/..data')
+    for name in set(os.listdir(version)) - set(os.listdir(folder)):
+        os.symlink('..data/' + name, f'{folder}/{name}')
+    if previous:
+        shutil.rmtree(previous)
+
+
 def wait_for(description, condition, seconds=60):
     """Polls until the condition returns a true value, and returns that value."""
     end = time.monotonic() + seconds
