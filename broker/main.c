@@ -286,6 +286,11 @@ int main(int argc, char **argv)
     hash_set_key(env_random(os_env(os)), env_random(os_env(os)));
     bool inspects = (options.dump_log || options.verify) && !options.help;
     int code = inspects ? inspect(os, &options) : with_settings(os, &logger, &options);
+    if (os_is_resolving(os)) { /* A dead name server would delay the exit for many seconds. */
+        fflush(stdout);
+        log_output_close();
+        _Exit(code);
+    }
     os_free(os);
     signal(SIGHUP, SIG_IGN); /* The log may take seconds to drain. */
     log_output_close();

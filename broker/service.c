@@ -64,6 +64,11 @@ static void log_progress(struct service *service, const struct broker_status *st
     service->logged_ms = env_now_ms(env);
 }
 
+static void refresh_host(void *os, const char *host)
+{
+    os_refresh_host(os, host);
+}
+
 static void on_status_due(struct env_timer *timer)
 {
     struct service *service = CONTAINER_OF(timer, struct service, status_timer);
@@ -73,6 +78,8 @@ static void on_status_due(struct env_timer *timer)
         send_status(service, service->is_ready ? "" : EXTEND_TIMEOUT);
     }
     log_progress(service, &status);
+    /* A follower may first need the address of another replica when the name server is down. */
+    broker_each_peer_host(service->broker, refresh_host, service->os);
     env_timer_after(os_env(service->os), timer, STATUS_INTERVAL_MS);
 }
 

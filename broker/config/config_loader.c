@@ -10,6 +10,7 @@
 #include "common/base/ini.h"
 #include "common/base/mem.h"
 #include "common/base/properties.h"
+#include "common/jvm/jvm_options.h"
 #include "common/providers/config_providers.h"
 #include "common/sasl/jaas_variables.h"
 #include "common/sasl/secret_text.h"
@@ -311,6 +312,7 @@ static void read_jaas_file(struct config_loader *loader)
     if (jaas_has_password(contents)) {
         loader_found_secret(loader, path, "passwords");
     }
+    loader->jaas_text = contents;
     bs->jaas_file = jaas_expand_properties(contents, loader_java_options(loader));
 }
 
@@ -340,7 +342,7 @@ static void check_revocation_option(struct config_loader *loader)
 {
     const struct broker_settings *bs = loader->settings;
     const char *value =
-        jaas_find_property(&loader->arena, loader_java_options(loader), REVOCATION_PROPERTY);
+        jvm_find_property(&loader->arena, loader_java_options(loader), REVOCATION_PROPERTY);
     bool uses_tls = security_protocol_uses_tls(bs->controller_channel.protocol);
     for (size_t i = 0; i < bs->listeners.count; i++) {
         uses_tls = uses_tls || security_protocol_uses_tls(bs->listeners.items[i].protocol);
@@ -351,6 +353,22 @@ static void check_revocation_option(struct config_loader *loader)
             "the JVM option -D" REVOCATION_PROPERTY "=true is not supported, so "
             "revoked certificates would be accepted: deny their principals with ACLs, "
             "and remove the option from KAFKA_OPTS or the variable that has it");
+    }
+}
+
+static void report_ignored_options(struct config_loader *loader)
+{
+    struct jvm_ignored_option option;
+    for (char *rest = loader_java_options(loader); jvm_next_ignored_option(&rest, &option);) {
+        bool is_in_jaas_file = loader->jaas_text != NULL && starts_with(option.name, "-D") &&
+                               strstr(loader->jaas_text, arena_printf(&loader->arena, "${%s}",
+                                                                      option.name + 2)) != NULL;
+        if (!is_in_jaas_file && strcmp(option.name, "-D" REVOCATION_PROPERTY) != 0) {
+            config_report_add(
+                loader->report, CONFIG_WARNING,
+                "the JVM option %.100s, in KAFKA_OPTS or a similar variable, has no effect: %s",
+                option.name, option.remedy);
+        }
     }
 }
 
@@ -374,6 +392,7 @@ bool broker_settings_load(struct broker_settings *bs, const struct config_source
         choose_defaults(&loader);
         read_jaas_file(&loader);
         check_default_truststore(&loader);
+        report_ignored_options(&loader);
         if (broker_settings_check_all(bs, has_topology, report) == ERR_NONE && has_topology) {
             (void)sasl_each_keytab(bs, note_keytab, &loader, NULL);
         }

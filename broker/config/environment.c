@@ -9,6 +9,7 @@
 #include "broker/config/loader_internal.h"
 #include "common/base/arrays.h"
 #include "common/base/properties.h"
+#include "common/jvm/jvm_options.h"
 #include "common/sasl/jaas_variables.h"
 
 #define SECRETS_DIR "/etc/kafka/secrets"
@@ -167,19 +168,14 @@ static void add_secret_file(struct config_loader *loader, const char *variable, 
     }
 }
 
-const char *loader_java_options(struct config_loader *loader)
+static const char *get_variable(void *loader, const char *name)
 {
-    /* In the order in which the JVM gets them, so that the last definition of a property wins. */
-    static const char *const VARIABLES[] = {
-        "JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS",
-        "KAFKA_JMX_OPTS",    "KAFKA_LOG4J_OPTS", "KAFKA_OPTS",      "EXTRA_ARGS",
-        "_JAVA_OPTIONS"};
-    const char *options = "";
-    for (size_t i = 0; i < sizeof VARIABLES / sizeof VARIABLES[0]; i++) {
-        const char *value = loader_getenv(loader, VARIABLES[i]);
-        options = value != NULL ? arena_printf(&loader->arena, "%s %s", options, value) : options;
-    }
-    return options;
+    return loader_getenv(loader, name);
+}
+
+char *loader_java_options(struct config_loader *loader)
+{
+    return jvm_options_from(&loader->arena, get_variable, loader);
 }
 
 static void add_jaas_option(struct config_loader *loader)
@@ -196,7 +192,7 @@ static void add_truststore_options(struct config_loader *loader)
                                         "javax.net.ssl.trustStorePassword"};
     for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
         const char *value =
-            jaas_find_property(&loader->arena, loader_java_options(loader), NAMES[i]);
+            jvm_find_property(&loader->arena, loader_java_options(loader), NAMES[i]);
         if (value != NULL && loader_find(loader, NAMES[i]) == NULL) {
             put(loader, NAMES[i], value, "KAFKA_OPTS");
         }

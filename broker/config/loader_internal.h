@@ -21,6 +21,7 @@ struct config_loader {
     size_t count;
     size_t capacity;
     bool is_properties;
+    const char *jaas_text; /* the JAAS file before its properties are replaced, or NULL */
 };
 
 /* Copies `entry` into the loader, replacing an entry of the same name. */
@@ -39,7 +40,7 @@ void loader_found_secret(const struct config_loader *loader, const char *path, c
 const char *loader_getenv(const struct config_loader *loader, const char *name);
 void loader_add_environment(struct config_loader *loader);
 /* Returns the JVM options that Kafka would get from the environment, separated by spaces. */
-const char *loader_java_options(struct config_loader *loader);
+char *loader_java_options(struct config_loader *loader);
 
 /* Entries are applied in passes, because leniency_is_unused() reads the earlier passes' values. */
 enum { LENIENCY_PASSES = 3 };

@@ -1,7 +1,7 @@
 /* A blocking HTTP client and name lookup for jobs, and the clock and pause that signing and
  * retrying need.
  *
- * Connections are reused, redirects are not followed, and the proxy variables of libcurl apply.
+ * Connections are reused, redirects are not followed, and http_request_set_url() picks the proxy.
  * The simulator has no HTTP. */
 #ifndef BROKER_ENV_HTTP_H
 #define BROKER_ENV_HTTP_H
@@ -24,6 +24,7 @@ struct http_request {
         tls; /* Only the stores are used. Without a truststore, the system's CAs are. */
     bool skips_verification;
     bool bypasses_proxy;
+    bool is_aws;                      /* The proxy is chosen as in the AWS SDK. */
     size_t max_response_bytes;        /* For the body of a response with a 2xx status. */
     int64_t timeout_ms;               /* 0 means no limit. */
     const _Atomic bool *cancelled[2]; /* Another thread may set either flag. They may be NULL. */

@@ -6,5 +6,5 @@ pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 find_package(Threads REQUIRED)
 
 add_subdirectory(s3)
-module(os USES s3 metrics env net_layers net base
+module(os USES s3 metrics env http_request net_layers net base
   LINKS PkgConfig::CURL PkgConfig::LIBUV PkgConfig::MICROHTTPD PkgConfig::SYSTEMD Threads::Threads)

@@ -13,6 +13,7 @@
 #include "broker/env/http.h"
 #include "broker/os/os_internal.h"
 #include "common/base/version.h"
+#include "common/client/http_request.h"
 #include "common/net/tls.h"
 
 enum { CONNECT_TIMEOUT_MS = 10000, STALL_BYTES_PER_SECOND = 100, BUFFER_BYTES = 256 * 1024 };
@@ -155,7 +156,7 @@ static void set_options(struct transfer *transfer)
     const struct http_request *request = transfer->request;
     CURL *curl = transfer->curl;
     set_method(curl, request);
-    curl_easy_setopt(curl, CURLOPT_URL, request->url);
+    http_request_set_url(curl, request->url, NULL, request->is_aws);
     curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
     curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     char agent[64]; /* libcurl copies it. */
@@ -287,7 +288,8 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
     if (code == CURLE_COULDNT_RESOLVE_PROXY ||
         strstr(transfer.cause, "Unsupported proxy") != NULL) {
         err_set(text, "the proxy's URL is malformed, or its host is unknown; check the environment "
-                      "variables https_proxy, http_proxy and all_proxy");
+                      "variables https_proxy, http_proxy and all_proxy, and proxyHost and "
+                      "proxyPort in KAFKA_OPTS");
         return ERR_UNREACHABLE;
     }
     err_set(text, "%s", transfer.cause[0] != '\0' ? transfer.cause : curl_easy_strerror(code));

@@ -11,7 +11,6 @@
 
 #include <errno.h>
 #include <microhttpd.h>
-#include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,6 +18,7 @@
 #include <unistd.h>
 
 #include "broker/os/metrics_tls.h"
+#include "common/net/net.h"
 
 enum {
     CLIENTS_MAX = 24,  /* A further connection closes the oldest one that is not a scraper. */
@@ -145,22 +145,19 @@ static int socket_of(struct MHD_Connection *connection)
     return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
 }
 
-static const char *host_of(const struct sockaddr *peer, char host[NI_MAXHOST])
+static const char *host_of(const struct sockaddr *address, struct net_peer *peer)
 {
-    socklen_t size =
-        peer->sa_family == AF_INET ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6);
-    return getnameinfo(peer, size, host, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) == 0
-               ? host
-               : "an unknown address";
+    net_addr_peer(address, peer);
+    return peer->host;
 }
 
 static enum metrics_access admit(struct metrics_http *http, struct MHD_Connection *connection)
 {
-    char host[NI_MAXHOST];
+    struct net_peer remote;
     struct metrics_client client = {
         .host = host_of(
             MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr,
-            host),
+            &remote),
         .authorization =
             MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_AUTHORIZATION),
         .has_certificate = metrics_tls_has_certificate(&http->tls, socket_of(connection))};
@@ -334,9 +331,9 @@ static void on_tls_accepted(void *ctx, int fd, const struct sockaddr *peer, sock
 static void on_handshake_failed(void *ctx, const struct sockaddr *peer, const char *why)
 {
     struct metrics_http *http = ctx;
-    char host[NI_MAXHOST];
+    struct net_peer remote;
     pthread_mutex_lock(&http->lock);
-    http->config.handshake_failed(http->config.ctx, host_of(peer, host), why);
+    http->config.handshake_failed(http->config.ctx, host_of(peer, &remote), why);
     pthread_mutex_unlock(&http->lock);
 }
 
@@ -371,35 +368,6 @@ static void *serve(void *ctx)
     return NULL;
 }
 
-/* Returns a listening socket, or -1 with the cause in `text`. */
-static int listen_on(const char *host, uint16_t port, struct err_text *text)
-{
-    char service[8];
-    snprintf(service, sizeof service, "%u", port);
-    struct addrinfo *found = NULL;
-    int rc = getaddrinfo(host, service, &(struct addrinfo){.ai_socktype = SOCK_STREAM}, &found);
-    if (rc != 0) {
-        err_set(text, "%s", gai_strerror(rc));
-        return -1;
-    }
-    int fd = -1;
-    for (const struct addrinfo *at = found; at != NULL && fd < 0; at = at->ai_next) {
-        fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-        if (fd < 0) {
-            err_set(text, "%s", strerror(errno));
-        } else if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) != 0 ||
-                   (at->ai_family == AF_INET6 &&
-                    setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){0}, sizeof(int)) != 0) ||
-                   bind(fd, at->ai_addr, at->ai_addrlen) != 0 || listen(fd, SOMAXCONN) != 0) {
-            err_set(text, "%s", strerror(errno));
-            close(fd);
-            fd = -1;
-        }
-    }
-    freeaddrinfo(found);
-    return fd;
-}
-
 static void free_http(struct metrics_http *http)
 {
     if (http->daemon != NULL) {
@@ -420,12 +388,8 @@ struct metrics_http *metrics_http_start(struct env *env,
                                         const struct metrics_endpoint_config *config,
                                         struct err_text *text)
 {
-    bool is_wildcard = config->host[0] == '\0';
-    int fd = listen_on(is_wildcard ? "::" : config->host, config->port, text);
-    if (fd < 0 && is_wildcard) {
-        fd = listen_on("0.0.0.0", config->port, text);
-    }
-    if (fd < 0) {
+    int fd = -1;
+    if (net_listen_socket(config->host, config->port, &fd, text) != ERR_NONE) {
         return NULL;
     }
     struct metrics_http *http = mem_zalloc(sizeof *http);

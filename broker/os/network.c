@@ -247,6 +247,16 @@ env_conn os_connect(struct env *env, const char *host, uint16_t port, uint32_t m
     return conn->handle;
 }
 
+void os_refresh_host(struct os *os, const char *host)
+{
+    net_refresh_host(os->net, host);
+}
+
+bool os_is_resolving(const struct os *os)
+{
+    return net_is_resolving(os->net);
+}
+
 void os_send(struct env *env, env_conn handle, const struct env_send_part *pieces, int count)
 {
     struct os *os = (struct os *)env;

@@ -30,6 +30,10 @@ struct env *os_env(struct os *os);
 /* Returns the blocking file API, for use before and after os_run(). */
 struct env_fs *os_fs(struct os *os);
 
+/* See net_refresh_host() and net_is_resolving(). os_free() waits for lookups. */
+void os_refresh_host(struct os *os, const char *host);
+bool os_is_resolving(const struct os *os);
+
 /* Delivers SIGTERM, SIGINT and SIGHUP to `signalled` on the event loop.
  * Call this at most once; without it, signals keep their default actions. */
 void os_on_signal(struct os *os, void (*signalled)(void *ctx, int signum), void *ctx);

@@ -141,3 +141,37 @@ void status_log_load_summary(struct broker *broker)
                     env_now_ms(broker->env) - broker->publishing_since_ms, loads.recovered_bytes);
     }
 }
+
+struct host_visitor {
+    const char *listener;
+    void (*visit)(void *ctx, const char *host);
+    void *ctx;
+};
+
+static bool visit_broker_host(void *ctx, const struct image_broker *peer)
+{
+    const struct host_visitor *visitor = ctx;
+    const struct image_endpoint *endpoint = image_broker_endpoint(peer, visitor->listener);
+    if (endpoint != NULL && !peer->fenced) {
+        visitor->visit(visitor->ctx, endpoint->host);
+    }
+    return true;
+}
+
+void broker_each_peer_host(const struct broker *broker, void (*visit)(void *ctx, const char *host),
+                           void *ctx)
+{
+    const struct broker_settings *settings = broker->settings;
+    if (broker->quorum == NULL || broker->image == NULL || broker->phase >= BROKER_STOPPING) {
+        return;
+    }
+    const struct quorum_voter_set *voters = quorum_voters(broker->quorum);
+    FOR_EACH(voter, voters->voters, voters->count) {
+        visit(ctx, voter->host);
+    }
+    FOR_EACH_ITEM(server, settings->bootstrap_servers) {
+        visit(ctx, server->host);
+    }
+    image_each_broker(broker->image, visit_broker_host,
+                      &(struct host_visitor){settings->inter_broker_listener, visit, ctx});
+}

@@ -15,6 +15,9 @@ struct broker_status {
 
 /* May be called at any time between broker_start() and broker_free(). */
 struct broker_status broker_status(const struct broker *broker);
+/* Visits the hosts to which a failover may make this node connect, some of them repeatedly. */
+void broker_each_peer_host(const struct broker *broker, void (*visit)(void *ctx, const char *host),
+                           void *ctx);
 /* Logs the result of loading the partition logs at startup. */
 void status_log_load_summary(struct broker *broker);
 

@@ -1,9 +1,8 @@
 #include "common/client/client_tls.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "common/sasl/jaas_variables.h"
+#include "common/jvm/jvm_options.h"
 #include "common/secrets/read_file.h"
 
 static enum err read_store(void *ctx, const char *path, struct bytes *out, struct err_text *text)
@@ -31,10 +30,10 @@ static enum err read_config(tls_config_lookup lookup, const void *ctx, struct ar
         config->enable_tls13 = false;
     }
     if (config->truststore.path == NULL && config->truststore.pem == NULL) {
-        const char *options = getenv("KAFKA_OPTS");
-        config->truststore.path = jaas_find_property(arena, options, "javax.net.ssl.trustStore");
+        const char *options = jvm_options(arena);
+        config->truststore.path = jvm_find_property(arena, options, "javax.net.ssl.trustStore");
         config->truststore.password =
-            jaas_find_property(arena, options, "javax.net.ssl.trustStorePassword");
+            jvm_find_property(arena, options, "javax.net.ssl.trustStorePassword");
     }
     return e;
 }

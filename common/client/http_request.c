@@ -1,8 +1,13 @@
 #include "common/client/http_request.h"
 
-#include "common/base/assert.h"
+#include <fnmatch.h>
+#include <strings.h>
 
-CURL *http_request_new(const char *proxy, long timeout_ms)
+#include "common/base/assert.h"
+#include "common/base/str.h"
+#include "common/jvm/jvm_options.h"
+
+CURL *http_request_new(long timeout_ms)
 {
     CURL *request = curl_easy_init();
     ASSERT(request != NULL);
@@ -11,10 +16,83 @@ CURL *http_request_new(const char *proxy, long timeout_ms)
     /* Without this option, cancelling a request waits for its host name lookup. */
     curl_easy_setopt(request, CURLOPT_QUICK_EXIT, 1L);
     curl_easy_setopt(request, CURLOPT_TIMEOUT_MS, timeout_ms);
-    if (proxy != NULL) {
-        curl_easy_setopt(request, CURLOPT_PROXY, proxy);
-        curl_easy_setopt(request, CURLOPT_PROXYTYPE, (long)CURLPROXY_SOCKS5_HOSTNAME);
-        curl_easy_setopt(request, CURLOPT_NOPROXY, "");
-    }
     return request;
+}
+
+static const char *get_proxy_option(struct arena *arena, const char *prefix, const char *suffix)
+{
+    return jvm_find_property(arena, jvm_options(arena),
+                             arena_printf(arena, "%s%s", prefix, suffix));
+}
+
+static bool is_non_proxy_host(struct arena *arena, const char *url, bool adds_loopback)
+{
+    char *patterns = jvm_find_definition(arena, jvm_options(arena), "http.nonProxyHosts");
+    if (adds_loopback && !str_equal(patterns, "")) {
+        patterns =
+            arena_printf(arena, "localhost|127.*|::1|0.0.0.0|%s", patterns != NULL ? patterns : "");
+    }
+    CURLU *parts = curl_url();
+    char *host = NULL;
+    bool matches = false;
+    if (curl_url_set(parts, CURLUPART_URL, url, CURLU_GUESS_SCHEME) == CURLUE_OK &&
+        curl_url_get(parts, CURLUPART_HOST, &host, 0) == CURLUE_OK) {
+        /* The brackets of IPv6 addresses are dropped, as are quotes that were meant for a shell. */
+        host[strcspn(host, "]")] = '\0';
+        while (patterns != NULL && !matches) {
+            matches =
+                fnmatch(strsep(&patterns, "|[]\"'\\"), host + (host[0] == '['), FNM_CASEFOLD) == 0;
+        }
+    }
+    curl_free(host);
+    curl_url_cleanup(parts);
+    return matches;
+}
+
+/* Returns "USER:PASSWORD@" in percent-encoding, or "". */
+static const char *get_proxy_login(struct arena *arena, const char *prefix)
+{
+    const char *login = "";
+    for (int i = 0; i < 2 && get_proxy_option(arena, prefix, "User") != NULL; i++) {
+        const char *value = get_proxy_option(arena, prefix, i == 0 ? "User" : "Password");
+        char *encoded = curl_easy_escape(NULL, value != NULL ? value : "", 0);
+        login = arena_printf(arena, "%s%s%c", login, encoded, ":@"[i]);
+        curl_free(encoded);
+    }
+    return login;
+}
+
+/* Returns the proxy's URL, "" for a direct connection, or NULL if no option applies. */
+static const char *find_jvm_proxy(struct arena *arena, const char *url, bool is_aws)
+{
+    bool follows_sdk = is_aws && get_proxy_option(arena, "http.proxy", "Host") != NULL;
+    bool is_https = !follows_sdk && strncasecmp(url, "https:", strlen("https:")) == 0;
+    const char *prefixes[] = {is_https ? "https.proxy" : "http.proxy", "proxy", "socksProxy", NULL};
+    for (const char **prefix = prefixes; *prefix != NULL; prefix++) {
+        const char *host = get_proxy_option(arena, *prefix, "Host");
+        const char *port = get_proxy_option(arena, *prefix, "Port");
+        if (host != NULL) {
+            bool is_socks = prefix[1] == NULL;
+            bool is_bare_ipv6 = host[0] != '[' && strchr(host, ':') != strrchr(host, ':');
+            port = port != NULL ? port : is_socks ? "1080" : is_https ? "443" : "80";
+            const char *proxy = arena_printf(
+                arena, is_bare_ipv6 ? "%s://%s[%s]:%s" : "%s://%s%s:%s",
+                is_socks ? "socks5h" : "http", get_proxy_login(arena, *prefix), host, port);
+            return is_non_proxy_host(arena, url, !follows_sdk) ? "" : proxy;
+        }
+    }
+    return NULL;
+}
+
+void http_request_set_url(CURL *request, const char *url, const char *socks5, bool is_aws)
+{
+    struct arena arena = {0};
+    const char *proxy = socks5 != NULL ? arena_printf(&arena, "socks5h://%s", socks5)
+                                       : find_jvm_proxy(&arena, url, is_aws);
+    curl_easy_setopt(request, CURLOPT_URL, url);
+    curl_easy_setopt(request, CURLOPT_PROXY, proxy);
+    curl_easy_setopt(request, CURLOPT_NOPROXY, proxy != NULL ? "" : NULL);
+    curl_easy_setopt(request, CURLOPT_IPRESOLVE,
+                     (long)(jvm_is_ipv4_only() ? CURL_IPRESOLVE_V4 : CURL_IPRESOLVE_WHATEVER));
+    arena_free(&arena);
 }

@@ -1,11 +1,16 @@
-/* The HTTP options that the schema registry and the OAuth token endpoint share. */
+/* The options that all HTTP requests share, and the choice of their proxy. */
 #ifndef COMMON_CLIENT_HTTP_REQUEST_H
 #define COMMON_CLIENT_HTTP_REQUEST_H
 
 #include <curl/curl.h>
+#include <stdbool.h>
 
-/* Returns a request that uses a SOCKS5 proxy, unless that is NULL, and follows no redirects. Free
- * the result with curl_easy_cleanup(). */
-CURL *http_request_new(const char *proxy, long timeout_ms);
+/* Returns a request that follows no redirects. Free it with curl_easy_cleanup(). */
+CURL *http_request_new(long timeout_ms);
+/* Sets the URL and its proxy: `socks5` (HOST:PORT) unless that is NULL, else the proxy that the
+ * JVM's options give the URL, else that of libcurl's environment variables. With `is_aws`,
+ * http.proxyHost also applies to HTTPS and to loopback addresses, as in the AWS SDK for Java.
+ * Source: Java's DefaultProxySelector; the SDK's ProxySystemPropertyConfigProvider. */
+void http_request_set_url(CURL *request, const char *url, const char *socks5, bool is_aws);
 
 #endif

@@ -264,10 +264,10 @@ static const char *find_tls_option(const void *jaas, const char *name)
 static bool prepare_request(struct oauth_login *l, const struct oauth_settings *s,
                             const struct jaas *jaas, struct err_text *text)
 {
-    CURL *request = l->request = http_request_new(s->socks5, TIMEOUT_S * 1000L);
+    CURL *request = l->request = http_request_new(TIMEOUT_S * 1000L);
     l->headers = curl_slist_append(NULL, "Accept: application/json");
     curl_easy_setopt(request, CURLOPT_HTTPHEADER, l->headers);
-    curl_easy_setopt(request, CURLOPT_URL, OAUTH_SETTING(settings_string, s, URL_SETTING));
+    http_request_set_url(request, OAUTH_SETTING(settings_string, s, URL_SETTING), s->socks5, false);
     curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
     curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
     curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, on_progress);

@@ -17,7 +17,7 @@
 
 #include "common/base/arrays.h"
 #include "common/base/mem.h"
-#include "common/sasl/jaas_variables.h"
+#include "common/jvm/jvm_options.h"
 
 enum { NO_SECURITY_LAYER = 1, LAYER_MESSAGE_BYTES = 4 };
 
@@ -455,7 +455,7 @@ enum err kerberos_check_keytab(const struct kerberos_login *login, struct err_te
 void kerberos_apply_java_options(void)
 {
     struct arena arena = {0};
-    const char *path = jaas_find_property(&arena, getenv("KAFKA_OPTS"), "java.security.krb5.conf");
+    const char *path = jvm_find_property(&arena, jvm_options(&arena), "java.security.krb5.conf");
     if (path != NULL) {
         setenv("KRB5_CONFIG", path, 0);
     }

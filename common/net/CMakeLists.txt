@@ -8,7 +8,7 @@ else()
 endif()
 module(net
   SOURCES addr.c ${calls} conn.c connect.c tls_socks_handshake.c listen.c net.c send_queue.c
-  USES wire base
+  USES jvm wire base
   LINKS PkgConfig::LIBUV)
 
 # TLS and SOCKS are a separate module, so that net itself does not depend on OpenSSL.

@@ -146,6 +146,10 @@ static void fail_errno(struct net_conn *c, int errnum)
 static void on_deadline(struct net_deadline *deadline)
 {
     struct net_conn *c = CONTAINER_OF(deadline, struct net_conn, deadline);
+    if (c->state == NET_RESOLVING) {
+        net_connector_try_host(c);
+        return;
+    }
     if (c->state == NET_CONNECTING) {
         net_connector_try_next(c);
         return;

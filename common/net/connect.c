@@ -4,7 +4,10 @@
  *
  * Connections to one host share a lookup. A lookup that has started cannot be cancelled, and the
  * name of a stopped container can take seconds to fail, so retries would otherwise occupy all of
- * the pool's threads and delay the connections to running hosts. */
+ * the pool's threads and delay the connections to running hosts.
+ *
+ * Every connection asks the resolver, so a changed address takes effect at once. If the resolver is
+ * slow or fails, the connection uses the host's previous addresses (RFC 8767). */
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -12,17 +15,30 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "common/base/hash.h"
 #include "common/base/mem.h"
 #include "common/base/stagger.h"
+#include "common/jvm/jvm_options.h"
 #include "common/net/net_internal.h"
 
-/* A pending DNS lookup. It may outlive its connections. */
-struct lookup {
+enum {
+    LOOKUP_WAIT_MS = 50, /* After this long, the previous addresses are used. */
+    /* With some modules in nsswitch.conf, a timeout is reported as an unknown name. */
+    LOOKUP_TIMEOUT_MIN_MS = 1000,
+    HOST_REFRESH_MS = 30000,
+    HOST_RETRY_MS = 5000,
+    HOSTS_MAX = 4096
+};
+
+struct net_host {
+    UT_hash_handle hh;
     uv_getaddrinfo_t req;
     struct net *net;
-    struct list node;       /* in net->lookups, while connections can join */
-    struct list connectors; /* struct net_connector */
-    char host[];
+    bool is_resolving;
+    int64_t asked_ms;           /* the loop's time at the start of the latest lookup */
+    struct addrinfo *addresses; /* from the latest successful lookup, or NULL */
+    struct list connectors;     /* struct net_connector, while is_resolving */
+    char name[];
 };
 
 /* The attempt to connect to one address. */
@@ -44,8 +60,8 @@ struct net_connector {
     size_t attempt_capacity;
     size_t next_attempt;
     size_t running_count;
-    struct lookup *lookup;
-    struct list node; /* in lookup->connectors */
+    struct net_host *lookup; /* NULL unless a lookup is in progress */
+    struct list node;        /* in lookup->connectors */
     uint16_t port;
     enum err reason; /* the error to report if every address of the host fails */
     /* The priority of the saved error: 2 for no response, 1 for connection refused, 0 for a local
@@ -79,6 +95,15 @@ static void stop_attempt(struct attempt *a)
     }
 }
 
+static void reset_attempts(struct net_connector *d)
+{
+    for (size_t i = 0; i < d->next_attempt; i++) {
+        stop_attempt(&d->attempts[i]);
+    }
+    d->attempt_count = d->next_attempt = d->running_count = 0;
+    d->reason_rank = 0;
+}
+
 void net_connector_free(struct net_conn *c)
 {
     struct net_connector *d = c->connector;
@@ -86,16 +111,9 @@ void net_connector_free(struct net_conn *c)
         return;
     }
     if (d->lookup != NULL) {
-        struct lookup *lookup = d->lookup;
         list_remove(&d->node);
-        if (list_empty(&lookup->connectors) && !list_empty(&lookup->node) &&
-            uv_cancel((uv_req_t *)&lookup->req) == 0) {
-            list_remove(&lookup->node);
-        }
     }
-    for (size_t i = 0; i < d->next_attempt; i++) {
-        stop_attempt(&d->attempts[i]);
-    }
+    reset_attempts(d);
     mem_free(d->attempts);
     mem_free(d);
     c->connector = NULL;
@@ -240,9 +258,12 @@ static void add_address(struct net_connector *d, const struct net_addr *address)
     }
 }
 
-static void add_addresses(struct net_connector *d, const struct addrinfo *list)
+void net_connector_try_host(struct net_conn *c)
 {
-    for (; list != NULL; list = list->ai_next) {
+    struct net_connector *d = c->connector;
+    net_deadline_clear(c->net, &c->deadline);
+    reset_attempts(d);
+    for (const struct addrinfo *list = d->lookup->addresses; list != NULL; list = list->ai_next) {
         struct net_addr a = {.size = list->ai_addrlen};
         memcpy(&a.storage, list->ai_addr, a.size);
         if (list->ai_family == AF_INET6) {
@@ -252,52 +273,104 @@ static void add_addresses(struct net_connector *d, const struct addrinfo *list)
         }
         add_address(d, &a);
     }
+    d->lookup = d->lookup->is_resolving ? d->lookup : NULL;
+    net_connector_try_next(c);
+}
+
+static void free_host(struct net_host *host)
+{
+    HASH_DEL(host->net->hosts, host);
+    uv_freeaddrinfo(host->addresses);
+    mem_free(host);
+}
+
+void net_hosts_free(struct net *net)
+{
+    HASH_FOREACH(host, net->hosts) {
+        if (host->is_resolving) {
+            (void)uv_cancel((uv_req_t *)&host->req);
+        } else {
+            free_host(host);
+        }
+    }
 }
 
 static void on_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
 {
-    struct lookup *lookup = CONTAINER_OF(req, struct lookup, req);
-    struct net *net = lookup->net;
-    list_remove(&lookup->node);
-    /* The owner of a failed connection may close others that wait here. */
-    LIST_DRAIN(d, &lookup->connectors, struct net_connector, node) {
-        ASSERT(d->conn->state == NET_RESOLVING);
-        d->lookup = NULL;
-        if (status != 0 || list == NULL) {
+    struct net_host *host = CONTAINER_OF(req, struct net_host, req);
+    struct net *net = host->net;
+    /* The address of a deleted name may be given to another machine. */
+    bool is_deleted = (status == UV_EAI_NONAME || status == UV_EAI_NODATA) &&
+                      (int64_t)uv_now(net->loop) - host->asked_ms < LOOKUP_TIMEOUT_MIN_MS;
+    if (status == 0 || is_deleted) {
+        uv_freeaddrinfo(host->addresses);
+        host->addresses = list;
+    }
+    host->is_resolving = false;
+    net->lookup_count--;
+    /* Attempts on the previous addresses start again, because the host may have moved. The owner of
+     * a failed connection may close others that wait here. */
+    LIST_DRAIN(d, &host->connectors, struct net_connector, node) {
+        if (host->addresses != NULL) {
+            net_connector_try_host(d->conn);
+        } else {
+            d->lookup = NULL;
             fail_connect(d->conn, ERR_UNREACHABLE,
                          status != 0 ? uv_strerror(status) : "the host name has no address");
-        } else {
-            add_addresses(d, list);
-            net_connector_try_next(d->conn);
         }
     }
-    uv_freeaddrinfo(list);
-    mem_free(lookup);
+    if (net->closing || HASH_COUNT(net->hosts) > HOSTS_MAX) {
+        free_host(host);
+    }
     net_release(net);
 }
 
-/* Returns the host's pending lookup, or starts one. Returns NULL with a libuv error in *rc. */
-static struct lookup *look_up(struct net *net, const char *host, int *rc)
+/* Starts a lookup, unless one is in progress. Returns NULL with a libuv error in *rc. */
+static struct net_host *look_up(struct net *net, const char *name, int *rc)
 {
-    LIST_FOREACH_ENTRY(pending, &net->lookups, struct lookup, node) {
-        if (strcmp(pending->host, host) == 0) {
-            return pending;
+    size_t size = strlen(name);
+    struct net_host *host = HASH_GET(net->hosts, name, size);
+    if (host == NULL) {
+        if (HASH_COUNT(net->hosts) >= HOSTS_MAX && !net->hosts->is_resolving) {
+            free_host(net->hosts); /* the oldest */
         }
+        host = mem_zalloc(sizeof *host + size + 1);
+        host->net = net;
+        memcpy(host->name, name, size + 1);
+        list_init(&host->connectors);
+        HASH_ADD_KEYPTR(hh, net->hosts, host->name, (unsigned)size, host);
     }
-    struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    size_t size = strlen(host) + 1;
-    struct lookup *lookup = mem_zalloc(sizeof *lookup + size);
-    *rc = uv_getaddrinfo(net->loop, &lookup->req, on_resolved, host, NULL, &hints);
-    if (*rc != 0) {
-        mem_free(lookup);
-        return NULL;
+    if (!host->is_resolving) {
+        struct addrinfo hints = {.ai_family = jvm_is_ipv4_only() ? AF_INET : AF_UNSPEC,
+                                 .ai_socktype = SOCK_STREAM};
+        *rc = uv_getaddrinfo(net->loop, &host->req, on_resolved, name, NULL, &hints);
+        if (*rc != 0) {
+            free_host(host);
+            return NULL;
+        }
+        host->is_resolving = true;
+        host->asked_ms = (int64_t)uv_now(net->loop);
+        net->lookup_count++;
+        net->refs++;
     }
-    lookup->net = net;
-    memcpy(lookup->host, host, size);
-    list_init(&lookup->connectors);
-    list_push(&net->lookups, &lookup->node);
-    net->refs++;
-    return lookup;
+    return host;
+}
+
+void net_refresh_host(struct net *net, const char *host)
+{
+    const struct net_host *known = HASH_GET(net->hosts, host, strlen(host));
+    bool is_due = known == NULL || (int64_t)uv_now(net->loop) - known->asked_ms >=
+                                       (known->addresses != NULL ? HOST_REFRESH_MS : HOST_RETRY_MS);
+    struct net_addr numeric;
+    int rc = 0; /* A connection to the host will report the error. */
+    if (is_due && host[0] != '\0' && !net_addr_parse(host, 0, &numeric)) {
+        look_up(net, host, &rc);
+    }
+}
+
+bool net_is_resolving(const struct net *net)
+{
+    return net->lookup_count > 0;
 }
 
 void net_connector_start(struct net_conn *c)
@@ -318,4 +391,8 @@ void net_connector_start(struct net_conn *c)
     }
     list_push(&d->lookup->connectors, &d->node);
     c->state = NET_RESOLVING;
+    if (d->lookup->addresses != NULL) {
+        int64_t wait_ms = d->lookup->asked_ms + LOOKUP_WAIT_MS - (int64_t)uv_now(c->net->loop);
+        net_deadline_set(c->net, &c->deadline, wait_ms > 0 ? wait_ms : 0);
+    }
 }

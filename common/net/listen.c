@@ -11,6 +11,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+#include "common/jvm/jvm_options.h"
 #include "common/net/net_internal.h"
 
 struct net_listener {
@@ -118,17 +119,16 @@ static void on_acceptable(uv_poll_t *poll, int status, int events)
 }
 
 /* Returns a bound, listening socket, or -1 with errno set. */
-static int open_socket(const struct sockaddr *addr, socklen_t size, bool dual)
+static int open_socket(const struct sockaddr *addr, socklen_t size)
 {
     int fd = net_sys_socket(addr->sa_family);
     if (fd < 0) {
         return -1;
     }
     int one = 1;
-    int only = dual ? 0 : 1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
     if (addr->sa_family == AF_INET6) {
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof only);
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){0}, sizeof(int));
     }
     if (bind(fd, addr, size) != 0 || listen(fd, NET_BACKLOG) != 0) {
         int errnum = errno;
@@ -139,14 +139,16 @@ static int open_socket(const struct sockaddr *addr, socklen_t size, bool dual)
     return fd;
 }
 
+/* Like the JVM, serves both address families, unless the host or a sandbox has no IPv6. */
 static int open_any(uint16_t port)
 {
     struct net_addr addr;
     net_addr_parse("::", port, &addr);
-    int fd = open_socket((const struct sockaddr *)&addr.storage, addr.size, true);
-    if (fd < 0 && (errno == EAFNOSUPPORT || errno == EADDRNOTAVAIL)) {
+    bool tries_ipv6 = !jvm_is_ipv4_only();
+    int fd = tries_ipv6 ? open_socket((const struct sockaddr *)&addr.storage, addr.size) : -1;
+    if (!tries_ipv6 || (fd < 0 && errno != EADDRINUSE)) {
         net_addr_parse("0.0.0.0", port, &addr);
-        fd = open_socket((const struct sockaddr *)&addr.storage, addr.size, false);
+        fd = open_socket((const struct sockaddr *)&addr.storage, addr.size);
     }
     return fd;
 }
@@ -154,7 +156,9 @@ static int open_any(uint16_t port)
 /* Binds to the first usable address of a host name, preferring IPv4 as the JVM does. */
 static enum err open_name(const char *host, uint16_t port, int *out, struct err_text *text)
 {
-    struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
+    struct addrinfo hints = {.ai_family = jvm_is_ipv4_only() ? AF_INET : AF_UNSPEC,
+                             .ai_socktype = SOCK_STREAM,
+                             .ai_flags = AI_PASSIVE};
     struct addrinfo *list = NULL;
     char digits[8];
     snprintf(digits, sizeof digits, "%u", (unsigned)port);
@@ -168,7 +172,7 @@ static enum err open_name(const char *host, uint16_t port, int *out, struct err_
     for (int pass = 0; pass < 2 && fd < 0; pass++) {
         for (struct addrinfo *a = list; a != NULL && fd < 0; a = a->ai_next) {
             if ((a->ai_family == AF_INET) == (pass == 0)) {
-                fd = open_socket(a->ai_addr, a->ai_addrlen, false);
+                fd = open_socket(a->ai_addr, a->ai_addrlen);
                 errnum = fd < 0 && errnum == 0 ? errno : errnum;
             }
         }
@@ -182,13 +186,18 @@ static enum err open_name(const char *host, uint16_t port, int *out, struct err_
     return ERR_NONE;
 }
 
-static enum err open_host(const char *host, uint16_t port, int *out, struct err_text *text)
+enum err net_listen_socket(const char *host, uint16_t port, int *out, struct err_text *text)
 {
     struct net_addr addr;
-    if (host[0] == '\0') {
+    if (strchr(host, ':') != NULL && jvm_is_ipv4_only()) {
+        return ERR_FAIL(text, ERR_INVALID,
+                        "-Djava.net.preferIPv4Stack=true turns IPv6 off: use an IPv4 address, or "
+                        "remove the option from KAFKA_OPTS");
+    }
+    if (host[0] == '\0' || strcmp(host, "0.0.0.0") == 0) {
         *out = open_any(port);
     } else if (net_addr_parse(host, port, &addr)) {
-        *out = open_socket((const struct sockaddr *)&addr.storage, addr.size, false);
+        *out = open_socket((const struct sockaddr *)&addr.storage, addr.size);
     } else {
         return open_name(host, port, out, text);
     }
@@ -208,7 +217,7 @@ enum err net_listen(struct net *net, const char *host, uint16_t port,
     char name[256];
     net_addr_name(host, port, name, sizeof name);
     int fd = -1;
-    enum err e = open_host(host, port, &fd, text);
+    enum err e = net_listen_socket(host, port, &fd, text);
     if (e != ERR_NONE) {
         err_wrap(text, "listen on %s", name);
         return e;

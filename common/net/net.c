@@ -175,7 +175,6 @@ struct net *net_new(struct uv_loop_s *loop, const struct logger *logger)
     list_init(&net->ready);
     list_init(&net->conns);
     list_init(&net->listeners);
-    list_init(&net->lookups);
     list_init(&net->dead);
     uv_prepare_init(loop, &net->prepare);
     uv_idle_init(loop, &net->idle);
@@ -221,6 +220,7 @@ void net_free(struct net *net)
         net_conn_destroy(CONTAINER_OF(node, struct net_conn, node));
     }
     free_dead(net);
+    net_hosts_free(net);
     net->closing = true;
     uv_close((uv_handle_t *)&net->prepare, on_handle_closed);
     uv_close((uv_handle_t *)&net->idle, on_handle_closed);

@@ -18,6 +18,7 @@
 #include "common/base/err.h"
 #include "common/base/logger.h"
 
+struct sockaddr;
 struct uv_loop_s;
 struct net;
 struct net_conn;
@@ -27,6 +28,8 @@ struct net_peer {
     char host[64]; /* numeric IP address; an IPv4-mapped address is shown as IPv4 */
     uint16_t port;
 };
+
+void net_addr_peer(const struct sockaddr *from, struct net_peer *out);
 
 struct net_conn_events {
     /* An outbound connection was established. A failed attempt is reported through `closed`. */
@@ -110,12 +113,15 @@ struct net_service {
 };
 
 /* Binds and listens synchronously. `host` is an IP address, a name (resolved with a blocking call,
- * preferring IPv4), or "" for all IPv4 and IPv6 interfaces. Port 0 selects an ephemeral port.
+ * preferring IPv4), or "", "0.0.0.0" or "::" for all IPv4 and IPv6 interfaces; see also
+ * jvm_is_ipv4_only(). Port 0 selects an ephemeral port.
  * Errors include ERR_IN_USE, ERR_ACCESS and ERR_UNREACHABLE, with the message "listen on HOST:PORT:
  * ...". */
 enum err net_listen(struct net *net, const char *host, uint16_t port,
                     const struct net_service *service, struct net_listener **out,
                     struct err_text *text);
+/* Like net_listen, but returns a non-blocking socket, which the caller accepts from and closes. */
+enum err net_listen_socket(const char *host, uint16_t port, int *out, struct err_text *text);
 uint16_t net_listener_port(const struct net_listener *listener);
 /* Closes and frees the listener. Accepted connections stay open. */
 void net_unlisten(struct net_listener *listener);
@@ -129,6 +135,11 @@ void net_unlisten(struct net_listener *listener);
 struct net_conn *net_connect(struct net *net, const char *host, uint16_t port,
                              uint32_t max_frame_bytes, const struct net_conn_events *events,
                              void *ctx);
+/* Looks up a host in the background, unless that was done recently, so that net_connect has
+ * addresses to fall back on when the name server is slow or down. */
+void net_refresh_host(struct net *net, const char *host);
+/* Returns true during a lookup. The loop cannot be closed until that has ended. */
+bool net_is_resolving(const struct net *net);
 
 /* Appends `count` buffers or file ranges to the connection's send queue, and takes ownership of one
  * reference to each. If a file is shorter than its range, the connection fails with

@@ -55,9 +55,10 @@ struct net {
     struct list ready;
     struct list conns;
     struct list listeners;
-    struct list lookups; /* pending DNS lookups (connect.c) */
-    struct list dead;    /* closed connections, freed in the next loop iteration */
-    size_t refs;         /* active libuv handles and requests; the struct is freed at zero */
+    struct net_host *hosts; /* by name (connect.c) */
+    size_t lookup_count;    /* DNS lookups in progress */
+    struct list dead;       /* closed connections, freed in the next loop iteration */
+    size_t refs;            /* active libuv handles and requests; the struct is freed at zero */
     int64_t warned_ms;
     bool warned;
     bool notified; /* an owner has received an event since on_prepare began */
@@ -160,7 +161,6 @@ struct net_addr {
 };
 /* Converts an IPv4 or IPv6 literal and a port into *out. Returns false for a host name. */
 bool net_addr_parse(const char *host, uint16_t port, struct net_addr *out);
-void net_addr_peer(const struct sockaddr *from, struct net_peer *out);
 /* Formats "HOST:PORT", or "[HOST]:PORT" for IPv6, into `out` and returns it. */
 const char *net_addr_name(const char *host, uint16_t port, char *out, size_t size);
 
@@ -204,7 +204,11 @@ void net_connector_start(struct net_conn *c);
 /* Starts the attempt on the host's next address. Fails the connection if all attempts have failed.
  */
 void net_connector_try_next(struct net_conn *c);
+/* Connects to the addresses from the host's latest successful lookup. */
+void net_connector_try_host(struct net_conn *c);
 void net_connector_free(struct net_conn *c);
+/* Frees the hosts. One whose lookup cannot be cancelled is freed when that ends. */
+void net_hosts_free(struct net *net);
 
 void net_listeners_stop(struct net *net); /* closes the listening sockets */
 void net_listeners_free(struct net *net);

@@ -1,1 +1,1 @@
-module(sasl USES base LINKS PkgConfig::OPENSSL)
+module(sasl USES jvm base LINKS PkgConfig::OPENSSL)

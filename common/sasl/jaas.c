@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "common/base/mem.h"
+#include "common/jvm/jvm_options.h"
 #include "common/sasl/jaas_variables.h"
 #include "common/sasl/secret_text.h"
 
@@ -266,30 +267,9 @@ static enum err check_expanded(const char *entry, struct err_text *text)
     return ERR_INVALID;
 }
 
-/* Returns the last definition of a property, which ends at white space, or NULL. */
-static const char *find_property(const char *options, const char *name, size_t size)
-{
-    const char *value = size == 1 && *name == '/' ? "/" : NULL; /* Java's file separator */
-    for (const char *at = options + strspn(options, SPACES); *at != '\0';
-         at += strspn(at, SPACES)) {
-        if (strncmp(at, "-D", 2) == 0 && strncmp(at + 2, name, size) == 0 && at[2 + size] == '=') {
-            value = at + 3 + size;
-        }
-        at += strcspn(at, SPACES);
-    }
-    return value != NULL && strcspn(value, SPACES) > 0 ? value : NULL;
-}
-
-const char *jaas_find_property(struct arena *arena, const char *java_options, const char *name)
-{
-    const char *value =
-        java_options == NULL ? NULL : find_property(java_options, name, strlen(name));
-    return value == NULL ? NULL : arena_printf(arena, "%.*s", (int)strcspn(value, SPACES), value);
-}
-
 const char *jaas_find_file(struct arena *arena, const char *java_options)
 {
-    const char *path = jaas_find_property(arena, java_options, "java.security.auth.login.config");
+    const char *path = jvm_find_property(arena, java_options, "java.security.auth.login.config");
     if (path == NULL) {
         return NULL;
     }
@@ -301,23 +281,30 @@ const char *jaas_find_file(struct arena *arena, const char *java_options)
 /* Copies the quoted string at `at` with its properties replaced, and returns its end. */
 static const char *expand_string(const char *at, const char *options, struct bytes *out)
 {
+    struct arena arena = {0};
     char quote = *at;
     bytes_append(out, at++, 1);
     while (*at != '\0' && !ends_string(*at, quote)) {
         size_t size = strncmp(at, "${", 2) == 0 ? strcspn(at + 2, "}\"'") : 0;
-        const char *value =
-            size > 0 && at[2 + size] == '}' ? find_property(options, at + 2, size) : NULL;
+        const char *name = size > 0 && at[2 + size] == '}'
+                               ? arena_printf(&arena, "%.*s", (int)size, at + 2)
+                               : NULL;
+        /* "${/}" is Java's file separator. */
+        const char *value = name == NULL || strcmp(name, "/") == 0
+                                ? name
+                                : jvm_find_property(&arena, options, name);
         if (value == NULL) {
             size = at[0] == '\\' && at[1] != '\0' ? 2 : 1;
             bytes_append(out, at, size);
             at += size;
             continue;
         }
-        for (const char *end = value + strcspn(value, SPACES); value < end; value++) {
+        for (; *value != '\0'; value++) {
             bytes_printf(out, "%s%c", *value == quote || *value == '\\' ? "\\" : "", *value);
         }
         at += size + 3;
     }
+    arena_free(&arena);
     bytes_append(out, at, *at == quote);
     return at + (*at == quote);
 }

@@ -11,10 +11,7 @@
  * that `java_options` defines as -DNAME=VALUE. Undefined and empty properties are left as they are.
  * The caller frees the result. Source: Java's ConfigFile and PropertyExpander. */
 char *jaas_expand_properties(const char *file, const char *java_options);
-/* Returns a copy of the value that `java_options`, which may be NULL, gives a system property.
- * Returns NULL if the property is undefined or empty. */
-const char *jaas_find_property(struct arena *arena, const char *java_options, const char *name);
-/* Returns the path of the JAAS file that `java_options`, which may be NULL, names, or NULL. */
+/* Returns the path of the JAAS file that `java_options` names, or NULL. */
 const char *jaas_find_file(struct arena *arena, const char *java_options);
 /* Returns true if a config or a file has a password or client secret that is not a variable. */
 bool jaas_has_password(const char *text);

@@ -31,6 +31,7 @@ struct document {
 };
 
 struct schema_registry {
+    const char *socks5; /* May be NULL. */
     struct setting_list urls;
     size_t url_index;
     CURLM *multi;
@@ -84,8 +85,8 @@ struct schema_registry *schema_registry_new(const struct settings *settings, int
     }
     struct schema_registry *r = mem_zalloc(sizeof *r);
     r->urls = settings_list(settings, "schema.registry.url");
-    CURL *request = r->request =
-        http_request_new(settings_string(settings, "socks5"), (long)timeout_ms);
+    r->socks5 = settings_string(settings, "socks5");
+    CURL *request = r->request = http_request_new((long)timeout_ms);
     if (client_tls_apply(find_prefixed_setting, settings, request, &r->failure) != ERR_NONE) {
         err_wrap(&r->failure, "schema registry");
         r->retry_at_ms = INT64_MAX;
@@ -134,7 +135,7 @@ static void send_request(struct schema_registry *r, const struct document *docum
     if (query != NULL) {
         bytes_printf(&url, "%c%s", document->optional_query != NULL ? '&' : '?', query);
     }
-    curl_easy_setopt(r->request, CURLOPT_URL, (char *)url.data);
+    http_request_set_url(r->request, (char *)url.data, r->socks5, false);
     bytes_free(&url);
     r->response.size = 0;
     r->in_flight = true;

@@ -271,6 +271,7 @@ static enum err attempt_request(struct exchange *x, int64_t timeout_ms, struct e
         .body = request->body,
         .body_size = request->body_size,
         .tls.truststore = {.path = config->ca_file, .password = config->ca_file_password},
+        .is_aws = true,
         .skips_verification = !config->verify_certificate,
         .max_response_bytes = request->out != NULL ? request->max_bytes : DOCUMENT_MAX_BYTES,
         .timeout_ms = timeout_ms,

@@ -7,6 +7,7 @@
 #include "common/base/ini.h"
 #include "common/base/mem.h"
 #include "common/client/cluster.h"
+#include "common/jvm/jvm_options.h"
 #include "common/secrets/read_file.h"
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/client_properties.h"
@@ -242,6 +243,19 @@ static void inherit_all_restrictions(struct target *t, struct context *c)
     }
 }
 
+static void note_ignored_jvm_options(struct context *c)
+{
+    struct arena arena = {0};
+    struct jvm_ignored_option option;
+    for (char *rest = jvm_options(&arena); jvm_next_ignored_option(&rest, &option);) {
+        if (option.affects_clients) {
+            bytes_printf(&c->notice, "%sthe JVM option %.100s has no effect: %s",
+                         c->notice.size > 0 ? "; " : "", option.name, option.remedy);
+        }
+    }
+    arena_free(&arena);
+}
+
 enum err context_apply(struct target *t, struct context *c, struct err_text *text)
 {
     struct reader r = {.found = c};
@@ -262,6 +276,7 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
     if (e == ERR_NONE && !t->address_from_context) {
         inherit_all_restrictions(t, c);
     }
+    note_ignored_jvm_options(c);
     bytes_append(&c->notice, "", 1);
     t->notice = (const char *)c->notice.data;
     t->restrictions = c->restrictions;

@@ -19,6 +19,7 @@
 #include "common/secrets/read_file.h"
 #include "console/cluster/config/password_source.h"
 #include "common/client/oauth_login.h"
+#include "common/jvm/jvm_options.h"
 
 #define JAAS_FILE_PROPERTY "java.security.auth.login.config"
 
@@ -96,7 +97,9 @@ static enum err read_jaas_file(const char *path, enum jaas_module module, struct
     if (e != ERR_NONE) {
         return e;
     }
-    char *expanded = jaas_expand_properties(data, getenv("KAFKA_OPTS"));
+    struct arena arena = {0};
+    char *expanded = jaas_expand_properties(data, jvm_options(&arena));
+    arena_free(&arena);
     e = jaas_read_section(expanded, "KafkaClient", module, out, text);
     if (e == ERR_NOT_FOUND) {
         err_set(text, "there is no KafkaClient section; add one, or set sasl.jaas.config");
@@ -116,7 +119,7 @@ static enum err read_login(const struct settings *s, enum sasl_mechanism mechani
 {
     struct arena arena = {0};
     const char *config = settings_string(s, "sasl.jaas.config");
-    const char *path = jaas_find_file(&arena, getenv("KAFKA_OPTS"));
+    const char *path = jaas_find_file(&arena, jvm_options(&arena));
     enum err e = ERR_NONE;
     *out = (struct jaas){0};
     if (config != NULL && config[0] != '\0') {

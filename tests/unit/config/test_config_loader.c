@@ -3,6 +3,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -200,12 +201,15 @@ static void placeholder_is_never_a_password(void **state)
 
 static bool load_with_jaas(const char *jaas)
 {
+    /* A property causes a warning unless the file refers to it. */
+    static char file[1024];
+    snprintf(file, sizeof file, "/* ${a} ${c} ${e} */%s", jaas);
     return load(
         LIST("b.ini",
              "listeners=PLAINTEXT://:1,A://:2,B://:3,C://:4\nsasl.enabled.mechanisms=PLAIN\n"
              "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,A:SASL_SSL,B:SASL_SSL,C:SASL_SSL\n"
              "listener.name.c.plain.sasl.jaas.config=" PLAIN "user_u=c;",
-             "/j", jaas),
+             "/j", file),
         LIST("KAFKA_OPTS=-Da=b -Djava.security.auth.login.config=/j -Dc -Da=\"\\; -De="), NULL);
 }
 

@@ -11,6 +11,10 @@
 
 static atomic_int slow_lookups;
 static atomic_bool slow_lookups_may_end;
+/* How the name "moving" is answered. */
+static _Atomic(const char *) moving_address;
+static atomic_int moving_error;
+static atomic_bool moving_hangs;
 
 /* Overrides the C library's resolver to provide a slow name, and names with two addresses. */
 int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,
@@ -24,6 +28,12 @@ int getaddrinfo(const char *host, const char *port, const struct addrinfo *hints
     } names[] = {{"second-listens", {"127.0.0.2", "127.0.0.1"}},
                  {"first-refuses", {"127.0.0.2", "255.255.255.255"}},
                  {"first-unreachable", {"255.255.255.255", "127.0.0.2"}}};
+    if (strcmp(host, "moving") == 0) {
+        while (moving_hangs) {
+            usleep(1000);
+        }
+        return moving_error != 0 ? moving_error : real(moving_address, port, hints, out);
+    }
     if (strcmp(host, "slow") == 0) {
         slow_lookups++;
         while (!slow_lookups_may_end) {
@@ -452,6 +462,50 @@ static void ipv4_peers_are_reported_as_ipv4(void **state)
     fixture_free(f);
 }
 
+/* Nothing listens on port 1, so ERR_REFUSED shows that a loopback address was tried. */
+static enum err try_moving_host(struct fixture *f)
+{
+    f->client.closed = 0;
+    side_connect(&f->client, "moving", 1);
+    UNTIL(f, f->client.closed);
+    UNTIL(f, moving_hangs || !net_is_resolving(f->net));
+    return f->client.reason;
+}
+
+static void previous_addresses_serve_while_the_name_server_fails(void **state)
+{
+    (void)state;
+    struct fixture *f = fixture_new();
+    moving_address = "127.0.0.2";
+    net_refresh_host(f->net, "moving");
+    UNTIL(f, !net_is_resolving(f->net));
+    net_refresh_host(f->net, "moving");
+    assert_false(net_is_resolving(f->net));
+    moving_error = EAI_AGAIN;
+    assert_int_equal(try_moving_host(f), ERR_REFUSED);
+    moving_hangs = true;
+    assert_int_equal(try_moving_host(f), ERR_REFUSED);
+    assert_int_equal(try_moving_host(f), ERR_REFUSED);
+
+    /* An answer counts although no connection waits for it any more. */
+    moving_error = 0;
+    moving_address = "127.0.0.1";
+    moving_hangs = false;
+    UNTIL(f, !net_is_resolving(f->net));
+    moving_error = EAI_AGAIN;
+    f->client.closed = 0;
+    side_connect(&f->client, "moving", net_listener_port(f->listener));
+    UNTIL(f, f->client.connected);
+    side_close(&f->client, false);
+    f->client.connected = 0;
+
+    moving_error = EAI_NONAME;
+    for (int i = 0; try_moving_host(f) != ERR_UNREACHABLE; i++) {
+        assert_true(i < 10); /* On a busy machine, the answer may count as slow. */
+    }
+    fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -461,6 +515,7 @@ int main(void)
         cmocka_unit_test(every_address_of_a_name_is_tried),
         cmocka_unit_test(refusal_takes_precedence_over_unreachable),
         cmocka_unit_test(a_slow_name_does_not_delay_other_names),
+        cmocka_unit_test(previous_addresses_serve_while_the_name_server_fails),
         cmocka_unit_test(an_unknown_name_is_unreachable),
         cmocka_unit_test(connect_can_be_cancelled_at_any_stage),
         cmocka_unit_test(a_flushing_close_loses_nothing_though_the_peer_still_sends),

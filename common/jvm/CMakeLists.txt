@@ -1,0 +1,1 @@
+module(jvm USES base)
