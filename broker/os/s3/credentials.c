@@ -7,10 +7,12 @@
 #include <time.h>
 
 #include "broker/env/http.h"
+#include "broker/os/s3/profile.h"
 #include "broker/os/s3/signature.h"
 #include "broker/os/s3/xml.h"
-#include "common/base/ini.h"
 #include "common/base/properties.h"
+#include "common/base/str.h"
+#include "common/jvm/jvm_options.h"
 
 enum {
     DOCUMENT_MAX_BYTES = 1 << 20,
@@ -30,7 +32,8 @@ struct search {
     struct arena arena;
     struct err_text *text;
     bool is_configured;
-    const char *profile;
+    const char *profile; /* The selected one. read_profiles() sets it and `files`. */
+    struct profile_files files;
     /* The values that the source found. Each may be NULL. */
     const char *access_key_id;
     const char *secret_access_key;
@@ -43,10 +46,15 @@ const char *credentials_amazon_domain(const char *region)
     return strncmp(region, "cn-", 3) == 0 ? "amazonaws.com.cn" : "amazonaws.com";
 }
 
-static const char *get_variable(const char *name, const char *default_value)
+/* Returns a JVM property, or else an environment variable. Either name may be "". A variable from
+ * a Kubernetes Secret often ends with a newline. */
+static const char *get_option(struct search *search, const char *property, const char *variable,
+                              const char *default_value)
 {
-    const char *value = getenv(name);
-    return value != NULL && value[0] != '\0' ? value : default_value;
+    const char *value = jvm_find_property(&search->arena, jvm_options(&search->arena), property);
+    value = value != NULL ? value : getenv(variable);
+    value = value != NULL ? profile_trim(arena_strdup(&search->arena, value)) : "";
+    return value[0] != '\0' ? value : default_value;
 }
 
 /* Anything else could add a header to a request. */
@@ -130,19 +138,6 @@ static enum err search_settings(struct search *search)
     return ERR_NONE;
 }
 
-/* `names` are those of the access key id, the secret and the token. */
-static void store_entry(struct search *search, const char *const *names, const char *key,
-                        const char *value)
-{
-    const char **fields[] = {&search->access_key_id, &search->secret_access_key,
-                             &search->session_token};
-    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
-        if (strcmp(key, names[i]) == 0) {
-            *fields[i] = arena_strdup(&search->arena, value);
-        }
-    }
-}
-
 static enum err on_property(void *ctx, int line, const char *key, const char *value,
                             struct err_text *text)
 {
@@ -152,7 +147,14 @@ static enum err on_property(void *ctx, int line, const char *key, const char *va
     static const char *const NAMES[] = {"aws.access.key.id", "aws.secret.access.key",
                                         "aws.session.token"};
     bool has_prefix = strncmp(key, PREFIX, strlen(PREFIX)) == 0;
-    store_entry(ctx, NAMES, has_prefix ? key + strlen(PREFIX) : key, value);
+    struct search *search = ctx;
+    const char **fields[] = {&search->access_key_id, &search->secret_access_key,
+                             &search->session_token};
+    for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++) {
+        if (strcmp(has_prefix ? key + strlen(PREFIX) : key, NAMES[i]) == 0) {
+            *fields[i] = arena_strdup(&search->arena, value);
+        }
+    }
     return ERR_NONE;
 }
 
@@ -167,34 +169,55 @@ static enum err search_credentials_file(struct search *search)
                : properties_read(path, content, strlen(content), on_property, search, search->text);
 }
 
-static enum err search_environment(struct search *search)
+static enum err search_properties(struct search *search)
 {
-    search->access_key_id = get_variable("AWS_ACCESS_KEY_ID", NULL);
-    search->secret_access_key = get_variable("AWS_SECRET_ACCESS_KEY", NULL);
-    search->session_token = get_variable("AWS_SESSION_TOKEN", NULL);
+    search->access_key_id = get_option(search, "aws.accessKeyId", "", NULL);
+    search->secret_access_key = get_option(search, "aws.secretAccessKey", "", NULL);
+    search->session_token = get_option(search, "aws.sessionToken", "", NULL);
     search->is_configured = search->access_key_id != NULL;
     return ERR_NONE;
 }
 
-static enum err assume_role(struct search *search, const char *role, const char *token)
+static enum err search_environment(struct search *search)
 {
+    search->access_key_id = get_option(search, "", "AWS_ACCESS_KEY_ID", NULL);
+    search->secret_access_key = get_option(search, "", "AWS_SECRET_ACCESS_KEY", NULL);
+    search->session_token = get_option(search, "", "AWS_SESSION_TOKEN", NULL);
+    search->is_configured = search->access_key_id != NULL;
+    return ERR_NONE;
+}
+
+/* Without `role` or `token_path`, the source is not configured. `session` may be NULL. */
+static enum err assume_role(struct search *search, const char *role, const char *session,
+                            const char *token_path)
+{
+    const char *token = NULL;
+    search->is_configured = role != NULL && token_path != NULL;
+    if (!search->is_configured || read_file(search, token_path, &token) != ERR_NONE) {
+        return ERR_NOT_FOUND;
+    }
     struct arena *arena = &search->arena;
-    const char *region = search->config->region;
+    const char *region = get_option(search, "aws.region", "AWS_REGION", search->config->region);
     const char *form = arena_printf(
         arena,
         "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=%s&RoleSessionName=%s&"
         "WebIdentityToken=%s",
         signature_encode(role, "", arena),
-        signature_encode(get_variable("AWS_ROLE_SESSION_NAME", "barnabasd"), "", arena),
+        signature_encode(session != NULL ? session : "barnabasd", "", arena),
         signature_encode(token, "", arena));
-    const char *amazon_url =
+    const char *url =
         arena_printf(arena, "https://sts.%s.%s/", region, credentials_amazon_domain(region));
+    url = get_option(search, "aws.endpointUrlSts", "AWS_ENDPOINT_URL_STS",
+                     get_option(search, "", "AWS_ENDPOINT_URL", url));
     struct http_request request = {
         .method = "POST",
-        .url = get_variable("AWS_ENDPOINT_URL_STS", amazon_url),
+        .url = url,
         .body = form,
         .body_size = strlen(form),
-        .tls.truststore.path = get_variable("AWS_CA_BUNDLE", NULL),
+        .is_aws = true,
+        .tls.truststore.path = get_option(search, "", "AWS_CA_BUNDLE",
+                                          get_option(search, "javax.net.ssl.trustStore", "", NULL)),
+        .tls.truststore.password = get_option(search, "javax.net.ssl.trustStorePassword", "", NULL),
         .max_response_bytes = DOCUMENT_MAX_BYTES,
         .timeout_ms = STS_TIMEOUT_MS,
         .cancelled = {&search->call->store->cancelled, search->call->cancelled}};
@@ -206,8 +229,8 @@ static enum err assume_role(struct search *search, const char *role, const char 
     if (e == ERR_NONE && response.status != 200) {
         xml = xml_parse(response.error_body, strlen(response.error_body), arena);
         err_set(search->text,
-                "STS responded with HTTP %d %.40s; check AWS_ROLE_ARN and the role's trust policy",
-                response.status, xml_find(&xml, "Code"));
+                "STS responded with HTTP %d %.40s; check the role %.100s and its trust policy",
+                response.status, xml_find(&xml, "Code"), role);
         e = ERR_ACCESS;
     }
     search->access_key_id = xml_find(&xml, "AccessKeyId");
@@ -219,63 +242,84 @@ static enum err assume_role(struct search *search, const char *role, const char 
 
 static enum err search_web_identity(struct search *search)
 {
-    const char *path = get_variable("AWS_WEB_IDENTITY_TOKEN_FILE", NULL);
-    const char *token = NULL;
-    search->is_configured = path != NULL;
-    enum err e = path != NULL ? read_file(search, path, &token) : ERR_NOT_FOUND;
-    return e != ERR_NONE ? e : assume_role(search, get_variable("AWS_ROLE_ARN", ""), token);
+    return assume_role(
+        search, get_option(search, "aws.roleArn", "AWS_ROLE_ARN", NULL),
+        get_option(search, "aws.roleSessionName", "AWS_ROLE_SESSION_NAME", NULL),
+        get_option(search, "aws.webIdentityTokenFile", "AWS_WEB_IDENTITY_TOKEN_FILE", NULL));
 }
 
-static enum err on_profile_entry(void *ctx, const struct ini_entry *entry, struct err_text *text)
+/* A missing file is empty. So is one in a home directory that a service may not read. */
+static enum err read_profile_file(struct search *search, const char *path, const char **out)
 {
-    (void)text;
-    static const char *const NAMES[] = {"aws_access_key_id", "aws_secret_access_key",
-                                        "aws_session_token"};
-    struct search *search = ctx;
-    if (strcmp(entry->section, search->profile) == 0) {
-        search->is_configured = true;
-        store_entry(search, NAMES, entry->key, entry->value);
-    }
-    return ERR_NONE;
+    bool is_in_home = starts_with(path, "~/");
+    const char *home = is_in_home ? get_option(search, "", "HOME", "") : "";
+    enum err e =
+        read_file(search, arena_printf(&search->arena, "%s%s", home, path + is_in_home), out);
+    return e == ERR_NOT_FOUND || is_in_home ? ERR_NONE : e;
 }
 
-/* The entries of other programs may have indented lines. */
-static bool may_continue(void *ctx, const char *key)
+static enum err read_profiles(struct search *search)
 {
-    (void)ctx;
-    return strncmp(key, "aws_", 4) != 0;
+    const char *credentials = get_option(search, "aws.sharedCredentialsFile",
+                                         "AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials");
+    const char *config = get_option(search, "aws.configFile", "AWS_CONFIG_FILE", "~/.aws/config");
+    search->profile = get_option(search, "aws.profile", "AWS_PROFILE", "default");
+    enum err e = read_profile_file(search, credentials, &search->files.credentials);
+    e = e != ERR_NONE ? e : read_profile_file(search, config, &search->files.config);
+    search->is_configured = e != ERR_NONE;
+    return e;
+}
+
+static const char *get_entry(struct search *search, const char *key)
+{
+    return profile_get(&search->files, search->profile, key, &search->arena);
 }
 
 static enum err search_profile(struct search *search)
 {
-    const char *home_path =
-        arena_printf(&search->arena, "%s/.aws/credentials", get_variable("HOME", ""));
-    const char *path = get_variable("AWS_SHARED_CREDENTIALS_FILE", home_path);
-    const char *content = NULL;
-    search->profile = get_variable("AWS_PROFILE", "default");
-    search->is_configured = path != home_path || get_variable("AWS_PROFILE", NULL) != NULL;
-    enum err e = read_file(search, path, &content);
+    static const char *const UNSUPPORTED[] = {"sso_session",       "sso_start_url",
+                                              "login_session",     "source_profile",
+                                              "credential_source", "credential_process"};
+    enum err e = read_profiles(search);
     if (e == ERR_NONE) {
-        struct ini_visitor visitor = {
-            .is_list = may_continue, .entry = on_profile_entry, .ctx = search};
-        e = ini_read(path, content, strlen(content), &visitor, search->text);
-        search->is_configured |= e != ERR_NONE;
+        e = assume_role(search, get_entry(search, "role_arn"),
+                        get_entry(search, "role_session_name"),
+                        get_entry(search, "web_identity_token_file"));
     }
-    if (e == ERR_NONE && search->access_key_id == NULL) {
-        err_set(search->text, "profile %s in %s has no aws_access_key_id", search->profile, path);
-        e = ERR_NOT_FOUND;
+    if (search->is_configured) {
+        return e;
     }
-    return e;
+    for (size_t i = 0; i < sizeof UNSUPPORTED / sizeof UNSUPPORTED[0]; i++) {
+        if (get_entry(search, UNSUPPORTED[i]) != NULL) {
+            search->is_configured = true;
+            return ERR_FAIL(search->text, ERR_UNSUPPORTED,
+                            "profile %.60s uses %s, which is not supported; give it keys, or "
+                            "role_arn with web_identity_token_file",
+                            search->profile, UNSUPPORTED[i]);
+        }
+    }
+    search->access_key_id = get_entry(search, "aws_access_key_id");
+    search->secret_access_key = get_entry(search, "aws_secret_access_key");
+    search->session_token = get_entry(search, "aws_session_token");
+    search->is_configured = search->access_key_id != NULL;
+    err_set(search->text, "profile %.60s has no credentials", search->profile);
+    return search->is_configured ? ERR_NONE : ERR_NOT_FOUND;
 }
 
 /* Amazon ECS task roles and EKS Pod Identity. */
 static enum err search_container(struct search *search)
 {
-    const char *path = get_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", NULL);
-    const char *url = path != NULL ? arena_printf(&search->arena, "http://169.254.170.2%s", path)
-                                   : get_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI", NULL);
-    const char *token = get_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN", NULL);
-    const char *token_path = get_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", NULL);
+    const char *path = get_option(search, "aws.containerCredentialsPath",
+                                  "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", NULL);
+    const char *base = get_option(search, "aws.containerServiceEndpoint",
+                                  "AWS_CONTAINER_SERVICE_ENDPOINT", "http://169.254.170.2");
+    const char *url = path != NULL ? arena_printf(&search->arena, "%s%s", base, path)
+                                   : get_option(search, "aws.containerCredentialsFullUri",
+                                                "AWS_CONTAINER_CREDENTIALS_FULL_URI", NULL);
+    const char *token = get_option(search, "aws.containerAuthorizationToken",
+                                   "AWS_CONTAINER_AUTHORIZATION_TOKEN", NULL);
+    const char *token_path = get_option(search, "aws.containerAuthorizationTokenFile",
+                                        "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE", NULL);
     search->is_configured = url != NULL;
     if (url == NULL) {
         return ERR_NOT_FOUND;
@@ -286,23 +330,46 @@ static enum err search_container(struct search *search)
     return e != ERR_NONE ? e : download_json(search, url, header);
 }
 
-/* Version 2 of the instance metadata service of Amazon EC2. */
+static const char *get_instance_option(struct search *search, const char *property,
+                                       const char *variable, const char *key,
+                                       const char *default_value)
+{
+    const char *value = get_entry(search, key);
+    return get_option(search, property, variable, value != NULL ? value : default_value);
+}
+
+/* The instance metadata service of Amazon EC2. */
 static enum err search_instance(struct search *search)
 {
     struct arena *arena = &search->arena;
-    if (strcasecmp(get_variable("AWS_EC2_METADATA_DISABLED", ""), "true") == 0) {
+    if (strcasecmp(get_option(search, "aws.disableEc2Metadata", "AWS_EC2_METADATA_DISABLED", ""),
+                   "true") == 0) {
         err_set(search->text, "AWS_EC2_METADATA_DISABLED is true");
         return ERR_NOT_FOUND;
     }
-    const char *base = get_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://169.254.169.254");
+    if (read_profiles(search) != ERR_NONE) {
+        return ERR_ACCESS;
+    }
+    const char *mode = get_instance_option(search, "aws.ec2MetadataServiceEndpointMode",
+                                           "AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE",
+                                           "ec2_metadata_service_endpoint_mode", "");
+    const char *base = get_instance_option(
+        search, "aws.ec2MetadataServiceEndpoint", "AWS_EC2_METADATA_SERVICE_ENDPOINT",
+        "ec2_metadata_service_endpoint",
+        strcasecmp(mode, "IPv6") == 0 ? "http://[fd00:ec2::254]" : "http://169.254.169.254");
+    const char *needs_token =
+        get_instance_option(search, "aws.disableEc2MetadataV1", "AWS_EC2_METADATA_V1_DISABLED",
+                            "ec2_metadata_v1_disabled", "");
     base = arena_printf(arena, "%s%slatest", base, base[strlen(base) - 1] == '/' ? "" : "/");
     const char *token = NULL;
     enum err e = ask_local_service(search, "PUT", arena_printf(arena, "%s/api/token", base),
                                    "X-aws-ec2-metadata-token-ttl-seconds: 60", &token);
-    const char *header = arena_printf(arena, "X-aws-ec2-metadata-token: %s", token);
+    const char *header =
+        e == ERR_NONE ? arena_printf(arena, "X-aws-ec2-metadata-token: %s", token) : NULL;
     const char *roles_url = arena_printf(arena, "%s/meta-data/iam/security-credentials/", base);
     const char *role = NULL;
-    if (e == ERR_NONE) {
+    /* With a hop limit of 1, no token reaches a container. Version 1 of the service needs none. */
+    if (e == ERR_NONE || strcasecmp(needs_token, "true") != 0) {
         e = ask_local_service(search, "GET", roles_url, header, &role);
     }
     search->is_configured = e == ERR_NONE;
@@ -320,6 +387,7 @@ static const struct source {
 } SOURCES[] = {
     {S3_CREDENTIALS_ANY, "rsm.config.storage.aws.*", search_settings},
     {S3_CREDENTIALS_ANY, "rsm.config.storage.aws.credentials.file", search_credentials_file},
+    {S3_CREDENTIALS_ANY, "the -Daws.* options in KAFKA_OPTS", search_properties},
     {S3_CREDENTIALS_ENVIRONMENT, "the AWS_* environment variables", search_environment},
     {S3_CREDENTIALS_WEB_IDENTITY, "the web identity token", search_web_identity},
     {S3_CREDENTIALS_PROFILE, "the AWS profile file", search_profile},
@@ -354,6 +422,7 @@ static enum err take_credentials(const struct search *search, struct credentials
 static enum err fetch_credentials(const struct s3_config *config, const struct object_call *call,
                                   struct credentials *out, struct err_text *text)
 {
+    struct err_text profile_problem = {""};
     for (size_t i = 0; i < sizeof SOURCES / sizeof SOURCES[0]; i++) {
         const struct source *source = &SOURCES[i];
         bool is_required = config->credential_source != S3_CREDENTIALS_ANY;
@@ -375,10 +444,13 @@ static enum err fetch_credentials(const struct s3_config *config, const struct o
             err_wrap(text, "cannot get credentials from %s", source->origin);
             return ERR_ACCESS;
         }
+        profile_problem = source->kind == S3_CREDENTIALS_PROFILE ? *text : profile_problem;
     }
-    err_wrap(text, "no credentials were found; set rsm.config.storage.aws.access.key.id and "
-                   "rsm.config.storage.aws.secret.access.key, or give this host an IAM role; the "
-                   "last source was the instance metadata");
+    err_wrap(text,
+             "no credentials were found; set rsm.config.storage.aws.access.key.id and "
+             "rsm.config.storage.aws.secret.access.key, or give this host an IAM role; "
+             "AWS %s, and the last source was the instance metadata",
+             profile_problem.text);
     return ERR_ACCESS;
 }
 

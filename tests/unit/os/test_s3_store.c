@@ -112,7 +112,8 @@ static int setup(void **state)
                                 .part_bytes = 4};
     reopen();
     snprintf(file_path, sizeof file_path, "/tmp/barnabas-s3-XXXXXX");
-    return close(mkstemp(file_path)) + clearenv();
+    clearenv();
+    return close(mkstemp(file_path)) + setenv("HOME", "/nonexistent", 1);
 }
 
 static int teardown(void **state)
@@ -284,6 +285,7 @@ static void instance_credentials_are_renewed(void **state)
     const struct step role = {"GET */security-credentials/ *token: T\n", 200, "role\n", NULL};
     config.access_key_id = NULL;
     reopen();
+    setenv("AWS_EC2_METADATA_V1_DISABLED", "true", 1);
     SCRIPT({"PUT *", 0, NULL, NULL});
     expect(delete_key(), ERR_ACCESS, "no credentials were found; set rsm.config");
     SCRIPT(token, role, {"GET */role *", 200, TEMPORARY("ONE", "01:00:00"), NULL},
@@ -319,9 +321,7 @@ static void each_source_precedes_the_previous_ones(void **state)
     write_file("[default]\naws_access_key_id = OTHER\ns3 =\n  a = b\n"
                "[p]\naws_access_key_id = PROFILE\naws_secret_access_key = s\n");
     setenv("AWS_SHARED_CREDENTIALS_FILE", file_path, 1);
-    setenv("AWS_PROFILE", "missing", 1);
     reopen();
-    expect(delete_key(), ERR_ACCESS, "profile missing in /tmp/");
     setenv("AWS_PROFILE", "p", 1);
     SCRIPT({"*=PROFILE/*", 204, NULL, NULL});
     expect(delete_key(), ERR_NONE, "");
@@ -339,15 +339,79 @@ static void each_source_precedes_the_previous_ones(void **state)
            {"*=WEB/*", 204, NULL, NULL});
     expect(delete_key(), ERR_NONE, "");
 
-    setenv("AWS_ACCESS_KEY_ID", "VARIABLE", 1);
+    setenv("AWS_ACCESS_KEY_ID", "VARIABLE\n", 1);
     setenv("AWS_SECRET_ACCESS_KEY", "s", 1);
     reopen();
     SCRIPT({"*=VARIABLE/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+    setenv("KAFKA_OPTS", "-Daws.accessKeyId=OPTION -Daws.secretAccessKey=s", 1);
+    reopen();
+    SCRIPT({"*=OPTION/*", 204, NULL, NULL});
     expect(delete_key(), ERR_NONE, "");
     config.credential_source = S3_CREDENTIALS_INSTANCE;
     setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
     reopen();
     expect(delete_key(), ERR_ACCESS, "AWS_EC2_METADATA_DISABLED");
+}
+
+static enum err delete_with_config_file(const char *content)
+{
+    config.access_key_id = NULL;
+    setenv("AWS_CONFIG_FILE", file_path, 1);
+    write_file(content);
+    reopen();
+    return delete_key();
+}
+
+#define KEYS(id) "aws_access_key_id = " id "\naws_secret_access_key = s\n"
+
+/* Source: AWS SDK for Java 2.x, ProfileFileReader at commit 218d357f. */
+static void the_config_file_has_the_syntax_of_the_sdk(void **state)
+{
+    (void)state;
+    setenv("AWS_PROFILE", "other", 1);
+    setenv("KAFKA_OPTS", "-Daws.profile=p", 1);
+    SCRIPT({"*=A#1/*", 204, NULL, NULL});
+    expect(delete_with_config_file("[ profile  p ];note\r\n" KEYS(
+               "A#1 # note\r") "s3 =\n aws_access_key_id = NESTED\n[p]\n" KEYS("NO_PREFIX")),
+           ERR_NONE, "");
+    setenv("AWS_SHARED_CREDENTIALS_FILE", file_path, 1);
+    SCRIPT({"*=FIRST/*", 204, NULL, NULL});
+    expect(delete_with_config_file("[p]\n" KEYS("FIRST") "[profile p]\n" KEYS("B")), ERR_NONE, "");
+}
+
+/* Source: AWS SDK for Java 2.x, InstanceProfileCredentialsProvider at commit 0968af72. */
+static void a_profile_without_keys_leads_to_the_instance(void **state)
+{
+    (void)state;
+    setenv("AWS_SHARED_CREDENTIALS_FILE", file_path, 1);
+    SCRIPT({"PUT http://?fd00:ec2::254?/latest/*", 0, NULL, NULL},
+           {"GET */security-credentials/ ", 200, "role", NULL},
+           {"GET */role ", 200, TEMPORARY("V1", "01:00:00"), NULL}, {"*=V1/*", 204, NULL, NULL});
+    expect(delete_with_config_file("[default]\nec2_metadata_service_endpoint_mode=IPv6"), ERR_NONE,
+           "");
+    setenv("AWS_PROFILE", "missing", 1);
+    setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
+    expect(delete_with_config_file(""), ERR_ACCESS, "profile missing has no credentials");
+}
+
+/* Source: AWS SDK for Java 2.x, ProfileCredentialsUtils at commit 09c61e29. */
+static void an_unusable_profile_ends_the_search(void **state)
+{
+    (void)state;
+    setenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/task", 1);
+    SCRIPT({"GET http://169.254.170.2/task ", 200, TEMPORARY("TASK", "01:00:00"), NULL},
+           {"DELETE *=TASK/*", 204, NULL, NULL});
+    expect(delete_with_config_file("[default]\nregion=a"), ERR_NONE, "");
+    static const char *const FAILURES[][2] = {
+        {"[default]\nrole_arn=a\nsource_profile=b", "source_profile, which is not"},
+        {"[default]\nrole_arn=a\ncredential_source=x", "credential_source, which is not"},
+        {"[default]\nrole_arn=a\nweb_identity_token_file=/no/token", "/no/token"},
+        {"[default]\nsso_session=a", "sso_session, which is not supported"},
+        {"[default]\ncredential_process=a\n" KEYS("A"), "credential_process, which is not"}};
+    for (size_t i = 0; i < sizeof FAILURES / sizeof FAILURES[0]; i++) {
+        expect(delete_with_config_file(FAILURES[i][0]), ERR_ACCESS, FAILURES[i][1]);
+    }
 }
 
 static void a_rejection_rereads_the_credentials_file(void **state)
@@ -468,6 +532,9 @@ int main(void)
         TEST(a_malformed_proxy_url_is_not_quoted),
         TEST(instance_credentials_are_renewed),
         TEST(each_source_precedes_the_previous_ones),
+        TEST(the_config_file_has_the_syntax_of_the_sdk),
+        TEST(a_profile_without_keys_leads_to_the_instance),
+        TEST(an_unusable_profile_ends_the_search),
         TEST(a_rejection_rereads_the_credentials_file),
         TEST(a_request_to_a_hung_server_is_cancelled),
         TEST(requests_are_signed_with_the_time_of_the_store),

@@ -1,0 +1,21 @@
+/* Reads the shared "credentials" and "config" files of the AWS SDKs. Their comments and nested
+ * properties differ from those of common/base/ini.h. Source: the Java SDK's ProfileFileReader. */
+#ifndef BROKER_OS_S3_PROFILE_H
+#define BROKER_OS_S3_PROFILE_H
+
+#include "common/base/arena.h"
+
+/* The contents of the files; "" for a missing one. */
+struct profile_files {
+    const char *credentials;
+    const char *config;
+};
+
+/* Returns a property of a profile, or NULL if it is missing or empty. The credentials file takes
+ * precedence. Malformed lines are skipped. */
+const char *profile_get(const struct profile_files *files, const char *profile, const char *key,
+                        struct arena *arena);
+/* Removes the white space around `text`, in place. */
+char *profile_trim(char *text);
+
+#endif
