@@ -203,14 +203,6 @@ static bool add_held_entry(void *ctx, const struct stored_row *row)
     return true;
 }
 
-static int by_age(const void *a, const void *b)
-{
-    const struct held_topic *x = a;
-    const struct held_topic *y = b;
-    int order = COMPARE(y->deleted_offset, x->deleted_offset);
-    return order != 0 ? order : memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
-}
-
 static int compare_principals(const struct held_topic *a, const struct held_topic *b)
 {
     int order = COMPARE(a->deleted_by.size, b->deleted_by.size);
@@ -220,14 +212,14 @@ static int compare_principals(const struct held_topic *a, const struct held_topi
 
 static int by_principal(const void *a, const void *b)
 {
-    return compare_principals(a, b) != 0 ? compare_principals(a, b) : by_age(a, b);
+    return compare_principals(a, b) != 0 ? compare_principals(a, b) : held_topic_compare_age(a, b);
 }
 
 static int by_usage(const void *a, const void *b)
 {
     int order =
         COMPARE(((const struct held_entry *)a)->usage, ((const struct held_entry *)b)->usage);
-    return order != 0 ? order : by_age(a, b);
+    return order != 0 ? order : held_topic_compare_age(a, b);
 }
 
 static struct held_list list_held(const struct image *image, struct arena *arena)
@@ -259,8 +251,9 @@ static void purge_topics(struct controller *controller, bool is_crowded)
     FOR_EACH_ITEM(entry, list) {
         bool is_expired = expiry_ms(&entry->topic, cluster_ms) <= env_wall_ms(controller->env);
         kept += is_expired ? 0 : MAX(entry->topic.part_count, PARTS_PER_TOPIC);
-        if (is_expired ? is_crowded || records.count < HELD_PARTS_MAX
-                       : is_crowded && kept > KEPT_PARTS) {
+        /* Unless the room is needed now, many expired topics are spread over several checks. */
+        if (is_crowded ? is_expired || kept > KEPT_PARTS
+                       : is_expired && records.count < HELD_PARTS_MAX) {
             held_topic_remove(&records, &entry->topic);
             logger_info(controller_logger(controller), "controller: purging deleted topic %.*s: %s",
                         (int)entry->topic.name.size, entry->topic.name.data,
@@ -362,7 +355,7 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
         controller, name != NULL ? image_topic_by_name(controller->image, name) : NULL);
     int64_t cluster_ms = cluster_retention_ms(controller);
     struct held_list list = list_held(controller->image, call->arena);
-    ARRAY_SORT(list.items, list.count, by_age);
+    ARRAY_SORT(list.items, list.count, held_topic_compare_age);
     ITEMS_RESERVE(call->arena, response->topics, list.count);
     FOR_EACH_ITEM(entry, list) {
         const struct held_topic *topic = &entry->topic;

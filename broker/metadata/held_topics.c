@@ -35,6 +35,14 @@ int32_t held_topic_undelete_epoch(const struct image *image, const struct uuid *
     return value != NULL ? (int32_t)strtol(value, NULL, 10) : -1;
 }
 
+int held_topic_compare_age(const void *a, const void *b)
+{
+    const struct held_topic *x = a;
+    const struct held_topic *y = b;
+    int order = COMPARE(y->deleted_offset, x->deleted_offset);
+    return order != 0 ? order : memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
+}
+
 static const char *part_key(const struct held_topic *topic, int32_t index, char key[PART_KEY_BYTES])
 {
     char id[UUID_TEXT_BYTES];

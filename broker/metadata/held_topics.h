@@ -21,6 +21,9 @@ enum { HELD_PARTS_MAX = 2048, HELD_REPORT_PARTS = 256 };
  * NULL. */
 bool held_topic_exists(const struct image *image, const struct uuid *id);
 
+/* Compares two struct held_topic for qsort(). The latest deletion comes first. */
+int held_topic_compare_age(const void *a, const void *b);
+
 /* These decode into `arena`, and return false if a row is missing or malformed. */
 bool held_topic_parse(const struct stored_row *row, struct arena *arena, struct held_topic *topic);
 bool held_topic_get(const struct image *image, const struct uuid *id, struct arena *arena,

@@ -17,6 +17,7 @@
 
 #include <jansson.h>
 
+#include "broker/log/dir/held_logs.h"
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/crc32c.h"
 
@@ -306,6 +307,7 @@ static void on_job_done(struct env_job *job)
                          "quorum-state is written; retrying every second: %s",
                          file->text.text);
         }
+        held_logs_on_failed_write(quorum->dir);
         file->disk_full = true;
         file->dirty = false;
         env_timer_after(quorum->env, &file->retry, 1000);

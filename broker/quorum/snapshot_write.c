@@ -9,6 +9,7 @@
  * except during shutdown. Startup deletes a ".part" file left by a crash. */
 #include <inttypes.h>
 
+#include "broker/log/dir/held_logs.h"
 #include "broker/quorum/snapshot.h"
 
 enum {
@@ -88,6 +89,7 @@ static void write_finished(struct quorum_task *task)
                 "the disk is full: no metadata snapshot is written until space is freed: %s",
                 task->text.text);
         }
+        held_logs_on_failed_write(quorum->dir);
         quorum->generator.disk_full = true;
         quorum->generator.new_bytes += job->new_bytes;
         quorum->generator.requested_offset = -1;

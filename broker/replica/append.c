@@ -87,7 +87,6 @@ bool replica_append(struct replica *replica, struct buf *buf, size_t offset, siz
     }
     struct log_append_result result = {0};
     log_set_has_followers(replica->log, replica->replica_count > 1);
-    held_replicas_abort_txns(replica);
     if (append->from_coordinator) {
         log_append_as_coordinator(replica->log, buf, offset, size, replica->leader_epoch, &result);
     } else {

@@ -2,10 +2,7 @@
 
 #include <stdio.h>
 
-#include "broker/log/repair/damage.h"
-#include "broker/log/write/txn_marker.h"
 #include "broker/replica/replica_internal.h"
-#include "common/wire/kafka_error.h"
 
 static bool has_replica_in(void *manager, const struct log_dir *dir, const struct uuid *topic_id,
                            int32_t partition)
@@ -14,11 +11,10 @@ static bool has_replica_in(void *manager, const struct log_dir *dir, const struc
     return replica != NULL && replica->dir == dir && replica->state != REPLICA_ONLINE;
 }
 
-void held_replicas_attach(struct replica_manager *manager, bool is_attached)
+void held_replicas_attach(struct replica_manager *manager, struct log_dir **dirs, int count)
 {
-    for (int i = 0; i < manager->dir_count; i++) {
-        held_logs_attach(manager->dirs[i], manager->dirs, is_attached ? manager->dir_count : 0,
-                         has_replica_in, manager);
+    for (int i = 0; i < count; i++) {
+        held_logs_attach(dirs[i], dirs, manager != NULL ? count : 0, has_replica_in, manager);
     }
 }
 
@@ -128,54 +124,7 @@ void held_replicas_report_lost(struct replica_manager *manager, struct arena *ar
     }
 }
 
-static bool abort_txns_below(struct replica *replica, int64_t below_offset)
+int64_t held_replicas_epoch_start(const struct replica *replica)
 {
-    size_t count = log_producers(replica->log, NULL);
-    struct log_producer *producers = mem_array(count + 1, sizeof *producers);
-    struct log_append_result result = {0};
-    (void)log_producers(replica->log, producers);
-    FOR_EACH(producer, producers, count) {
-        if (producer->txn_first_offset < 0 || producer->txn_first_offset >= below_offset) {
-            continue;
-        }
-        struct bytes bytes = {0};
-        txn_marker_build(&(struct txn_marker){.producer_id = producer->id,
-                                              .producer_epoch = producer->epoch,
-                                              .coordinator_epoch = producer->coordinator_epoch,
-                                              .timestamp_ms = env_wall_ms(replica->manager->env)},
-                         &bytes);
-        struct buf *buf = buf_copy(bytes.data, bytes.size);
-        log_append_as_coordinator(replica->log, buf, 0, bytes.size, replica->leader_epoch, &result);
-        buf_unref(buf);
-        bytes_free(&bytes);
-        if (result.error != KAFKA_NONE) {
-            break;
-        }
-        replica_log_line(replica, LOGGER_WARN,
-                         "%s-%d: aborted the transaction that producer %lld began at offset %lld, "
-                         "because it had no outcome when the topic was deleted",
-                         replica->topic, replica->key.partition, (long long)producer->id,
-                         (long long)producer->txn_first_offset);
-    }
-    mem_free(producers);
-    return result.error == KAFKA_NONE;
-}
-
-void held_replicas_abort_txns(struct replica *replica)
-{
-    const struct log *log = replica->log;
-    /* A damaged range may hide the marker of a transaction that seems open. */
-    if (!replica->may_have_orphan_txns || !replica->leading || !log_last_stable_known(log) ||
-        log_damage_count(log) > 0) {
-        return;
-    }
-    int32_t epoch = held_topic_undelete_epoch(replica->manager->image, &replica->key.topic_id);
-    int64_t end = -1;
-    if (epoch > 0) {
-        log_end_of_epoch(log, epoch - 1, &epoch, &end);
-    }
-    /* Once the log starts after the undelete, an earlier offset does not show a transaction's age.
-     */
-    replica->may_have_orphan_txns =
-        (end > log_start(log) || end == log_assigned_end(log)) && !abort_txns_below(replica, end);
+    return replica->epoch_start;
 }

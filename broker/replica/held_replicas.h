@@ -10,10 +10,15 @@
  */
 void held_replicas_report_lost(struct replica_manager *manager, struct arena *arena,
                                struct broker_heartbeat_request *request);
+/* Lets a lack of space in any of `dirs`, which include the metadata log's, erase held logs. Call
+ * this again with a NULL `manager` before freeing it. */
+void held_replicas_attach(struct replica_manager *manager, struct log_dir **dirs, int count);
+/* Returns the first offset of a leader's epoch. The records from before an undelete are below it.
+ */
+int64_t held_replicas_epoch_start(const struct replica *replica);
 
 /* The rest is private to the replica module. */
 
-void held_replicas_attach(struct replica_manager *manager, bool is_attached);
 /* Holds the directories of the topics that were deleted while this broker was down. */
 void held_replicas_catch_up(struct replica_manager *manager);
 /* Erases the held logs that neither a held topic nor a replica needs. */
@@ -21,8 +26,5 @@ void held_replicas_prune(struct replica_manager *manager);
 /* Returns the online directory that holds the partition, or is about to, or else NULL. */
 struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, const char *topic,
                                        const struct uuid *topic_id, int32_t partition);
-/* On a leader, aborts the transactions that were open when the topic was deleted. Their
- * coordinators have skipped the partition. Call it before each append, and periodically. */
-void held_replicas_abort_txns(struct replica *replica);
 
 #endif

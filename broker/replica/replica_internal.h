@@ -103,8 +103,7 @@ struct replica {
     bool awaits_update; /* A change of the partition is pending in the manager's update. */
     bool throttled_leader;
     bool throttled_follower;
-    bool is_held;              /* The replica is being deleted with a held topic. */
-    bool may_have_orphan_txns; /* See held_replicas_abort_txns(). */
+    bool is_held; /* The replica is being deleted with a held topic. */
     /* Links the replica into manager->misplaced while its log directory still has to be reported to
      * the controller. */
     struct list misplaced;

@@ -160,7 +160,6 @@ static void retry_open(struct replica *replica)
 static void maintain_replica(struct replica *replica)
 {
     const struct replica_manager *manager = replica->manager;
-    held_replicas_abort_txns(replica);
     if (manager->is_retention_due && replica->state == REPLICA_ONLINE) {
         apply_retention(replica);
     } else if (manager->is_producer_check_due && replica->state == REPLICA_ONLINE) {
@@ -510,7 +509,6 @@ struct replica_manager *replicas_new(struct env *env, struct log_dir **dirs, int
     dir_moves_init(manager);
     stale_leader_init(manager);
     dir_assignment_init(manager);
-    held_replicas_attach(manager, true);
     env_post_init(&manager->opened_post, on_opened_post);
     env_post_init(&manager->closed_post, on_closed_post);
     manager->maintenance.fire = on_maintenance;
@@ -631,7 +629,6 @@ static void free_with_log(struct replica *replica)
 void replicas_free(struct replica_manager *manager)
 {
     remote_reads_stop(manager);
-    held_replicas_attach(manager, false);
     while (manager->first != NULL) {
         struct replica *replica = manager->first;
         replica_table_remove(manager, replica);

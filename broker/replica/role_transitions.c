@@ -122,7 +122,6 @@ void replica_advance(struct replica *replica)
     }
     if (replica->leading) {
         adjust_epoch_start(replica);
-        held_replicas_abort_txns(replica);
         ASSERT(replica->high_watermark <= log_end(replica->log));
         followers_on_log_growth(replica);
         isr_maybe_confirm(replica);
@@ -156,7 +155,6 @@ void replica_begin_leading(struct replica *replica)
     replica->epoch_start = log_assigned_end(replica->log);
     replica->epoch_start_ms = env_now_ms(replica->manager->env);
     replica->announce_leader = true;
-    replica->may_have_orphan_txns = true;
     followers_rebuild(replica, false);
     tiering_update(replica);
     /* If the leader is the only ISR member, advance the high watermark now, so that clients never

@@ -5,6 +5,7 @@
 #include "broker/rpc/batch.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/log/read/batch_cache.h"
+#include "broker/replica/held_replicas.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape.h"
@@ -119,6 +120,7 @@ void broker_free(struct broker *broker)
     persister_free(broker->persister);
     share_coordinator_free(broker->share_coordinator);
     if (broker->replicas != NULL) {
+        held_replicas_attach(NULL, broker->dirs, broker->all_dir_count);
         replicas_free(broker->replicas);
     }
     shares_free(broker->api.shares);

@@ -49,7 +49,7 @@ struct publication {
 static void publish_image(struct broker *broker, const struct image_delta *delta)
 {
     transactions_set_image(
-        broker->transactions, broker->image,
+        broker->transactions, broker->image, delta,
         settings_bool(broker->settings->values, "transaction.partition.verification.enable"),
         settings_int(broker->settings->values, "producer.id.expiration.ms"));
     counters_remove_deleted(broker->env->counters, delta);

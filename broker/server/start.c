@@ -11,6 +11,7 @@
 #include "broker/security/sasl_server.h"
 #include "broker/server/cluster_id.h"
 #include "broker/log/read/batch_cache.h"
+#include "broker/replica/held_replicas.h"
 #include "broker/server/internal_topics.h"
 #include "broker/server/quorum_recovery.h"
 #include "broker/server/server_internal.h"
@@ -579,6 +580,7 @@ static void open_quorum(struct broker *broker)
     struct controller_writer writer = metadata_publisher_controller_writer(broker);
     struct quorum_config quorum = quorum_config_of(broker);
     broker->replicas = replicas_new(broker->env, broker->dirs, broker->dir_count, &replicas);
+    held_replicas_attach(broker->replicas, broker->dirs, broker->all_dir_count);
     struct shares_config shares = {broker->settings,  broker->image,   broker->replicas,
                                    broker->persister, broker->batcher, broker->topic_creator};
     broker->api.shares = shares_new(broker->env, &shares);

@@ -57,6 +57,8 @@ static void test_new_coordinator_resumes_markers(void **state)
         sim_run_until(f->cluster->sim, NULL, NULL, 1000, 1);
     }
     txn_partitions_find(stored_txn(f)->partitions, wire_str("t"), 0)->sent_to = leader;
+    txn_partitions_find(stored_txn(f)->partitions, wire_str("t"), 0)->topic_id =
+        *replica_topic_id(brokers_replica(f->cluster, leader, "t"));
     assert_string_equal(txn_state(f), "PrepareCommit");
     assert_int_equal(add_partition(f, 1), KAFKA_CONCURRENT_TRANSACTIONS);
     assert_int_equal(fetch_committed(f, 0)->last_stable_offset, 0);

@@ -1,5 +1,7 @@
 /* Undoing the deletion of topic "t", on simulated brokers. */
 #include "broker/controller/controller_internal.h"
+#include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/log/log_internal.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/server/server_internal.h"
 #include "tests/broker/share_consumer_fixture.h"
@@ -7,6 +9,7 @@
 
 #define RETENTION  "deleted.topic.retention.ms"
 #define OFFSETS    "__consumer_offsets"
+#define TXNS       "__transaction_state"
 #define ALTER(...) alter((struct alter_deleted_topic_request){.topic_id = __VA_ARGS__})
 
 static struct txn_fixture *f;
@@ -360,6 +363,129 @@ static void test_aborts_only_the_transaction_that_was_open(void **state)
     assert_int_equal(fetch_committed(f, 0)->aborted_transactions.count, 1);
 }
 
+static struct txn_shard *txn_shard(void)
+{
+    return txn_shard_of(
+        brokers_get(t, brokers_leader(t, TXNS))->broker->transactions->coordinator.shards);
+}
+
+static void expect_stable(int64_t end_offset, int32_t aborted_count)
+{
+    assert_int_equal(list_committed(f, -1), end_offset);
+    assert_int_equal(fetch_committed(f, 0)->aborted_transactions.count, aborted_count);
+}
+
+static void test_a_commit_survives_failovers_and_a_reused_name(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    assert_int_equal(produce(f, 12, 0, 0), 0);
+    delete_topic();
+    struct uuid newer = brokers_create_topic(t, "t");
+    cycle_power();
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), 0);
+    EXPECT(txn_state(f), "CompleteCommit");
+    assert_int_equal(produce(f, 12, 1, 0), 0);
+    assert_int_equal(end_txn(f, 5, 1, ABORT), 0);
+    assert_int_equal(init_producer(f, -1), 0);
+    cycle_power();
+    assert_int_equal(ALTER(id, .replace = true), 0);
+    expect_stable(2, 0);
+    assert_null(txn_shard()->txns->held);
+    assert_int_equal(ALTER(newer, .replace = true), 0);
+    expect_stable(3, 1);
+}
+
+static void test_a_transaction_can_span_the_undelete(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    assert_int_equal(produce(f, 12, 0, 0), 0);
+    delete_topic();
+    assert_int_equal(ALTER(id), 0);
+    assert_int_equal(produce(f, 12, 0, 1), 0);
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), 0);
+    EXPECT(txn_state(f), "CompleteCommit");
+    expect_stable(3, 0);
+}
+
+/* In the original protocol, both transactions have the same producer epoch. */
+static void test_the_next_transaction_waits_for_the_held_marker(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    assert_int_equal(add_partition(f, 0), 0);
+    assert_int_equal(produce(f, 11, 0, 0), 0);
+    delete_topic();
+    assert_int_equal(end_txn(f, 4, 0, COMMIT), 0);
+    brokers_create_topic(t, "t");
+    assert_int_equal(add_partition(f, 0), 0);
+    LIST_FOREACH_ENTRY(timer, &txn_shard()->base.timers, struct coordinator_timer, node) {
+        coordinator_timer_after(timer->shard, timer, 10000); /* This delays the held marker. */
+    }
+    assert_int_equal(ALTER(id, .replace = true), 0);
+    assert_int_equal(produce(f, 11, 0, 1), KAFKA_NOT_ENOUGH_REPLICAS);
+    assert_int_equal(end_txn(f, 4, 0, ABORT), 0);
+    brokers_run(t, 10000);
+    EXPECT(txn_state(f), "CompleteAbort");
+    expect_stable(3, 0);
+}
+
+static void test_a_transactional_id_expires_only_after_the_purge(void **state)
+{
+    (void)state;
+    start_on(three_brokers_new_with(
+        1, ONE_BROKER,
+        (const char *[]){"transactional.id.expiration.ms=2000",
+                         "transaction.remove.expired.transaction.cleanup.interval.ms=500", NULL}));
+    assert_int_equal(produce(f, 12, 0, 0), 0);
+    delete_topic();
+    assert_int_equal(end_txn(f, 5, 0, COMMIT), 0);
+    brokers_run(t, 5000);
+    EXPECT(txn_state(f), "CompleteCommit");
+    assert_int_equal(ALTER(id, .purge = true), 0);
+    EXPECT(txn_state(f), "TRANSACTIONAL_ID_NOT_FOUND");
+}
+
+/* These are the requests of a broker whose metadata lags. */
+static void test_a_newer_topic_does_not_stand_in_for_the_held_one(void **state)
+{
+    (void)state;
+    start(ONE_BROKER);
+    delete_topic();
+    brokers_create_topic(t, "t");
+    struct write_txn_markers_request_topic marked = {wire_str("t"), {&(int32_t){0}, 1}, id};
+    struct write_txn_markers_request_marker marker = {.producer_id = f->id, .topics = {&marked, 1}};
+    const struct write_txn_markers_response *written =
+        call(WIRE_WRITE_TXN_MARKERS, 1, &(struct write_txn_markers_request){{&marker, 1}});
+    assert_int_equal(written->markers.items->topics.items->partitions.items->error_code,
+                     KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    struct add_partitions_to_txn_request_topic added = {wire_str("t"), {&(int32_t){0}, 1}, id};
+    struct add_partitions_to_txn_request_transaction txn = {
+        wire_str("x"), f->id, 0, false, {&added, 1}};
+    call(WIRE_ADD_PARTITIONS_TO_TXN, 4,
+         &(struct add_partitions_to_txn_request){.transactions = {&txn, 1}});
+    EXPECT(txn_state(f), "Empty");
+}
+
+/* The disk has free bytes, as when it lacks inodes or quota. */
+static void test_a_failed_metadata_write_reclaims_only_its_own_volume(void **state)
+{
+    (void)state;
+    start_on(
+        three_brokers_new_with(1, ONE_BROKER, (const char *[]){"metadata.log.dir=/data/m", NULL}));
+    brokers_produce(t, "t", 1);
+    delete_topic();
+    for (int volume = 1; volume >= 0; volume--) {
+        server_metadata_dir(brokers_get(t, 1)->broker)->held.volume_id = (uint64_t)volume;
+        sim_disk_fail(brokers_get(t, 1)->node, 1U << SIM_WRITE, "/data/m/__cluster_metadata-0/0", 1,
+                      ERR_NO_SPACE, false);
+        brokers_create_topic(t, volume == 1 ? "u" : "v");
+        brokers_run(t, 3000);
+        assert_int_equal(held_dir(1) != NULL, volume);
+    }
+}
+
 static void test_keeps_the_state_of_share_groups(void **state)
 {
     (void)state;
@@ -470,6 +596,12 @@ int main(void)
         cmocka_unit_test_teardown(test_the_cluster_setting_is_the_maximum, stop),
         cmocka_unit_test_teardown(test_upgraded_and_mixed_clusters_hold_nothing, stop),
         cmocka_unit_test_teardown(test_aborts_only_the_transaction_that_was_open, stop),
+        cmocka_unit_test_teardown(test_a_commit_survives_failovers_and_a_reused_name, stop),
+        cmocka_unit_test_teardown(test_a_transaction_can_span_the_undelete, stop),
+        cmocka_unit_test_teardown(test_the_next_transaction_waits_for_the_held_marker, stop),
+        cmocka_unit_test_teardown(test_a_transactional_id_expires_only_after_the_purge, stop),
+        cmocka_unit_test_teardown(test_a_newer_topic_does_not_stand_in_for_the_held_one, stop),
+        cmocka_unit_test_teardown(test_a_failed_metadata_write_reclaims_only_its_own_volume, stop),
         cmocka_unit_test(test_keeps_the_state_of_share_groups),
         cmocka_unit_test_teardown(test_keeps_remote_segments_until_the_purge, stop),
         cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop),

@@ -1,4 +1,5 @@
 """Deletes, undeletes and purges topics on real nodes, with the console."""
+import shutil
 import tempfile
 import unittest
 from pathlib import Path
@@ -38,6 +39,23 @@ class Undelete(unittest.TestCase):
         self.assertIn('retention.ms=2592000000', c.run('topic describe orders'))
         self.assertEqual(c.rows('topic list-deleted'), [])
         c.wait_in_sync('orders', 1)
+
+    def test_commit_during_the_deletion_and_a_lost_partition(self):
+        c = self.start(1)
+        c.run('topic create orders 2 1')
+        c.write('orders', 1, 'lost')
+        transaction = Transaction(c, 'committed', [('orders', 0)])
+        c.run('topic delete orders --confirm orders')
+        transaction.end(True)
+        data = Path(c.broker(1).data)
+        c.until('held logs', lambda: len(list(data.glob('orders-*.held*'))) == 2)
+        c.broker(1).kill9()
+        shutil.rmtree(next(data.glob('orders-1.held*')))
+        c.start()
+        c.until('the loss is listed', lambda: c.rows('topic list-deleted')[0]['lost_partitions'] == 1)
+        self.assertIn('--allow-loss', c.run('topic undelete orders', 1))
+        c.run('topic undelete orders --allow-loss --confirm orders')
+        c.until('the committed records', lambda: len(c.read('orders', 0)) == 10)
 
     def test_reused_name_and_purge(self):
         c = self.start(1)

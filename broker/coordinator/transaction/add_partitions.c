@@ -68,6 +68,7 @@ static int16_t add_topics(struct transaction *txn, struct memory_account *accoun
     bool begins = state.transaction_status != TXN_ONGOING;
     if (begins) {
         state.transaction_start_timestamp_ms = env_wall_ms(txn->shard->service->env);
+        state.known_deletion_offset = held_markers_newest_deletion(txn->shard->service);
     }
     state.transaction_status = TXN_ONGOING;
     state.client_transaction_version = version;
@@ -107,7 +108,8 @@ static bool check_partitions(struct transactions *service, struct coordinator_ca
         ALLOC_ITEMS(call->arena, result->results_by_partition, topic->partitions.count);
         for (int32_t j = 0; j < topic->partitions.count; j++) {
             int32_t partition = topic->partitions.items[j];
-            bool exists = txn_find_topic(service, topic->name, partition) != NULL;
+            bool exists =
+                txn_find_topic_with_id(service, topic->name, &topic->topic_id, partition) != NULL;
             int16_t error =
                 denied != KAFKA_NONE || exists ? denied : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
             result->results_by_partition.items[j] =
@@ -138,6 +140,21 @@ static void fail_transaction(void *result, int16_t error)
     fail_partitions(result, error, (struct txn_partitions){0});
 }
 
+/* A held marker that is sent later, also by the next coordinator, would end the new transaction. */
+static int16_t check_held_markers(struct transaction *txn,
+                                  const struct add_partitions_to_txn_request_transaction *in)
+{
+    FOR_EACH_ITEM(topic, in->topics) {
+        const struct image_topic *live = txn_find_topic(txn->shard->service, topic->name, 0);
+        FOR_EACH_ITEM(partition, topic->partitions) {
+            if (held_markers_include(txn, &live->id, *partition)) {
+                return KAFKA_CONCURRENT_TRANSACTIONS;
+            }
+        }
+    }
+    return held_markers_save(txn);
+}
+
 /* `written` has the transactions that the request has already changed. Each change rewrites all of
  * a transaction's partitions, so a second one has to be retried, as in Kafka. */
 static void add_or_verify(struct transactions *service, struct coordinator_call *call,
@@ -155,6 +172,9 @@ static void add_or_verify(struct transactions *service, struct coordinator_call 
     }
     struct transaction *txn = txn_find(shard, in->transactional_id);
     error = check_producer(txn, in->producer_id, in->producer_epoch);
+    if (error == KAFKA_NONE && txn->held != NULL) {
+        error = check_held_markers(txn, in);
+    }
     if (error == KAFKA_NONE && in->verify_only) {
         fail_partitions(out, KAFKA_TRANSACTION_ABORTABLE, txn->partitions);
     } else if (error == KAFKA_NONE && string_set_contains(written, in->transactional_id)) {

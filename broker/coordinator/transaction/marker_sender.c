@@ -5,7 +5,7 @@
  *
  * Failure modes: a marker is sent again after an error or a leader change, for as long as its
  * partition exists. A new coordinator sends all markers again, and its higher epoch fences the
- * markers of its predecessor. */
+ * markers of its predecessor. held_markers.c keeps the markers of deleted topics. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "common/base/assert.h"
 
@@ -26,6 +26,7 @@ struct txn_completion {
 struct marker_entry {
     struct rpc_entry base;
     struct write_txn_markers_request_marker marker;
+    bool is_held;
 };
 
 static void resume_calls(struct txn_completion *completion)
@@ -61,11 +62,28 @@ void txn_completion_free(struct transaction *txn)
     }
 }
 
+/* Returns the partition's topic, or NULL if it was deleted. It existed when it was added, and this
+ * coordinator's metadata is at least as recent as that of the coordinator that added it. If another
+ * topic has taken the name, as by an undelete, the marker is due again. */
+static const struct image_topic *resolve_topic(const struct transaction *txn,
+                                               struct txn_partition *partition)
+{
+    const struct image_topic *topic =
+        txn_find_topic(txn->shard->service, partition->topic, partition->partition);
+    if (topic != NULL && !uuid_equal(&topic->id, &partition->topic_id)) {
+        partition->topic_id = topic->id;
+        partition->sent_to = -1;
+        partition->marker_written = false;
+    }
+    return topic;
+}
+
 static void complete_if_written(struct transaction *txn)
 {
     ASSERT(txn->completion != NULL && txn_is_prepared(txn));
     for (int32_t i = 0; i < txn->partitions.count; i++) {
-        if (!txn->partitions.items[i].marker_written) {
+        if (resolve_topic(txn, &txn->partitions.items[i]) != NULL &&
+            !txn->partitions.items[i].marker_written) {
             return;
         }
     }
@@ -126,6 +144,11 @@ static void on_response(struct rpc_entry *base, const struct client_result *resu
     struct transaction *txn = base->ctx;
     const struct write_txn_markers_response_marker *marker =
         find_result(result->response, entry->marker.producer_id);
+    if (entry->is_held) {
+        held_markers_on_response(txn, &entry->marker.topics.items->topic_id, marker);
+        return;
+    }
+    bool is_outdated = false; /* The name of a topic in the request now belongs to another. */
     const char *failure =
         result->response != NULL ? "the response omits the transaction" : result->error_message;
     ASSERT(txn->completion != NULL && entry->marker.producer_id == txn->state.producer_id);
@@ -135,6 +158,7 @@ static void on_response(struct rpc_entry *base, const struct client_result *resu
             struct txn_partition *partition = txn_partitions_find(
                 txn->partitions, topic->name, topic->partition_indexes.items[j]);
             ASSERT(partition != NULL);
+            is_outdated |= !uuid_equal(&topic->topic_id, &partition->topic_id);
             if (partition->sent_to == base->broker_id) {
                 partition->sent_to = -1;
             }
@@ -143,7 +167,7 @@ static void on_response(struct rpc_entry *base, const struct client_result *resu
             }
         }
     }
-    for (int32_t i = 0; marker != NULL && i < marker->topics.count; i++) {
+    for (int32_t i = 0; marker != NULL && !is_outdated && i < marker->topics.count; i++) {
         const struct write_txn_markers_response_topic *topic = &marker->topics.items[i];
         for (int32_t j = 0; j < topic->partitions.count; j++) {
             struct txn_partition *partition = txn_partitions_find(
@@ -187,50 +211,80 @@ static const struct rpc_entry_type marker_type = {.api_key = WIRE_WRITE_TXN_MARK
                                                   .build_request = build_request,
                                                   .done = on_response};
 
+/* A marker and the partitions that need it. */
+struct marker_round {
+    struct transaction *txn;
+    struct write_txn_markers_request_marker marker;
+    struct txn_partitions partitions;
+    struct list *requests;
+    bool is_held;
+};
+
 /* Returns the broker to which the partition's marker must be sent now, or -1. */
-static int32_t next_destination(struct transaction *txn, struct txn_partition *partition)
+static int32_t next_destination(const struct marker_round *round, struct txn_partition *partition)
 {
-    if (partition->marker_written) {
-        return -1;
-    }
-    const struct image_topic *topic =
-        txn_find_topic(txn->shard->service, partition->topic, partition->partition);
-    if (topic == NULL) {
-        /* The topic was deleted. It existed when it was added, and this coordinator's metadata is
-         * at least as recent as that of the coordinator that added it. */
-        partition->marker_written = true;
+    const struct image_topic *topic = resolve_topic(round->txn, partition);
+    if (topic == NULL || partition->marker_written) {
         return -1;
     }
     int32_t leader = topic->partitions[partition->partition]->leader;
-    if (leader < 0) {
-        report_delay(txn, partition, "the partition has no leader");
+    if (!round->is_held &&
+        (leader < 0 || held_markers_include(round->txn, &topic->id, partition->partition))) {
+        report_delay(round->txn, partition,
+                     leader < 0 ? "the partition has no leader" : "an earlier marker is pending");
+        return -1;
     }
     return leader != partition->sent_to ? leader : -1;
 }
 
 /* Sends one broker the markers that are due for the partitions from index `first` on. */
-static void send_to_broker(struct transaction *txn, int32_t broker_id, int32_t first)
+static void send_to_broker(const struct marker_round *round, int32_t broker_id, int32_t first)
 {
+    struct txn_shard *shard = round->txn->shard;
+    struct txn_partitions all = round->partitions;
     struct marker_entry *entry =
-        rpc_enqueue(txn->shard->service->config.batcher, &marker_type, &txn->completion->requests);
+        rpc_enqueue(shard->service->config.batcher, &marker_type, round->requests);
     struct txn_partitions due = {
-        arena_array(&entry->base.arena, (size_t)txn->partitions.count, sizeof *due.items), 0};
-    for (int32_t i = first; i < txn->partitions.count; i++) {
-        if (next_destination(txn, &txn->partitions.items[i]) == broker_id) {
-            txn->partitions.items[i].sent_to = broker_id;
-            due.items[due.count++] = txn->partitions.items[i];
+        arena_array(&entry->base.arena, (size_t)all.count, sizeof *due.items), 0};
+    for (int32_t i = first; i < all.count; i++) {
+        if (next_destination(round, &all.items[i]) == broker_id) {
+            all.items[i].sent_to = broker_id;
+            due.items[due.count++] = all.items[i];
         }
     }
-    ASSERT(due.count > 0 && txn_is_prepared(txn));
+    ASSERT(due.count > 0);
     entry->base.broker_id = broker_id;
-    entry->base.ctx = txn;
-    entry->marker = (struct write_txn_markers_request_marker){
-        .producer_id = txn->state.producer_id,
-        .producer_epoch = txn->state.producer_epoch,
-        .transaction_result = txn->state.transaction_status == TXN_PREPARE_COMMIT,
-        .coordinator_epoch = txn->shard->base.epoch,
-        .transaction_version = (int8_t)txn->state.client_transaction_version};
+    entry->base.ctx = round->txn;
+    entry->is_held = round->is_held;
+    entry->marker = round->marker;
+    entry->marker.coordinator_epoch = shard->base.epoch;
     TXN_FILL_TOPICS(&entry->base.arena, entry->marker.topics, name, partition_indexes, due);
+    FOR_EACH_MUTABLE(topic, entry->marker.topics.items, entry->marker.topics.count) {
+        topic->topic_id = due.items->topic_id;
+        due.items += topic->partition_indexes.count;
+    }
+}
+
+static void send_round(const struct marker_round *round)
+{
+    for (int32_t i = 0; i < round->partitions.count; i++) {
+        int32_t broker_id = next_destination(round, &round->partitions.items[i]);
+        if (broker_id >= 0) {
+            send_to_broker(round, broker_id, i);
+        }
+    }
+}
+
+void txn_send_held_marker(struct transaction *txn,
+                          const struct transaction_log_value_held_marker *held,
+                          struct txn_partitions partitions, struct list *requests)
+{
+    struct write_txn_markers_request_marker marker = {.producer_id = held->producer_id,
+                                                      .producer_epoch = held->producer_epoch,
+                                                      .transaction_result = held->commits,
+                                                      .transaction_version =
+                                                          held->transaction_version};
+    send_round(&(struct marker_round){txn, marker, partitions, requests, true});
 }
 
 static void send_markers(struct transaction *txn)
@@ -238,12 +292,13 @@ static void send_markers(struct transaction *txn)
     if (!txn_is_committed(txn)) {
         return; /* The next coordinator could still decide differently. */
     }
-    for (int32_t i = 0; i < txn->partitions.count; i++) {
-        int32_t broker_id = next_destination(txn, &txn->partitions.items[i]);
-        if (broker_id >= 0) {
-            send_to_broker(txn, broker_id, i);
-        }
-    }
+    struct write_txn_markers_request_marker marker = {
+        .producer_id = txn->state.producer_id,
+        .producer_epoch = txn->state.producer_epoch,
+        .transaction_result = txn->state.transaction_status == TXN_PREPARE_COMMIT,
+        .transaction_version = (int8_t)txn->state.client_transaction_version};
+    send_round(
+        &(struct marker_round){txn, marker, txn->partitions, &txn->completion->requests, false});
     complete_if_written(txn);
 }
 

@@ -96,11 +96,13 @@ static struct buf *build_marker(const struct write_txn_markers_request_marker *m
  */
 static int16_t append_marker(struct marker_writes *writes,
                              const struct write_txn_markers_request_marker *marker,
-                             struct wire_str name, struct write_txn_markers_response_partition *out)
+                             const struct write_txn_markers_request_topic *in,
+                             struct write_txn_markers_response_partition *out)
 {
     struct transactions *service = writes->service;
     struct coordinator *groups = service->config.group_coordinator;
-    const struct image_topic *topic = txn_find_topic(service, name, out->partition_index);
+    const struct image_topic *topic =
+        txn_find_topic_with_id(service, in->name, &in->topic_id, out->partition_index);
     struct replica *replica =
         topic != NULL ? replicas_find(service->config.replicas, &topic->id, out->partition_index)
                       : NULL;
@@ -117,7 +119,7 @@ static int16_t append_marker(struct marker_writes *writes,
         return error;
     }
     struct coordinator_shard *shard = NULL;
-    if (wire_str_is(name, groups->machine->topic)) {
+    if (wire_str_is(in->name, groups->machine->topic)) {
         shard = coordinator_shard_at(groups, out->partition_index, &error);
         if (shard == NULL) {
             return KAFKA_NOT_LEADER_OR_FOLLOWER; /* A shard that is loading would miss the marker.
@@ -173,7 +175,7 @@ void txn_write_markers(struct transactions *service, struct coordinator_call *ca
             for (int32_t j = 0; j < out->partitions.count; j++) {
                 out->partitions.items[j].partition_index = in->partition_indexes.items[j];
                 out->partitions.items[j].error_code =
-                    append_marker(writes, marker, in->name, &out->partitions.items[j]);
+                    append_marker(writes, marker, in, &out->partitions.items[j]);
             }
         }
     }

@@ -48,7 +48,8 @@ struct coordinator *transactions_coordinator(struct transactions *service);
  * transaction.partition.verification.enable and producer.id.expiration.ms. Call this before
  * submitting any request. */
 void transactions_set_image(struct transactions *service, const struct image *image,
-                            bool verify_partitions, int64_t producer_expiration_ms);
+                            const struct image_delta *delta, bool verify_partitions,
+                            int64_t producer_expiration_ms);
 
 /* Handles InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, WriteTxnMarkers,
  * DescribeTransactions or ListTransactions. The response must hold its schema's defaults. `done`

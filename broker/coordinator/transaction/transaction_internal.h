@@ -32,6 +32,15 @@ enum {
     TXN_COMMIT_TIMEOUT_MS = 5000,
 };
 
+/* A decoded copy of the held topics, newest first. */
+struct txn_deletions {
+    struct arena arena;
+    struct held_topic *items;
+    size_t count;
+    size_t row_count;
+    bool is_stale;
+};
+
 struct transactions {
     struct coordinator coordinator;
     struct env *env;
@@ -43,6 +52,7 @@ struct transactions {
     struct env_post producer_ids_ready;
     struct logger_limit warning;
     struct pattern_matcher patterns;
+    struct txn_deletions deletions;
 };
 
 /* A pass over all transactional IDs of a shard, in slices. */
@@ -70,6 +80,7 @@ struct txn_partition {
     /* The progress of the partition's marker, which is not stored in the log. */
     int32_t sent_to; /* The broker that is writing the marker, or -1. */
     bool marker_written;
+    struct uuid topic_id; /* The topic to which the progress refers. */
 };
 
 /* Sorted by topic and partition, without duplicates. */
@@ -95,6 +106,7 @@ struct transaction {
     int64_t deadline_ms;                  /* When an ongoing transaction times out (monotonic). */
     struct txn_completion *completion;    /* Not NULL while markers are being sent. */
     struct marker_targets marker_targets; /* Not stored in the log. */
+    struct held_markers *held;            /* NULL if state.held_markers is empty. */
     struct coordinator_charge charge;
     UT_hash_handle hh;
     char id[];
@@ -125,6 +137,9 @@ bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record
 /* Appends and replays the new state of a transactional ID. Returns a Kafka error code. */
 int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
                   struct txn_partitions partitions);
+/* Like txn_write, for a record that is no transition. Only its held markers are updated. */
+int16_t txn_store(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
+                  struct txn_partitions partitions);
 void txn_add_tombstone(struct coordinator_batch *batch, const struct transaction *txn);
 /* Returns true if a response that depends on the transaction's state need not wait. */
 bool txn_is_committed(const struct transaction *txn);
@@ -132,6 +147,7 @@ bool txn_is_committed(const struct transaction *txn);
 void txn_partitions_sort(struct txn_partitions *partitions);
 struct txn_partition *txn_partitions_find(struct txn_partitions partitions, struct wire_str topic,
                                           int32_t partition);
+bool txn_partitions_have_topic(struct txn_partitions partitions, struct wire_str topic);
 
 /* A topic and its partition numbers, from which the arrays of the wire messages are filled. */
 struct txn_topic {
@@ -160,6 +176,10 @@ int32_t txn_partitions_by_topic(struct txn_partitions partitions, struct arena *
 /* Returns the topic if it exists and has this partition, or else NULL. */
 const struct image_topic *txn_find_topic(const struct transactions *service, struct wire_str name,
                                          int32_t partition);
+/* Also returns NULL if the topic has another id, unless `id` is zero. */
+const struct image_topic *txn_find_topic_with_id(const struct transactions *service,
+                                                 struct wire_str name, const struct uuid *id,
+                                                 int32_t partition);
 /* Returns WARN at most once every few seconds, and otherwise DEBUG. */
 enum logger_level txn_warning_level(struct transactions *service);
 /* Returns a callback that runs `handle` again for the call when it is posted. Cancelling the call
@@ -182,8 +202,33 @@ void marker_memory_add(struct transaction *txn, struct marker_targets *added);
 void marker_memory_expire(struct transaction *txn);
 void marker_memory_free(struct transaction *txn);
 
+/* held_markers.c */
+
+/* Returns the known_deletion_offset of a transaction that begins now. */
+int64_t held_markers_newest_deletion(struct transactions *service);
+/* Returns true if a live partition still lacks the marker of an earlier transaction. */
+bool held_markers_include(const struct transaction *txn, const struct uuid *topic_id,
+                          int32_t partition);
+int64_t held_markers_bytes(const struct transaction_log_value *state);
+/* Sets the held markers of the transactional ID's next record, which may point into `txn`. */
+void held_markers_fill(const struct transaction *txn, struct transaction_log_value *next,
+                       struct arena *arena);
+/* Appends a record if markers were written since the last one. Returns a Kafka error code. */
+int16_t held_markers_save(struct transaction *txn);
+/* `result` is NULL if the request has failed. */
+void held_markers_on_response(struct transaction *txn, const struct uuid *topic_id,
+                              const struct write_txn_markers_response_marker *result);
+void held_markers_schedule(struct transaction *txn);
+/* Replaces txn->state.held_markers, which points into a replayed record, with a copy. */
+void held_markers_replay(struct transaction *txn);
+void held_markers_free(struct transaction *txn);
+
 /* marker_sender.c */
 
+/* Sends a held marker to the partitions that have a leader. `requests` owns the RPC entries. */
+void txn_send_held_marker(struct transaction *txn,
+                          const struct transaction_log_value_held_marker *held,
+                          struct txn_partitions partitions, struct list *requests);
 /* Sends the markers of a prepared transaction once its state is committed, then completes it. */
 void txn_completion_start(struct transaction *txn);
 void txn_completion_free(struct transaction *txn);

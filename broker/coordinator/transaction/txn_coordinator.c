@@ -79,7 +79,7 @@ static void expire_ids(struct coordinator_turn *turn)
             marker_memory_expire(txn);
         }
         if (txn != NULL && txn->state.transaction_status != TXN_ONGOING && !txn_is_prepared(txn) &&
-            txn->state.transaction_last_update_timestamp_ms <= cutoff_ms) {
+            txn->held == NULL && txn->state.transaction_last_update_timestamp_ms <= cutoff_ms) {
             txn_add_tombstone(&batch, txn);
         }
         if (txn == NULL || coordinator_batch_is_full(&batch)) {
@@ -120,6 +120,7 @@ static void resume_completions(struct coordinator_turn *turn)
     struct txn_shard *shard = CONTAINER_OF(turn, struct txn_shard, load_sweep.turn);
     struct transaction *txn;
     while ((txn = next_in_slice(shard, &shard->load_sweep)) != NULL) {
+        held_markers_schedule(txn);
         if (txn_is_prepared(txn) && txn->completion == NULL) {
             txn_completion_start(txn);
         }
@@ -191,6 +192,7 @@ void transactions_stop(struct transactions *service)
 void transactions_free(struct transactions *service)
 {
     transactions_stop(service);
+    arena_free(&service->deletions.arena);
     mem_free(service);
 }
 
@@ -200,10 +202,12 @@ struct coordinator *transactions_coordinator(struct transactions *service)
 }
 
 void transactions_set_image(struct transactions *service, const struct image *image,
-                            bool verify_partitions, int64_t producer_expiration_ms)
+                            const struct image_delta *delta, bool verify_partitions,
+                            int64_t producer_expiration_ms)
 {
     const struct image_topic *topic = image_topic_by_name(image, machine.topic);
     service->image = image;
+    service->deletions.is_stale |= delta->released_topics;
     service->verify_partitions = verify_partitions;
     service->producer_expiration_ms = producer_expiration_ms;
     service->transaction_version = image_feature_level(image, "transaction.version");

@@ -7,13 +7,20 @@
 
 enum { RECORD_TRANSACTION = 0, WARNING_INTERVAL_MS = 10000 };
 
-static int compare_partitions(const void *a, const void *b)
+static int compare_topic_names(const void *a, const void *b)
 {
     const struct txn_partition *x = a;
     const struct txn_partition *y = b;
     int32_t common = x->topic.size < y->topic.size ? x->topic.size : y->topic.size;
     int order = common > 0 ? memcmp(x->topic.data, y->topic.data, (size_t)common) : 0;
-    order = order != 0 ? order : x->topic.size - y->topic.size;
+    return order != 0 ? order : x->topic.size - y->topic.size;
+}
+
+static int compare_partitions(const void *a, const void *b)
+{
+    const struct txn_partition *x = a;
+    const struct txn_partition *y = b;
+    int order = compare_topic_names(a, b);
     return order != 0 ? order : COMPARE(x->partition, y->partition);
 }
 
@@ -38,6 +45,12 @@ struct txn_partition *txn_partitions_find(struct txn_partitions partitions, stru
 {
     struct txn_partition key = {.topic = topic, .partition = partition};
     return ARRAY_SEARCH(&key, partitions.items, partitions.count, compare_partitions);
+}
+
+bool txn_partitions_have_topic(struct txn_partitions partitions, struct wire_str topic)
+{
+    struct txn_partition key = {.topic = topic};
+    return ARRAY_SEARCH(&key, partitions.items, partitions.count, compare_topic_names) != NULL;
 }
 
 int32_t txn_partitions_by_topic(struct txn_partitions partitions, struct arena *arena,
@@ -122,7 +135,9 @@ void txn_free(struct transaction *txn)
     ASSERT(txn->completion == NULL);
     shard_scans_skip(&txn->shard->base, txn);
     marker_memory_free(txn);
-    coordinator_charge_add(&txn->charge, -txn_bytes(txn->hh.keylen, txn->partitions));
+    coordinator_charge_add(&txn->charge, -txn_bytes(txn->hh.keylen, txn->partitions) -
+                                             held_markers_bytes(&txn->state));
+    held_markers_free(txn);
     coordinator_charge_end(&txn->charge);
     HASH_DEL(txn->shard->txns, txn);
     mem_free(txn->partitions.items);
@@ -180,9 +195,11 @@ bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record
     mem_free(txn->partitions.items);
     txn->partitions = copy_partitions(&value);
     coordinator_charge_resize(&txn->charge, txn_bytes((size_t)id.size, txn->partitions) +
-                                                marker_memory_bytes(&txn->marker_targets));
+                                                marker_memory_bytes(&txn->marker_targets) +
+                                                held_markers_bytes(&value));
     txn->log_offset = record->log_offset;
     txn->state = value;
+    held_markers_replay(txn);
     txn->state.transaction_partitions.items = NULL;
     txn->state.transaction_partitions.count = 0;
     return true;
@@ -207,6 +224,15 @@ static bool is_valid_transition(const struct transaction *txn, int8_t to)
     }
 }
 
+/* Value version 1 adds the tagged fields. */
+static int16_t value_version(const struct txn_shard *shard,
+                             const struct transaction_log_value *state)
+{
+    return shard->service->transaction_version >= 1 || state->client_transaction_version > 0 ||
+           state->previous_producer_id >= 0 || state->known_deletion_offset > 0 ||
+           state->held_markers.count > 0;
+}
+
 int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
                   struct txn_partitions partitions)
 {
@@ -214,13 +240,22 @@ int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transactio
     ASSERT(is_valid_transition(txn, state.transaction_status));
     ASSERT(partitions.count == 0 || (state.transaction_status != TXN_EMPTY &&
                                      state.transaction_status < TXN_COMPLETE_COMMIT));
-    struct arena arena = {0};
-    /* Value version 1 adds the tagged fields, which a version 2 transaction cannot do without. */
-    int16_t version =
+    bool has_tags =
         shard->service->transaction_version >= 1 || state.client_transaction_version > 0;
-    state.previous_producer_id = version == 1 && txn != NULL ? txn->state.producer_id : -1;
+    state.previous_producer_id = has_tags && txn != NULL ? txn->state.producer_id : -1;
     state.next_producer_epoch = -1;
     state.transaction_last_update_timestamp_ms = env_wall_ms(shard->service->env);
+    return txn_store(shard, id, state, partitions);
+}
+
+int16_t txn_store(struct txn_shard *shard, struct wire_str id, struct transaction_log_value state,
+                  struct txn_partitions partitions)
+{
+    const struct transaction *txn = txn_find(shard, id);
+    struct arena arena = {0};
+    if (txn != NULL) {
+        held_markers_fill(txn, &state, &arena);
+    }
     state.transaction_partitions.count = state.transaction_status == TXN_EMPTY ? -1 : 0;
     if (partitions.count > 0) {
         TXN_FILL_TOPICS(&arena, state.transaction_partitions, topic, partition_ids, partitions);
@@ -228,7 +263,7 @@ int16_t txn_write(struct txn_shard *shard, struct wire_str id, struct transactio
     struct transaction_log_key key = {id};
     struct coordinator_batch batch = coordinator_batch_of(&shard->base);
     coordinator_batch_add(&batch, RECORD_TRANSACTION, &wire_transaction_log_key, &key,
-                          &wire_transaction_log_value, version, &state);
+                          &wire_transaction_log_value, value_version(shard, &state), &state);
     arena_free(&arena);
     int16_t error = coordinator_append(&batch);
     if (error != KAFKA_NONE) {
@@ -258,6 +293,14 @@ const struct image_topic *txn_find_topic(const struct transactions *service, str
     const struct image_topic *topic =
         name.size > 0 ? image_topic_by_text(service->image, name.data, (size_t)name.size) : NULL;
     return topic != NULL && partition >= 0 && partition < topic->partition_count ? topic : NULL;
+}
+
+const struct image_topic *txn_find_topic_with_id(const struct transactions *service,
+                                                 struct wire_str name, const struct uuid *id,
+                                                 int32_t partition)
+{
+    const struct image_topic *topic = txn_find_topic(service, name, partition);
+    return topic != NULL && (uuid_is_zero(id) || uuid_equal(id, &topic->id)) ? topic : NULL;
 }
 
 enum logger_level txn_warning_level(struct transactions *service)

@@ -5,6 +5,7 @@
 #include "broker/coordinator/transaction/verification.h"
 
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/replica/held_replicas.h"
 #include "common/base/assert.h"
 #include "common/wire/string_codec.h"
 
@@ -30,10 +31,17 @@ static struct replica *find_producer(const struct txn_verification *v,
     return replica;
 }
 
-static bool needs_confirmation(const struct txn_verification *v,
+/* In an undeleted topic, a transaction that is open since an earlier leader epoch may only lack its
+ * held marker. A batch of the next transaction, which can have the same producer epoch, must wait.
+ */
+static bool needs_confirmation(const struct txn_verification *v, const struct replica *replica,
                                const struct log_producer *producer)
 {
-    return v->enabled && (producer->txn_first_offset < 0 || producer->epoch != v->producer_epoch);
+    bool begins = producer->txn_first_offset < 0 || producer->epoch != v->producer_epoch;
+    if (held_topic_undelete_epoch(v->service->image, replica_topic_id(replica)) >= 0) {
+        return begins || producer->txn_first_offset < held_replicas_epoch_start(replica);
+    }
+    return v->enabled && begins;
 }
 
 int16_t txn_verification_recheck(const struct txn_verification *v,
@@ -43,7 +51,7 @@ int16_t txn_verification_recheck(const struct txn_verification *v,
     int16_t error;
     ASSERT(partition >= v->partitions && partition < v->partitions + v->count);
     struct replica *replica = find_producer(v, partition, &producer, &error);
-    if (replica == NULL || !needs_confirmation(v, &producer)) {
+    if (replica == NULL || !needs_confirmation(v, replica, &producer)) {
         return error;
     }
     if (replica_leader_epoch(replica) != partition->leader_epoch) {
@@ -105,15 +113,17 @@ static bool send_request(struct txn_verification *v)
         struct log_producer producer;
         struct replica *replica =
             partition->pending ? find_producer(v, partition, &producer, &partition->error) : NULL;
-        partition->pending = replica != NULL && needs_confirmation(v, &producer);
+        partition->pending = replica != NULL && needs_confirmation(v, replica, &producer);
         if (replica != NULL) {
             partition->leader_epoch = replica_leader_epoch(replica);
             partition->marker_offset = producer.marker_offset;
         }
         if (partition->pending) {
             partition->error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* This stays without a response. */
-            *MEM_PUSH(items, count, capacity) = (struct txn_partition){
-                .topic = wire_str(replica_topic(replica)), .partition = partition->partition};
+            *MEM_PUSH(items, count, capacity) =
+                (struct txn_partition){.topic = wire_str(replica_topic(replica)),
+                                       .partition = partition->partition,
+                                       .topic_id = partition->topic_id};
         }
     }
     int32_t broker_id = count > 0
@@ -134,6 +144,10 @@ static bool send_request(struct txn_verification *v)
             .producer_epoch = v->producer_epoch,
             .verify_only = v->level != TXN_CLIENT_V2};
         TXN_FILL_TOPICS(&entry->base.arena, entry->transaction.topics, name, partitions, asked);
+        FOR_EACH_MUTABLE(topic, entry->transaction.topics.items, entry->transaction.topics.count) {
+            topic->topic_id = asked.items->topic_id;
+            asked.items += topic->partitions.count;
+        }
         env_timer_set(v->service->env, &v->timer, v->started_ms + VERIFICATION_TIMEOUT_MS);
     }
     mem_free(items);

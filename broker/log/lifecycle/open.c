@@ -167,6 +167,8 @@ static void load_finished(struct task *task)
         log->state = LOG_BROKEN;
         if (!is_partition_error(task->error)) {
             dir_fail(log->dir, task->error, &load->opened.text);
+        } else if (task->error == ERR_NO_SPACE) {
+            held_logs_on_failed_write(log->dir);
         }
         report_opened(log, &load->opened);
         return;

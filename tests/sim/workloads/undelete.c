@@ -2,7 +2,9 @@
  * commits their offsets. After the faults it undeletes each topic that is still held, and reads it.
  *
  * Invariants:
- * - A leader has every acknowledged record of its topic, at its offset.
+ * - A leader has every acknowledged record of its topic, at its offset, unless an unclean
+ *   election has followed that record.
+ * - A transaction has the outcome that its producer was told, in all topics, and does not hang.
  * - A topic has its own config and its own group offset, not those of another topic of that name.
  * - Records are reported as lost, or need an unclean election, only after a fault of a disk.
  * - Finally no broker keeps the files of a purged topic. */
@@ -17,16 +19,20 @@
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "tests/sim/workloads/tiering.h"
+#include "tests/sim/workloads/transactions.h"
 
 enum { TIMEOUT_MS = 1500, THINK_MS = 80, PARTITIONS = 2, RECORDS_MAX = 200, GENERATIONS_MAX = 64 };
-enum { OFFSETS_PER_GENERATION = 1000000 };
+enum { OFFSETS_PER_GENERATION = 1000000, TXNS_MAX = 1000, TXN_TIMEOUT_MS = 5000 };
+enum txn_outcome { OUTCOME_UNKNOWN, OUTCOME_ABORTED, OUTCOME_COMMITTED };
 
-static const char name[] = "undo"; /* of the topics and of the group */
+static const char name[] = "undo"; /* of the topics, the group and the transactional id */
 static const char marking_config[] = "delete.retention.ms";
 
 struct acked_record {
     int32_t partition;
     int64_t offset;
+    int32_t leader_epoch; /* at most that of the append */
+    int txn;              /* 0 outside a transaction */
     char value[24];
 };
 
@@ -37,10 +43,12 @@ struct generation {
     struct acked_record records[RECORDS_MAX];
     int count;
     int64_t ends[PARTITIONS];
-    bool was_unclean[PARTITIONS];
-    int64_t acked_commit;   /* 0 if there is none */
-    int64_t unknown_commit; /* the first commit that may still take effect, or 0 */
-    int verified;           /* the records that were read, and then 1 for the group offset */
+    int32_t clean_since_epoch[PARTITIONS];
+    int last_txn[PARTITIONS]; /* A transaction sends a partition at most one batch. */
+    int32_t commit_epoch;     /* at most the coordinator epoch of acked_commit */
+    int64_t acked_commit;     /* 0 if there is none */
+    int64_t unknown_commit;   /* the first commit that may still take effect, or 0 */
+    int verified;             /* the records that were read, and then 1 for the group offset */
 };
 
 struct undelete_workload {
@@ -52,12 +60,51 @@ struct undelete_workload {
     struct generation generations[GENERATIONS_MAX];
     int count;
     struct acked_record record; /* of the request in flight */
-    const char *pending;        /* NULL if nothing is left to do */
+    int32_t commit_epoch;       /* of the request in flight */
+    int64_t producer_id;        /* -1 until InitProducerId succeeds */
+    int16_t producer_epoch;
+    int txn; /* the number of the current transaction, from 1 */
+    bool is_txn_open;
+    enum txn_outcome requested; /* by the EndTxn in flight */
+    enum txn_outcome outcomes[TXNS_MAX];
+    const char *pending; /* NULL if nothing is left to do */
 };
 
 static const struct image *image_of(const struct undelete_workload *w)
 {
     return checker_committed_image(w->actor.simulation->checker);
+}
+
+/* Returns the partition that has the group or the transactional id, or NULL. */
+static const struct image_partition *coordinator_of(const struct undelete_workload *w,
+                                                    const char *topic_name)
+{
+    const struct image_topic *topic = image_topic_by_name(image_of(w), topic_name);
+    return topic != NULL
+               ? topic
+                     ->partitions[coordinator_partition_for(wire_str(name), topic->partition_count)]
+               : NULL;
+}
+
+/* Returns the oldest leader epoch in which a broker could now append to the partition. */
+static int32_t oldest_leader_epoch(const struct undelete_workload *w, const struct uuid *id,
+                                   int32_t index)
+{
+    int32_t epoch = image_partition_of(image_of(w), id, index)->leader_epoch;
+    FOR_EACH(server, w->actor.simulation->servers, w->actor.simulation->broker_count) {
+        const struct replica *replica = server->broker != NULL && server->broker->replicas != NULL
+                                            ? replicas_find(server->broker->replicas, id, index)
+                                            : NULL;
+        if (replica != NULL && replica_leader_epoch(replica) < epoch) {
+            epoch = replica_leader_epoch(replica);
+        }
+    }
+    return epoch > 0 ? epoch : 0;
+}
+
+static bool must_survive(const struct generation *g, const struct acked_record *record)
+{
+    return record->leader_epoch >= g->clean_since_epoch[record->partition];
 }
 
 static struct call *begin(struct undelete_workload *w, struct generation *g, int16_t key,
@@ -139,6 +186,60 @@ static void delete_topic(struct undelete_workload *w, struct generation *g)
     send_to(call, cluster_any());
 }
 
+static void on_initialized(struct call *call, const struct client_result *result)
+{
+    struct undelete_workload *w = call->ctx;
+    const struct init_producer_id_response *response = result->response;
+    w->in_flight = false;
+    if (result->error == ERR_NONE) {
+        w->producer_id = response->producer_id;
+        w->producer_epoch = response->producer_epoch;
+    }
+}
+
+static void on_ended(struct call *call, const struct client_result *result)
+{
+    struct undelete_workload *w = call->ctx;
+    const struct end_txn_response *response = result->response;
+    w->in_flight = false;
+    if (result->error == ERR_NONE &&
+        (response->error_code == 0 || w->requested == OUTCOME_ABORTED)) {
+        w->outcomes[w->txn] = w->requested;
+    }
+    /* After any failure, the producer starts again as a new instance. */
+    w->producer_id = result->error == ERR_NONE ? response->producer_id : -1;
+    w->producer_epoch = result->error == ERR_NONE ? response->producer_epoch : -1;
+    w->is_txn_open = false;
+    w->txn++;
+}
+
+/* Initializes the producer, or ends its transaction. It uses the protocol of KIP-890. */
+static void step_transaction(struct undelete_workload *w)
+{
+    struct simulation *run = w->actor.simulation;
+    const struct image_partition *coordinator = coordinator_of(w, TXN_STATE_TOPIC);
+    if (coordinator == NULL || coordinator->leader < 0) {
+        return;
+    }
+    int32_t broker_id = coordinator->leader;
+    struct call *call;
+    if (w->is_txn_open) {
+        w->requested = random_chance(run, 60) ? OUTCOME_COMMITTED : OUTCOME_ABORTED;
+        call = begin(w, NULL, WIRE_END_TXN, 5, on_ended);
+        *(struct end_txn_request *)call->body = (struct end_txn_request){
+            wire_str(name), w->producer_id, w->producer_epoch, w->requested == OUTCOME_COMMITTED};
+        faults_on_coordinator_write(run, broker_id);
+    } else {
+        call = begin(w, NULL, WIRE_INIT_PRODUCER_ID, 5, on_initialized);
+        *(struct init_producer_id_request *)call->body =
+            (struct init_producer_id_request){.transactional_id = wire_str(name),
+                                              .transaction_timeout_ms = TXN_TIMEOUT_MS,
+                                              .producer_id = -1,
+                                              .producer_epoch = -1};
+    }
+    send_to(call, cluster_broker(broker_id));
+}
+
 static void on_produced(struct call *call, const struct client_result *result)
 {
     struct undelete_workload *w = call->ctx;
@@ -166,6 +267,17 @@ static void produce(struct undelete_workload *w, struct generation *g)
     struct bytes bytes = {0};
     int size = snprintf(w->record.value, sizeof w->record.value, "<undo %" PRId64 ">", ++w->serial);
     batch_builder_init(&builder);
+    w->record.leader_epoch = oldest_leader_epoch(w, &g->id, w->record.partition);
+    w->record.txn = 0;
+    if (w->producer_id >= 0 && w->txn < TXNS_MAX && g->last_txn[w->record.partition] != w->txn) {
+        w->record.txn = g->last_txn[w->record.partition] = w->txn;
+        w->is_txn_open = true;
+        body->transactional_id = wire_str(name);
+        builder.flags = BATCH_TRANSACTIONAL;
+        builder.producer_id = w->producer_id;
+        builder.producer_epoch = w->producer_epoch;
+        builder.base_sequence = 0;
+    }
     batch_builder_add(&builder, env_wall_ms(w->actor.env), (struct wire_bytes){NULL, -1},
                       (struct wire_bytes){(const uint8_t *)w->record.value, size}, NULL, 0);
     enum err error = batch_build(&builder, &bytes, NULL);
@@ -192,6 +304,7 @@ static void on_committed(struct call *call, const struct client_result *result)
     w->in_flight = false;
     if (result->error == ERR_NONE && response->topics.items->partitions.items->error_code == 0) {
         g->acked_commit = offset;
+        g->commit_epoch = w->commit_epoch;
         return;
     }
     if (result->error != ERR_NONE && g->unknown_commit == 0) {
@@ -204,6 +317,12 @@ static void commit(struct undelete_workload *w, struct generation *g)
 {
     struct call *call = begin(w, g, WIRE_OFFSET_COMMIT, 10, on_committed);
     struct offset_commit_request *body = call->body;
+    const struct image_topic *offsets = image_topic_by_name(image_of(w), TXN_OFFSETS_TOPIC);
+    w->commit_epoch =
+        offsets == NULL ? 0
+                        : oldest_leader_epoch(
+                              w, &offsets->id,
+                              coordinator_partition_for(wire_str(name), offsets->partition_count));
     body->group_id = wire_str(name);
     ITEMS_NEW(&call->arena, body->topics, 1)->topic_id = g->id;
     ITEMS_NEW(&call->arena, body->topics.items->partitions, 1)->committed_offset =
@@ -211,10 +330,11 @@ static void commit(struct undelete_workload *w, struct generation *g)
     send_to(call, cluster_coordinator(name));
 }
 
-/* These faults also lose the records of topics that were never deleted. */
-static bool may_lose_anything(const struct simulation *run)
+/* Returns true if the coordinator may have lost what it wrote in that epoch. */
+static bool is_unclean_since(const struct undelete_workload *w, const char *topic, int32_t epoch)
 {
-    return run->may_have_lost_records && run->is_unsynced;
+    const struct image_partition *coordinator = coordinator_of(w, topic);
+    return coordinator != NULL && coordinator->clean_since_epoch > epoch;
 }
 
 static void on_offset_fetched(struct call *call, const struct client_result *result)
@@ -233,7 +353,8 @@ static void on_offset_fetched(struct call *call, const struct client_result *res
     int64_t lowest = g->unknown_commit > 0 && g->unknown_commit < g->acked_commit
                          ? g->unknown_commit
                          : g->acked_commit;
-    if ((lowest > 0 && offset < lowest && !may_lose_anything(w->actor.simulation)) ||
+    if ((lowest > 0 && offset < lowest &&
+         !is_unclean_since(w, TXN_OFFSETS_TOPIC, g->commit_epoch)) ||
         (offset >= 0 && offset / OFFSETS_PER_GENERATION != g - w->generations)) {
         report_violation(&w->actor.simulation->status,
                          "undelete: the group's offset is %" PRId64 ", but %" PRId64
@@ -255,6 +376,21 @@ static void verify_offset(struct undelete_workload *w, struct generation *g)
     send_to(call, cluster_coordinator(name));
 }
 
+static void check_outcome(struct undelete_workload *w, const struct fetch_response_partition *in)
+{
+    bool is_aborted =
+        ARRAY_FIND(txn, in->aborted_transactions.items, in->aborted_transactions.count,
+                   txn->first_offset == w->record.offset) != NULL;
+    enum txn_outcome *outcome = &w->outcomes[w->record.txn];
+    if (*outcome == (is_aborted ? OUTCOME_COMMITTED : OUTCOME_ABORTED)) {
+        report_violation(&w->actor.simulation->status,
+                         "undelete: transaction %d is wrongly %s in %s-%d at offset %" PRId64,
+                         w->record.txn, is_aborted ? "aborted" : "committed", name,
+                         w->record.partition, w->record.offset);
+    }
+    *outcome = is_aborted ? OUTCOME_ABORTED : OUTCOME_COMMITTED;
+}
+
 static void on_fetched(struct call *call, const struct client_result *result)
 {
     struct undelete_workload *w = call->ctx;
@@ -272,6 +408,9 @@ static void on_fetched(struct call *call, const struct client_result *result)
                          "undelete: %s-%d lacks %s at offset %" PRId64, name, w->record.partition,
                          w->record.value, w->record.offset);
     }
+    if (w->record.txn > 0 && ((const struct fetch_request *)call->body)->isolation_level == 1) {
+        check_outcome(w, response->responses.items->partitions.items);
+    }
     g->verified++;
     actor_after(&w->actor, 1);
 }
@@ -281,13 +420,16 @@ static void verify_record(struct undelete_workload *w, struct generation *g)
     w->record = g->records[g->verified];
     const struct image_partition *state =
         image_partition_of(image_of(w), &g->id, w->record.partition);
-    if (g->was_unclean[w->record.partition] || may_lose_anything(w->actor.simulation)) {
+    if (!must_survive(g, &w->record)) {
         g->verified++;
     } else if (state->leader >= 0) {
         struct call *call = begin(w, g, WIRE_FETCH, 13, on_fetched);
         struct fetch_request *body = call->body;
         body->max_wait_ms = 200;
         body->min_bytes = 1;
+        /* In any topic, an unclean election can lose a marker or a decision. */
+        body->isolation_level =
+            state->clean_since_epoch == 0 && !is_unclean_since(w, TXN_STATE_TOPIC, 0);
         ITEMS_NEW(&call->arena, body->topics, 1)->topic_id = g->id;
         struct fetch_request_partition *part =
             ITEMS_NEW(&call->arena, body->topics.items->partitions, 1);
@@ -358,16 +500,19 @@ static struct generation *check_live(struct undelete_workload *w)
             server != NULL && server->broker != NULL && server->broker->replicas != NULL
                 ? replicas_find(server->broker->replicas, &g->id, i)
                 : NULL;
-        if (state->clean_since_epoch > 0 && !g->was_unclean[i]) {
-            g->was_unclean[i] = true;
+        if (state->clean_since_epoch > g->clean_since_epoch[i]) {
+            g->clean_since_epoch[i] = state->clean_since_epoch;
             note_loss(w, g, i, "has needed an unclean election");
         }
+        int64_t end = 0;
+        FOR_EACH(record, g->records, g->count) {
+            end = record->partition == i && must_survive(g, record) ? record->offset + 1 : end;
+        }
         if (leader != NULL && replica_check(leader, state->leader_epoch, true) == KAFKA_NONE &&
-            !g->was_unclean[i] && !may_lose_anything(run) &&
-            log_end(replica_log(leader)) < g->ends[i]) {
+            log_end(replica_log(leader)) < end) {
             report_violation(&run->status,
                              "undelete: broker %d leads %s-%d without offset %" PRId64,
-                             state->leader, name, i, g->ends[i] - 1);
+                             state->leader, name, i, end - 1);
         }
     }
     return g;
@@ -440,6 +585,9 @@ static void step(struct actor *actor)
     w->pass = run->final_crash_done;
     if (run->recovering) {
         w->pending = wind_up(w, live);
+    } else if (run->transactions != NULL && (w->producer_id < 0 || w->is_txn_open) &&
+               random_chance(run, 20)) {
+        step_transaction(w);
     } else if (held_topic_exists(image_of(w), &other->id) && what < (live == NULL ? 20 : 4)) {
         alter(w, &other->id, random_chance(run, 8));
     } else if (live == NULL) {
@@ -474,6 +622,8 @@ struct actor *undelete_workload_new(struct simulation *run)
     static const struct actor_ops ops = {
         .step = step, .finished = finished, .describe = describe, .free = undelete_free};
     struct undelete_workload *w = mem_zalloc(sizeof *w);
+    w->producer_id = -1;
+    w->txn = 1;
     w->pending = "the topics have not been verified";
     actor_init(&w->actor, &ops, run, "undelete");
     return &w->actor;
