@@ -8,16 +8,20 @@ The node goes back once from the metadata log and once from a snapshot. It serve
 comes forward again.
 """
 import os
+import struct
 import subprocess
 import sys
 import tempfile
+import threading
 from pathlib import Path
 
 sys.dont_write_bytecode = True
 from self_healing import TIMEOUT_S, Node  # noqa: E402
+from backup_fixture import ADD_PARTITIONS_TO_TXN, Transaction  # noqa: E402
 from cluster_fixture import BARNABAS, BARNABASD, KAFKA_TIMEOUTS, Cluster  # noqa: E402
 from differential.tiered_fixture import PLUGIN, Store, local_segments  # noqa: E402
 from kafka_client import Conn  # noqa: E402
+from retrying_client import Client, one_topic  # noqa: E402
 from rolling_upgrade import build_commit  # noqa: E402
 
 RECORDS = 20
@@ -35,7 +39,9 @@ class BackedUpCluster(Cluster):
 
     def __init__(self, *settings):
         super().__init__(1, *KAFKA_TIMEOUTS, 'log.cleaner.dedupe.buffer.size=2097152', 'log.segment.delete.delay.ms=100',
-                         'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', *settings)
+                         'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1',
+                         *('transaction.state.log.%s=1' % name for name in ('num.partitions', 'replication.factor', 'min.isr')),
+                         *settings)
         self.node, = self.brokers
         self.common_settings = self.node.settings
         self.records, self.end_offsets = {}, {}
@@ -45,8 +51,10 @@ class BackedUpCluster(Cluster):
         self.node.program = program
         self.node.settings = self.common_settings + NEW_SETTINGS * (program == BARNABASD)
         self.node.start()
+        self.client = Client({self.node.node_id: self.node.address}, threading.Event(), threading.Event())
 
     def stop(self):
+        self.client.close()
         self.node.check_log()
         assert self.node.stop(TIMEOUT_S) in (0, 143), self.node.log()[-5000:]
 
@@ -83,7 +91,10 @@ def go_back_and_forward(program, store_settings, from_snapshot):
         for topic, configs in TOPICS.items():
             assert conn.create_topic(topic, 1, 1, configs) == 0
             cluster.write(topic)
+        transaction = Transaction(cluster, 'with-held-marker', [])
+        transaction.call(ADD_PARTITIONS_TO_TXN, struct.pack('>qh', *transaction.producer) + one_topic('held', [struct.pack('>i', 0)]))
         assert conn.delete_topic('held') == 0 and conn.delete_topic('undeleted') == 0
+    transaction.end(True)
     del cluster.records['held']
     cluster.command('topic', 'undelete', 'undeleted')
     cluster.restore('table', 'downloaded')
@@ -97,6 +108,7 @@ def go_back_and_forward(program, store_settings, from_snapshot):
     assert cluster.held_directories()
 
     cluster.run(program)
+    transaction.end(True)  # This retry succeeds only if the record with the held marker was loaded.
     for topic in cluster.records:
         cluster.write(topic)
     cluster.check_records()
