@@ -8,9 +8,13 @@
  * Failure modes:
  * - A broker erases held replicas without asking when it needs the space. Its heartbeats report
  *   that for the listing. Safety rests only on the confirmation of the directory.
+ * - A broker restarts uncleanly, and its held replicas may lack unsynced records. As in a live
+ *   topic (KIP-966), they can then lead only as the last known leader. STORED_UNDELETED has the
+ *   metadata offset of each broker's last such restart, under its decimal id.
  * - The tables fill up. The principals that hold the most lose their oldest topics. */
 #include "broker/controller/deleted_topics.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -23,6 +27,8 @@ enum {
     DEFAULT_RETENTION_MS = 24 * 3600 * 1000,
     PURGE_INTERVAL_MS = 1000,
     PRINCIPAL_CHARS_MAX = 200,
+    /* In a list of complete replicas: the replica was only the last known leader. */
+    ONLY_LAST_KNOWN = -2,
     /* A deletion and an undelete must each fit in one metadata batch. */
     HELD_PARTITIONS_MAX = 15000,
     HOLD_BATCH_BYTES_MAX = 4 << 20,
@@ -108,7 +114,7 @@ static struct held_topic_state_partition save_partition(const struct image *imag
                                                .removing = BORROWED_IDS(partition->removing)};
     struct image_ids eligible =
         partition->elr.count > 0 ? partition->elr : partition->last_known_elr;
-    ITEMS_RESERVE(arena, saved.complete, partition->replicas.count);
+    ITEMS_RESERVE(arena, saved.complete, partition->replicas.count + 1);
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         int32_t id = partition->replicas.ids[i];
         const struct image_broker *broker = image_broker(image, id);
@@ -120,6 +126,9 @@ static struct held_topic_state_partition save_partition(const struct image *imag
             (image_has_directory(broker, directory) || held_directory_is_unconfirmed(directory))) {
             saved.complete.items[saved.complete.count++] = id;
         }
+    }
+    if (partition->isr.count == 0 && partition->elr.count == 0) {
+        saved.complete.items[saved.complete.count++] = ONLY_LAST_KNOWN;
     }
     return saved;
 }
@@ -372,11 +381,33 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
     }
 }
 
+void deleted_topics_on_unclean_restart(const struct image *image, int32_t broker_id,
+                                       struct record_list *records)
+{
+    struct arena arena = {0};
+    if (stored_table_count(image, STORED_HELD_TOPICS) > 0 &&
+        stored_table_room(image, STORED_UNDELETED) > 0) {
+        stored_table_put(records, STORED_UNDELETED, arena_printf(&arena, "%d", (int)broker_id),
+                         arena_printf(&arena, "%lld", (long long)image_offset(image)));
+    }
+    arena_free(&arena);
+}
+
+static bool has_restarted_uncleanly(const struct image *image, const struct held_topic *topic,
+                                    int32_t broker_id)
+{
+    char key[16];
+    snprintf(key, sizeof key, "%d", (int)broker_id);
+    const char *offset = stored_table_get(image, STORED_UNDELETED, key);
+    return offset != NULL && strtoll(offset, NULL, 10) >= topic->deleted_offset;
+}
+
 static void add_undeleted_partition(const struct image *image, const struct held_topic *topic,
                                     const struct held_topic_state *state, int32_t index,
                                     struct arena *arena, struct record_list *records)
 {
     const struct held_topic_state_partition *saved = &state->partitions.items[index];
+    struct image_ids complete = {saved->complete.items, saved->complete.count};
     struct partition_record record = {
         .partition_id = index,
         .topic_id = topic->topic_id,
@@ -393,13 +424,19 @@ static void add_undeleted_partition(const struct image *image, const struct held
     ITEMS_RESERVE(arena, record.directories, saved->replicas.count);
     FOR_EACH_ITEM(id, saved->replicas) {
         record.directories.items[record.directories.count++] = uuid_from_number(DIRECTORY_HELD);
-        if (ids_contain((struct image_ids){saved->complete.items, saved->complete.count}, *id)) {
+        if (ids_contain(complete, *id) && image_broker(image, *id) != NULL) {
             record.isr.items[record.isr.count++] = *id;
         }
     }
     if (elr_enabled(image)) {
-        record.eligible_leader_replicas.items = record.isr.items;
-        record.eligible_leader_replicas.count = record.isr.count;
+        int32_t *elr = ITEMS_RESERVE(arena, record.eligible_leader_replicas, record.isr.count);
+        record.eligible_leader_replicas.count = 0;
+        FOR_EACH_ITEM(id, record.isr) {
+            if (!ids_contain(complete, ONLY_LAST_KNOWN) &&
+                !has_restarted_uncleanly(image, topic, *id)) {
+                elr[record.eligible_leader_replicas.count++] = *id;
+            }
+        }
         /* This replica leads if unclean shutdowns empty the ELR, as a last leader would. */
         record.last_known_elr.items = record.isr.items;
         record.last_known_elr.count = MIN(record.isr.count, 1);

@@ -23,6 +23,9 @@ void restores_prune(struct controller *controller, struct record_list *records);
 void deleted_topics_on_heartbeat(const struct controller *controller,
                                  const struct broker_heartbeat_request *request,
                                  struct record_list *records);
+/* Adds the record that keeps the broker's held replicas out of the ELR after an undelete. */
+void deleted_topics_on_unclean_restart(const struct image *image, int32_t broker_id,
+                                       struct record_list *records);
 
 void list_deleted_topics_handle(struct controller *controller, struct api_call *call,
                                 struct record_list *records);

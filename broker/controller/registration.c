@@ -1,6 +1,7 @@
 /* BrokerRegistration, UnregisterBroker and ControllerRegistration (KIP-631, 858, 919). */
 #include <inttypes.h>
 
+#include "broker/controller/deleted_topics.h"
 #include "broker/controller/broker_failover.h"
 #include "common/wire/messages.h"
 
@@ -262,6 +263,9 @@ void broker_registration_handle(struct controller *controller, struct api_call *
             .is_clean_restart = !unclean};
         if (!failover_retire(controller, retirement, records)) {
             return;
+        }
+        if (unclean) {
+            deleted_topics_on_unclean_restart(controller->image, request->broker_id, records);
         }
         record.fenced = true;
         record.broker_epoch =

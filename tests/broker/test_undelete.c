@@ -210,6 +210,26 @@ static void test_only_a_complete_replica_leads(void **state)
     assert_int_equal(read_from(0), 10);
 }
 
+static void test_a_replica_that_restarted_uncleanly_is_not_eligible(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    brokers_set_topic_config(t, "t", "flush.messages", "1000");
+    brokers_reassign(t, "t", (int32_t[]){3, 2}, 2);
+    brokers_run(t, 3000);
+    brokers_produce(t, "t", 10);
+    delete_topic();
+    brokers_kill(t, 3);
+    brokers_start(t, 3);
+    brokers_stop(t, 2);
+    brokers_run(t, 5000);
+    assert_int_equal(ALTER(id), 0);
+    assert_int_equal(brokers_partition(t, 1, "t")->leader, -1);
+    brokers_start(t, 2);
+    brokers_await_isr(t, 1, "t", 2);
+    assert_int_equal(read_from(0), 10);
+}
+
 static void test_a_short_replica_needs_an_unclean_election(void **state)
 {
     (void)state;
@@ -602,6 +622,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_transactional_id_expires_only_after_the_purge, stop),
         cmocka_unit_test_teardown(test_a_newer_topic_does_not_stand_in_for_the_held_one, stop),
         cmocka_unit_test_teardown(test_a_failed_metadata_write_reclaims_only_its_own_volume, stop),
+        cmocka_unit_test_teardown(test_a_replica_that_restarted_uncleanly_is_not_eligible, stop),
         cmocka_unit_test(test_keeps_the_state_of_share_groups),
         cmocka_unit_test_teardown(test_keeps_remote_segments_until_the_purge, stop),
         cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop),

@@ -35,7 +35,16 @@ struct committed_log {
     bool is_lost;
 };
 
+struct reported_election {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t epoch;
+};
+
 struct election_checker {
+    struct reported_election *reported; /* of all topics, also the untracked ones */
+    size_t reported_count;
+    size_t reported_capacity;
     struct simulation *run;
     struct run_status status;
     struct committed_log logs[TRACKED_LOGS_MAX];
@@ -115,11 +124,25 @@ static bool check_elections(void *ctx, const struct image_topic *topic)
             after->leader_epoch > self->logs[tracked].reported_epoch) {
             self->logs[tracked].reported_epoch = after->leader_epoch;
         }
+        if (after->recovery == IMAGE_RECOVERING &&
+            unclean_count(self->controller) > self->unclean_counts[at]) {
+            *MEM_PUSH(self->reported, self->reported_count, self->reported_capacity) =
+                (struct reported_election){topic->id, i, after->leader_epoch};
+        }
         if (after->clean_since_epoch == after->leader_epoch) {
             check_winner(self, topic->name, before, after);
         }
     }
     return true;
+}
+
+bool election_checker_reported_after(const struct simulation *run, const struct uuid *topic_id,
+                                     int32_t partition, int32_t epoch)
+{
+    const struct election_checker *self = run->elections;
+    return ARRAY_FIND(item, self->reported, self->reported_count,
+                      item->epoch > epoch && item->partition == partition &&
+                          uuid_equal(&item->topic_id, topic_id)) != NULL;
 }
 
 static void check_controller(struct election_checker *self, const struct server *server)
@@ -349,5 +372,6 @@ void election_checker_finish(struct simulation *run)
     for (int i = 0; i < SERVERS_MAX; i++) {
         image_free(self->images[i]);
     }
+    mem_free(self->reported);
     mem_free(self);
 }

@@ -12,6 +12,9 @@ void election_checker_step(struct simulation *run);
 void election_checker_on_server_exit(struct simulation *run, const struct server *server);
 /* Returns true once a leader lacks committed records, so that the other checks no longer apply. */
 bool election_checker_has_loss(const struct simulation *run);
+/* Returns true if a controller has reported an election after that leader epoch as unclean. */
+bool election_checker_reported_after(const struct simulation *run, const struct uuid *topic_id,
+                                     int32_t partition, int32_t epoch);
 /* After such a loss, runs until the cluster has recovered. Frees the checker. */
 void election_checker_finish(struct simulation *run);
 

@@ -18,6 +18,7 @@
 #include "common/base/assert.h"
 #include "common/base/mem.h"
 #include "common/wire/batch.h"
+#include "tests/sim/checkers/elections.h"
 #include "tests/sim/workloads/tiering.h"
 #include "tests/sim/workloads/transactions.h"
 
@@ -102,9 +103,14 @@ static int32_t oldest_leader_epoch(const struct undelete_workload *w, const stru
     return epoch > 0 ? epoch : 0;
 }
 
-static bool must_survive(const struct generation *g, const struct acked_record *record)
+/* Returns true if a live partition may have lost what it committed in that leader epoch. Without
+ * fsync, that includes the election of the last known leader, if the controller has reported it. */
+static bool may_have_lost(const struct undelete_workload *w, const struct uuid *id, int32_t index,
+                          int32_t epoch)
 {
-    return record->leader_epoch >= g->clean_since_epoch[record->partition];
+    const struct simulation *run = w->actor.simulation;
+    return image_partition_of(image_of(w), id, index)->clean_since_epoch > epoch ||
+           (run->is_unsynced && election_checker_reported_after(run, id, index, epoch));
 }
 
 static struct call *begin(struct undelete_workload *w, struct generation *g, int16_t key,
@@ -334,7 +340,8 @@ static void commit(struct undelete_workload *w, struct generation *g)
 static bool is_unclean_since(const struct undelete_workload *w, const char *topic, int32_t epoch)
 {
     const struct image_partition *coordinator = coordinator_of(w, topic);
-    return coordinator != NULL && coordinator->clean_since_epoch > epoch;
+    return coordinator != NULL && may_have_lost(w, &image_topic_by_name(image_of(w), topic)->id,
+                                                coordinator->partition, epoch);
 }
 
 static void on_offset_fetched(struct call *call, const struct client_result *result)
@@ -420,7 +427,7 @@ static void verify_record(struct undelete_workload *w, struct generation *g)
     w->record = g->records[g->verified];
     const struct image_partition *state =
         image_partition_of(image_of(w), &g->id, w->record.partition);
-    if (!must_survive(g, &w->record)) {
+    if (may_have_lost(w, &g->id, w->record.partition, w->record.leader_epoch)) {
         g->verified++;
     } else if (state->leader >= 0) {
         struct call *call = begin(w, g, WIRE_FETCH, 13, on_fetched);
@@ -428,8 +435,8 @@ static void verify_record(struct undelete_workload *w, struct generation *g)
         body->max_wait_ms = 200;
         body->min_bytes = 1;
         /* In any topic, an unclean election can lose a marker or a decision. */
-        body->isolation_level =
-            state->clean_since_epoch == 0 && !is_unclean_since(w, TXN_STATE_TOPIC, 0);
+        body->isolation_level = !may_have_lost(w, &g->id, w->record.partition, 0) &&
+                                !is_unclean_since(w, TXN_STATE_TOPIC, 0);
         ITEMS_NEW(&call->arena, body->topics, 1)->topic_id = g->id;
         struct fetch_request_partition *part =
             ITEMS_NEW(&call->arena, body->topics.items->partitions, 1);
@@ -506,7 +513,9 @@ static struct generation *check_live(struct undelete_workload *w)
         }
         int64_t end = 0;
         FOR_EACH(record, g->records, g->count) {
-            end = record->partition == i && must_survive(g, record) ? record->offset + 1 : end;
+            end = record->partition == i && !may_have_lost(w, &g->id, i, record->leader_epoch)
+                      ? record->offset + 1
+                      : end;
         }
         if (leader != NULL && replica_check(leader, state->leader_epoch, true) == KAFKA_NONE &&
             log_end(replica_log(leader)) < end) {
