@@ -11,13 +11,14 @@ static struct tiered_replica_state get_state(void *ctx)
     const struct replica *replica = ctx;
     const struct replica_manager *manager = replica->manager;
     bool has_session = env_now_ms(manager->env) < manager->isolation.expires_ms;
-    return (struct tiered_replica_state){.settings = &replica->settings->tiered,
-                                         .leader_epoch = replica->leader_epoch,
-                                         .is_leader = replica->leading &&
-                                                      !replica_is_isolated(replica) &&
-                                                      !replica_is_restoring(replica),
-                                         .has_session = has_session,
-                                         .high_watermark = replica->high_watermark};
+    return (struct tiered_replica_state){
+        .settings = &replica->settings->tiered,
+        .leader_epoch = replica->leader_epoch,
+        .is_leader =
+            replica->leading && !replica_is_isolated(replica) && !replica_is_restoring(replica),
+        .has_session = has_session,
+        .high_watermark = replica->high_watermark,
+        .leading_since_ms = replica->leading ? replica->epoch_start_ms : INT64_MAX};
 }
 
 static void advance_start(void *ctx, int64_t start_offset)

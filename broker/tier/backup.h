@@ -98,6 +98,8 @@ enum err description_delete(const struct tier *tier, struct env_fs *fs, struct t
                             struct err_text *text);
 
 /* backup_target.c */
+/* Begins to note when the records of a newly attached replica arrive. */
+void backup_target_attach(struct tiered_partition *partition);
 /* Rolls the replica's log in time for its target, and notes when its records arrive. */
 void backup_target_review(struct tiered_partition *partition);
 

@@ -87,7 +87,7 @@ struct tiered_partition *tiered_partition_attach(struct tier *tier, const char *
     tiered->start.attached_ms = env_now_ms(tier->env);
     tiered->synced_epoch = -1;
     tiered->verified_end = -1;
-    tiered->exposure = (struct exposure){{{0, env_now_ms(tier->env)}}, 1, .described_epoch = -1};
+    backup_target_attach(tiered);
     tiered->discard = (struct log_discard_wait){0};
     tiered->overdue = (struct overdue_records){.attached_end = log_end(log)};
     tiered->damage.repair_offset = -1;

@@ -82,6 +82,7 @@ struct tiered_replica_state {
     bool is_leader; /* The replica serves as leader, and has no reason to think it was replaced. */
     bool has_session; /* The broker's session with the controller has not expired. */
     int64_t high_watermark;
+    int64_t leading_since_ms; /* The monotonic start of its epoch, or INT64_MAX for a follower. */
 };
 
 /* The replica's side of a tiered partition. `replica` is the pointer that was attached. */

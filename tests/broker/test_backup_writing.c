@@ -329,6 +329,7 @@ static int64_t compact_during_an_outage(int broker_count)
     int64_t end = described()->end_offset;
     tiered_set_outage(t, true);
     brokers_run(t, 2 * TIER_TRANSIT_MS);
+    put("spacer", arena_printf(&arena, "%250d", 0)); /* The tombstone gets another segment. */
     put("erased", NULL);
     for (int i = 0; i < 6; i++) {
         put(i < 5 ? arena_printf(&arena, "key %d", i) : "replaced",
@@ -769,6 +770,24 @@ static void a_formerly_compacted_topic_is_tiered_without_listing(void **state)
     tiered_await_local_start(t, 1, "t", 5);
 }
 
+static void exposure_includes_the_time_before_a_config_change(void **state)
+{
+    (void)state;
+    start_cluster(ONE_BROKER);
+    brokers_create_topic(t, "t");
+    fail_puts(".log");
+    put("key", "exposed");
+    int64_t sent_ms = env_now_ms(first_tier()->env);
+    sim_node_wall_offset(brokers_get(t, 1)->node, -60000);
+    brokers_run(t, 3000);
+    for (int i = 0; i < 2; i++) {
+        configure(i == 0 ? "remote.backup.target.ms" : "remote.storage.enable",
+                  i == 0 ? "2000" : "true");
+        brokers_run(t, 3000);
+        assert_true(replica_backup(leader()).status.exposed_since_ms <= sent_ms);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -801,6 +820,7 @@ int main(void)
         cmocka_unit_test_teardown(an_equal_size_does_not_make_a_copy_current, end_cluster),
         cmocka_unit_test_teardown(a_formerly_compacted_topic_is_tiered_without_listing,
                                   end_cluster),
+        cmocka_unit_test_teardown(exposure_includes_the_time_before_a_config_change, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
