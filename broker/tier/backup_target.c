@@ -10,7 +10,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#include "broker/metadata/restores.h"
 #include "broker/tier/backup.h"
 
 enum { REVIEWS_PER_TARGET = 16, REVIEW_PAUSE_MIN_MS = 50 };
@@ -67,12 +66,7 @@ void backup_target_attach(struct tiered_partition *partition)
             MIN(now_ms, partition->ops->state(partition->replica).leading_since_ms);
     }
     note_arrival(partition, (struct arrival){log_end(partition->log), now_ms});
-    struct arena arena = {0};
-    const restored_topic *topic =
-        restores_get_topic(partition->tier->config.image, &partition->key.topic_id, &arena);
-    exposure->restored_ms = topic != NULL ? MAX(topic->started_ms, 0) : 0;
     exposure->described_epoch = -1;
-    arena_free(&arena);
 }
 
 void backup_target_review(struct tiered_partition *partition)
@@ -112,8 +106,7 @@ struct backup_status tiered_partition_backup(const struct tiered_partition *part
     struct log_segment_info local;
     if (!is_sampled && offset < log_end(partition->log) &&
         log_find_segment(partition->log, offset, &local)) {
-        int64_t first_ms = MAX(local.first_timestamp_ms, partition->exposure.restored_ms);
-        int64_t age_ms = env_wall_ms(env) - MIN(first_ms, env_wall_ms(env));
+        int64_t age_ms = env_wall_ms(env) - MIN(local.first_timestamp_ms, env_wall_ms(env));
         status.exposed_since_ms = MIN(status.exposed_since_ms, env_now_ms(env) - age_ms);
     }
     return status;

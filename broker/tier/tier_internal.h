@@ -118,7 +118,6 @@ struct exposure {
      */
     int64_t described_end;
     int64_t described_epoch;
-    int64_t restored_ms; /* The Unix time at which the topic's restore began, or 0. */
 };
 
 struct tiered_partition {

@@ -2,7 +2,6 @@
 #include <fnmatch.h>
 
 #include "broker/metadata/restores.h"
-#include "broker/replica/statistics.h"
 #include "broker/server/server_internal.h"
 #include "broker/tier/tier_internal.h"
 #include "tests/broker/tiered_fixture.h"
@@ -625,24 +624,6 @@ static void a_source_cannot_leave_the_store(void **state)
 
 #define RESTORE_TEST(test) cmocka_unit_test_setup_teardown(test, start_source, free_cluster)
 
-static void restored_records_are_exposed_only_since_the_restore(void **state)
-{
-    (void)state;
-    brokers_set_topic_config(f.cluster, "t", "remote.log.delete.on.disable", "true");
-    brokers_set_topic_config(f.cluster, "t", "remote.backup.target.ms", "300000");
-    brokers_set_topic_config(f.cluster, "t", "remote.storage.enable", "false");
-    brokers_produce(f.cluster, "t", END + 1);
-    replace_cluster(ONE_BROKER);
-    sim_node_wall_offset(brokers_get(f.cluster, 1)->node, 3600000);
-    sim_store_set_fault(f.cluster->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
-                                                                 .key_part = ".log",
-                                                                 .error = ERR_UNREACHABLE});
-    int64_t start_ms = sim_node_now_ms(brokers_get(f.cluster, 1)->node);
-    restore();
-    struct backup_status status = replica_backup(brokers_replica(f.cluster, 1, "t")).status;
-    assert_true(status.is_exposed && status.exposed_since_ms >= start_ms - 1);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -665,7 +646,6 @@ int main(void)
         RESTORE_TEST(many_partitions_keep_the_download_slots_busy),
         RESTORE_TEST(a_source_cannot_leave_the_store),
         RESTORE_TEST(a_mixed_cluster_refuses),
-        RESTORE_TEST(restored_records_are_exposed_only_since_the_restore),
         RESTORE_TEST(a_claim_raises_the_generation),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
