@@ -20,14 +20,15 @@ from record_batch_builder import batch_of
 from test_ui_with_faulty_cluster import Mock
 
 AUTHORIZER = ['super.users=User:ANONYMOUS', 'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer']
-DESCRIBE_BACKUP, RESTORE_TOPIC, THROTTLING_QUOTA_EXCEEDED = 20005, 20006, 89
+DESCRIBE_BACKUP, RESTORE_TOPIC = 20005, 20006
+REQUEST_TIMED_OUT, THROTTLING_QUOTA_EXCEEDED = 7, 89
 
 
 class BusyProxy(socks_proxy.Proxy):
-    """Puts THROTTLING_QUOTA_EXCEEDED into one response for each API key in `busy`."""
+    """Puts `error` into one response for each API key in `busy`."""
 
     def __init__(self, *busy):
-        self.busy = list(busy)
+        self.busy, self.error = list(busy), THROTTLING_QUOTA_EXCEEDED
         super().__init__({})
 
     def forward(self, client, broker):
@@ -43,7 +44,7 @@ class BusyProxy(socks_proxy.Proxy):
                 frame = responses.read(int.from_bytes(size, 'big'))
                 if keys.get(frame[:4]) in self.busy:
                     self.busy.remove(keys[frame[:4]])
-                    frame = frame[:9] + THROTTLING_QUOTA_EXCEEDED.to_bytes(2, 'big') + frame[11:]
+                    frame = frame[:9] + self.error.to_bytes(2, 'big') + frame[11:]
                 client.sendall(size + frame)
 
 
@@ -144,6 +145,8 @@ class Backup(unittest.TestCase):
             self.assertEqual((proxy.busy, self.old.read('copy')), ([], records))
             proxy.busy = [DESCRIBE_BACKUP] * 100
             self.old.run('backup list --timeout 1 --socks5 ' + proxy.address, 3)
+            proxy.busy, proxy.error = [RESTORE_TOPIC], REQUEST_TIMED_OUT
+            self.assertIn('is not restored yet', self.old.run('backup restore orders --as in/valid --socks5 ' + proxy.address, 3))
 
     def test_gaps_and_damage(self):
         records = self.fill('orders', TIERED, 3)

@@ -397,6 +397,10 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct model_restore *r =
             row->detail == NULL || row->joins_previous ? NULL : backup_find_restore(m, row->detail);
+        if (row->detail != NULL && !row->joins_previous && (r == NULL || !r->is_done)) {
+            text_add(now, "topic %s is not restored yet", TEXT_SAFE(row->detail));
+            return true;
+        }
         if (r != NULL && r->has_omission && now[0] == '\0') {
             text_add(now, "--on-gap has left out records; ");
         }
