@@ -1,5 +1,6 @@
 #include "broker/configuration.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -51,6 +52,8 @@ static struct broker_settings *read_sources(struct os *os, const struct options 
     };
     struct broker_settings *settings = broker_settings_new();
     settings->host_name = os_host_name;
+    static char working_dir[PATH_MAX];
+    settings->working_dir = getcwd(working_dir, sizeof working_dir);
     (void)broker_settings_load(settings, &sources, report);
     return settings;
 }

@@ -61,7 +61,8 @@ static int16_t check_paths(struct validation *validation, struct arena *arena,
     struct setting_list paths = split(arena, value);
     bool on_controller = request->context.listener == API_CONTROLLER;
     if (!on_controller && api_is_this_node(request, broker)) {
-        return cordoned_dirs_check(paths, request->api->settings->log_dirs, text) == ERR_NONE
+        return cordoned_dirs_check(paths, request->api->settings->log_dir_spellings, text) ==
+                       ERR_NONE
                    ? KAFKA_NONE
                    : KAFKA_INVALID_REQUEST;
     }

@@ -42,6 +42,7 @@ void broker_settings_free(struct broker_settings *bs)
     topic_defaults_free(bs);
     mem_free(bs->jaas_file);
     mem_free(bs->restart_settings);
+    arena_free(&bs->paths);
     endpoints_free(&bs->listeners);
     endpoints_free(&bs->advertised);
     endpoints_free(&bs->advertised_controllers);

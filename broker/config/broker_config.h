@@ -36,6 +36,7 @@ struct broker_settings {
     struct settings *values;
     /* Returns the name to advertise in place of an empty host. If NULL, that is "localhost". */
     const char *(*host_name)(void);
+    const char *working_dir; /* Resolves relative log directories. If NULL, they stay relative. */
     /* This field and the following ones are valid only after broker_settings_check() has
      * succeeded. */
     int32_t node_id;
@@ -61,14 +62,16 @@ struct broker_settings {
     struct setting_list controller_listeners;
     struct channel_config inter_broker_channel; /* Zeroed on a controller-only node. */
     struct channel_config controller_channel;   /* Zeroed if there is no controller listener. */
-    struct setting_list log_dirs;
-    const char *metadata_dir; /* metadata.log.dir, or else the first log directory. */
+    struct setting_list log_dirs; /* Absolute paths, as from Java's File.getAbsolutePath(). */
+    struct setting_list log_dir_spellings; /* log_dirs, followed by the same as configured. */
+    const char *metadata_dir;              /* metadata.log.dir, or else the first log directory. */
     /* The index of metadata_dir in log_dirs, or log_dirs.count if it is a separate directory. */
     int metadata_dir_index;
     const char *cluster_id; /* The value of cluster.id, or "" if it is not set. */
     /* The settings that differed from these at the last reload, separated by ", ", or NULL. */
     char *restart_settings;
     /* The remaining fields are private to the config module. */
+    struct arena paths;
     struct settings_table *broker_table;
     struct settings_table *group_table;
     struct settings_table *subscription_table; /* Of client metrics subscriptions. */

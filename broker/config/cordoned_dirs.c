@@ -34,7 +34,10 @@ static bool has_path(struct setting_list list, const char *path)
 bool cordoned_dirs_contain(const struct broker_settings *bs, const char *path)
 {
     struct setting_list cordoned = settings_list(bs->values, "cordoned.log.dirs");
-    return has_path(cordoned, "*") || has_path(cordoned, path);
+    size_t count = cordoned.count > 0 ? bs->log_dirs.count : 0;
+    int at = FIND_INDEX(i, (int)count, compare_paths(&bs->log_dirs.items[i], &path) == 0);
+    return has_path(cordoned, "*") || has_path(cordoned, path) ||
+           (at >= 0 && has_path(cordoned, bs->log_dir_spellings.items[count + (size_t)at]));
 }
 
 enum err cordoned_dirs_check(struct setting_list cordoned, struct setting_list log_dirs,

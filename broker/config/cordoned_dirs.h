@@ -4,7 +4,8 @@
 
 #include "broker/config/broker_config.h"
 
-/* Returns true if the effective value is "*" or lists `path`. Trailing slashes are ignored. */
+/* Returns true if the effective value is "*" or lists the log directory `path`, in its absolute or
+ * its configured form. Trailing slashes are ignored. */
 bool cordoned_dirs_contain(const struct broker_settings *bs, const char *path);
 /* Returns ERR_INVALID unless `cordoned` is "*" alone or has only entries of `log_dirs`. */
 enum err cordoned_dirs_check(struct setting_list cordoned, struct setting_list log_dirs,

@@ -78,7 +78,7 @@ const struct setting_def table_log[] = {
     CHOICE("log.cleanup.policy", LIST, "delete", "compact|delete", IMPLEMENTED, CLUSTER,
            "The policy for removing old records: 'delete' discards segments by age or size, and "
            "'compact' keeps the latest record for each key. Both may be listed."),
-    TEXT("log.dir", LIST, "./barnabas-data", IMPLEMENTED, 0,
+    TEXT("log.dir", LIST, "barnabas-data", IMPLEMENTED, 0,
          "The directory in which the broker stores partition logs if log.dirs is not set."),
     NUMBER("log.dir.failure.timeout.ms", LONG, "30000", 1, INT64_MAX, "ms", IGNORED, 0,
            "Specifies how long an Apache Kafka broker tries to report a failed log directory to "

@@ -483,10 +483,28 @@ static bool is_same_path(const char *a, const char *b)
     return is_same;
 }
 
+static const char *absolute_path(struct broker_settings *bs, const char *path)
+{
+    char *result = path[0] == '/' || path[0] == '\0' || bs->working_dir == NULL
+                       ? arena_strdup(&bs->paths, path)
+                       : arena_printf(&bs->paths, "%s/%s", bs->working_dir, path);
+    for (char *pair = result; (pair = strstr(pair, "//")) != NULL;) {
+        memmove(pair, pair + 1, strlen(pair));
+    }
+    return result;
+}
+
 static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
 {
     const char *key = settings_list(bs->values, "log.dirs").count > 0 ? "log.dirs" : "log.dir";
-    bs->log_dirs = settings_list(bs->values, key);
+    struct setting_list given = settings_list(bs->values, key);
+    const char **paths = arena_array(&bs->paths, 2 * given.count, sizeof *paths);
+    for (size_t i = 0; i < given.count; i++) {
+        paths[i] = absolute_path(bs, given.items[i]);
+        paths[given.count + i] = given.items[i];
+    }
+    bs->log_dirs = (struct setting_list){paths, given.count};
+    bs->log_dir_spellings = (struct setting_list){paths, 2 * given.count};
     if (bs->log_dirs.count == 0) {
         err_set(text, "no data directory is given");
         return at(bs, key, text);
@@ -503,12 +521,13 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
             }
         }
     }
-    if (cordoned_dirs_check(settings_list(bs->values, "cordoned.log.dirs"), bs->log_dirs, text) !=
-        ERR_NONE) {
+    if (cordoned_dirs_check(settings_list(bs->values, "cordoned.log.dirs"), bs->log_dir_spellings,
+                            text) != ERR_NONE) {
         return at(bs, "cordoned.log.dirs", text);
     }
     const char *metadata = settings_string(bs->values, "metadata.log.dir");
-    bs->metadata_dir = metadata != NULL && metadata[0] != '\0' ? metadata : bs->log_dirs.items[0];
+    bs->metadata_dir = metadata != NULL && metadata[0] != '\0' ? absolute_path(bs, metadata)
+                                                               : bs->log_dirs.items[0];
     size_t index = 0;
     while (index < bs->log_dirs.count &&
            !is_same_path(bs->log_dirs.items[index], bs->metadata_dir)) {

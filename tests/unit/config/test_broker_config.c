@@ -1,3 +1,4 @@
+#include "broker/config/cordoned_dirs.h"
 #include "broker/config/broker_config.h"
 
 #include <setjmp.h>
@@ -42,7 +43,7 @@ static void defaults(void **state)
     assert_int_equal(bs->voters.items[0].id, 1);
     assert_int_equal(bs->voters.items[0].port, 9093);
     assert_int_equal(bs->log_dirs.count, 1);
-    assert_string_equal(bs->log_dirs.items[0], "./barnabas-data");
+    assert_string_equal(bs->log_dirs.items[0], "barnabas-data");
     assert_int_equal(bs->metadata_dir_index, 0);
     assert_string_equal(bs->cluster_id, "");
     assert_int_equal(settings_long(bs->values, "log.flush.interval.messages"), 1);
@@ -304,6 +305,29 @@ static void the_manual_lists_topic_settings(void **state)
     broker_settings_free(bs);
 }
 
+/* Apache Kafka 4.4.0 describes and selects a log directory by File.getAbsolutePath(). */
+static void test_relative_log_dirs_become_absolute(void **state)
+{
+    (void)state;
+    struct err_text text;
+    struct broker_settings *bs = broker_settings_new();
+    bs->working_dir = "/srv";
+    assert_int_equal(broker_settings_set(bs, "log.dirs=d1,./d2,/mnt///d3", &text), ERR_NONE);
+    assert_int_equal(broker_settings_set(bs, "metadata.log.dir=/srv/d2", &text), ERR_NONE);
+    assert_int_equal(broker_settings_set(bs, "cordoned.log.dirs=d1,/mnt/d3", &text), ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, &text), ERR_NONE);
+    const char *expected[] = {"/srv/d1", "/srv/./d2", "/mnt/d3"};
+    for (int i = 0; i < 3; i++) {
+        assert_string_equal(bs->log_dirs.items[i], expected[i]);
+        assert_int_equal(cordoned_dirs_contain(bs, expected[i]), i != 1);
+    }
+    assert_int_equal(bs->metadata_dir_index, 1);
+    assert_int_equal(broker_settings_set(bs, "log.dirs=d1,/srv/d1", &text), ERR_NONE);
+    assert_int_equal(broker_settings_check(bs, &text), ERR_INVALID);
+    assert_non_null(strstr(text.text, "/srv/d1 is given twice"));
+    broker_settings_free(bs);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -315,6 +339,7 @@ int main(void)
         cmocka_unit_test(describes_values_and_sources),
         cmocka_unit_test(help_lists_the_table),
         cmocka_unit_test(the_manual_lists_topic_settings),
+        cmocka_unit_test(test_relative_log_dirs_become_absolute),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
