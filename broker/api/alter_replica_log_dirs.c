@@ -1,9 +1,10 @@
 /* AlterReplicaLogDirs (KIP-113) selects the log directory of a replica.
  *
  * If the broker does not host the replica yet, it remembers the preferred directory and returns
- * REPLICA_NOT_AVAILABLE, as Kafka does; kafka-reassign-partitions sends this request before the
- * reassignment. An existing replica moves in the background (replica/dir_move.c). The response
- * waits until a restart would continue the move. After REQUEST_TIMED_OUT, the move still goes on.
+ * REPLICA_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION, as Kafka does; kafka-reassign-partitions
+ * sends this request before the reassignment. An existing replica moves in the background
+ * (replica/dir_move.c). The response waits until a restart would continue the move. After
+ * REQUEST_TIMED_OUT, the move still goes on.
  */
 #include <limits.h>
 
@@ -30,8 +31,9 @@ static int16_t assign_dir(struct dir_changes *changes, struct log_dir *dir, stru
 {
     struct api_context *api = changes->request->api;
     const struct image_topic *topic = api_topic(api->image, name, NULL);
-    if (name.size > NAME_MAX ||
-        !log_move_name_fits(wire_str_dup(&changes->request->arena, name), partition)) {
+    const char *topic_name =
+        name.size <= NAME_MAX ? wire_str_dup(&changes->request->arena, name) : NULL;
+    if (topic_name == NULL || !log_move_name_fits(topic_name, partition)) {
         return KAFKA_INVALID_TOPIC_EXCEPTION;
     }
     if (dir == NULL) {
@@ -48,18 +50,20 @@ static int16_t assign_dir(struct dir_changes *changes, struct log_dir *dir, stru
     if (!cancels && cordoned_dirs_contain(api->settings, log_dir_path(dir))) {
         return KAFKA_INVALID_REPLICA_ASSIGNMENT;
     }
-    if (topic == NULL || partition < 0 || partition >= topic->partition_count) {
+    if (partition < 0) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    int16_t error = KAFKA_REPLICA_NOT_AVAILABLE;
+    int16_t error = topic != NULL && partition < topic->partition_count
+                        ? KAFKA_REPLICA_NOT_AVAILABLE
+                        : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     if (replica == NULL) {
-        replicas_set_preferred_dir(api->replicas, &topic->id, partition, dir);
+        replicas_set_preferred_dir(api->replicas, topic_name, partition, dir);
     } else {
         error = replica_move_to_dir(replica, dir);
     }
     if (replica == NULL || error == KAFKA_NONE) {
         audit_add(&changes->audit, changes->requester, "assigned %s-%d to the log directory %s",
-                  topic->name, (int)partition, log_dir_path(dir));
+                  topic_name, (int)partition, log_dir_path(dir));
     }
     return error;
 }

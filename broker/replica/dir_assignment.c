@@ -13,12 +13,16 @@
  *   a later open verifies every batch, or restarts empty after an unclean election.
  * - A replica that may be in an offline directory is not recreated elsewhere, because the
  *   controller would mistake the empty log for the original. */
+#include <limits.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "broker/log/move/log_move.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/base/assert.h"
 #include "common/base/mem.h"
+
+enum { PREFERENCES_MAX = 100000, PARTITION_SUFFIX_BYTES = sizeof "-2147483647" };
 
 static bool is_reserved_id(const struct uuid *directory, uint64_t number)
 {
@@ -60,24 +64,14 @@ bool replicas_any_dir_offline(const struct replica_manager *manager)
 }
 
 static struct dir_preference *find_preference(const struct replica_manager *manager,
-                                              const struct replica_key *key)
+                                              const char *topic, int32_t partition)
 {
-    struct dir_preference *preference = NULL;
-    HASH_FIND(hh, manager->dir_preferences, key, sizeof *key, preference);
-    return preference;
-}
-
-void replicas_set_preferred_dir(struct replica_manager *manager, const struct uuid *topic_id,
-                                int32_t partition, struct log_dir *dir)
-{
-    struct replica_key key = {*topic_id, partition};
-    struct dir_preference *preference = find_preference(manager, &key);
-    if (preference == NULL) {
-        preference = mem_zalloc(sizeof *preference);
-        preference->key = key;
-        HASH_ADD(hh, manager->dir_preferences, key, sizeof preference->key, preference);
+    if (manager->dir_preferences == NULL) {
+        return NULL;
     }
-    preference->dir = dir;
+    char name[NAME_MAX + PARTITION_SUFFIX_BYTES];
+    snprintf(name, sizeof name, "%s-%d", topic, (int)partition);
+    return HASH_GET(manager->dir_preferences, name, strlen(name));
 }
 
 static void remove_preference(struct replica_manager *manager, struct dir_preference *preference)
@@ -86,13 +80,27 @@ static void remove_preference(struct replica_manager *manager, struct dir_prefer
     mem_free(preference);
 }
 
-void dir_preference_remove(struct replica_manager *manager, const struct uuid *topic_id,
-                           int32_t partition)
+static void dir_preference_remove(struct replica_manager *manager, const char *topic,
+                                  int32_t partition)
 {
-    struct replica_key key = {*topic_id, partition};
-    struct dir_preference *preference = find_preference(manager, &key);
+    struct dir_preference *preference = find_preference(manager, topic, partition);
     if (preference != NULL) {
         remove_preference(manager, preference);
+    }
+}
+
+void replicas_set_preferred_dir(struct replica_manager *manager, const char *topic,
+                                int32_t partition, struct log_dir *dir)
+{
+    dir_preference_remove(manager, topic, partition);
+    size_t size = strlen(topic) + PARTITION_SUFFIX_BYTES;
+    struct dir_preference *preference = mem_zalloc(sizeof *preference + size);
+    snprintf(preference->name, size, "%s-%d", topic, (int)partition);
+    preference->dir = dir;
+    HASH_ADD_KEYPTR(hh, manager->dir_preferences, preference->name, strlen(preference->name),
+                    preference);
+    if (HASH_COUNT(manager->dir_preferences) > PREFERENCES_MAX) {
+        remove_preference(manager, manager->dir_preferences);
     }
 }
 
@@ -109,7 +117,8 @@ void dir_preferences_free(struct replica_manager *manager)
 /* Returns the operator's preferred log directory if it is online, and `fallback` otherwise. */
 static struct log_dir *preferred_dir_or(const struct replica *replica, struct log_dir *fallback)
 {
-    const struct dir_preference *preference = find_preference(replica->manager, &replica->key);
+    const struct dir_preference *preference =
+        find_preference(replica->manager, replica->topic, replica->key.partition);
     return preference != NULL && !log_dir_failed(preference->dir) ? preference->dir : fallback;
 }
 
@@ -258,7 +267,7 @@ void replica_assign_dir(struct replica *replica, const struct image_partition *p
         dir_assignment_update(replica);
         return;
     }
-    dir_preference_remove(replica->manager, &replica->key.topic_id, replica->key.partition);
+    dir_preference_remove(replica->manager, replica->topic, replica->key.partition);
     replica->dir = dir;
     replica->state = REPLICA_OPENING;
     dir_assignment_update(replica);

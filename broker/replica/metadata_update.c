@@ -96,7 +96,6 @@ static void apply_change(struct replica_manager *manager, const struct replica_c
         env_post(manager->env, &replica->advance_post); /* The high watermark has waited. */
     }
     if (change->kind == CHANGE_DELETE) {
-        dir_preference_remove(manager, &key->topic_id, key->partition);
         if (replica != NULL) {
             replica->is_held = held_topic_exists(manager->image, &key->topic_id);
             replica_drop(replica, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);

@@ -155,9 +155,9 @@ size_t replicas_misplaced(struct replica_manager *manager, size_t max,
 void replicas_assignment_reported(struct replica_manager *manager,
                                   const struct replica_dir_assignment *assignment, bool accepted);
 /* Sets the log directory for a replica that does not exist on this broker yet
- * (AlterReplicaLogDirs). The preference lasts until the replica is created or the topic is
- * deleted. */
-void replicas_set_preferred_dir(struct replica_manager *manager, const struct uuid *topic_id,
+ * (AlterReplicaLogDirs). As in Kafka's LogManager, the topic need not exist either. The preference
+ * lasts until the replica is created, or until 100,000 newer ones are kept. */
+void replicas_set_preferred_dir(struct replica_manager *manager, const char *topic,
                                 int32_t partition, struct log_dir *dir);
 /* Starts moving the replica to `dir` in the background (KIP-113), in place of any earlier move. The
  * replica's current directory cancels the move.

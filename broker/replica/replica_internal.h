@@ -162,9 +162,9 @@ struct replica {
 
 /* The log directory that an operator chose for a replica that does not exist yet. */
 struct dir_preference {
-    struct replica_key key;
     struct log_dir *dir;
     UT_hash_handle hh;
+    char name[]; /* TOPIC-PARTITION */
 };
 
 /* The changes that remain of a metadata update (metadata_update.c). */
@@ -227,7 +227,7 @@ struct replica_manager {
     int64_t retention_checked_ms; /* Time of the last retention check, or 0. */
     int64_t producers_checked_ms; /* Time of the last check for idle producers, or 0. */
     struct list misplaced;
-    struct dir_preference *dir_preferences; /* A hash table keyed by topic ID and partition. */
+    struct dir_preference *dir_preferences; /* A hash table keyed by name, oldest first. */
     struct env_post misplaced_post;
     struct env_post opened_post;
     struct env_post closed_post;
@@ -293,9 +293,6 @@ void dir_assignment_init(struct replica_manager *manager);
  * permits an empty log even if the metadata expects this replica to have data. */
 void replica_assign_dir(struct replica *replica, const struct image_partition *partition,
                         bool allow_empty);
-/* Drops the preferred log directory of one partition, if it has one. */
-void dir_preference_remove(struct replica_manager *manager, const struct uuid *topic_id,
-                           int32_t partition);
 void dir_preferences_free(struct replica_manager *manager);
 /* Updates the replica's assigned log directory from the partition metadata. `index` is this
  * broker's position in the replica list. Returns true if the controller has elected this broker

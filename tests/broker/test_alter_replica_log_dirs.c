@@ -339,6 +339,30 @@ static void test_move_meets_missing_segment(void **state)
     }
 }
 
+/* Apache Kafka 4.4.0 returns an error, but creates the replica in the chosen directory. */
+static void test_dir_is_chosen_before_the_topic_exists(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(1, ONE_BROKER);
+    static const char *const topics[] = {"w", "x", "y", "z"};
+    for (int i = 0; i < 4; i++) {
+        assert_int_equal(alter_log_dir(t, "/data/b", topics[i]), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+        brokers_create_topic(t, topics[i]);
+        assert_string_equal(dir_of(t, topics[i]), "/data/b");
+    }
+    brokers_delete_topic(t, "w");
+    brokers_create_topic(t, "w");
+    assert_string_equal(dir_of(t, "w"), "/data/a");
+
+    struct broker *broker = brokers_get(t, 1)->broker;
+    for (int32_t partition = 0; partition <= 100000; partition++) {
+        replicas_set_preferred_dir(broker->replicas, "forgotten", partition, broker->dirs[1]);
+    }
+    brokers_create_topic(t, "forgotten");
+    assert_string_equal(dir_of(t, "forgotten"), "/data/a");
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -350,6 +374,7 @@ int main(void)
         cmocka_unit_test(test_truncation_during_move),
         cmocka_unit_test(test_moved_log_loses_its_topic_id),
         cmocka_unit_test(test_move_meets_missing_segment),
+        cmocka_unit_test(test_dir_is_chosen_before_the_topic_exists),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
