@@ -14,6 +14,18 @@ static void expect_replicas(struct one_broker *b, int32_t expected)
 {
     struct arena arena = {0};
     struct raw_conn *c = raw_conn_new(b);
+    /* Apache Kafka 4.4.0 returns NOT_COORDINATOR before the topics exist. */
+    struct heartbeat_request heartbeat = {
+        .group_id = wire_str("g"), .member_id = wire_str("m"), .group_instance_id = WIRE_STR_NULL};
+    const struct heartbeat_response *member =
+        raw_conn_call(c, WIRE_HEARTBEAT, 3, &heartbeat, &arena);
+    assert_int_equal(member->error_code, KAFKA_NOT_COORDINATOR);
+    struct init_producer_id_request *init = request_new(WIRE_INIT_PRODUCER_ID, &arena);
+    init->transactional_id = wire_str("t");
+    init->transaction_timeout_ms = 1000;
+    const struct init_producer_id_response *producer =
+        raw_conn_call(c, WIRE_INIT_PRODUCER_ID, 1, init, &arena);
+    assert_int_equal(producer->error_code, KAFKA_NOT_COORDINATOR);
     for (int8_t type = 0; type < 2; type++) {
         struct find_coordinator_request *request = request_new(WIRE_FIND_COORDINATOR, &arena);
         request->key = wire_str("key");

@@ -18,7 +18,7 @@ struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
                                                 struct wire_str key, int16_t *error)
 {
     if (coordinator->partition_count == 0) {
-        *error = KAFKA_COORDINATOR_NOT_AVAILABLE;
+        *error = KAFKA_NOT_COORDINATOR;
         return NULL;
     }
     int32_t partition = coordinator_partition_for(key, coordinator->partition_count);

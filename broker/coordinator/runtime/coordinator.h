@@ -111,7 +111,7 @@ void coordinator_resign(struct coordinator *coordinator, int32_t partition);
 void coordinator_close(struct coordinator *coordinator);
 
 /* These return the active shard for a partition or key, and set *error to NONE. Otherwise they
- * return NULL with NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS or COORDINATOR_NOT_AVAILABLE. */
+ * return NULL with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS. */
 struct coordinator_shard *coordinator_shard_at(struct coordinator *coordinator, int32_t partition,
                                                int16_t *error);
 struct coordinator_shard *coordinator_shard_for(struct coordinator *coordinator,
