@@ -166,6 +166,12 @@ void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, co
         peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.election_timeout_ms / 10;
         return;
     }
+    if (error == KAFKA_INVALID_VOTER_KEY && epoch == 0 &&
+        !uuid_is_zero(&peer->voter.directory_id)) {
+        /* The node has another disk, so it is no voter and sends no Vote request that could show
+         * its empty log. No record precedes epoch 1. */
+        quorum_detect_new_cluster(quorum, peer->voter.id, 0);
+    }
     if (error != 0) {
         /* The network client has already logged a cluster ID mismatch. */
         if (error != KAFKA_INCONSISTENT_CLUSTER_ID) {

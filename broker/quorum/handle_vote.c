@@ -60,10 +60,7 @@ static int16_t validate_sender(struct quorum *quorum, int32_t id, int32_t epoch)
     return quorum_admit_epoch(quorum, epoch, EPOCH_IN_REQUEST) ? KAFKA_NONE : KAFKA_INVALID_REQUEST;
 }
 
-/* Records whether voter `id` has an empty log. A node that started with an empty disk may vote once
- * all voters have reported empty logs, because the cluster is then new and it cannot have lost any
- * data. */
-static void detect_new_cluster(struct quorum *quorum, int32_t id, int64_t end_offset)
+void quorum_detect_new_cluster(struct quorum *quorum, int32_t id, int64_t end_offset)
 {
     struct quorum_peer *peer = quorum_find_voter(quorum, id);
     if (quorum->voting_enabled || quorum->state_file.unreadable || peer == NULL ||
@@ -153,7 +150,7 @@ static int16_t process_vote(struct quorum *quorum, const struct vote_request *re
     if (!is_local_voter_key(quorum, request->voter_id, candidate->voter_directory_id)) {
         return KAFKA_INVALID_VOTER_KEY;
     }
-    detect_new_cluster(quorum, candidate->replica_id, candidate->last_offset);
+    quorum_detect_new_cluster(quorum, candidate->replica_id, candidate->last_offset);
     *granted = may_grant(quorum, candidate);
     if (*granted && !candidate->pre_vote && quorum->election.voted_id != candidate->replica_id) {
         /* At kraft.version 0 a voter is identified by node ID alone. */

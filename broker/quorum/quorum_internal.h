@@ -118,6 +118,10 @@ bool quorum_maybe_transition(struct quorum *quorum, int32_t epoch, int32_t leade
 /* Adjusts the current role to a new voter set. */
 void quorum_on_voters_changed(struct quorum *quorum, bool was_voter);
 void quorum_enable_voting(struct quorum *quorum, const char *why);
+/* Records whether voter `id` has an empty log. A node that started with an empty disk may vote once
+ * all voters have reported empty logs, because the cluster is then new and it cannot have lost any
+ * data. */
+void quorum_detect_new_cluster(struct quorum *quorum, int32_t id, int64_t end_offset);
 /* Enables voting after an unreadable quorum-state file, if that has become safe. */
 void quorum_recover_lost_vote(struct quorum *quorum);
 int64_t quorum_random_ms(struct quorum *quorum, int64_t at_least, int64_t below);

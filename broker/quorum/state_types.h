@@ -174,7 +174,7 @@ struct quorum_peer {
     /* The peer's vote in this node's current election. */
     enum quorum_ballot ballot;
     bool connection_refused; /* the peer refused the connection for a Vote request */
-    bool has_empty_log;      /* the peer's last Vote request showed that its log is empty */
+    bool has_empty_log;      /* the peer's last Vote message showed that its log is empty */
     /* The peer has reported its epoch. A node with a wiped disk needs every voter's epoch before it
      * may vote (see quorum.h). */
     bool epoch_known;

@@ -495,6 +495,26 @@ static void new_leader_resets_follower_progress(void **state)
     cluster_destroy(&cluster);
 }
 
+static bool third_node_is_voter(struct cluster *c)
+{
+    return cluster_leader(c) != NULL && cluster_is_voter(cluster_leader(c), &c->members[2]);
+}
+
+/* From Kafka 4.3.1's ReconfigurableQuorumIntegrationTest.testNewVoterAutoRemovesAndAdds. */
+static void test_new_quorum_replaces_a_voter_with_another_directory_id(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 5; seed++) {
+        cluster_init_dynamic(&cluster, seed, 3, 0);
+        cluster.settings = "controller.quorum.auto.join.enable=true";
+        member_wipe(&cluster.members[2]);
+        cluster_start(&cluster);
+        cluster_expect_progress(&cluster, 20000);
+        assert_true(cluster_run(&cluster, third_node_is_voter, 30000));
+        cluster_destroy(&cluster);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -515,6 +535,7 @@ int main(void)
         cmocka_unit_test(successful_fetch_reveals_the_leader),
         cmocka_unit_test(removal_requires_a_live_majority),
         cmocka_unit_test(new_leader_resets_follower_progress),
+        cmocka_unit_test(test_new_quorum_replaces_a_voter_with_another_directory_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
