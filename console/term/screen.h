@@ -29,9 +29,8 @@ struct area {
  * unusable. `notice` receives a warning if a fallback TERM was used, otherwise "". */
 enum err screen_open(enum theme_palette palette, struct screen **out, struct err_text *notice,
                      struct err_text *text);
-/* Opens a screen without a terminal, for scripts and tests. Read it back with screen_dump. */
+/* Opens a screen without a terminal, for scripts and tests. */
 struct screen *screen_open_headless(enum theme_palette palette, int rows, int columns);
-void screen_resize_headless(struct screen *s, int rows, int columns);
 void screen_close(struct screen *s); /* Accepts NULL. */
 
 /* Restores the terminal before the process is suspended (SIGTSTP). screen_resume reverses this. */
@@ -96,14 +95,5 @@ void screen_title(struct screen *s, const char *text);
 bool screen_copy(struct screen *s, const char *text);
 /* Forces a full repaint at the next screen_end. */
 void screen_repaint(struct screen *s);
-
-/* Prints the screen contents, one line per row, without trailing spaces. */
-void screen_dump(struct screen *s, FILE *to);
-/* Like screen_dump, but follows each styled line with a line of style codes: g, n, w and c for
- * good, notice, warning and critical (upper case under the cursor), # for the selection, k for a
- * key, t for a title, = for the title bar and ! for a critical one. Other styles, and all styles
- * without colour, show their attributes: # reverse, % reverse and more, _ underline, . dim and
- * b bold. */
-void screen_dump_styles(struct screen *s, FILE *to);
 
 #endif

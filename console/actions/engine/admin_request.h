@@ -79,16 +79,9 @@ void admin_request_set_result(struct admin_request *r, int16_t code, struct wire
 void admin_request_add_row_result(struct admin_request *r, int row, int16_t code,
                                   struct wire_str message);
 
-/* Sends AlterPartitionReassignments (KIP-455) through any broker. `plan` must stay valid until the
- * `done` callback runs. */
-void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
-                              const struct action_plan *plan, struct action_batch batch,
-                              admin_request_done_fn *done, void *ctx);
-/* Sends ElectLeaders (KIP-460) through any broker. `plan` must stay valid until the `done` callback
- * runs. */
-void admin_send_elections(struct admin_request *r, struct admin_client *a,
-                          const struct action_plan *plan, struct action_batch batch,
-                          admin_request_done_fn *done, void *ctx);
+/* Sends AlterPartitionReassignments (KIP-455) or ElectLeaders (KIP-460) through any broker,
+ * according to the phase of r->batch. */
+void admin_request_send_partitions(struct admin_request *r);
 /* Frees the memory of an unfinished request. Does nothing if the request has already completed. */
 void admin_request_free(struct admin_request *r);
 

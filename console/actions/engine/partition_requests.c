@@ -36,23 +36,18 @@ static void add_reassignment(struct admin_request *r,
     ADMIN_ADD_PARTITION(r, body->topics, name, row->topic, action_rows_of_topic(r->plan, index), p);
 }
 
-void admin_send_reassignments(struct admin_request *r, struct admin_client *a,
-                              const struct action_plan *plan, struct action_batch batch,
-                              admin_request_done_fn *done, void *ctx)
+static void send_reassignments(struct admin_request *r)
 {
-    ASSERT(batch.from < batch.to && batch.to <= plan->row_count);
-    admin_request_init(r, a, plan, batch, done, ctx);
     r->read_response = read_reassignments;
     struct alter_partition_reassignments_request *body = arena_alloc(&r->arena, sizeof *body);
     wire_defaults(&wire_alter_partition_reassignments_request, body);
     body->timeout_ms = ADMIN_TIMEOUT_MS;
-    ITEMS_RESERVE(&r->arena, body->topics, batch.to - batch.from);
-    for (int i = batch.from; i < batch.to; i++) {
-        if (action_row_needs(plan, &plan->rows[i], batch.phase)) {
+    ITEMS_RESERVE(&r->arena, body->topics, r->batch.to - r->batch.from);
+    for (int i = r->batch.from; i < r->batch.to; i++) {
+        if (action_row_needs(r->plan, &r->plan->rows[i], r->batch.phase)) {
             add_reassignment(r, body, i);
         }
     }
-    ASSERT(r->partition_count > 0);
     admin_request_send(r, cluster_any(), WIRE_ALTER_PARTITION_REASSIGNMENTS, INT16_MAX, body);
 }
 
@@ -76,28 +71,29 @@ static void read_elections(struct admin_request *r, const void *body)
     }
 }
 
-void admin_send_elections(struct admin_request *r, struct admin_client *a,
-                          const struct action_plan *plan, struct action_batch batch,
-                          admin_request_done_fn *done, void *ctx)
+static void send_elections(struct admin_request *r)
 {
-    ASSERT(batch.from < batch.to && batch.to <= plan->row_count);
-    admin_request_init(r, a, plan, batch, done, ctx);
     r->read_response = read_elections;
     struct elect_leaders_request *body = arena_alloc(&r->arena, sizeof *body);
     wire_defaults(&wire_elect_leaders_request, body);
-    body->election_type = plan->unclean ? UNCLEAN : PREFERRED;
+    body->election_type = r->plan->unclean ? UNCLEAN : PREFERRED;
     body->timeout_ms = ADMIN_TIMEOUT_MS;
-    ITEMS_RESERVE(&r->arena, body->topic_partitions, batch.to - batch.from);
-    for (int i = batch.from; i < batch.to; i++) {
-        if (action_row_needs(plan, &plan->rows[i], batch.phase)) {
-            ADMIN_ADD_PARTITION(r, body->topic_partitions, topic, plan->rows[i].topic, batch.to - i,
-                                plan->rows[i].partition);
+    ITEMS_RESERVE(&r->arena, body->topic_partitions, r->batch.to - r->batch.from);
+    for (int i = r->batch.from; i < r->batch.to; i++) {
+        if (action_row_needs(r->plan, &r->plan->rows[i], r->batch.phase)) {
+            ADMIN_ADD_PARTITION(r, body->topic_partitions, topic, r->plan->rows[i].topic,
+                                r->batch.to - i, r->plan->rows[i].partition);
         }
     }
-    ASSERT(r->partition_count > 0);
     struct client_request request = admin_request_prepare(r, WIRE_ELECT_LEADERS, body);
-    request.min_version = plan->unclean ? 1 : 0; /* Version 0 has only preferred elections. */
-    admin_client_send(a, cluster_any(), &request);
+    request.min_version = r->plan->unclean ? 1 : 0; /* Version 0 has only preferred elections. */
+    admin_client_send(r->client, cluster_any(), &request);
+}
+
+void admin_request_send_partitions(struct admin_request *r)
+{
+    ASSERT(r->partition_count > 0 && r->batch.to <= r->plan->row_count);
+    (r->batch.phase == ACTION_PHASE_LEADERS ? send_elections : send_reassignments)(r);
 }
 
 void admin_request_start(struct admin_request *r, struct admin_client *client,
@@ -105,25 +101,20 @@ void admin_request_start(struct admin_request *r, struct admin_client *client,
                          void *ctx)
 {
     const struct action_ops *ops = action_ops_of(a);
+    bool is_healing =
+        a->batch.phase == ACTION_PHASE_HEALING || (validate_only && a->plan.healing != NULL);
     struct action_batch whole = {ACTION_PHASE_RESOURCE, 0, a->plan.row_count};
-    if (a->batch.phase == ACTION_PHASE_HEALING || (validate_only && a->plan.healing != NULL)) {
-        admin_request_init(r, client, &a->plan, a->batch, done, ctx);
-        r->validate_only = validate_only;
-        intent_send(r, a);
-        return;
-    }
-    if (ops->send == NULL && a->batch.phase == ACTION_PHASE_DIRS) {
-        admin_request_init(r, client, &a->plan, a->batch, done, ctx);
-        replica_dirs_send(r);
-        return;
-    }
-    if (ops->send == NULL) {
-        (a->batch.phase != ACTION_PHASE_LEADERS ? admin_send_reassignments : admin_send_elections)(
-            r, client, &a->plan, a->batch, done, ctx);
-        return;
-    }
-    admin_request_init(r, client, &a->plan, validate_only ? whole : a->batch, done, ctx);
+    admin_request_init(r, client, &a->plan, validate_only && !is_healing ? whole : a->batch, done,
+                       ctx);
     r->validate_only = validate_only;
-    r->read_response = ops->read_response;
-    ops->send(r, a);
+    if (is_healing) {
+        intent_send(r, a);
+    } else if (ops->send != NULL) {
+        r->read_response = ops->read_response;
+        ops->send(r, a);
+    } else if (a->batch.phase == ACTION_PHASE_DIRS) {
+        replica_dirs_send(r);
+    } else {
+        admin_request_send_partitions(r);
+    }
 }

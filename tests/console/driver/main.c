@@ -12,6 +12,7 @@
 #include <uv.h>
 
 #include "console/app/interactive_main_loop.h"
+#include "tests/console/driver/headless_screen.h"
 #include "tests/console/driver/script.h"
 #include "tests/console/driver/simulated_clock.h"
 #include "tests/console/mock/mock.h"

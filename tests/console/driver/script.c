@@ -15,6 +15,7 @@
 #include "common/base/mem.h"
 #include "console/term/screen.h"
 #include "console/app/json_output.h"
+#include "tests/console/driver/headless_screen.h"
 #include "tests/console/driver/simulated_clock.h"
 
 enum { WAIT_TIMEOUT_MS = 60000, MAX_SIDE = 500, MAX_PASS_SECONDS = 3600 };

@@ -8,7 +8,7 @@ foreach(test test_console_screens test_console_overview test_console_record_view
         test_console_mouse_and_chrome test_console_layout)
   unit_test(${test}
     SOURCES ${test}.c screen_fixture.c cluster_snapshot_fixture.c
-    USES console_app console_ui console_views console_term console_model base)
+    USES console_headless console_app console_ui console_views console_term console_model base)
 endforeach()
 
 unit_test(test_console_health
@@ -33,18 +33,18 @@ unit_test(test_console_options
 
 unit_test(test_console_navigation
   SOURCES test_console_navigation.c screen_fixture.c cluster_snapshot_fixture.c
-  USES console_app console_ui console_views console_term console_model base)
+  USES console_headless console_app console_ui console_views console_term console_model base)
 
 foreach(test test_console_values test_console_clients test_console_group_types)
   unit_test(${test}
     SOURCES ${test}.c screen_fixture.c cluster_snapshot_fixture.c
-    USES console_app console_ui console_views console_responses console_recording console_model base)
+    USES console_headless console_app console_ui console_views console_responses console_recording console_model base)
 endforeach()
 
 foreach(test test_console_column_layout test_console_table)
   unit_test(${test}
     SOURCES ${test}.c
-    USES console_term console_model base)
+    USES console_headless console_term console_model base)
 endforeach()
 
 foreach(test test_console_records test_console_avro test_console_jq)
@@ -161,7 +161,7 @@ unit_test(test_console_tiering
 
 unit_test(test_console_healing
   SOURCES test_console_healing.c action_fixture.c bulk_action_fixture.c screen_fixture.c cluster_snapshot_fixture.c
-  USES console_app console_kinds console_ui console_responses console_recording console_model client wire base
+  USES console_headless console_app console_kinds console_ui console_responses console_recording console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 
 unit_test(test_console_fields

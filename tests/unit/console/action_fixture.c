@@ -127,3 +127,11 @@ void admin_client_defer(struct admin_client *a, uint64_t delay_ms, void (*callba
     (void)delay_ms;
     callback(ctx);
 }
+
+void send_partition_batch(struct admin_request *r, struct admin_client *client,
+                          const struct action_plan *plan, struct action_batch batch,
+                          admin_request_done_fn *done, void *ctx)
+{
+    admin_request_init(r, client, plan, batch, done, ctx);
+    admin_request_send_partitions(r);
+}

@@ -3,6 +3,7 @@
 #ifndef TESTS_UNIT_CONSOLE_ACTION_FIXTURE_H
 #define TESTS_UNIT_CONSOLE_ACTION_FIXTURE_H
 
+#include "console/actions/engine/admin_request.h"
 #include "console/ui/action_panel.h"
 #include "console/cluster/admin_client.h"
 
@@ -51,5 +52,10 @@ extern int sent_count;
 extern struct action_response last_response;
 extern char last_message[100];
 void save_response(void *ctx, const struct action_response *reply);
+
+/* Sends the elections or the reassignments of `batch`. */
+void send_partition_batch(struct admin_request *r, struct admin_client *client,
+                          const struct action_plan *plan, struct action_batch batch,
+                          admin_request_done_fn *done, void *ctx);
 
 #endif

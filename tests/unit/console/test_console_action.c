@@ -517,7 +517,7 @@ static void send(struct admin_request *e)
     static struct action a;
     action_free(&a);
     a = opened(defaults);
-    admin_send_elections(e, NULL, &a.plan, (struct action_batch){ACTION_PHASE_LEADERS, 0, 1},
+    send_partition_batch(e, NULL, &a.plan, (struct action_batch){ACTION_PHASE_LEADERS, 0, 1},
                          save_response, &last_response);
 }
 

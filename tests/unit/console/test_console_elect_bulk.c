@@ -186,7 +186,7 @@ static void send(struct admin_request *e)
     s.read_ms = AFTER_MS;
     deliver_snapshot(&in_flight, s);
     assert_int_equal(in_flight.state, ACTION_READY);
-    admin_send_elections(e, NULL, &in_flight.plan, in_flight.batch, responded, &in_flight);
+    send_partition_batch(e, NULL, &in_flight.plan, in_flight.batch, responded, &in_flight);
     assert_int_equal(sent_to.kind, CLUSTER_ANY);
     action_sent(&in_flight);
 }
@@ -275,7 +275,7 @@ static void test_election_not_needed_is_success(void **state)
     struct elect_leaders_response_replica_election_result result = {
         .topic = wire_str("a"), .partition_result = {&there, 1}};
     struct elect_leaders_response r = {.replica_election_results = {&result, 1}};
-    admin_send_elections(&e, NULL, &plan, (struct action_batch){ACTION_PHASE_LEADERS, 0, 1},
+    send_partition_batch(&e, NULL, &plan, (struct action_batch){ACTION_PHASE_LEADERS, 0, 1},
                          save_response, &last_response);
     sent.done(sent.ctx, &(struct client_result){.error_message = "", .response = &r});
     assert_int_equal(last_response.code, KAFKA_NONE);

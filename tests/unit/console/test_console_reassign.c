@@ -388,7 +388,7 @@ static void test_request_and_responses(void **state)
     struct admin_request v = {0};
     const struct action_batch batch = {ACTION_PHASE_REPLICAS, 0, 1};
     struct action a = opened(defaults, "4,3");
-    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
+    send_partition_batch(&v, NULL, &a.plan, batch, save_response, &last_response);
     const struct alter_partition_reassignments_request *r = sent.body;
     assert_int_equal(sent.api_key, WIRE_ALTER_PARTITION_REASSIGNMENTS);
     assert_int_equal(sent_to.kind, CLUSTER_ANY);
@@ -399,24 +399,24 @@ static void test_request_and_responses(void **state)
     assert_true(r->timeout_ms > 0 && sent.timeout_ms > r->timeout_ms);
     respond_with(KAFKA_NONE, "orders", 1, KAFKA_NONE);
     assert_int_equal(last_response.code, KAFKA_NONE);
-    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
+    send_partition_batch(&v, NULL, &a.plan, batch, save_response, &last_response);
     respond_with(KAFKA_NONE, "orders", 1, KAFKA_INVALID_REPLICA_ASSIGNMENT);
     assert_int_equal(last_response.code, KAFKA_INVALID_REPLICA_ASSIGNMENT);
     assert_string_equal(last_message, "words");
-    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
+    send_partition_batch(&v, NULL, &a.plan, batch, save_response, &last_response);
     respond_with(KAFKA_CLUSTER_AUTHORIZATION_FAILED, "orders", 1, KAFKA_NONE);
     assert_int_equal(last_response.code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
     assert_string_equal(last_message, "top-level error");
-    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
+    send_partition_batch(&v, NULL, &a.plan, batch, save_response, &last_response);
     /* A response that omits the requested partition must be treated as an error. */
     respond_with(KAFKA_NONE, "orders", 2, KAFKA_NONE);
     assert_int_equal(last_response.code, KAFKA_UNKNOWN_SERVER_ERROR);
-    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
+    send_partition_batch(&v, NULL, &a.plan, batch, save_response, &last_response);
     sent.done(sent.ctx, &(struct client_result){.error = ERR_CLOSED, .error_message = "gone"});
     assert_int_equal(last_response.error, ERR_CLOSED);
     action_free(&a);
     a = opened(moving, "cancel");
-    admin_send_reassignments(&v, NULL, &a.plan, batch, save_response, &last_response);
+    send_partition_batch(&v, NULL, &a.plan, batch, save_response, &last_response);
     r = sent.body;
     assert_int_equal(r->topics.items[0].partitions.items[0].replicas.count, -1);
     respond_with(KAFKA_NONE, "orders", 1, KAFKA_NONE);

@@ -9,6 +9,7 @@
 #include "console/model/model.h"
 #include "console/term/column_layout.h"
 #include "console/term/name_set.h"
+#include "tests/console/driver/headless_screen.h"
 
 #define COUNT(array) (sizeof(array) / sizeof *(array))
 
