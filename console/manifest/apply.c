@@ -24,27 +24,27 @@ static void extend_timeout(struct action_spec *spec, int64_t objects)
 }
 
 /* The arguments are FILE and, for pruning, a prefix; see options_merge_prune(). */
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct apply_spec *s = spec->data;
-    bool is_piped = strcmp(args[0], "-") == 0 && !isatty(STDIN_FILENO);
-    if (!manifest_read(&s->wanted, &spec->arena, is_piped ? "/dev/stdin" : args[0], text)) {
+    bool is_piped = strcmp(spec->args[0], "-") == 0 && !isatty(STDIN_FILENO);
+    if (!manifest_read(&s->wanted, &spec->arena, is_piped ? "/dev/stdin" : spec->args[0], text)) {
         return ERR_INVALID;
     }
     extend_timeout(spec, s->wanted.topic_count + s->wanted.entry_count);
-    if (count == 1) {
+    if (spec->arg_count == 1) {
         return ERR_NONE;
     }
-    s->prune_prefix = args[1][0] == '\0' ? s->wanted.prefix : arena_strdup(&spec->arena, args[1]);
+    s->prune_prefix =
+        spec->args[1][0] == '\0' ? s->wanted.prefix : arena_strdup(&spec->arena, spec->args[1]);
     if (s->wanted.incomplete_line != 0) {
         err_set(text,
                 "%s:%d: cannot prune with an incomplete export; add what it lacks and remove "
                 "the key `incomplete`",
-                args[0], s->wanted.incomplete_line);
+                spec->args[0], s->wanted.incomplete_line);
     } else if (!manifest_prefix_covers(s->wanted.prefix, s->prune_prefix)) {
-        err_set(text, "--prefix %s: %s covers only the names that start with %s", args[1], args[0],
-                s->wanted.prefix);
+        err_set(text, "--prefix %s: %s covers only the names that start with %s", spec->args[1],
+                spec->args[0], s->wanted.prefix);
     } else {
         return ERR_NONE;
     }
@@ -216,7 +216,7 @@ static enum batch_step advance(struct action *a, const struct model *m, char why
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     struct action_plan rest = {0};
-    apply_plan(&rest, &a->spec, m, NULL, NULL);
+    apply_plan(&rest, &a->spec, m, NULL);
     if (rest.possible) {
         text_add(now, "%d difference%s left", rest.row_count, action_plural(rest.row_count));
     } else if (!rest.already_applied) {

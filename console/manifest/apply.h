@@ -50,7 +50,7 @@ struct apply_row {
 
 /* The action's `plan` and `send` operations. */
 bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
-                const struct action_plan *previewed, struct err_text *text);
+                struct err_text *text);
 void apply_send(struct admin_request *r, const struct action *a);
 
 #endif

@@ -351,11 +351,10 @@ static int count_possible_rows(const struct planner *pl)
 }
 
 bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
-                const struct action_plan *previewed, struct err_text *text)
+                struct err_text *text)
 {
     const struct apply_spec *s = spec->data;
     struct planner pl = {plan, spec, &s->wanted, s->prune_prefix, .model = m};
-    (void)previewed;
     (void)text;
     text_add(plan->title, "Apply %s", spec->undo ? "" : TEXT_SAFE(s->wanted.path));
     action_resource_begin(plan, count_possible_rows(&pl));

@@ -135,7 +135,9 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         *text = a->query->error;
         return false;
     }
-    bool exists = action_ops_of(a)->plan(plan, &a->spec, m, previewed, text);
+    plan->previewed = previewed;
+    bool exists = action_ops_of(a)->plan(plan, &a->spec, m, text);
+    plan->previewed = NULL;
     undo_review_plan(plan, &a->spec);
     if (exists && plan->already_applied && a->spec.group[0] == '\0' && !has_active_controller(m)) {
         plan->already_applied = false;
@@ -244,7 +246,14 @@ void action_free(struct action *a)
 
 void action_spec_poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
-    if (spec->ops != NULL && spec->ops->poll_scope != NULL) {
+    if (spec->ops == NULL) {
+        return;
+    }
+    scope->parts |= spec->ops->needs.parts;
+    scope->everything |= spec->ops->needs.everything;
+    scope->broker_settings |= spec->ops->needs.broker_settings;
+    scope->features |= spec->ops->needs.features;
+    if (spec->ops->poll_scope != NULL) {
         spec->ops->poll_scope(spec, scope);
     }
 }

@@ -83,8 +83,10 @@ struct action_copy_options {
  * action_open(). */
 struct action_spec {
     const struct action_ops *ops;
-    struct arena arena; /* Owns `data`, `marks` and whatever they point to. */
-    void *data;         /* The kind's own parameters. */
+    struct arena arena;      /* Owns `data`, `marks` and whatever they point to. */
+    void *data;              /* The kind's own parameters. */
+    const char *const *args; /* The unread arguments; valid only while action_ops.parse runs. */
+    int arg_count;
     /* The target. Unused names are empty, `partition` is -1 and `broker` is MODEL_NO_BROKER. */
     char topic[ACTION_TOPIC_BYTES];
     int32_t partition;
@@ -229,6 +231,7 @@ struct action_healing {
 /* The list of changes that an action will make, which the operator previews and confirms. Before
  * anything is sent, the plan is rebuilt from fresh metadata to check that it has not changed. */
 struct action_plan {
+    const struct action_plan *previewed; /* Valid only while action_ops.plan runs; see there. */
     bool possible;
     bool already_applied; /* The cluster is already in the requested state. */
     bool is_drift;        /* The cluster differs from a declared state, which a dry run reports. */

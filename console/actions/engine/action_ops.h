@@ -24,16 +24,19 @@ struct action_ops {
     const char *name; /* The kind's name in the journal, such as "elect". It must never change. */
     size_t data_size; /* The size of spec->data, which starts zeroed. */
 
-    /* Reads the arguments after NOUN VERB into `spec`. The command table has checked their number.
-     * Strings must be copied to spec->arena. On failure, sets `text` and returns ERR_INVALID for a
-     * usage error, or another error. Default: there are no arguments. */
-    enum err (*parse)(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text);
+    /* These read the arguments after NOUN VERB into `spec`: each of `arguments` reads one, if it is
+     * given, and parse() reads the rest from spec->args. The command table has checked their
+     * number. Strings must be copied to spec->arena. On failure, they set `text` and return
+     * ERR_INVALID for a usage error, or another error. Default: there are no arguments. */
+    enum err (*arguments[2])(struct action_spec *spec, const char *word, struct err_text *text);
+    enum err (*parse)(struct action_spec *spec, struct err_text *text);
     /* Completes a spec whose meaning depends on the cluster; may change its kind. Runs once, before
      * the first plan, when only the metadata is sure to have been read. Default: nothing. */
     enum err (*resolve)(struct action_spec *spec, const struct model *m, struct err_text *text);
-    /* Adds the data that the plan needs to `scope`. Default: only the metadata, the reassignments
-     * and the topics' main configs, which are always polled. */
+    /* What every plan needs: only `parts`, `everything`, `broker_settings` and `features`. */
+    struct poll_scope needs;
+    /* Adds the other data that the plan needs to `scope`. Default: only the metadata, the
+     * reassignments and the topics' main configs, which are always polled. */
     void (*poll_scope)(const struct action_spec *spec, struct poll_scope *scope);
     /* Reads data that snapshots lack; see action_query.h. Default: none. */
     void (*query)(struct action_query *q, const struct action_spec *spec, const struct model *m);
@@ -50,11 +53,11 @@ struct action_ops {
      * false, with an error in `text`, if the topic, group or broker does not exist. Sets
      * plan->pending if data from poll_scope() has not arrived.
      *
-     * The plan is computed again after confirmation to detect cluster changes. `previewed` is then
-     * the plan that the operator saw; otherwise it is NULL. Fast-changing values such as log end
-     * offsets must be copied from it, or the two plans would never match. */
+     * The plan is computed again after confirmation to detect cluster changes. plan->previewed is
+     * then the plan that the operator saw; otherwise it is NULL. Fast-changing values such as log
+     * end offsets must be copied from it, or the two plans would never match. */
     bool (*plan)(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
-                 const struct action_plan *previewed, struct err_text *text);
+                 struct err_text *text);
     /* Applies `spec` to an action that is already running, instead of starting a second one.
      * Returns false if it does not apply to that action. Default: it never does. */
     bool (*amend)(struct action *running, const struct action_spec *spec);
@@ -71,7 +74,8 @@ struct action_ops {
     /* Sends the rows of r->batch in one or more requests; see admin_request.h. Default:
      * AlterPartitionReassignments or ElectLeaders, according to the batch's phase. */
     void (*send)(struct admin_request *r, const struct action *a);
-    /* Records the results in one decoded response. Unused if send() handles its own responses. */
+    /* Records the results in one decoded response. Unused if send() handles its own responses.
+     * Default: the error of the only element of `results` or `topics`, or else of the response. */
     void (*read_response)(struct admin_request *r, const void *body);
     bool can_validate; /* send() honours r->validate_only, which --dry-run sets. */
     /* Replaces batch_advance() for a change that is not visible in the metadata. */
@@ -138,9 +142,6 @@ enum err action_parse_number(const char *word, const char *what, int32_t min, in
                              int32_t *out, struct err_text *text);
 /* Parses distinct broker ids, such as "2,3,1", into spec->arena. */
 bool action_parse_brokers(struct action_spec *spec, const char *word, struct action_brokers *out);
-/* A `parse` operation for commands whose only argument is BROKER. */
-enum err action_parse_broker(struct action_spec *spec, const char *const args[], int count,
-                             struct err_text *text);
 /* Reads a spec->topic such as "orders-3" as a partition, unless the cluster has a topic of that
  * name. Returns true if the spec now names a partition. */
 bool action_spec_split_topic(struct action_spec *spec, const struct model *m);
@@ -161,10 +162,9 @@ void action_warn_hidden_topics(struct action_plan *plan, const struct model *m);
 /* Describes the topic in `now`. Returns true if it has `count` partitions, or any if that is -1. */
 bool action_verify_partition_count(const struct model *m, const char *topic, int32_t count,
                                    char now[TEXT_MAX]);
-/* poll_scope operations: the members and offsets of spec->group, with the log offsets of the
- * marked and journaled partitions; and the sizes of all replicas. */
+/* A poll_scope operation: the members and offsets of spec->group, with the log offsets of the
+ * marked and journaled partitions. */
 void action_poll_group(const struct action_spec *spec, struct poll_scope *scope);
-void action_poll_replica_sizes(const struct action_spec *spec, struct poll_scope *scope);
 
 const struct action_ops *action_ops_of(const struct action *a);
 /* Returns the name to display for the node that the action is waiting on, such as "the active

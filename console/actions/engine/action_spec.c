@@ -42,7 +42,16 @@ enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
     action_spec_init(spec, ops);
     spec->now_ms = now_ms;
     spec->journal = journal;
-    enum err e = ops->parse == NULL ? ERR_NONE : ops->parse(spec, args, count, text);
+    spec->args = args;
+    spec->arg_count = count;
+    enum err e = ERR_NONE;
+    FOR_EACH(set, ops->arguments, ARRAY_LENGTH(ops->arguments)) {
+        if (e == ERR_NONE && *set != NULL && spec->arg_count > 0) {
+            spec->arg_count--;
+            e = (*set)(spec, *spec->args++, text);
+        }
+    }
+    e = e == ERR_NONE && ops->parse != NULL ? ops->parse(spec, text) : e;
     if (e != ERR_NONE) {
         action_spec_free(spec);
     }
@@ -117,13 +126,6 @@ enum err action_spec_set_broker(struct action_spec *spec, const char *id, struct
     return action_parse_number(id, "a broker id", 0, INT32_MAX, &spec->broker, text);
 }
 
-enum err action_parse_broker(struct action_spec *spec, const char *const args[], int count,
-                             struct err_text *text)
-{
-    (void)count;
-    return action_spec_set_broker(spec, args[0], text);
-}
-
 bool action_parse_brokers(struct action_spec *spec, const char *word, struct action_brokers *out)
 {
     int32_t *ids = arena_array(&spec->arena, strlen(word) + 1, sizeof *ids);
@@ -169,10 +171,4 @@ void action_poll_group(const struct action_spec *spec, struct poll_scope *scope)
     for (int i = 0; spec->entry != NULL && i < spec->entry->row_count; i++) {
         poll_offsets(scope, spec->entry->rows[i].topic, spec->entry->rows[i].partition);
     }
-}
-
-void action_poll_replica_sizes(const struct action_spec *spec, struct poll_scope *scope)
-{
-    (void)spec;
-    scope->parts |= 1u << MODEL_LOG_DIRS;
 }

@@ -1,5 +1,7 @@
 #include "console/actions/engine/admin_request.h"
 
+#include "common/wire/reflection.h"
+
 void admin_request_init(struct admin_request *r, struct admin_client *client,
                         const struct action_plan *plan, struct action_batch batch,
                         admin_request_done_fn *done, void *ctx)
@@ -69,6 +71,20 @@ void admin_request_complete(struct admin_request *r)
     arena_free(&completed.arena);
 }
 
+static void read_single_result(struct admin_request *r, const void *body)
+{
+    const struct wire_message *type = wire_api_of(r->api_key)->response;
+    struct wire_value result = wire_value_view(type, wire_message_max(type), body);
+    struct wire_value list = wire_value_field(result, "results");
+    list = list.at != NULL ? list : wire_value_field(result, "topics");
+    result = wire_value_count(list) == 1 ? wire_value_item(list, 0) : result;
+    const int16_t *code = wire_value_field(result, "error_code").at;
+    const struct wire_str *message = wire_value_field(result, "error_message").at;
+    if (code != NULL) {
+        admin_request_set_result(r, *code, message != NULL ? *message : WIRE_STR_NULL);
+    }
+}
+
 static void on_response(void *ctx, const struct client_result *from)
 {
     struct admin_request *r = ctx;
@@ -76,7 +92,7 @@ static void on_response(void *ctx, const struct client_result *from)
     r->result.why = "";
     r->result.message = r->message.text;
     if (from->error == ERR_NONE) {
-        r->read_response(r, from->response);
+        (r->read_response != NULL ? r->read_response : read_single_result)(r, from->response);
     } else if (from->kafka_error == KAFKA_NONE && r->pending == 1 &&
                (r->request_count == 1 || !r->any_sent)) {
         r->result = (struct action_response){
@@ -108,6 +124,7 @@ struct client_request admin_request_prepare(struct admin_request *r, int16_t api
 {
     r->pending++;
     r->request_count++;
+    r->api_key = api_key;
     return client_request_of(api_key, body, ADMIN_CLIENT_TIMEOUT_MS, on_response, r);
 }
 

@@ -61,12 +61,6 @@ int64_t intent_own_rate(const struct model *m, const struct model_goal *g)
     return g->max_bytes_per_s == m->healing->max_bytes_per_s ? 0 : MAX(g->max_bytes_per_s, 0);
 }
 
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct alter_self_healing_response *response = body;
-    admin_request_set_result(r, response->error_code, response->error_message);
-}
-
 void intent_send(struct admin_request *r, const struct action *a)
 {
     const struct action_healing *request = a->plan.healing;
@@ -78,7 +72,6 @@ void intent_send(struct admin_request *r, const struct action *a)
     if (request->broker != MODEL_NO_BROKER) {
         *ADMIN_ARRAY(r, body->broker_ids, 1) = request->broker;
     }
-    r->read_response = read_response;
     admin_request_send(r, cluster_any(), WIRE_ALTER_SELF_HEALING, INT16_MAX, body);
 }
 

@@ -24,24 +24,15 @@ struct abort_step {
 };
 
 /* The spec's data is the name of the transaction: a transactional id or "producer:ID". */
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    (void)count;
-    if (args[0][0] == '\0' || strlen(args[0]) >= ACTION_GROUP_BYTES) {
+    if (spec->args[0][0] == '\0' || strlen(spec->args[0]) >= ACTION_GROUP_BYTES) {
         return ERR_FAIL(text, ERR_INVALID,
                         "expected a transactional id of 1 to %d bytes, or producer:ID",
                         ACTION_GROUP_BYTES - 1);
     }
-    spec->data = arena_strdup(&spec->arena, args[0]);
+    spec->data = arena_strdup(&spec->arena, spec->args[0]);
     return ERR_NONE;
-}
-
-static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
-{
-    (void)spec;
-    scope->parts |= 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM;
-    scope->everything = true;
 }
 
 static void add_fence(struct action_plan *plan, const struct model_transaction *t)
@@ -108,14 +99,12 @@ static void plan_fence(struct action_plan *plan, const struct model_transaction 
 }
 
 static bool plan_abort(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, const struct action_plan *previewed,
-                       struct err_text *text)
+                       const struct model *m, struct err_text *text)
 {
     char safe[TEXT_MAX];
     const char *name = spec->data;
     const struct model_part *part = &m->parts[MODEL_TRANSACTIONS];
     const struct model_transaction *t = transaction_find(m, name);
-    (void)previewed;
     text_add(plan->title, "Abort transaction %s", text_sanitize(name, safe));
     if (part->read_ms == 0 ||
         (t != NULL && transaction_count_partitions(t, TRANSACTION_SUSPECT) > 0)) {
@@ -319,7 +308,7 @@ const struct action_ops action_abort_transaction = {
     .name = "abort-transaction",
     .extra_timeout_ms = 2 * TRANSACTION_CONFIRM_MS,
     .parse = parse,
-    .poll_scope = poll_scope,
+    .needs = {.parts = 1u << MODEL_TRANSACTIONS | 1u << MODEL_QUORUM, .everything = true},
     .plan = plan_abort,
     .kafka_command = kafka_command,
     .send = send_steps,

@@ -39,52 +39,19 @@ struct config_row {
 static const struct action_ops alter_configs;
 extern const struct action_ops action_cordon, action_log_levels, action_subscription_config;
 
-static enum err parse_changes(struct action_spec *spec, const char *const args[], int count,
-                              struct err_text *text)
+static enum err parse_changes(struct action_spec *spec, struct err_text *text)
 {
-    struct config_spec *c = action_spec_set_kind(spec, &alter_configs);
-    return config_list_parse(&c->changes, &spec->arena, args, count, true, text);
+    struct config_spec *c =
+        spec->data != NULL ? spec->data : action_spec_set_kind(spec, &alter_configs);
+    return config_list_parse(&c->changes, &spec->arena, spec->args, spec->arg_count, true, text);
 }
 
-static enum err parse_topic(struct action_spec *spec, const char *const args[], int count,
-                            struct err_text *text)
-{
-    enum err e = action_spec_set_topic(spec, args[0], text);
-    return e != ERR_NONE ? e : parse_changes(spec, args + 1, count - 1, text);
-}
-
-static enum err parse_broker(struct action_spec *spec, const char *const args[], int count,
-                             struct err_text *text)
-{
-    enum err e = action_spec_set_broker(spec, args[0], text);
-    return e != ERR_NONE ? e : parse_changes(spec, args + 1, count - 1, text);
-}
-
-static enum err parse_group(struct action_spec *spec, const char *const args[], int count,
-                            struct err_text *text)
-{
-    enum err e = action_spec_set_group(spec, args[0], text);
-    return e != ERR_NONE ? e : parse_changes(spec, args + 1, count - 1, text);
-}
-
-/* The subscription's name is in spec->group, which the journal keeps. */
-static enum err parse_subscription(struct action_spec *spec, const char *const args[], int count,
-                                   struct err_text *text)
-{
-    struct config_spec *c = spec->data;
-    enum err e = action_spec_set_group(spec, args[0], text);
-    return e != ERR_NONE
-               ? e
-               : config_list_parse(&c->changes, &spec->arena, args + 1, count - 1, true, text);
-}
-
-static enum err parse_levels(struct action_spec *spec, const char *const args[], int count,
-                             struct err_text *text)
+static enum err parse_levels(struct action_spec *spec, struct err_text *text)
 {
     struct config_list *list = &((struct config_spec *)spec->data)->changes;
-    list->items = arena_array(&spec->arena, (size_t)count, sizeof *list->items);
-    for (int i = 1; i < count; i++) {
-        char *level = arena_strdup(&spec->arena, args[i]);
+    list->items = arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *list->items);
+    for (int i = 1; i < spec->arg_count; i++) {
+        char *level = arena_strdup(&spec->arena, spec->args[i]);
         const char *logger = strchr(level, '=') == NULL ? "root" : strsep(&level, "=");
         for (char *c = level; *c != '\0'; c++) {
             *c = (char)toupper((unsigned char)*c);
@@ -93,25 +60,23 @@ static enum err parse_levels(struct action_spec *spec, const char *const args[],
             return ERR_FAIL(
                 text, ERR_INVALID,
                 "%.300s: expected [LOGGER=]LEVEL, with FATAL, ERROR, WARN, INFO, DEBUG or TRACE",
-                args[i]);
+                spec->args[i]);
         }
         list->items[list->count++] = (struct config_change){logger, level};
     }
-    return action_spec_set_broker(spec, args[0], text);
+    return action_spec_set_broker(spec, spec->args[0], text);
 }
 
-static enum err parse_cordon(struct action_spec *spec, const char *const args[], int count,
-                             struct err_text *text)
+static enum err parse_cordon(struct action_spec *spec, struct err_text *text)
 {
     bool cordons = spec->ops == &action_cordon;
     struct config_spec *c = action_spec_set_kind(spec, &alter_configs);
-    char *path = arena_strdup(&spec->arena, args[1]);
-    (void)count;
+    char *path = arena_strdup(&spec->arena, spec->args[1]);
     for (size_t length = strlen(path); length > 1 && path[length - 1] == '/';) {
         path[--length] = '\0';
     }
     *c = (struct config_spec){.directory = path, .cordons = cordons};
-    return action_spec_set_broker(spec, args[0], text);
+    return action_spec_set_broker(spec, spec->args[0], text);
 }
 
 static enum config_resource resource_of(const struct action_spec *spec)
@@ -695,14 +660,12 @@ static bool verify_config(const struct action *a, const struct model *m, char no
 
 /* `cordon` and `uncordon` are config changes whose value depends on the broker's directories. */
 static bool plan_config_or_cordon(struct action_plan *plan, const struct action_spec *spec,
-                                  const struct model *m, const struct action_plan *previewed,
-                                  struct err_text *text)
+                                  const struct model *m, struct err_text *text)
 {
     const struct model_broker *b = model_find_broker(m, spec->broker);
     const struct model_settings *s = find_settings(spec, NULL, m);
     const struct config_spec *c = spec->data;
     struct config_change change;
-    (void)previewed;
     if (c->directory == NULL || b == NULL) {
         return plan_changes(plan, spec, &c->changes, m, text);
     }
@@ -841,13 +804,19 @@ ACTION_REGISTER(alter_configs);
 const struct action_ops action_log_levels = {
     .name = "log-levels", .parse = parse_levels, SHARED_OPERATIONS};
 ACTION_REGISTER(action_log_levels);
-const struct action_ops action_subscription_config = {
-    .name = "subscription-config", .parse = parse_subscription, SHARED_OPERATIONS};
+/* The subscription's name is in spec->group, which the journal keeps. */
+const struct action_ops action_subscription_config = {.name = "subscription-config",
+                                                      .arguments = {action_spec_set_group},
+                                                      .parse = parse_changes,
+                                                      SHARED_OPERATIONS};
 ACTION_REGISTER(action_subscription_config);
 
-const struct action_ops action_group_config = {.parse = parse_group};
+const struct action_ops action_group_config = {.arguments = {action_spec_set_group},
+                                               .parse = parse_changes};
 const struct action_ops action_cluster_config = {.parse = parse_changes};
-const struct action_ops action_broker_config = {.parse = parse_broker};
-const struct action_ops action_topic_config = {.parse = parse_topic};
+const struct action_ops action_broker_config = {.arguments = {action_spec_set_broker},
+                                                .parse = parse_changes};
+const struct action_ops action_topic_config = {.arguments = {action_spec_set_topic},
+                                               .parse = parse_changes};
 const struct action_ops action_cordon = {.parse = parse_cordon};
 const struct action_ops action_uncordon = {.parse = parse_cordon};

@@ -15,14 +15,14 @@ static struct action_healing request_of(const struct action_spec *spec)
                                    spec->broker, .rate = spec->copy.rate};
 }
 
-static enum err parse_goal(struct action_spec *spec, const char *const args[], int count,
-                           struct err_text *text)
+static enum err parse_goal(struct action_spec *spec, struct err_text *text)
 {
     for (int i = 0; i < HEALING_TRIGGER_COUNT; i++) {
-        if (strcmp(args[0], healing_trigger_name(i)) == 0 &&
-            count == 1 + healing_trigger_has_broker(i)) {
+        if (strcmp(spec->args[0], healing_trigger_name(i)) == 0 &&
+            spec->arg_count == 1 + healing_trigger_has_broker(i)) {
             *(enum healing_trigger *)spec->data = (enum healing_trigger)i;
-            return count == 1 ? ERR_NONE : action_spec_set_broker(spec, args[1], text);
+            return spec->arg_count == 1 ? ERR_NONE
+                                        : action_spec_set_broker(spec, spec->args[1], text);
         }
     }
     return ERR_FAIL(
@@ -49,8 +49,7 @@ static bool is_in_effect(struct action_healing request, const struct model *m)
 }
 
 static bool plan_request(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, const struct action_plan *previewed,
-                         struct err_text *text)
+                         const struct model *m, struct err_text *text)
 {
     static const char *const effects[HEALING_OPERATION_COUNT] = {
         [HEALING_START] = "the cluster moves the replicas by itself",
@@ -61,7 +60,6 @@ static bool plan_request(struct action_plan *plan, const struct action_spec *spe
         [HEALING_END_MAINTENANCE] = "the broker can be rebuilt, and can receive replicas"};
     struct action_healing request = request_of(spec);
     const struct model_goal *g = model_find_goal(m, request.trigger, request.broker);
-    (void)previewed;
     intent_request_text(&request, plan->title);
     if (intent_awaits_controller(plan, m)) {
         return true;
@@ -124,9 +122,10 @@ KIND(action_healing_cancel, .name = "healing-cancel", .parse = parse_goal,
      .irreversible = "request or accept the work again instead");
 KIND(action_healing_pause, .name = "healing-pause", .undo = undo);
 KIND(action_healing_resume, .name = "healing-resume", .undo = undo);
-KIND(action_begin_maintenance, .name = "begin-maintenance", .parse = action_parse_broker,
+KIND(action_begin_maintenance, .name = "begin-maintenance", .arguments = {action_spec_set_broker},
      .undo = undo);
-KIND(action_end_maintenance, .name = "end-maintenance", .parse = action_parse_broker, .undo = undo);
+KIND(action_end_maintenance, .name = "end-maintenance", .arguments = {action_spec_set_broker},
+     .undo = undo);
 
 static const struct action_ops *const kinds[HEALING_OPERATION_COUNT] = {
     &action_healing_accept, &action_healing_cancel,    &action_healing_pause,

@@ -44,15 +44,15 @@ static const struct security_entry *entry_of(const struct action_row *row)
 }
 
 static enum err parse(struct action_spec *spec, enum security_kind kind, const char *verb,
-                      const char *const args[], int count, struct err_text *text)
+                      struct err_text *text)
 {
     struct security_spec *s = set_kind(spec, kind);
     struct security_command c = {0};
-    const char **words = arena_array(&spec->arena, (size_t)count + 2, sizeof *words);
+    const char **words = arena_array(&spec->arena, (size_t)spec->arg_count + 2, sizeof *words);
     words[0] = security_kinds[kind].command;
     words[1] = verb;
-    memcpy(words + 2, args, (size_t)count * sizeof *args);
-    bool valid = security_join(words, count + 2, s->command, text) &&
+    memcpy(words + 2, spec->args, (size_t)spec->arg_count * sizeof *spec->args);
+    bool valid = security_join(words, spec->arg_count + 2, s->command, text) &&
                  security_parse_command(&spec->arena, s->command, &c, text);
     spec->needs_password = kind == SECURITY_USER && c.verb != SECURITY_DELETE;
     return valid ? ERR_NONE : ERR_INVALID;
@@ -68,12 +68,6 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
         }
     }
     return ERR_NONE;
-}
-
-static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
-{
-    (void)spec;
-    scope->parts |= SECURITY_ENTRY_PARTS;
 }
 
 struct action_row *alter_security_add_row(struct action_plan *plan, const struct model *m,
@@ -324,14 +318,12 @@ static void add_title(struct action_plan *plan, const struct security_command *c
 }
 
 static bool plan_security(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, const struct action_plan *previewed,
-                          struct err_text *text)
+                          const struct model *m, struct err_text *text)
 {
     char why[TEXT_MAX];
     struct security_command c = {0};
     struct err_text error;
     const struct security_kind_info *info = &security_kinds[kind_of(spec)];
-    (void)previewed;
     if (spec->undo) {
         text_add(plan->title, "%s", TEXT_SAFE(spec->entry->title));
     } else if (security_parse_command(&plan->arena, ((struct security_spec *)spec->data)->command,
@@ -715,21 +707,20 @@ static const char *advice(int16_t code)
 }
 
 #define SHARED_OPERATIONS                                                                          \
-    .name = "security", .data_size = sizeof(struct security_spec), .poll_scope = poll_scope,       \
-    .is_fresh = is_fresh, .plan = plan_security, .row = alter_security_format_row,                 \
-    .kafka_command = kafka_command, .send = send_changes, .verify = verify, .state_label = "now",  \
-    .failed = "The change failed", .api = "changing users, ACLs or quotas", .advice = advice,      \
-    .undo = undo
+    .name = "security", .data_size = sizeof(struct security_spec),                                 \
+    .needs = {.parts = SECURITY_ENTRY_PARTS}, .is_fresh = is_fresh, .plan = plan_security,         \
+    .row = alter_security_format_row, .kafka_command = kafka_command, .send = send_changes,        \
+    .verify = verify, .state_label = "now", .failed = "The change failed",                         \
+    .api = "changing users, ACLs or quotas", .advice = advice, .undo = undo
 
 static const struct action_ops users_and_acls = {SHARED_OPERATIONS};
 static const struct action_ops quotas = {SHARED_OPERATIONS, .can_validate = true};
 ACTION_REGISTER(users_and_acls);
 
 #define COMMAND(symbol, kind, verb)                                                                \
-    static enum err parse_##symbol(struct action_spec *spec, const char *const args[], int count,  \
-                                   struct err_text *text)                                          \
+    static enum err parse_##symbol(struct action_spec *spec, struct err_text *text)                \
     {                                                                                              \
-        return parse(spec, kind, verb, args, count, text);                                         \
+        return parse(spec, kind, verb, text);                                                      \
     }                                                                                              \
     const struct action_ops action_##symbol = {.parse = parse_##symbol}
 

@@ -24,19 +24,19 @@ struct backup_spec {
     struct config_list configs;
 };
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct backup_spec *s = spec->data;
-    const char **patterns = arena_array(&spec->arena, (size_t)count, sizeof *patterns);
+    const char **patterns = arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *patterns);
     int n = 0;
-    for (; n < count &&
-           (n == 0 || spec->ops != &action_backup_restore || strchr(args[n], '=') == NULL);
+    for (; n < spec->arg_count &&
+           (n == 0 || spec->ops != &action_backup_restore || strchr(spec->args[n], '=') == NULL);
          n++) {
-        patterns[n] = arena_strdup(&spec->arena, args[n]);
+        patterns[n] = arena_strdup(&spec->arena, spec->args[n]);
     }
     s->catalog = (struct catalog){.patterns = patterns, n};
-    return config_list_parse(&s->configs, &spec->arena, args + n, count - n, false, text);
+    return config_list_parse(&s->configs, &spec->arena, spec->args + n, spec->arg_count - n, false,
+                             text);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -194,8 +194,7 @@ static void plan_security(struct action_plan *plan, const struct catalog *c, con
 }
 
 static bool plan_restore(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, const struct action_plan *previewed,
-                         struct err_text *text)
+                         const struct model *m, struct err_text *text)
 {
     const struct backup_spec *s = spec->data;
     const struct catalog *c = &s->catalog;
@@ -203,7 +202,6 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
     int topics = 0;
     bool borrows = false;
     const char *tiers = NULL; /* The value that replaces remote.storage.enable. */
-    (void)previewed;
     FOR_EACH_ITEM(t, c->topics) {
         rows += t->partitions.count + 1;
         topics += t->is_selected;
@@ -413,12 +411,10 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 }
 
 static bool plan_take_over(struct action_plan *plan, const struct action_spec *spec,
-                           const struct model *m, const struct action_plan *previewed,
-                           struct err_text *text)
+                           const struct model *m, struct err_text *text)
 {
     const char *pattern = ((const struct backup_spec *)spec->data)->catalog.patterns[0];
     bool found = false;
-    (void)previewed;
     text_add(plan->title, "Take over %s", TEXT_SAFE(pattern));
     if (!begin_plan(plan, spec, m, m->restore_count)) {
         return true;
@@ -485,12 +481,11 @@ static void query_owner(struct action_query *q, const struct action_spec *spec,
 }
 
 static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, const struct action_plan *previewed,
-                       struct err_text *text)
+                       const struct model *m, struct err_text *text)
 {
     const char *owner = spec->queried == NULL ? "none, or a cluster without a backup"
                                               : catalog_format_cluster(spec->queried, TEXT_BUFFER);
-    (void)previewed, (void)text;
+    (void)text;
     action_resource_begin(plan, 1);
     action_resource_row(plan, "owner", owner, m->cluster_id);
     text_add(plan->title, "Claim the key prefix");

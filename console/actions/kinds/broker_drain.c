@@ -2,11 +2,10 @@
 #include "console/actions/kinds/rebalance.h"
 
 static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, const struct action_plan *previewed,
-                       struct err_text *text)
+                       const struct model *m, struct err_text *text)
 {
     const struct model_broker *b = action_find_broker(spec, m, text);
-    if (b == NULL || rebalance_reuse(plan, m, previewed)) {
+    if (b == NULL || rebalance_reuse(plan, m)) {
         return b != NULL;
     }
     text_add(plan->title, "Drain broker %d of all replicas", (int)b->id);
@@ -24,7 +23,7 @@ static bool plan_drain(struct action_plan *plan, const struct action_spec *spec,
 }
 
 const struct action_ops action_drain = {.name = "drain",
-                                        .parse = action_parse_broker,
+                                        .arguments = {action_spec_set_broker},
                                         .plan = plan_drain,
                                         .empties_broker = true,
                                         REBALANCE_OPS};

@@ -138,11 +138,9 @@ static void describe_changes(struct action_plan *plan)
 }
 
 static bool plan_evacuation(struct action_plan *plan, const struct action_spec *spec,
-                            const struct model *m, const struct action_plan *previewed,
-                            struct err_text *text)
+                            const struct model *m, struct err_text *text)
 {
     char word[TEXT_MAX];
-    (void)previewed;
     text_add(plan->title, "Evacuate the leaders of broker %d", (int)spec->broker);
     if (action_find_broker(spec, m, text) == NULL) {
         return false;
@@ -194,7 +192,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_evacuate = {
     .name = "evacuate",
-    .parse = action_parse_broker,
+    .arguments = {action_spec_set_broker},
     .plan = plan_evacuation,
     .row = action_format_leader_row,
     .confirm_hint = "y: evacuate",

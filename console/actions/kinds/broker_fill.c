@@ -3,11 +3,10 @@
 #include "console/model/dir_contents.h"
 
 static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
-                      const struct model *m, const struct action_plan *previewed,
-                      struct err_text *text)
+                      const struct model *m, struct err_text *text)
 {
     const struct model_broker *b = action_find_broker(spec, m, text);
-    if (b == NULL || rebalance_reuse(plan, m, previewed)) {
+    if (b == NULL || rebalance_reuse(plan, m)) {
         return b != NULL;
     }
     bool cordoned = model_find_goal(m, HEALING_DRAIN, b->id) != NULL
@@ -27,5 +26,5 @@ static bool plan_fill(struct action_plan *plan, const struct action_spec *spec,
 }
 
 const struct action_ops action_spread = {
-    .name = "spread", .parse = action_parse_broker, .plan = plan_fill, REBALANCE_OPS};
+    .name = "spread", .arguments = {action_spec_set_broker}, .plan = plan_fill, REBALANCE_OPS};
 ACTION_REGISTER(action_spread);

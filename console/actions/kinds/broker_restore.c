@@ -22,11 +22,10 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
 }
 
 static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, const struct action_plan *previewed,
-                       struct err_text *text)
+                       const struct model *m, struct err_text *text)
 {
     const struct model_broker *b = action_find_broker(spec, m, text);
-    if (b == NULL || rebalance_reuse(plan, m, previewed)) {
+    if (b == NULL || rebalance_reuse(plan, m)) {
         return b != NULL;
     }
     text_add(plan->title, "Restore an even share of leaders to broker %d", (int)b->id);
@@ -51,7 +50,7 @@ static bool plan_share(struct action_plan *plan, const struct action_spec *spec,
 }
 
 const struct action_ops action_restore = {.name = "balance-leaders",
-                                          .parse = action_parse_broker,
+                                          .arguments = {action_spec_set_broker},
                                           .resolve = resolve,
                                           .plan = plan_share,
                                           REBALANCE_OPS};

@@ -4,13 +4,11 @@
 #include "console/actions/engine/action_ops.h"
 
 static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
-                            const struct model *m, const struct action_plan *previewed,
-                            struct err_text *text)
+                            const struct model *m, struct err_text *text)
 {
     char id[16];
     char word[TEXT_MAX];
     const struct model_broker *b = model_find_broker(m, spec->broker);
-    (void)previewed;
     if (b == NULL) {
         return ERR_FAIL(text, false, "broker %d does not exist", (int)spec->broker);
     }
@@ -50,12 +48,6 @@ static void send_request(struct admin_request *r, const struct action *a)
     admin_request_send(r, cluster_any(), WIRE_UNREGISTER_BROKER, INT16_MAX, body);
 }
 
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct unregister_broker_response *response = body;
-    admin_request_set_result(r, response->error_code, response->error_message);
-}
-
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     bool exists = model_find_broker(m, a->spec.broker) != NULL;
@@ -65,12 +57,11 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_unregister = {
     .name = "unregister",
-    .parse = action_parse_broker,
+    .arguments = {action_spec_set_broker},
     .plan = plan_unregister,
     .kafka_command = kafka_command,
     .confirm_hint = "y: unregister",
     .send = send_request,
-    .read_response = read_response,
     .verify = verify,
     .state_label = "broker",
     .failed = "Unregistration failed",

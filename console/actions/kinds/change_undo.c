@@ -4,13 +4,14 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/journal.h"
 
-static enum err load_entry(struct action_spec *spec, const char *const args[], int count, bool undo,
-                           struct err_text *text)
+extern const struct action_ops action_undo;
+
+static enum err load_entry(struct action_spec *spec, struct err_text *text)
 {
+    bool undo = spec->ops == &action_undo;
     struct journal_entry *entry = NULL;
-    (void)count;
-    const char *id =
-        undo ? args[0] : journal_resolve_unfinished(spec->journal, args[0], TEXT_BUFFER);
+    const char *id = undo ? spec->args[0]
+                          : journal_resolve_unfinished(spec->journal, spec->args[0], TEXT_BUFFER);
     enum err e = journal_load(spec->journal, id, &entry, text);
     /* Repeating the command must neither apply the change again nor undo an older one unasked. */
     if (e == ERR_NONE && undo && strcmp(id, "last") == 0 && entry->undoes[0] != '\0') {
@@ -27,17 +28,5 @@ static enum err load_entry(struct action_spec *spec, const char *const args[], i
     return e;
 }
 
-static enum err parse_undo(struct action_spec *spec, const char *const args[], int count,
-                           struct err_text *text)
-{
-    return load_entry(spec, args, count, true, text);
-}
-
-static enum err parse_resume(struct action_spec *spec, const char *const args[], int count,
-                             struct err_text *text)
-{
-    return load_entry(spec, args, count, false, text);
-}
-
-const struct action_ops action_undo = {.parse = parse_undo};
-const struct action_ops action_resume = {.parse = parse_resume};
+const struct action_ops action_undo = {.parse = load_entry};
+const struct action_ops action_resume = {.parse = load_entry};

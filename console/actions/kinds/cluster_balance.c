@@ -2,11 +2,10 @@
 #include "console/actions/kinds/rebalance.h"
 
 static bool plan_leaders(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, const struct action_plan *previewed,
-                         struct err_text *text)
+                         const struct model *m, struct err_text *text)
 {
     (void)text;
-    if (!rebalance_reuse(plan, m, previewed)) {
+    if (!rebalance_reuse(plan, m)) {
         text_add(plan->title, "Balance the brokers by leaders");
         rebalance_plan(plan, m,
                        (struct rebalance_goal){.kind = PLACEMENT_LEADERS, .broker = spec->broker},
@@ -38,11 +37,10 @@ static bool await_sizes(struct action_plan *plan, const struct model *m)
 }
 
 static bool plan_bytes(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, const struct action_plan *previewed,
-                       struct err_text *text)
+                       const struct model *m, struct err_text *text)
 {
     (void)text;
-    if (!rebalance_reuse(plan, m, previewed)) {
+    if (!rebalance_reuse(plan, m)) {
         text_add(plan->title, "Balance the brokers by bytes");
         rebalance_plan(plan, m,
                        (struct rebalance_goal){.kind = PLACEMENT_BYTES,

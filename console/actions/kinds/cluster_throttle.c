@@ -15,13 +15,11 @@ static int64_t rate_of(const struct action_spec *spec)
     return *(const int64_t *)spec->data;
 }
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     char size[32];
-    const char *word = args[0];
+    const char *word = spec->args[0];
     size_t length = strlen(word);
-    (void)count;
     if (strcmp(word, "off") == 0) {
         return ERR_NONE;
     }
@@ -34,13 +32,6 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
         return ERR_INVALID;
     }
     return ERR_NONE;
-}
-
-static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
-{
-    (void)spec;
-    scope->parts |= 1u << MODEL_SETTINGS;
-    scope->broker_settings = true;
 }
 
 static bool amend(struct action *running, const struct action_spec *spec)
@@ -67,11 +58,9 @@ static void add_intents(struct action_plan *plan, const struct model *m, int64_t
 }
 
 static bool plan_throttle(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, const struct action_plan *previewed,
-                          struct err_text *text)
+                          const struct model *m, struct err_text *text)
 {
     bool off = rate_of(spec) == 0;
-    (void)previewed;
     (void)text;
     action_resource_begin(plan, m->broker_count + m->topic_count + 1);
     plan->volatile_rows = true; /* The partitions that are moving change from poll to poll. */
@@ -204,7 +193,7 @@ const struct action_ops action_throttle = {
     .name = "throttle",
     .data_size = sizeof(int64_t),
     .parse = parse,
-    .poll_scope = poll_scope,
+    .needs = {.parts = 1u << MODEL_SETTINGS, .broker_settings = true},
     .is_fresh = is_fresh,
     .plan = plan_throttle,
     .amend = amend,

@@ -4,11 +4,9 @@
 
 extern const struct action_ops action_elect, action_unclean, action_unclean_file;
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    (void)count;
-    return json_file_read(args[0] + 1, JSON_FILE_ELECTION, &spec->arena, spec->data, text);
+    return json_file_read(spec->args[0] + 1, JSON_FILE_ELECTION, &spec->arena, spec->data, text);
 }
 
 /* The file's partitions become the marks of an ordinary election. */

@@ -4,13 +4,6 @@
 #include "console/model/topology.h"
 #include "console/model/advice.h"
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
-{
-    (void)count;
-    return action_spec_set_group(spec, args[0], text);
-}
-
 static bool has_internal_topics(const struct model_topology *t)
 {
     return ARRAY_ANY(s, t->subtopologies, t->subtopology_count,
@@ -18,12 +11,10 @@ static bool has_internal_topics(const struct model_topology *t)
 }
 
 static bool plan_deletion(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, const struct action_plan *previewed,
-                          struct err_text *text)
+                          const struct model *m, struct err_text *text)
 {
     char before[64];
     const struct model_group *g = model_find_group(m, spec->group);
-    (void)previewed;
     if (g == NULL) {
         action_set_missing_group_error(m, spec->group, text);
         return false;
@@ -94,7 +85,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_group_delete = {
     .name = "group-delete",
-    .parse = parse,
+    .arguments = {action_spec_set_group},
     .poll_scope = action_poll_group,
     .is_fresh = action_group_fresh,
     .plan = plan_deletion,

@@ -7,12 +7,10 @@
 #include "console/model/advice.h"
 
 /* The spec's data is a member id, an instance id, or "all". */
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    (void)count;
-    spec->data = arena_strdup(&spec->arena, args[1]);
-    return action_spec_set_group(spec, args[0], text);
+    spec->data = arena_strdup(&spec->arena, spec->args[1]);
+    return action_spec_set_group(spec, spec->args[0], text);
 }
 
 static void add_members(struct action_plan *plan, const struct model_group *g, const char *name)
@@ -30,12 +28,10 @@ static void add_members(struct action_plan *plan, const struct model_group *g, c
 }
 
 static bool plan_removal(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, const struct action_plan *previewed,
-                         struct err_text *text)
+                         const struct model *m, struct err_text *text)
 {
     const char *name = spec->data;
     const struct model_group *g = model_find_group(m, spec->group);
-    (void)previewed;
     if (g == NULL) {
         action_set_missing_group_error(m, spec->group, text);
         return false;

@@ -42,12 +42,10 @@ static void add_replicas(char text[TEXT_MAX], const struct model_partition *p, b
 }
 
 static bool plan_election(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, const struct action_plan *previewed,
-                          struct err_text *text)
+                          const struct model *m, struct err_text *text)
 {
     char safe[TEXT_MAX];
     char word[TEXT_MAX];
-    (void)previewed;
     text_add(plan->title, "Elect the preferred leader of %s-%d", text_sanitize(spec->topic, safe),
              (int)spec->partition);
     const struct model_partition *p = action_find_partition(spec, m, text);
@@ -159,10 +157,8 @@ static void describe_marks(struct action_plan *plan, const struct action_spec *s
 }
 
 static bool plan_elections(struct action_plan *plan, const struct action_spec *spec,
-                           const struct model *m, const struct action_plan *previewed,
-                           struct err_text *text)
+                           const struct model *m, struct err_text *text)
 {
-    (void)previewed;
     if (spec->marks_path != NULL) {
         text_add(plan->title, "Elect the preferred leaders of the partitions in %s",
                  TEXT_SAFE(spec->marks_path));
@@ -245,10 +241,11 @@ static const struct action_ops elect_one = {
 };
 ACTION_REGISTER(elect_one);
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    enum err e = count == 0 ? ERR_NONE : action_spec_set_topic_or_partition(spec, args[0], text);
+    enum err e = spec->arg_count == 0
+                     ? ERR_NONE
+                     : action_spec_set_topic_or_partition(spec, spec->args[0], text);
     if (spec->partition >= 0) {
         action_spec_set_kind(spec, &elect_one);
     }

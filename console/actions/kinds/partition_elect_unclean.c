@@ -31,13 +31,6 @@ struct election {
     int32_t chosen;
 };
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
-{
-    enum err e = count == 0 ? ERR_NONE : action_spec_set_topic_or_partition(spec, args[0], text);
-    return e == ERR_NONE && count > 1 ? action_spec_set_broker(spec, args[1], text) : e;
-}
-
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
 {
     if (action_spec_split_topic(spec, m)) {
@@ -273,12 +266,10 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
 }
 
 static bool plan_unclean(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, const struct action_plan *previewed,
-                         struct err_text *text)
+                         const struct model *m, struct err_text *text)
 {
     char name[TEXT_MAX];
     const struct survey *survey = spec->queried;
-    (void)previewed;
     if (spec->topic[0] != '\0' && action_find_topic(plan, spec, m, text) == NULL) {
         return false;
     }
@@ -396,7 +387,7 @@ static const char *advise(int16_t code)
 
 const struct action_ops action_unclean = {
     .name = "unclean-elect",
-    .parse = parse,
+    .arguments = {action_spec_set_topic_or_partition, action_spec_set_broker},
     .resolve = resolve,
     .query = query,
     .is_fresh = action_reassignments_fresh,

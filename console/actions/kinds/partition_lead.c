@@ -2,14 +2,6 @@
  * broker is first moved to the front of the replica list. */
 #include "console/actions/kinds/partition_replay.h"
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
-{
-    (void)count;
-    enum err e = action_spec_set_partition(spec, args[0], text);
-    return e == ERR_NONE ? action_spec_set_broker(spec, args[1], text) : e;
-}
-
 static void validate(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m, const struct model_partition *p)
 {
@@ -40,12 +32,10 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
 }
 
 static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
-                      const struct model *m, const struct action_plan *previewed,
-                      struct err_text *text)
+                      const struct model *m, struct err_text *text)
 {
     char word[TEXT_MAX];
     const struct model_partition *p = action_find_partition(spec, m, text);
-    (void)previewed;
     text_add(plan->title, "Make broker %d the leader of %s-%d", (int)spec->broker,
              TEXT_SAFE(spec->topic), (int)spec->partition);
     if (p == NULL) {
@@ -88,7 +78,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 
 const struct action_ops action_set_leader = {
     .name = "lead",
-    .parse = parse,
+    .arguments = {action_spec_set_partition, action_spec_set_broker},
     .plan = plan_lead,
     .confirm_hint = "y: change leader",
     .verify = verify,

@@ -26,16 +26,16 @@ struct planner {
 
 /* Parses [TOPIC-PARTITION] BROKER DIR. spec->data is DIR: the destination or "cancel" for one
  * partition, and otherwise the directory to empty. */
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     action_spec_set_kind(spec, &action_move_dir);
-    char *path = spec->data = arena_strdup(&spec->arena, args[count - 1]);
+    char *path = spec->data = arena_strdup(&spec->arena, spec->args[spec->arg_count - 1]);
     for (size_t length = strlen(path); length > 1 && path[length - 1] == '/'; length--) {
         path[length - 1] = '\0';
     }
-    enum err e = count == 3 ? action_spec_set_partition(spec, args[0], text) : ERR_NONE;
-    return e == ERR_NONE ? action_spec_set_broker(spec, args[count - 2], text) : e;
+    enum err e =
+        spec->arg_count == 3 ? action_spec_set_partition(spec, spec->args[0], text) : ERR_NONE;
+    return e == ERR_NONE ? action_spec_set_broker(spec, spec->args[spec->arg_count - 2], text) : e;
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -91,9 +91,9 @@ static bool plan_one(struct planner *p, const struct action_spec *spec, struct e
     return to != NULL;
 }
 
-static bool plan_emptying(struct planner *p, const struct action_spec *spec,
-                          const struct action_plan *previewed, struct err_text *text)
+static bool plan_emptying(struct planner *p, const struct action_spec *spec, struct err_text *text)
 {
+    const struct action_plan *previewed = p->plan->previewed;
     const struct model_dir *dir = action_find_dir(p->broker, spec->data, text);
     if (dir == NULL) {
         return false;
@@ -169,8 +169,7 @@ static void set_title(char title[TEXT_MAX], const struct action_spec *spec)
 }
 
 static bool plan_moves(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, const struct action_plan *previewed,
-                       struct err_text *text)
+                       const struct model *m, struct err_text *text)
 {
     struct planner p = {.plan = plan, .model = m, .broker = action_find_broker(spec, m, text)};
     if (p.broker == NULL) {
@@ -184,7 +183,7 @@ static bool plan_moves(struct action_plan *plan, const struct action_spec *spec,
     if (spec->entry != NULL) {
         plan_replay(&p, spec->entry, spec->undo);
     } else if (spec->topic[0] != '\0' ? !plan_one(&p, spec, text)
-                                      : !plan_emptying(&p, spec, previewed, text)) {
+                                      : !plan_emptying(&p, spec, text)) {
         return false;
     }
     plan->needs_verification = true;

@@ -14,18 +14,17 @@ static struct action_brokers target_of(const struct action_spec *spec)
     return *(const struct action_brokers *)spec->data;
 }
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct action_brokers *target = spec->data;
-    (void)count;
-    if (strcmp(args[1], "cancel") != 0 &&
-        (!action_parse_brokers(spec, args[1], target) || target->count > ACTION_MAX_REPLICAS)) {
+    if (strcmp(spec->args[1], "cancel") != 0 &&
+        (!action_parse_brokers(spec, spec->args[1], target) ||
+         target->count > ACTION_MAX_REPLICAS)) {
         return ERR_FAIL(text, ERR_INVALID,
                         "expected distinct broker ids with the preferred leader first (2,3,1), "
                         "or 'cancel'");
     }
-    return action_spec_set_partition(spec, args[0], text);
+    return action_spec_set_partition(spec, spec->args[0], text);
 }
 
 /* Appends the replicas with adding and removing ones marked, as in "1,2,+4,-3". */
@@ -87,9 +86,8 @@ static void add_target(struct action_plan *plan, struct action_brokers target,
 }
 
 /* The size of an active partition changes between the preview and its confirmation. */
-static int64_t bytes_to_copy(struct action_plan *plan, const struct action_plan *previewed,
-                             struct action_brokers target, const struct model *m,
-                             const struct model_partition *p)
+static int64_t bytes_to_copy(struct action_plan *plan, struct action_brokers target,
+                             const struct model *m, const struct model_partition *p)
 {
     int64_t bytes = MODEL_UNKNOWN;
     for (int i = 0; i < target.count; i++) {
@@ -97,8 +95,8 @@ static int64_t bytes_to_copy(struct action_plan *plan, const struct action_plan 
             bytes = model_sum(bytes, tiering_bytes_to_copy(m, p, target.ids[i]));
         }
     }
-    if (previewed != NULL && previewed->data != NULL) {
-        bytes = *(const int64_t *)previewed->data;
+    if (plan->previewed != NULL && plan->previewed->data != NULL) {
+        bytes = *(const int64_t *)plan->previewed->data;
     }
     plan->data = arena_dup(&plan->arena, &bytes, sizeof bytes);
     return bytes;
@@ -206,8 +204,7 @@ static void add_row(struct action_plan *plan, struct action_brokers target,
 }
 
 static bool plan_reassignment(struct action_plan *plan, const struct action_spec *spec,
-                              const struct model *m, const struct action_plan *previewed,
-                              struct err_text *text)
+                              const struct model *m, struct err_text *text)
 {
     char safe[TEXT_MAX];
     struct action_brokers target = target_of(spec);
@@ -223,7 +220,7 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
     add_replicas(from, p);
     add_leader(from, p);
     add_target(plan, target, p);
-    int64_t bytes = bytes_to_copy(plan, previewed, target, m, p);
+    int64_t bytes = bytes_to_copy(plan, target, m, p);
     int adds = target.count > 0 ? describe_changes(plan, target, p, bytes) : 0;
     validate(plan, target, m, p, adds);
     add_row(plan, target, p);
@@ -260,7 +257,7 @@ const struct action_ops action_reassign = {
     .name = "move",
     .data_size = sizeof(struct action_brokers),
     .parse = parse,
-    .poll_scope = action_poll_replica_sizes,
+    .needs.parts = 1u << MODEL_LOG_DIRS,
     .plan = plan_reassignment,
     .verify = verify,
     .state_label = "replicas",

@@ -138,7 +138,7 @@ static bool has_dirs(const struct journal_entry *entry)
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 {
-    action_poll_replica_sizes(spec, scope);
+    scope->parts |= 1u << MODEL_LOG_DIRS;
     scope->all_dir_contents = has_dirs(spec->entry);
 }
 
@@ -276,11 +276,9 @@ static void replay_healing(struct action_plan *plan, const struct action_spec *s
 }
 
 static bool plan_replay(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, const struct action_plan *previewed,
-                        struct err_text *text)
+                        const struct model *m, struct err_text *text)
 {
     const struct journal_entry *entry = spec->entry;
-    (void)previewed;
     (void)text;
     text_add(plan->title, "%s", TEXT_SAFE(entry->title));
     const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];

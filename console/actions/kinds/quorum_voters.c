@@ -39,19 +39,18 @@ static int parse_listeners(const char *list, struct arena *arena,
     return count;
 }
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct voter_change *change = spec->data;
     struct add_raft_voter_request_listener listeners[MAX_LISTENERS];
-    if (count > 1 && parse_listeners(args[1], &spec->arena, listeners) == 0) {
+    if (spec->arg_count > 1 && parse_listeners(spec->args[1], &spec->arena, listeners) == 0) {
         err_set(text,
                 "%.300s: expected the node's controller listeners, such as CONTROLLER://host4:9093",
-                args[1]);
+                spec->args[1]);
         return ERR_INVALID;
     }
-    change->endpoints = count > 1 ? arena_strdup(&spec->arena, args[1]) : NULL;
-    return action_parse_number(args[0], "a node id", 0, INT32_MAX, &spec->broker, text);
+    change->endpoints = spec->arg_count > 1 ? arena_strdup(&spec->arena, spec->args[1]) : NULL;
+    return action_parse_number(spec->args[0], "a node id", 0, INT32_MAX, &spec->broker, text);
 }
 
 static enum err undo(struct action_spec *spec, struct err_text *text)
@@ -68,13 +67,6 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
     *(struct voter_change *)spec->data =
         (struct voter_change){row->from_text != NULL ? row->detail : NULL, row->from_text};
     return ERR_NONE;
-}
-
-static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
-{
-    (void)spec;
-    scope->parts |= 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS;
-    scope->features = true;
 }
 
 static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
@@ -171,15 +163,13 @@ static void plan_removal(struct action_plan *plan, const struct action_spec *spe
 }
 
 static bool plan_change(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, const struct action_plan *previewed,
-                        struct err_text *text)
+                        const struct model *m, struct err_text *text)
 {
     const struct model_part *part = &m->parts[MODEL_QUORUM];
     const struct model_feature *kraft = model_find_feature(m, "kraft.version");
     const char *name = arena_printf(&plan->arena, "node %d", (int)spec->broker);
     bool adds = ((const struct voter_change *)spec->data)->endpoints != NULL;
     int voters = model_count_voters(m).all;
-    (void)previewed;
     (void)text;
     text_add(plan->title, adds ? "Add %s to the voters" : "Remove %s from the voters", name);
     action_resource_begin(plan, 1);
@@ -229,18 +219,6 @@ static void kafka_command(const struct action *a, struct bytes *out)
     }
 }
 
-static void read_addition(struct admin_request *r, const void *body)
-{
-    const struct add_raft_voter_response *response = body;
-    admin_request_set_result(r, response->error_code, response->error_message);
-}
-
-static void read_removal(struct admin_request *r, const void *body)
-{
-    const struct remove_raft_voter_response *response = body;
-    admin_request_set_result(r, response->error_code, response->error_message);
-}
-
 static void send_request(struct admin_request *r, const struct action *a)
 {
     const struct action_row *row = a->plan.rows;
@@ -248,7 +226,6 @@ static void send_request(struct admin_request *r, const struct action *a)
     if (row->to_text == NULL) {
         struct remove_raft_voter_request body = {wire_str(a->cluster_id), a->spec.broker,
                                                  *directory_id};
-        r->read_response = read_removal;
         admin_request_send(r, cluster_any(), WIRE_REMOVE_RAFT_VOTER, INT16_MAX,
                            arena_dup(&r->arena, &body, sizeof body));
         return;
@@ -260,7 +237,6 @@ static void send_request(struct admin_request *r, const struct action *a)
                                           .ack_when_committed = true};
     ADMIN_ARRAY(r, body.listeners, MAX_LISTENERS);
     body.listeners.count = parse_listeners(row->detail, &r->arena, body.listeners.items);
-    r->read_response = read_addition;
     admin_request_send(r, cluster_any(), WIRE_ADD_RAFT_VOTER, INT16_MAX,
                        arena_dup(&r->arena, &body, sizeof body));
 }
@@ -278,7 +254,7 @@ const struct action_ops action_quorum_voter = {
     .name = "quorum-voter",
     .data_size = sizeof(struct voter_change),
     .parse = parse,
-    .poll_scope = poll_scope,
+    .needs = {.parts = 1u << MODEL_QUORUM | 1u << MODEL_SETTINGS, .features = true},
     .is_fresh = is_fresh,
     .awaited_node = "the active controller",
     .plan = plan_change,

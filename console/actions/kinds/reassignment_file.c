@@ -100,9 +100,9 @@ static bool add_reassignment(struct action_plan *plan, const struct json_file *f
 }
 
 static bool plan_execution(struct action_plan *plan, const struct action_spec *spec,
-                           const struct model *m, const struct action_plan *previewed,
-                           struct err_text *text)
+                           const struct model *m, struct err_text *text)
 {
+    const struct action_plan *previewed = plan->previewed;
     const struct json_file *f = file_of(spec);
     int replaced = 0;
     int resized = 0;
@@ -143,14 +143,13 @@ static bool plan_execution(struct action_plan *plan, const struct action_spec *s
 }
 
 static bool plan_generation(struct action_plan *plan, const struct action_spec *spec,
-                            const struct model *m, const struct action_plan *previewed,
-                            struct err_text *text)
+                            const struct model *m, struct err_text *text)
 {
     const struct request *request = spec->data;
     const struct json_file *f = &request->file;
     bool *topics = arena_array(&plan->arena, (size_t)m->topic_count + 1, sizeof *topics);
     bool valid = json_file_check(f, m, text);
-    if (!valid || rebalance_reuse(plan, m, previewed)) {
+    if (!valid || rebalance_reuse(plan, m)) {
         return valid;
     }
     if (spec->copy.no_wait) {
@@ -204,12 +203,10 @@ static bool may_remove_throttles(struct action_plan *plan, const struct action_s
 }
 
 static bool plan_cancellation(struct action_plan *plan, const struct action_spec *spec,
-                              const struct model *m, const struct action_plan *previewed,
-                              struct err_text *text)
+                              const struct model *m, struct err_text *text)
 {
     const struct json_file *f = file_of(spec);
     int moving = 0;
-    (void)previewed;
     if (!begin_plan(plan, f, m, "Cancel the reassignments")) {
         return true;
     }
@@ -324,12 +321,10 @@ static enum batch_step advance_cancellation(struct action *a, const struct model
 }
 
 static bool plan_verification(struct action_plan *plan, const struct action_spec *spec,
-                              const struct model *m, const struct action_plan *previewed,
-                              struct err_text *text)
+                              const struct model *m, struct err_text *text)
 {
     const struct json_file *f = file_of(spec);
     bool valid = json_file_check(f, m, text);
-    (void)previewed;
     if (!valid || !begin_plan(plan, f, m, "Verify the reassignments")) {
         return valid;
     }
@@ -416,20 +411,19 @@ static const struct action_ops verification = {
 };
 ACTION_REGISTER(verification);
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct request *request = spec->data;
-    spec->ops = count == 1                       ? &execution
-                : strcmp(args[1], "cancel") == 0 ? &cancellation
-                : strcmp(args[1], "verify") == 0 ? &verification
-                                                 : &generation;
-    if (spec->ops == &generation && !action_parse_brokers(spec, args[1], &request->brokers)) {
+    spec->ops = spec->arg_count == 1                   ? &execution
+                : strcmp(spec->args[1], "cancel") == 0 ? &cancellation
+                : strcmp(spec->args[1], "verify") == 0 ? &verification
+                                                       : &generation;
+    if (spec->ops == &generation && !action_parse_brokers(spec, spec->args[1], &request->brokers)) {
         err_set(text, "%.300s: expected verify, cancel, or distinct broker ids such as 4,5,6",
-                args[1]);
+                spec->args[1]);
         return ERR_INVALID;
     }
-    return json_file_read(args[0] + 1,
+    return json_file_read(spec->args[0] + 1,
                           spec->ops == &generation ? JSON_FILE_TOPICS : JSON_FILE_REASSIGNMENT,
                           &spec->arena, &request->file, text);
 }

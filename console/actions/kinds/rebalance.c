@@ -229,9 +229,9 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
             ((previewed->copies_data || p->leader == row->before) && (r == NULL || r->in_sync)));
 }
 
-bool rebalance_reuse(struct action_plan *plan, const struct model *m,
-                     const struct action_plan *previewed)
+bool rebalance_reuse(struct action_plan *plan, const struct model *m)
 {
+    const struct action_plan *previewed = plan->previewed;
     if (previewed == NULL || previewed->row_count == 0 || previewed->pending) {
         return false;
     }

@@ -16,10 +16,10 @@ struct rebalance_goal {
     bool is_delegated;             /* See rebalance_is_delegated(). */
 };
 
-/* Copies `previewed`, which may be NULL, to `plan` and returns true if all its reassignments are
- * still valid. Partition sizes change constantly, so a new plan would never match the preview. */
-bool rebalance_reuse(struct action_plan *plan, const struct model *m,
-                     const struct action_plan *previewed);
+/* Copies plan->previewed, which may be NULL, to `plan` and returns true if all its reassignments
+ * are still valid. Partition sizes change constantly, so a new plan would never match the preview.
+ */
+bool rebalance_reuse(struct action_plan *plan, const struct model *m);
 /* Plans `goal`. If `refused`, plan->notice already says why the plan cannot run. */
 void rebalance_plan(struct action_plan *plan, const struct model *m, struct rebalance_goal goal,
                     bool refused);
@@ -41,6 +41,6 @@ bool rebalance_verify(const struct action *a, const struct model *m, char now[TE
     .row = rebalance_format_row, .confirm_hint = "y: start", .verify = rebalance_verify,           \
     .state_label = "partitions", .done = rebalance_done, .failed = "Reassignment failed",          \
     PARTITION_REPLAY_OPS
-#define REBALANCE_OPS .poll_scope = action_poll_replica_sizes, REBALANCE_PLAN_OPS
+#define REBALANCE_OPS .needs.parts = 1u << MODEL_LOG_DIRS, REBALANCE_PLAN_OPS
 
 #endif

@@ -98,8 +98,8 @@ static bool plan_group(struct action_plan *plan, struct action *one, const struc
     struct err_text why;
     const char *name = one->spec.group;
     const struct model_group *g = model_find_group(m, name);
-    one->plan = (struct action_plan){.arena = plan->arena};
-    bool exists = action_reset.plan(&one->plan, &one->spec, m, previewed, &why);
+    one->plan = (struct action_plan){.previewed = previewed, .arena = plan->arena};
+    bool exists = action_reset.plan(&one->plan, &one->spec, m, &why);
     plan->arena = one->plan.arena;
     FOR_EACH(o, one->plan.omissions, one->plan.omission_count) {
         action_leave_out(plan, o->name, o->partition, "in group %s, %s", name, o->reason);
@@ -145,11 +145,10 @@ static void merge_rows(struct action_plan *plan, const struct group_resets *rese
 }
 
 static bool plan_resets(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, const struct action_plan *previewed,
-                        struct err_text *text)
+                        const struct model *m, struct err_text *text)
 {
     const struct reset *reset = spec->data;
-    const struct group_resets *shown = previewed == NULL ? NULL : previewed->data;
+    const struct group_resets *shown = plan->previewed == NULL ? NULL : plan->previewed->data;
     struct group_resets *resets = arena_alloc(&plan->arena, sizeof *resets);
     resets->items =
         arena_array(&plan->arena, (size_t)reset->group_count + 1, sizeof(struct action));
@@ -293,18 +292,18 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
     return action_reset.resolve(spec, m, text);
 }
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    spec->ops = strchr(args[0], '*') == NULL ? &action_reset : spec->ops;
-    return action_reset.parse(spec, args, count, text);
+    spec->ops = strchr(spec->args[0], '*') == NULL ? &action_reset : spec->ops;
+    return action_reset.parse(spec, text);
 }
 
-static enum err parse_file(struct action_spec *spec, const char *const args[], int count,
-                           struct err_text *text)
+static enum err parse_file(struct action_spec *spec, struct err_text *text)
 {
-    (void)count;
-    return action_reset.parse(spec, (const char *[]){"*", args[0]}, 2, text);
+    const char *words[] = {"*", spec->args[0]};
+    spec->args = arena_dup(&spec->arena, words, sizeof words);
+    spec->arg_count = 2;
+    return action_reset.parse(spec, text);
 }
 
 const struct action_ops action_reset_matching = {.data_size = sizeof(struct reset),

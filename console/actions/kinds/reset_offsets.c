@@ -82,35 +82,35 @@ static bool parse_scope(struct action_spec *spec, char *word, struct err_text *t
     return action_spec_set_topic(spec, topic, text) == ERR_NONE;
 }
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct reset *reset = spec->data;
-    bool is_file = args[1][0] == '@';
-    if (action_spec_set_group(spec, args[0], text) != ERR_NONE) {
+    bool is_file = spec->args[1][0] == '@';
+    if (action_spec_set_group(spec, spec->args[0], text) != ERR_NONE) {
         return ERR_INVALID;
     }
     reset->target = TO_LIST;
-    if (!is_file && !parse_target(reset, args[1], spec->now_ms)) {
+    if (!is_file && !parse_target(reset, spec->args[1], spec->now_ms)) {
         return ERR_FAIL(text, ERR_INVALID,
                         "%.200s: expected a reset target: earliest, latest, an offset, +N, "
                         "-N, " TIME_FORMAT_USAGE ", current, @FILE or none",
-                        args[1]);
+                        spec->args[1]);
     }
-    if (count > 2 && !parse_scope(spec, arena_strdup(&spec->arena, args[2]), text)) {
+    if (spec->arg_count > 2 &&
+        !parse_scope(spec, arena_strdup(&spec->arena, spec->args[2]), text)) {
         return ERR_FAIL(text, ERR_INVALID, "%.300s: expected TOPIC, TOPIC-PARTITION or TOPIC:0,1,2",
-                        args[2]);
+                        spec->args[2]);
     }
-    reset->path = is_file ? arena_strdup(&spec->arena, args[1] + 1) : NULL;
-    return is_file ? offsets_csv_read(args[1] + 1, &spec->arena, &reset->list, text) : ERR_NONE;
+    reset->path = is_file ? arena_strdup(&spec->arena, spec->args[1] + 1) : NULL;
+    return is_file ? offsets_csv_read(spec->args[1] + 1, &spec->arena, &reset->list, text)
+                   : ERR_NONE;
 }
 
-static enum err parse_share(struct action_spec *spec, const char *const args[], int count,
-                            struct err_text *text)
+static enum err parse_share(struct action_spec *spec, struct err_text *text)
 {
     struct reset *reset = action_spec_set_kind(spec, &action_reset);
     reset->is_share = true;
-    return parse(spec, args, count, text);
+    return parse(spec, text);
 }
 
 /* A topic on the command line restricts a file to that topic or its named partitions. */
@@ -263,7 +263,6 @@ struct planner {
     const struct action_spec *spec;
     const struct model *model;
     const struct model_group *group;
-    const struct action_plan *previewed;
     const struct group_type *type;
     char blocker[TEXT_MAX]; /* Why a partition prevents the reset, or empty. */
     bool waits;             /* The log offsets of a partition have not arrived. */
@@ -282,10 +281,10 @@ static int64_t keep_previewed(const struct planner *pl, const struct model_parti
                               int64_t target)
 {
     int index = pl->plan->row_count;
-    if (pl->previewed == NULL || index >= pl->previewed->row_count) {
+    if (pl->plan->previewed == NULL || index >= pl->plan->previewed->row_count) {
         return target;
     }
-    const struct action_row *row = &pl->previewed->rows[index];
+    const struct action_row *row = &pl->plan->previewed->rows[index];
     return row->partition == p->partition && strcmp(row->topic, p->topic->name) == 0 &&
                    row->after >= p->log_start_offset && row->after <= p->high_watermark
                ? row->after
@@ -547,8 +546,7 @@ static void describe_scope(const struct action_spec *spec, const struct group_ty
 }
 
 static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, const struct action_plan *previewed,
-                       struct err_text *text)
+                       const struct model *m, struct err_text *text)
 {
     static const struct model_group new_group = {.members_state = MODEL_READ,
                                                  .offsets_state = MODEL_READ};
@@ -556,7 +554,7 @@ static bool plan_reset(struct action_plan *plan, const struct action_spec *spec,
     const struct reset *reset = spec->data;
     const struct model_group *g = model_find_group(m, spec->group);
     bool is_whole = reset->target != TO_LIST && spec->topic[0] == '\0' && spec->mark_count == 0;
-    struct planner pl = {plan, spec, m, g != NULL ? g : &new_group, .previewed = previewed};
+    struct planner pl = {plan, spec, m, .group = g != NULL ? g : &new_group};
     pl.type = g == NULL && reset->is_share ? &group_types[GROUP_SHARE] : group_type_of(pl.group);
     struct reset_plan data = {pl.type, g == NULL,
                               reset->target == TO_NOTHING && spec->mark_count == 0 &&

@@ -10,21 +10,20 @@
 #include "console/model/tiering.h"
 
 /* The spec's data is an offset in the damaged range, or MODEL_NONE if there is only one range. */
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     int64_t partition = 0;
     int64_t *offset = spec->data;
     *offset = MODEL_NONE;
-    if (!str_parse_unsigned(args[1], INT32_MAX, &partition)) {
-        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected a partition number", args[1]);
+    if (!str_parse_unsigned(spec->args[1], INT32_MAX, &partition)) {
+        return ERR_FAIL(text, ERR_INVALID, "%.300s: expected a partition number", spec->args[1]);
     }
-    if (count > 2 && !str_parse_unsigned(args[2], INT64_MAX, offset)) {
+    if (spec->arg_count > 2 && !str_parse_unsigned(spec->args[2], INT64_MAX, offset)) {
         return ERR_FAIL(text, ERR_INVALID, "%.300s: expected an offset in the damaged range",
-                        args[2]);
+                        spec->args[2]);
     }
     spec->partition = (int32_t)partition;
-    return action_spec_set_topic(spec, args[0], text);
+    return action_spec_set_topic(spec, spec->args[0], text);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -217,13 +216,11 @@ static bool has_reports(const struct model *m, const struct model_partition *p, 
 }
 
 static bool plan_skip(struct action_plan *plan, const struct action_spec *spec,
-                      const struct model *m, const struct action_plan *previewed,
-                      struct err_text *text)
+                      const struct model *m, struct err_text *text)
 {
     char safe[TEXT_MAX];
     const struct model_partition *p = model_find_partition(m, spec->topic, spec->partition);
     const char *error = m->parts[MODEL_LOG_DIRS].error;
-    (void)previewed;
     text_add(plan->title, "Skip damaged records of %s-%d", text_sanitize(spec->topic, safe),
              (int)spec->partition);
     if (p == NULL) {
@@ -273,12 +270,6 @@ static void send_request(struct admin_request *r, const struct action *a)
                                            range->state == DAMAGE_SOURCE_UNAVAILABLE};
     admin_request_send(r, cluster_broker(range->broker), WIRE_SKIP_DAMAGE, INT16_MAX,
                        arena_dup(&r->arena, &body, sizeof body));
-}
-
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct skip_damage_response *response = body;
-    admin_request_set_result(r, response->error_code, response->error_message);
 }
 
 /* Lists the brokers that still report damage in the skipped range, and returns true if any does. */
@@ -346,7 +337,6 @@ const struct action_ops action_skip_damage = {
     .poll_scope = poll_scope,
     .plan = plan_skip,
     .send = send_request,
-    .read_response = read_response,
     .is_fresh = is_fresh,
     .confirm_hint = "y: skip",
     .failed = "Skip failed",

@@ -25,15 +25,14 @@ static const char *value_of(const char *word, const char *key)
     return matches && strlen(word) < NAME_BYTES_MAX ? word + size + 1 : NULL;
 }
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct creation *c = spec->data;
     enum err e = ERR_NONE;
     c->lifetime_ms = -1;
-    c->renewers = arena_array(&spec->arena, (size_t)count + 1, sizeof *c->renewers);
-    for (int i = 0; e == ERR_NONE && i < count; i++) {
-        const char *word = arena_strdup(&spec->arena, args[i]);
+    c->renewers = arena_array(&spec->arena, (size_t)spec->arg_count + 1, sizeof *c->renewers);
+    for (int i = 0; e == ERR_NONE && i < spec->arg_count; i++) {
+        const char *word = arena_strdup(&spec->arena, spec->args[i]);
         if (value_of(word, "owner") != NULL && c->owner == NULL) {
             c->owner = security_user_name(value_of(word, "owner"));
         } else if (value_of(word, "renewer") != NULL) {
@@ -50,12 +49,11 @@ static enum err parse(struct action_spec *spec, const char *const args[], int co
 }
 
 static bool plan_creation(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, const struct action_plan *previewed,
-                          struct err_text *text)
+                          const struct model *m, struct err_text *text)
 {
     const struct creation *c = spec->data;
     const char *owner = c->owner != NULL ? c->owner : "this user";
-    (void)m, (void)previewed, (void)text;
+    (void)m, (void)text;
     action_resource_begin(plan, 1);
     action_resource_row(plan, arena_printf(&plan->arena, "token of %s", owner), NULL, "created");
     text_add(plan->title, "Create a delegation token for %s", TEXT_SAFE(owner));

@@ -2,10 +2,9 @@
 #include "console/actions/kinds/token_lookup.h"
 
 static bool plan_removal(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, const struct action_plan *previewed,
-                         struct err_text *text)
+                         const struct model *m, struct err_text *text)
 {
-    (void)m, (void)previewed;
+    (void)m;
     text_add(plan->notice, "New logins with the token will fail. Open sessions will continue.");
     return token_lookup_plan(plan, spec, "Expire", NULL, text) != NULL;
 }
@@ -23,12 +22,6 @@ static void send_request(struct admin_request *r, const struct action *a)
                        arena_dup(&r->arena, &body, sizeof body));
 }
 
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct expire_delegation_token_response *response = body;
-    admin_request_set_result(r, response->error_code, WIRE_STR_NULL);
-}
-
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     (void)m;
@@ -44,7 +37,6 @@ const struct action_ops action_token_expire = {
     .kafka_command = kafka_command,
     .confirm_hint = "y: expire",
     .send = send_request,
-    .read_response = read_response,
     .verify = verify,
     .state_label = "token",
     .failed = "Expiring the token failed",

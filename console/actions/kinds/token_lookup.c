@@ -4,11 +4,10 @@
 #include "console/model/time_format.h"
 #include "console/model/units.h"
 
-enum err token_lookup_parse(struct action_spec *spec, const char *const args[], int count,
-                            struct err_text *text)
+enum err token_lookup_parse(struct action_spec *spec, struct err_text *text)
 {
-    (void)count, (void)text;
-    ((struct token_target *)spec->data)->id = arena_strdup(&spec->arena, args[0]);
+    (void)text;
+    ((struct token_target *)spec->data)->id = arena_strdup(&spec->arena, spec->args[0]);
     return ERR_NONE;
 }
 

@@ -11,24 +11,21 @@ struct renewal {
     int64_t expires_ms; /* From the response. */
 };
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct renewal *renewal = spec->data;
     renewal->period_ms = -1;
-    enum err e = token_lookup_parse(spec, args, count, text);
-    return e == ERR_NONE && count > 1
-               ? token_lookup_parse_duration(args[1], &renewal->period_ms, text)
+    enum err e = token_lookup_parse(spec, text);
+    return e == ERR_NONE && spec->arg_count > 1
+               ? token_lookup_parse_duration(spec->args[1], &renewal->period_ms, text)
                : e;
 }
 
 static bool plan_renewal(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, const struct action_plan *previewed,
-                         struct err_text *text)
+                         const struct model *m, struct err_text *text)
 {
     const struct renewal *renewal = spec->data;
     const struct model_token *token = token_lookup_plan(plan, spec, "Renew", "renewed", text);
-    (void)previewed;
     if (token == NULL) {
         return false;
     }

@@ -2,25 +2,19 @@
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/resource_requests.h"
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err set_total(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    (void)count;
-    enum err e = action_spec_set_topic(spec, args[0], text);
-    return e != ERR_NONE ? e
-                         : action_parse_number(args[1], "a partition count", 1,
-                                               ACTION_MAX_PARTITIONS, spec->data, text);
+    return action_parse_number(word, "a partition count", 1, ACTION_MAX_PARTITIONS, spec->data,
+                               text);
 }
 
 static bool plan_partitions(struct action_plan *plan, const struct action_spec *spec,
-                            const struct model *m, const struct action_plan *previewed,
-                            struct err_text *text)
+                            const struct model *m, struct err_text *text)
 {
     char before[64];
     char after[64];
     int32_t total = *(const int32_t *)spec->data;
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
-    (void)previewed;
     if (t == NULL) {
         return false;
     }
@@ -60,15 +54,6 @@ static void send_request(struct admin_request *r, const struct action *a)
     resource_requests_add_partitions(r, &topic, 1);
 }
 
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct create_partitions_response *response = body;
-    if (response->results.count == 1) {
-        admin_request_set_result(r, response->results.items[0].error_code,
-                                 response->results.items[0].error_message);
-    }
-}
-
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     return action_verify_partition_count(m, a->spec.topic, *(const int32_t *)a->spec.data, now);
@@ -77,12 +62,11 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 const struct action_ops action_topic_grow = {
     .name = "topic-grow",
     .data_size = sizeof(int32_t),
-    .parse = parse,
+    .arguments = {action_spec_set_topic, set_total},
     .plan = plan_partitions,
     .kafka_command = kafka_command,
     .confirm_hint = "y: add partitions",
     .send = send_request,
-    .read_response = read_response,
     .can_validate = true,
     .verify = verify,
     .state_label = "topic",

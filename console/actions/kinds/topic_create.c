@@ -12,23 +12,23 @@ static bool parse_count(const char *word, const char *what, int32_t max, int32_t
            action_parse_number(word, what, 1, max, out, text) == ERR_NONE;
 }
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct resource_change *t = spec->data;
     int first_config = 1;
-    while (first_config < count && first_config < 3 && strchr(args[first_config], '=') == NULL) {
+    while (first_config < spec->arg_count && first_config < 3 &&
+           strchr(spec->args[first_config], '=') == NULL) {
         first_config++;
     }
-    if (action_spec_set_topic(spec, args[0], text) != ERR_NONE ||
-        !parse_count(first_config > 1 ? args[1] : "-1", "a partition count", ACTION_MAX_PARTITIONS,
-                     &t->partitions, text) ||
-        !parse_count(first_config > 2 ? args[2] : "-1", "a replication factor", 100, &t->replicas,
-                     text)) {
+    if (action_spec_set_topic(spec, spec->args[0], text) != ERR_NONE ||
+        !parse_count(first_config > 1 ? spec->args[1] : "-1", "a partition count",
+                     ACTION_MAX_PARTITIONS, &t->partitions, text) ||
+        !parse_count(first_config > 2 ? spec->args[2] : "-1", "a replication factor", 100,
+                     &t->replicas, text)) {
         return ERR_INVALID;
     }
-    return config_list_parse(&t->configs, &spec->arena, args + first_config, count - first_config,
-                             false, text);
+    return config_list_parse(&t->configs, &spec->arena, spec->args + first_config,
+                             spec->arg_count - first_config, false, text);
 }
 
 static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
@@ -50,12 +50,10 @@ static int count_live_brokers(const struct model *m)
 }
 
 static bool plan_create(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, const struct action_plan *previewed,
-                        struct err_text *text)
+                        const struct model *m, struct err_text *text)
 {
     char after[64];
     const struct resource_change *t = spec->data;
-    (void)previewed;
     (void)text;
     action_resource_begin(plan, 1);
     text_add(plan->title, "Create topic %s", TEXT_SAFE(spec->topic));
@@ -115,15 +113,6 @@ static void send_request(struct admin_request *r, const struct action *a)
     resource_requests_create_topics(r, &topic, 1);
 }
 
-static void read_response(struct admin_request *r, const void *body)
-{
-    const struct create_topics_response *response = body;
-    if (response->topics.count == 1) {
-        admin_request_set_result(r, response->topics.items[0].error_code,
-                                 response->topics.items[0].error_message);
-    }
-}
-
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
 {
     const struct resource_change *t = a->spec.data;
@@ -139,7 +128,6 @@ const struct action_ops action_topic_create = {
     .kafka_command = kafka_command,
     .confirm_hint = "y: create",
     .send = send_request,
-    .read_response = read_response,
     .can_validate = true,
     .verify = verify,
     .state_label = "topic",

@@ -8,11 +8,9 @@
 
 extern const struct action_ops action_topic_hold, action_topic_undelete, action_topic_purge;
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
-    (void)count;
-    return action_spec_set_topic(spec, args[0], text);
+    return action_spec_set_topic(spec, spec->args[0], text);
 }
 
 /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
@@ -53,12 +51,10 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
 }
 
 static bool plan_deletion(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, const struct action_plan *previewed,
-                          struct err_text *text)
+                          const struct model *m, struct err_text *text)
 {
     char before[64];
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
-    (void)previewed;
     if (t == NULL) {
         return false;
     }
@@ -166,14 +162,12 @@ static void review_undelete(struct action_plan *plan, const struct action_spec *
 
 /* A name selects all its held topics for a purge, and the newest for an undelete. */
 static bool plan_held(struct action_plan *plan, const struct action_spec *spec,
-                      const struct model *m, const struct action_plan *previewed,
-                      struct err_text *text)
+                      const struct model *m, struct err_text *text)
 {
     const struct list_deleted_topics_response *held = spec->queried;
     bool purges = spec->ops == &action_topic_purge;
     const char *wanted =
         spec->undo ? uuid_format(&spec->entry->rows->topic_id, TEXT_BUFFER) : spec->topic;
-    (void)previewed;
     action_resource_begin(plan, held->topics.count);
     text_add(plan->title, "%s topic %s", purges ? "Purge deleted" : "Undelete",
              TEXT_SAFE(spec->topic));

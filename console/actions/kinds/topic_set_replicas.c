@@ -1,24 +1,19 @@
 /* Changes a topic's replication factor. */
 #include "console/actions/kinds/rebalance.h"
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err set_factor(struct action_spec *spec, const char *word, struct err_text *text)
 {
-    (void)count;
-    enum err e = action_spec_set_topic(spec, args[0], text);
-    return e != ERR_NONE ? e
-                         : action_parse_number(args[1], "a replication factor", 1,
-                                               ACTION_MAX_REPLICAS, spec->data, text);
+    return action_parse_number(word, "a replication factor", 1, ACTION_MAX_REPLICAS, spec->data,
+                               text);
 }
 
 static bool plan_replicas(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, const struct action_plan *previewed,
-                          struct err_text *text)
+                          const struct model *m, struct err_text *text)
 {
     char warning[TEXT_MAX] = "";
     int factor = *(const int32_t *)spec->data;
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
-    if (t == NULL || rebalance_reuse(plan, m, previewed)) {
+    if (t == NULL || rebalance_reuse(plan, m)) {
         return t != NULL;
     }
     text_add(plan->title, "Set the replication factor of topic %s to %d", TEXT_SAFE(spec->topic),
@@ -36,7 +31,7 @@ static bool plan_replicas(struct action_plan *plan, const struct action_spec *sp
 
 const struct action_ops action_topic_replicas = {.name = "topic-replicas",
                                                  .data_size = sizeof(int32_t),
-                                                 .parse = parse,
+                                                 .arguments = {action_spec_set_topic, set_factor},
                                                  .plan = plan_replicas,
                                                  REBALANCE_OPS};
 ACTION_REGISTER(action_topic_replicas);

@@ -17,23 +17,22 @@ struct truncation {
         file; /* If it has a path, it names the partitions and their offsets instead. */
 };
 
-static enum err parse(struct action_spec *spec, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
     struct truncation *to = spec->data;
     *to = (struct truncation){.offset = MODEL_NONE, .time_ms = MODEL_NONE};
-    if (args[0][0] == '@') {
-        return json_file_read(args[0] + 1, JSON_FILE_OFFSETS, &spec->arena, &to->file, text);
+    if (spec->args[0][0] == '@') {
+        return json_file_read(spec->args[0] + 1, JSON_FILE_OFFSETS, &spec->arena, &to->file, text);
     }
-    if (count > 1 && config_value_number(args[1]) >= 0) {
-        to->offset = config_value_number(args[1]);
-    } else if (count > 1 && strcmp(args[1], "latest") != 0 &&
-               (!time_parse(args[1], spec->now_ms, &to->time_ms) || to->time_ms <= 0)) {
+    if (spec->arg_count > 1 && config_value_number(spec->args[1]) >= 0) {
+        to->offset = config_value_number(spec->args[1]);
+    } else if (spec->arg_count > 1 && strcmp(spec->args[1], "latest") != 0 &&
+               (!time_parse(spec->args[1], spec->now_ms, &to->time_ms) || to->time_ms <= 0)) {
         err_set(text, "%.300s: expected latest, an offset, or a time such as " TIME_FORMAT_USAGE,
-                args[1]);
+                spec->args[1]);
         return ERR_INVALID;
     }
-    return action_spec_set_topic_or_partition(spec, args[0], text);
+    return action_spec_set_topic_or_partition(spec, spec->args[0], text);
 }
 
 static enum err resolve(struct action_spec *spec, const struct model *m, struct err_text *text)
@@ -75,8 +74,9 @@ static int64_t find_new_start(const struct truncation *to, const struct model_pa
 
 /* Adds a row for `p`, or sets the plan's notice if that prevents the whole truncation. */
 static void add_partition(struct action_plan *plan, const struct truncation *to,
-                          const struct model_partition *p, const struct action_plan *previewed)
+                          const struct model_partition *p)
 {
+    const struct action_plan *previewed = plan->previewed;
     int64_t start = find_new_start(to, p);
     if (p->leader == MODEL_NO_BROKER || p->high_watermark == MODEL_DENIED) {
         action_leave_out(plan, p->topic->name, p->partition, "%s",
@@ -148,7 +148,7 @@ static void conclude(struct action_plan *plan, const char *confirm_name)
 }
 
 static bool plan_file(struct action_plan *plan, const struct json_file *f, const struct model *m,
-                      const struct action_plan *previewed, struct err_text *text)
+                      struct err_text *text)
 {
     int topics = 0;
     text_add(plan->title, "Delete records of the partitions in %s", TEXT_SAFE(f->path));
@@ -162,7 +162,7 @@ static bool plan_file(struct action_plan *plan, const struct json_file *f, const
         if (topics > POLL_MAX_TOPIC_SETTINGS) {
             text_add(plan->notice, "A file may name %d topics; split it.", POLL_MAX_TOPIC_SETTINGS);
         } else if (!is_blocked(plan, m, p->topic)) {
-            add_partition(plan, &to, p, previewed);
+            add_partition(plan, &to, p);
         }
         if (plan->notice[0] != '\0' && !plan->pending) {
             err_set(text, "%s", plan->notice);
@@ -174,13 +174,11 @@ static bool plan_file(struct action_plan *plan, const struct json_file *f, const
 }
 
 static bool plan_truncation(struct action_plan *plan, const struct action_spec *spec,
-                            const struct model *m, const struct action_plan *previewed,
-                            struct err_text *text)
+                            const struct model *m, struct err_text *text)
 {
     const struct truncation *to = spec->data;
     if (to->file.path != NULL) {
-        return json_file_check(&to->file, m, text) &&
-               plan_file(plan, &to->file, m, previewed, text);
+        return json_file_check(&to->file, m, text) && plan_file(plan, &to->file, m, text);
     }
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
     if (t == NULL) {
@@ -207,7 +205,7 @@ static bool plan_truncation(struct action_plan *plan, const struct action_spec *
     plan->rows = arena_array(&plan->arena, (size_t)t->partition_count + 1, sizeof *plan->rows);
     for (int i = 0; i < t->partition_count && plan->notice[0] == '\0'; i++) {
         if (spec->partition < 0 || spec->partition == t->partitions[i].partition) {
-            add_partition(plan, to, &t->partitions[i], previewed);
+            add_partition(plan, to, &t->partitions[i]);
         }
     }
     conclude(plan, t->name);

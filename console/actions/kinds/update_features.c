@@ -20,19 +20,21 @@ struct feature_update {
 };
 
 static const struct action_ops update_features;
+extern const struct action_ops action_upgrade_feature;
 
-static enum err parse(struct action_spec *spec, bool upgrades, const char *const args[], int count,
-                      struct err_text *text)
+static enum err parse(struct action_spec *spec, struct err_text *text)
 {
+    bool upgrades = spec->ops == &action_upgrade_feature;
     struct feature_update *u = action_spec_set_kind(spec, &update_features);
-    *u = (struct feature_update){upgrades,
-                                 arena_array(&spec->arena, (size_t)count, sizeof *u->items), count};
-    for (int i = 0; i < count; i++) {
-        char *level = arena_strdup(&spec->arena, args[i]);
+    *u = (struct feature_update){
+        upgrades, arena_array(&spec->arena, (size_t)spec->arg_count, sizeof *u->items),
+        spec->arg_count};
+    for (int i = 0; i < spec->arg_count; i++) {
+        char *level = arena_strdup(&spec->arena, spec->args[i]);
         u->items[i].name = strsep(&level, "=");
-        if (level == NULL || args[i][0] == '=' ||
+        if (level == NULL || spec->args[i][0] == '=' ||
             action_parse_number(level, "", 0, INT16_MAX, &u->items[i].level, text) != ERR_NONE) {
-            err_set(text, "%.300s: expected FEATURE=LEVEL, such as group.version=1", args[i]);
+            err_set(text, "%.300s: expected FEATURE=LEVEL, such as group.version=1", spec->args[i]);
             return ERR_INVALID;
         }
         for (int k = 0; k < i; k++) {
@@ -43,18 +45,6 @@ static enum err parse(struct action_spec *spec, bool upgrades, const char *const
         }
     }
     return ERR_NONE;
-}
-
-static enum err parse_upgrade(struct action_spec *spec, const char *const args[], int count,
-                              struct err_text *text)
-{
-    return parse(spec, true, args, count, text);
-}
-
-static enum err parse_downgrade(struct action_spec *spec, const char *const args[], int count,
-                                struct err_text *text)
-{
-    return parse(spec, false, args, count, text);
 }
 
 static int32_t level_of(const char *text)
@@ -74,13 +64,6 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
         u->upgrades = u->upgrades || level_of(row->from_text) > level_of(row->to_text);
     }
     return ERR_NONE;
-}
-
-static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
-{
-    (void)spec;
-    scope->parts |= 1u << MODEL_SETTINGS;
-    scope->features = true;
 }
 
 static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
@@ -144,12 +127,10 @@ static void add_warnings(struct action_plan *plan, bool upgrades)
 }
 
 static bool plan_update(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, const struct action_plan *previewed,
-                        struct err_text *text)
+                        const struct model *m, struct err_text *text)
 {
     char level[TEXT_MAX];
     const struct feature_update *u = spec->data;
-    (void)previewed;
     (void)text;
     text_add(plan->title, "%s features", u->upgrades ? "Upgrade" : "Downgrade");
     if (m->features_read_ms == 0) {
@@ -241,7 +222,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 static const struct action_ops update_features = {
     .name = "features",
     .data_size = sizeof(struct feature_update),
-    .poll_scope = poll_scope,
+    .needs = {.parts = 1u << MODEL_SETTINGS, .features = true},
     .is_fresh = is_fresh,
     .plan = plan_update,
     .row = format_row,
@@ -257,5 +238,5 @@ static const struct action_ops update_features = {
 };
 ACTION_REGISTER(update_features);
 
-const struct action_ops action_upgrade_feature = {.parse = parse_upgrade};
-const struct action_ops action_downgrade_feature = {.parse = parse_downgrade};
+const struct action_ops action_upgrade_feature = {.parse = parse};
+const struct action_ops action_downgrade_feature = {.parse = parse};

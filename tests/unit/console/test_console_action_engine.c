@@ -33,12 +33,10 @@ static void query_level(struct action_query *q, const struct action_spec *spec,
 }
 
 static bool plan_level(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, const struct action_plan *previewed,
-                       struct err_text *text)
+                       const struct model *m, struct err_text *text)
 {
     const char *level = arena_printf(&plan->arena, "%d", *(const int16_t *)spec->queried);
     (void)m;
-    (void)previewed;
     (void)text;
     action_resource_begin(plan, 2);
     action_resource_row(plan, "first", level, "9");

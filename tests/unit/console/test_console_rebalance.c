@@ -60,7 +60,8 @@ static void test_parsing(void **state)
     struct action_spec spec;
     struct err_text why;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        assert_int_equal(parse_arguments(&spec, &action_drain, bad[i], &why), ERR_INVALID);
+        assert_int_equal(action_parse(&spec, &action_drain, &bad[i], 1, 0, NULL, &why),
+                         ERR_INVALID);
         assert_non_null(strstr(why.text, "expected a broker id"));
     }
 }
