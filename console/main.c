@@ -4,8 +4,6 @@
 #ifdef __GLIBC__
 #include <malloc.h>
 #endif
-#include <stdio.h>
-#include <string.h>
 
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"

@@ -7,9 +7,6 @@
  * bootstrap address now resolves to a different cluster. */
 #include "console/actions/action_executor.h"
 
-#include <string.h>
-#include <sys/param.h>
-
 #include "common/wire/wire.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"

@@ -1,12 +1,8 @@
 #include "console/actions/record_producer.h"
 
-#include <inttypes.h>
-#include <sys/param.h>
 #include <syslog.h>
 #include <uv.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/base/murmur2.h"
 #include "common/wire/kafka_error.h"
 #include "console/actions/journal/journal.h"

@@ -7,8 +7,6 @@
 #include "console/app/action_runner.h"
 
 #include <signal.h>
-#include <string.h>
-#include <sys/param.h>
 
 #include "console/actions/engine/intent.h"
 #include "console/cluster/identify_contexts.h"

@@ -3,8 +3,6 @@
 #ifndef CONSOLE_APP_ACTION_RUNNER_H
 #define CONSOLE_APP_ACTION_RUNNER_H
 
-#include <stdio.h>
-
 #include "console/actions/journal/journal.h"
 #include "console/app/options.h"
 

@@ -1,7 +1,5 @@
 #include "console/app/change_commands.h"
 
-#include <string.h>
-
 #include "console/actions/journal/change_history.h"
 #include "console/app/cluster_restart.h"
 #include "console/app/print_view_once.h"

@@ -6,7 +6,6 @@
 #include "console/app/cluster_export.h"
 
 #include <errno.h>
-#include <string.h>
 
 #include "console/app/action_runner.h"
 #include "console/cluster/session.h"

@@ -6,8 +6,6 @@
  * unfinished. The same holds if the console is interrupted or killed. */
 #include "console/app/cluster_restart.h"
 
-#include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "console/app/print_action.h"

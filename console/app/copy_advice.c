@@ -1,9 +1,5 @@
 #include "console/app/copy_advice.h"
 
-#include <inttypes.h>
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/model/time_format.h"
 

@@ -1,11 +1,8 @@
 #include "console/app/copy_checkpoint.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/model/clock.h"
 

@@ -1,8 +1,5 @@
 #include "console/app/csv_output.h"
 
-#include <string.h>
-
-#include "common/base/buf.h"
 #include "common/base/utf8.h"
 #include "console/actions/journal/change_history.h"
 #include "console/app/json_output.h"

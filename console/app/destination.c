@@ -1,10 +1,5 @@
 #include "console/app/destination.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 #include "console/model/clock.h"
 #include "console/records/topic_client.h"

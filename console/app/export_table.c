@@ -2,11 +2,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "console/app/csv_output.h"
 #include "console/term/screen.h"
 #include "console/app/change_commands.h"

@@ -1,8 +1,6 @@
 #include "console/app/health_check.h"
 
-#include <string.h>
 #include <strings.h>
-#include <sys/param.h>
 
 #include "console/app/json_output.h"
 #include "console/app/print_view_once.h"

@@ -1,7 +1,6 @@
 #include "console/app/help_text.h"
 
 #include <ctype.h>
-#include <string.h>
 
 #include "common/base/manpage_generator.h"
 #include "common/base/version.h"

@@ -7,11 +7,7 @@
 #include "console/app/interactive_main_loop.h"
 
 #include <signal.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/app/mute_group.h"
 #include "console/cluster/session.h"

@@ -1,11 +1,7 @@
 #include "console/app/json_output.h"
 
 #include <jansson.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/app/what_if.h"
 #include "console/model/client_groups.h"
 #include "console/model/json_strings.h"

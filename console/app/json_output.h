@@ -3,8 +3,6 @@
 #ifndef CONSOLE_APP_JSON_OUTPUT_H
 #define CONSOLE_APP_JSON_OUTPUT_H
 
-#include <stdio.h>
-
 #include "console/actions/engine/action.h"
 #include "console/model/gaps.h"
 #include "console/ui/views/view.h"

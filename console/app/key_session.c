@@ -1,9 +1,5 @@
 #include "console/app/key_session.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/app/record_session.h"
 #include "console/records/scanner.h"
 

@@ -1,10 +1,7 @@
 #include "console/app/multi_cluster_monitor.h"
 
-#include <stdio.h>
-#include <string.h>
 #include <uv.h>
 
-#include "common/base/mem.h"
 #include "console/model/clock.h"
 #include "console/cluster/poller.h"
 #include "console/cluster/config/cluster_context.h"

@@ -4,8 +4,6 @@
 #ifndef CONSOLE_APP_MULTI_CLUSTER_MONITOR_H
 #define CONSOLE_APP_MULTI_CLUSTER_MONITOR_H
 
-#include <stdbool.h>
-
 #include "console/ui/views/view.h"
 
 struct uv_loop_s;

@@ -1,6 +1,5 @@
 #include "console/app/mute_group.h"
 
-#include "common/base/mem.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/muted_groups.h"
 #include "console/model/json_strings.h"

@@ -2,8 +2,6 @@
 
 #include <getopt.h>
 #include <limits.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "common/base/ini.h"
 #include "console/app/command_table.h"

@@ -2,12 +2,6 @@
 #ifndef CONSOLE_APP_OPTIONS_H
 #define CONSOLE_APP_OPTIONS_H
 
-#include <stdbool.h>
-#include <stdint.h>
-#include <stdio.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/model/command.h"
 #include "console/ui/ui.h"

@@ -1,11 +1,9 @@
 #include "console/app/plan_files.h"
 
 #include <errno.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "common/secrets/read_file.h"
 #include "console/actions/engine/action_ops.h"
 

@@ -1,11 +1,8 @@
 #include "console/app/print_action.h"
 
-#include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/kafka_command.h"

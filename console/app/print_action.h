@@ -2,8 +2,6 @@
 #ifndef CONSOLE_APP_PRINT_ACTION_H
 #define CONSOLE_APP_PRINT_ACTION_H
 
-#include <stdio.h>
-
 #include "console/actions/engine/action.h"
 #include "console/app/options.h"
 

@@ -1,10 +1,7 @@
 #include "console/app/print_view_once.h"
 
-#include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "console/app/csv_output.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/app/multi_cluster_monitor.h"

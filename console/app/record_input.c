@@ -1,8 +1,6 @@
 #include "console/app/record_input.h"
 
 #include <jansson.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "console/model/clock.h"
 #include "console/model/command.h"

@@ -1,8 +1,5 @@
 #include "console/app/record_output.h"
 
-#include <inttypes.h>
-#include <string.h>
-
 #include <jansson.h>
 #include "common/base/utf8.h"
 #include "console/model/time_format.h"

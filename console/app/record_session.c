@@ -1,9 +1,5 @@
 #include "console/app/record_session.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/actions/record_producer.h"
 #include "console/records/scanner.h"
 

@@ -1,10 +1,5 @@
 #include "console/app/recording_playback.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/model/time_format.h"
 

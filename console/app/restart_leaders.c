@@ -1,7 +1,5 @@
 #include "console/app/restart_leaders.h"
 
-#include <sys/param.h>
-
 #include "console/actions/engine/action_ops.h"
 #include "console/app/action_runner.h"
 #include "console/app/command_table.h"

@@ -1,9 +1,7 @@
 #include "console/app/run_action.h"
 
-#include <string.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "common/secrets/secrets.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/app/json_output.h"

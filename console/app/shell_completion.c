@@ -1,7 +1,5 @@
 #include "console/app/shell_completion.h"
 
-#include <string.h>
-
 #include "console/app/command_table.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/config/connection_options.h"

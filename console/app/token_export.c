@@ -1,7 +1,5 @@
 #include "console/app/token_export.h"
 
-#include <string.h>
-
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/tokens.h"

@@ -4,8 +4,6 @@
 #ifdef __GLIBC__
 #include <malloc.h>
 #endif
-#include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "console/app/record_output.h"

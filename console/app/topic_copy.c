@@ -1,11 +1,7 @@
 #include "console/app/topic_copy.h"
 
-#include <inttypes.h>
-#include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "common/base/murmur2.h"
 #include "console/actions/engine/kafka_command.h"
 #include "console/app/action_runner.h"

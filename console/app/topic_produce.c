@@ -1,14 +1,10 @@
 #include "console/app/topic_produce.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <signal.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "console/actions/record_producer.h"
 #include "console/app/destination.h"
 #include "console/app/record_input.h"

@@ -1,9 +1,7 @@
 #include "console/app/topic_schema.h"
 
-#include <inttypes.h>
 #include <jansson.h>
 
-#include "common/base/mem.h"
 #include "console/app/topic_consume.h"
 #include "console/cluster/session.h"
 #include "console/records/scanner.h"

@@ -1,7 +1,5 @@
 #include "console/app/what_if.h"
 
-#include <sys/param.h>
-
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/app/health_check.h"

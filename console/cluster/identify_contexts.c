@@ -1,13 +1,10 @@
 #include "console/cluster/identify_contexts.h"
 
 #include <ctype.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/base/config.h"
-#include "common/base/mem.h"
 #include "common/wire/messages.h"
 #include "console/cluster/config/connection_options.h"
 #include "common/secrets/read_file.h"

@@ -3,7 +3,6 @@
 #ifndef CONSOLE_CLUSTER_MUTED_GROUPS_H
 #define CONSOLE_CLUSTER_MUTED_GROUPS_H
 
-#include "common/base/err.h"
 #include "console/model/model.h"
 
 struct muted_groups;

@@ -4,7 +4,6 @@
  *
  * Each poll sends a broker at most one request, and a position is not fetched again
  * once its record is known. Failures leave the backlog unknown. */
-#include <string.h>
 
 #include "console/cluster/poller_internal.h"
 #include "console/model/freshness.h"

@@ -3,10 +3,7 @@
  * Happy path: a poll lists the groups, and reads those on screen and a share of the others. A group
  * that its coordinator reports with DescribeStatistics is read only when its members have changed.
  * Failure modes: the groups of a broker that does not respond keep their last values. */
-#include <stdio.h>
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"

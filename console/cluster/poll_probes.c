@@ -7,9 +7,7 @@
  * a full disk is a common reason for being fenced. Polls can fall into step with a broker's pauses
  * and miss them all, so a broker that does not report its pauses is also probed between polls.
  * Failure modes: a failed probe is ignored, because the poll's own requests report the error. */
-#include <sys/param.h>
 
-#include "common/base/mem.h"
 #include "common/base/version.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/broker_pauses.h"

@@ -1,7 +1,5 @@
 /* Requests the cluster's metadata, and begins each stage of a poll. poller.h describes their order.
  */
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/model/clock.h"
 #include "console/cluster/poller_internal.h"
 #include "common/wire/acl_operations.h"

@@ -1,7 +1,5 @@
 /* Builds the list of data that a poll reads; see struct poll_scope. */
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "console/cluster/poller.h"
 
 static void add_name(struct poll_name **names, int *count, const char *name, int64_t number)

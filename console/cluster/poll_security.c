@@ -1,7 +1,5 @@
 /* Polls SCRAM credentials, ACLs, quotas and tokens while a view or an action needs them, and
  * copies what the connections know about identities into the snapshot. */
-#include <stdlib.h>
-#include <string.h>
 
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"

@@ -5,7 +5,6 @@
  * Failure modes: after any failure the poller forgets what the broker reported, so that Kafka's
  * APIs take over, and starts again without a cursor. An entry that the metadata does not know yet
  * is requested again after the next Metadata response. */
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/statistics.h"
 #include "console/cluster/poller_internal.h"

@@ -4,7 +4,6 @@
  * covers the others in turn. All transactional ids are listed only if MODEL_TRANSACTIONS is in
  * scope. Late responses are ignored, because the scan's conclusions depend on their order. */
 #include "common/acl/acl.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/poller_internal.h"
 #include "console/model/clock.h"

@@ -9,11 +9,6 @@
  * requests in flight. */
 #include "console/cluster/poller.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/model/clock.h"
 #include "console/cluster/muted_groups.h"
 #include "console/cluster/poller_internal.h"

@@ -26,10 +26,6 @@
 #ifndef CONSOLE_CLUSTER_POLLER_H
 #define CONSOLE_CLUSTER_POLLER_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "common/base/err.h"
 #include "console/model/model.h"
 
 struct uv_loop_s;

@@ -4,7 +4,6 @@
 
 #include <uv.h>
 
-#include "common/base/arena.h"
 #include "common/base/list.h"
 #include "console/model/rate_and_lag_trends.h"
 #include "console/cluster/responses/client_tracker.h"

@@ -1,7 +1,5 @@
 #include "console/cluster/session.h"
 
-#include "common/base/assert.h"
-
 void session_open(struct session *s, const struct session_events *events, void *ctx)
 {
     *s = (struct session){.ctx = ctx};

@@ -8,8 +8,6 @@
  * action; applying the file again continues it. */
 #include "console/manifest/apply.h"
 
-#include <string.h>
-#include <sys/param.h>
 #include <unistd.h>
 
 #include "console/cluster/responses/responses.h"

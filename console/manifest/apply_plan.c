@@ -1,6 +1,5 @@
 /* Plans `cluster apply`: one row for each difference between a manifest and the cluster. A
  * difference that cannot be applied is a skipped row, and makes the whole plan impossible. */
-#include <string.h>
 
 #include "console/actions/kinds/alter_configs.h"
 #include "console/actions/kinds/alter_security.h"

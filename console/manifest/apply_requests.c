@@ -2,8 +2,6 @@
  *
  * The whole plan is validated before its first change. DeleteTopics and the ACL APIs cannot
  * validate, so the operator's authorized operations (KIP-430) are checked for them instead. */
-#include <string.h>
-#include <sys/param.h>
 
 #include "common/wire/acl_operations.h"
 #include "console/actions/kinds/alter_security.h"

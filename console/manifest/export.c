@@ -4,7 +4,6 @@
 #include <strings.h>
 #include <yaml.h>
 
-#include "common/base/assert.h"
 #include "console/manifest/manifest.h"
 #include "console/model/json_strings.h"
 #include "console/model/security_syntax.h"

@@ -3,7 +3,6 @@
 #define CONSOLE_MANIFEST_EXPORT_H
 
 #include <jansson.h>
-#include <stdio.h>
 
 #include "console/model/model.h"
 

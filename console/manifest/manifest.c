@@ -2,7 +2,6 @@
 
 #include <ctype.h>
 #include <strings.h>
-#include <sys/param.h>
 
 #include "console/manifest/yaml_reader.h"
 #include "console/model/security_syntax.h"

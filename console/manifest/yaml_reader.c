@@ -2,10 +2,6 @@
 
 #include <stdarg.h>
 
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/buf.h"
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 #include "common/secrets/read_file.h"
 #include "console/model/command.h"

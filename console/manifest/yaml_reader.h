@@ -6,11 +6,9 @@
 #ifndef CONSOLE_MANIFEST_YAML_READER_H
 #define CONSOLE_MANIFEST_YAML_READER_H
 
-#include <stdbool.h>
 #include <yaml.h>
 
-#include "common/base/arena.h"
-#include "common/base/err.h"
+#include "console/model/prelude.h"
 
 enum { YAML_READER_MAX_KEYS = 128 };
 

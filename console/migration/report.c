@@ -1,10 +1,7 @@
 #include "console/migration/report.h"
 
 #include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "console/model/text_format.h"
 
 void migration_report_add(struct migration_report *report, enum migration_severity severity,

@@ -7,8 +7,6 @@
 #include "console/migration/survey.h"
 
 #include <arpa/inet.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "common/acl/acl.h"
 #include "common/base/version.h"

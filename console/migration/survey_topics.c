@@ -1,5 +1,3 @@
-#include <stdlib.h>
-#include <string.h>
 
 #include "console/migration/survey_internal.h"
 

@@ -1,7 +1,5 @@
 #include "console/model/acl_explanation.h"
 
-#include <string.h>
-
 #include "console/model/security_syntax.h"
 
 struct acl_decision acl_decide(const struct acl_index *index, const struct acl *request)

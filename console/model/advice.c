@@ -1,9 +1,6 @@
 #include "console/model/advice.h"
 
 #include <stdarg.h>
-#include <string.h>
-
-#include "common/base/str.h"
 
 void advice_quote(struct bytes *out, const char *word)
 {

@@ -5,9 +5,6 @@
 #ifndef CONSOLE_MODEL_ADVICE_H
 #define CONSOLE_MODEL_ADVICE_H
 
-#include <stdio.h>
-
-#include "common/base/buf.h"
 #include "console/model/text_format.h"
 
 /* Appends `word`, quoted for bash if necessary. Control characters and bytes outside ASCII are

@@ -1,7 +1,5 @@
 #include "console/model/broker_pauses.h"
 
-#include <sys/param.h>
-
 #include "console/model/broker_status.h"
 #include "console/model/freshness.h"
 

@@ -1,10 +1,5 @@
 #include "console/model/broker_status.h"
 
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/model/broker_pauses.h"
 #include "console/model/fields.h"
 #include "console/model/freshness.h"

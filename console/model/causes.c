@@ -3,11 +3,6 @@
  * counted once. Conditions that no fault explains become causes of their own. */
 #include "console/model/causes.h"
 
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/assert.h"
 #include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"
 #include "console/model/clients.h"

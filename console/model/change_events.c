@@ -4,10 +4,7 @@
  * Partition changes beyond MAX_LISTED of one kind are summarized in a single event, so that a
  * broker restart does not evict all earlier events. */
 #include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
 
-#include "common/base/assert.h"
 #include "console/model/broker_status.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"

@@ -1,8 +1,5 @@
 #include "console/model/client_groups.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 /* Kafka reports a member's host as Java formats an address: "/10.0.0.7". */
 static const char *host_of(const struct model_member *member)
 {

@@ -1,9 +1,5 @@
 #include "console/model/clients.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "console/model/fields.h"
 #include "console/model/security_syntax.h"
 

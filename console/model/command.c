@@ -1,8 +1,6 @@
 #include "console/model/command.h"
 
 #include <limits.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "common/base/config.h"
 

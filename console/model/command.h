@@ -5,10 +5,6 @@
 #ifndef CONSOLE_MODEL_COMMAND_H
 #define CONSOLE_MODEL_COMMAND_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "common/base/err.h"
 #include "console/model/text_format.h"
 
 struct action_ops;

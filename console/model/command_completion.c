@@ -1,8 +1,5 @@
 #include "console/model/command_completion.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "console/model/text_format.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"

@@ -1,10 +1,6 @@
 #include "console/model/config_value.h"
 
-#include <stdlib.h>
-#include <string.h>
 #include <strings.h>
-
-#include "common/base/str.h"
 
 struct unit {
     int64_t factor;

@@ -1,8 +1,5 @@
 #include "console/model/damage.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "console/model/fields.h"
 #include "console/model/tiering.h"
 #include "console/model/advice.h"

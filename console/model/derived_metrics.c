@@ -1,8 +1,6 @@
 /* Values derived from a single cluster snapshot: lag, per-broker totals, partition faults and
  * counts. */
-#include <string.h>
 
-#include "common/base/assert.h"
 #include "console/model/broker_status.h"
 #include "console/model/model.h"
 #include "console/model/freshness.h"

@@ -1,8 +1,5 @@
 #include "console/model/dir_contents.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 static int by_name(const void *a, const void *b)
 {
     const struct model_dir_replica *x = a;

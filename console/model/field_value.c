@@ -1,9 +1,5 @@
 #include "console/model/field_value.h"
 
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/assert.h"
 #include "console/model/freshness.h"
 
 static struct field_value read_member(const struct field *f, const struct field_source *at)

@@ -1,9 +1,5 @@
 #include "console/model/fields.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-
 char *field_items(const struct field *f, void *object, int *count)
 {
     char *items = (char *)object + f->offset;

@@ -1,7 +1,5 @@
 #include "console/model/freshness.h"
 
-#include <sys/param.h>
-
 int64_t model_age_ms(const struct model *m, int64_t read_ms)
 {
     int64_t now_ms = model_now_ms(m);

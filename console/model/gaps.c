@@ -1,8 +1,6 @@
 #include "console/model/gaps.h"
 
 #include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "console/model/clients.h"
 #include "console/model/damage.h"

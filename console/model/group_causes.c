@@ -1,5 +1,4 @@
 /* Describes the status of a group in words. */
-#include <string.h>
 
 #include "console/model/causes.h"
 #include "console/model/freshness.h"

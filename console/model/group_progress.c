@@ -5,11 +5,6 @@
 #include "console/model/group_progress.h"
 #include "console/model/group_type.h"
 
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/mem.h"
-
 enum {
     HALF_WINDOW_MS = 15000,
     MIN_RATE_MS = 500,

@@ -3,8 +3,6 @@
  * rebalance only when no member has an old epoch. */
 #include "console/model/group_rebalance.h"
 
-#include <string.h>
-
 #include "console/model/group_type.h"
 
 enum { STATIC_MEMBER_LEFT_EPOCH = -2 };

@@ -1,7 +1,5 @@
 #include "console/model/group_type.h"
 
-#include <string.h>
-
 static const char commit_remedy[] = "check why the consumer is not committing";
 
 const struct group_type group_types[GROUP_TYPE_COUNT] = {

@@ -4,10 +4,7 @@
  * Each problem is a predicate on a partition, topic, broker, log directory, group or voter (see
  * health_conditions.h). The same predicate produces the count on the overview screen and filters
  * the detail screen, so the two agree. */
-#include <stdio.h>
-#include <string.h>
 
-#include "common/base/assert.h"
 #include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
 

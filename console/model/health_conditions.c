@@ -1,6 +1,5 @@
 #include "console/model/health_conditions.h"
 
-#include "common/base/assert.h"
 #include "console/model/broker_status.h"
 #include "console/model/clients.h"
 #include "console/model/damage.h"

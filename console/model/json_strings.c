@@ -1,8 +1,5 @@
 #include "console/model/json_strings.h"
 
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "common/base/printable.h"
 #include "common/base/utf8.h"
 

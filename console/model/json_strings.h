@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "common/base/arena.h"
+#include "console/model/prelude.h"
 
 /* Converts `text` to a JSON string, or to JSON null if it is NULL. Malformed UTF-8 becomes U+FFFD.
  * The caller owns the result. */

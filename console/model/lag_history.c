@@ -1,7 +1,5 @@
 #include "console/model/lag_history.h"
 
-#include <string.h>
-
 #include "console/model/freshness.h"
 #include "console/model/totals.h"
 

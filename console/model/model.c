@@ -1,12 +1,7 @@
 #include "console/model/model.h"
 
 #include <fnmatch.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-#include "common/base/str.h"
 #include "common/base/utf8.h"
 #include "console/model/fields.h"
 #include "console/model/group_type.h"

@@ -13,13 +13,8 @@
 #ifndef CONSOLE_MODEL_MODEL_H
 #define CONSOLE_MODEL_MODEL_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/arena.h"
-#include "common/base/arrays.h"
 #include "common/base/uuid.h"
+#include "console/model/prelude.h"
 
 #define MODEL_UNKNOWN INT64_MIN       /* Not read yet, or the request failed. */
 #define MODEL_DENIED  (INT64_MIN + 1) /* The console is not authorized to read the value. */

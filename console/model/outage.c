@@ -1,10 +1,5 @@
 #include "console/model/outage.h"
 
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/mem.h"
 #include "console/model/freshness.h"
 #include "console/model/text_format.h"
 

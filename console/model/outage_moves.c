@@ -3,7 +3,6 @@
 #include "console/model/outage_moves.h"
 
 #include <limits.h>
-#include <sys/param.h>
 
 #include "console/model/planning.h"
 

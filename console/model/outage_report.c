@@ -1,10 +1,5 @@
 #include "console/model/outage_report.h"
 
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/assert.h"
 #include "console/model/freshness.h"
 #include "console/model/outage_moves.h"
 #include "console/model/transactions.h"

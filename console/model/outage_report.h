@@ -2,7 +2,6 @@
 #ifndef CONSOLE_MODEL_OUTAGE_REPORT_H
 #define CONSOLE_MODEL_OUTAGE_REPORT_H
 
-#include "common/base/err.h"
 #include "console/model/outage.h"
 #include "console/model/text_format.h"
 

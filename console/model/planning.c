@@ -1,7 +1,5 @@
 #include "console/model/planning.h"
 
-#include <sys/param.h>
-
 #include "console/model/dir_contents.h"
 #include "console/model/tiering.h"
 

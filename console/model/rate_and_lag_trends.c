@@ -8,11 +8,7 @@
  * expire after STALE_MS, and new objects have no trends. */
 #include "console/model/rate_and_lag_trends.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 #include "console/model/broker_status.h"
 #include "console/model/lag_history.h"
 #include "console/model/time_series.h"

@@ -1,8 +1,5 @@
 #include "console/model/security.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "console/model/fields.h"
 
 const struct security_kind_info security_kinds[SECURITY_KINDS] = {

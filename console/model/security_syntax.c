@@ -1,11 +1,7 @@
 #include "console/model/security_syntax.h"
 
 #include <ctype.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <strings.h>
-#include <sys/param.h>
 
 #include "common/sasl/scram.h"
 #include "common/wire/acl_operations.h"

@@ -1,15 +1,9 @@
 #include "console/model/text_format.h"
 
-#include <inttypes.h>
 #include <langinfo.h>
 #include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
 #include <wchar.h>
 
-#include "common/base/assert.h"
 #include "console/model/model.h"
 #include "common/base/utf8.h"
 

@@ -7,9 +7,7 @@
 #ifndef CONSOLE_MODEL_TEXT_FORMAT_H
 #define CONSOLE_MODEL_TEXT_FORMAT_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "console/model/prelude.h"
 
 enum { TEXT_MAX = 512 }; /* Size of a text buffer in bytes, including the NUL. */
 

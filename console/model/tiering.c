@@ -1,8 +1,5 @@
 #include "console/model/tiering.h"
 
-#include <string.h>
-#include <sys/param.h>
-
 #include "console/model/broker_status.h"
 #include "console/model/fields.h"
 

@@ -1,7 +1,6 @@
 #include "console/model/time_format.h"
 
 #include <ctype.h>
-#include <string.h>
 #include <time.h>
 
 #include "common/base/iso_duration.h"

@@ -3,9 +3,6 @@
 #ifndef CONSOLE_MODEL_TIME_FORMAT_H
 #define CONSOLE_MODEL_TIME_FORMAT_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "console/model/text_format.h"
 
 #define TIME_FORMAT_USAGE "2h (ago), 14:30, 2026-12-18T14:30"

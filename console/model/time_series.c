@@ -1,9 +1,5 @@
 #include "console/model/time_series.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/model/model.h"
 
 enum { RATE_MIN_MS = 500, FIRST_CAPACITY = 4 };

@@ -1,9 +1,5 @@
 #include "console/model/topology.h"
 
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/mem.h"
 #include "console/model/totals.h"
 
 enum { AMBIGUOUS = -1 };

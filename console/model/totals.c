@@ -1,7 +1,5 @@
 #include "console/model/totals.h"
 
-#include <sys/param.h>
-
 #include "console/model/group_type.h"
 
 static int64_t count_records(int64_t log_start_offset, int64_t end_offset)

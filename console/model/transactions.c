@@ -1,8 +1,5 @@
 #include "console/model/transactions.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "console/model/freshness.h"
 #include "console/model/advice.h"
 

@@ -1,8 +1,5 @@
 #include "console/records/avro_json.h"
 
-#include <inttypes.h>
-#include <string.h>
-
 #include "console/records/avro_logical.h"
 #include "console/records/json_text.h"
 #include "console/records/message.h"

@@ -1,13 +1,8 @@
 #include "console/records/avro_logical.h"
 
-#include <inttypes.h>
 #include <limits.h>
 #include <openssl/bn.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
-
-#include "common/base/assert.h"
 
 enum {
     SECONDS_PER_DAY = 86400,

@@ -1,10 +1,7 @@
 #include "console/records/avro_schema.h"
 
 #include <jansson.h>
-#include <stdbool.h>
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "console/records/json_text.h"
 
 struct parser {

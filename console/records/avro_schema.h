@@ -6,10 +6,7 @@
 #ifndef CONSOLE_RECORDS_AVRO_SCHEMA_H
 #define CONSOLE_RECORDS_AVRO_SCHEMA_H
 
-#include <stdint.h>
-
-#include "common/base/arena.h"
-#include "common/base/err.h"
+#include "console/model/prelude.h"
 
 enum { AVRO_MAX_DEPTH = 200 }; /* The limit on nesting, in a schema and in a datum. */
 

@@ -1,10 +1,8 @@
 #include "console/records/format.h"
 
 #include <ctype.h>
-#include <string.h>
 #include <wchar.h>
 
-#include "common/base/assert.h"
 #include "common/base/utf8.h"
 #include "console/model/text_format.h"
 

@@ -1,17 +1,14 @@
 #include "console/records/jq_filter.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/cluster/config/client_config.h"
+#include "console/model/prelude.h"
 #include "console/records/format.h"
 #include "console/records/jq_worker.h"
 #include "console/records/json_text.h"

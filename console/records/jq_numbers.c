@@ -3,11 +3,8 @@
 #include <ctype.h>
 #include <float.h>
 #include <math.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
+#include "console/model/prelude.h"
 #include "console/records/json_text.h"
 
 /* The significant digits of a number, possibly with a point among them, and the power of ten of the

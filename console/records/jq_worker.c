@@ -1,10 +1,8 @@
 #include "console/records/jq_worker.h"
+#include "console/model/prelude.h"
 
 #include <fcntl.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <sys/time.h>
 #include <unistd.h>

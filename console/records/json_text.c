@@ -1,11 +1,9 @@
 #include "console/records/json_text.h"
 
 #include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "common/base/utf8.h"
+#include "console/model/prelude.h"
 #include "console/records/format.h"
 
 bool json_text_add_string(struct bytes *out, struct wire_bytes text)

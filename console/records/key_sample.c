@@ -1,9 +1,6 @@
 #include "console/records/key_sample.h"
 
-#include <stdio.h>
-
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 #include "console/records/format.h"
 
 /* Escapes turn a byte into several, so less of a binary key fits into a label. */

@@ -1,9 +1,6 @@
 #include "console/records/message.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/mem.h"
+#include "console/model/prelude.h"
 
 static size_t size_of(struct wire_bytes bytes)
 {

@@ -2,12 +2,10 @@
 
 #include <errno.h>
 #include <openssl/evp.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "common/secrets/read_file.h"
+#include "console/model/prelude.h"
 #include "console/records/message.h"
 #include "console/records/protobuf/protobuf_text.h"
 #include "console/records/protobuf/protoc.h"

@@ -1,9 +1,5 @@
 #include "console/records/protobuf_json.h"
 
-#include <inttypes.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "console/records/avro_logical.h"
 #include "console/records/json_text.h"
 

@@ -1,10 +1,5 @@
 #include "console/records/query.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "console/model/time_format.h"
 #include "console/records/jq_filter.h"
 

@@ -1,9 +1,5 @@
 #include "console/records/record_list.h"
 
-#include <string.h>
-
-#include "common/base/mem.h"
-
 struct record_list *record_list_new(struct query *query)
 {
     struct record_list *list = mem_alloc(sizeof *list);

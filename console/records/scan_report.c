@@ -1,7 +1,5 @@
 #include "console/records/scan_report.h"
 
-#include <inttypes.h>
-
 void scan_report_summary(const struct scan_report *r, const struct query *q, char out[TEXT_MAX])
 {
     const struct scan_counts *n = &r->counts;

@@ -1,9 +1,5 @@
 #include "console/records/scanner_internal.h"
 
-#include <inttypes.h>
-#include <sys/param.h>
-
-#include "common/base/mem.h"
 #include "console/records/record_decoder.h"
 
 enum { STEP_NS = 10 * 1000 * 1000 };

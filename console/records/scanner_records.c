@@ -1,10 +1,6 @@
 /* The scanner's work on each record: decoding, the query's terms, and its jq expression. */
 #include "console/records/scanner_internal.h"
 
-#include <inttypes.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/records/record_decoder.h"
 
 enum { RECORDS_PER_CLOCK_READ = 64, MAX_QUEUE_BYTES = 1 << 20 };

@@ -1,10 +1,6 @@
 /* The scanner's Metadata, ListOffsets and Fetch requests, and its recovery from their errors. */
 #include "console/records/scanner_internal.h"
 
-#include <inttypes.h>
-#include <sys/param.h>
-
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 enum {

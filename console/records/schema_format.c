@@ -1,7 +1,6 @@
 #include "console/records/schema_format.h"
 
 #include <jansson.h>
-#include <string.h>
 
 #include "console/records/avro_json.h"
 #include "console/records/json_text.h"

@@ -2,13 +2,11 @@
 
 #include <curl/curl.h>
 #include <jansson.h>
-#include <string.h>
 
-#include "common/base/assert.h"
 #include "common/base/config.h"
-#include "common/base/mem.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
+#include "console/model/prelude.h"
 
 enum {
     MAX_RESPONSE_BYTES = 2 << 20,

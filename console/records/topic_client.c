@@ -1,8 +1,5 @@
 #include "console/records/topic_client.h"
 
-#include <stdio.h>
-
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/session.h"
 

@@ -1,9 +1,5 @@
 #include "console/restart/node_watch.h"
 
-#include <stdio.h>
-#include <sys/param.h>
-
-#include "common/base/mem.h"
 #include "common/base/version.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"

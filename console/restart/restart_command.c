@@ -2,11 +2,7 @@
 
 #include <signal.h>
 #include <spawn.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
-
-#include "common/base/buf.h"
 
 enum { LOCK_FD = 9, MAX_HOST_BYTES = 255 };
 

@@ -1,7 +1,5 @@
 #include "console/restart/restart_plan.h"
 
-#include <string.h>
-
 #include "console/model/freshness.h"
 #include "console/model/outage_report.h"
 

@@ -3,7 +3,6 @@
 #ifndef CONSOLE_RESTART_RESTART_PLAN_H
 #define CONSOLE_RESTART_RESTART_PLAN_H
 
-#include "common/base/err.h"
 #include "console/model/model.h"
 #include "console/model/text_format.h"
 

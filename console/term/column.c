@@ -1,7 +1,5 @@
 /* Fills the cells of a column from its field. */
-#include <string.h>
 
-#include "common/base/assert.h"
 #include "console/model/broker_status.h"
 #include "console/model/security.h"
 #include "console/model/time_format.h"

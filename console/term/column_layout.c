@@ -2,8 +2,6 @@
  * remains after the last necessary step goes back in the opposite order. */
 #include "console/term/column_layout.h"
 
-#include <sys/param.h>
-
 enum { WIDE_WINDOW_CELLS = 160 };
 
 static int total_cells(const struct table *t)

@@ -1,11 +1,8 @@
 #include "console/term/key_bindings.h"
 
-#include <stdio.h>
-#include <string.h>
 #include <wchar.h>
 
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
+#include "console/model/prelude.h"
 
 static const struct key_binding table[] = {
     {INPUT_OPEN, "open", "open the selected row", {KEY_CODE_ENTER, KEY_CODE_RIGHT}, 1},

@@ -1,12 +1,6 @@
 #include "console/term/name_set.h"
 
 #include <ctype.h>
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/arrays.h"
-#include "common/base/mem.h"
-#include "common/base/str.h"
 
 enum {
     MAX_WORDS = 16,

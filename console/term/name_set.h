@@ -7,8 +7,6 @@
 #ifndef CONSOLE_TERM_NAME_SET_H
 #define CONSOLE_TERM_NAME_SET_H
 
-#include <stddef.h>
-
 #include "console/model/text_format.h"
 
 /* Zero-initialize a set, add its names, and call name_set_finish before shortening any. */

@@ -1,7 +1,5 @@
 #include "console/term/panel.h"
 
-#include <sys/param.h>
-
 static void put_line(struct screen *s, int row, int column, const char *unicode, const char *ascii)
 {
     screen_put(s, row, column, STYLE_BORDER, text_is_utf8() ? unicode : ascii);

@@ -2,8 +2,6 @@
 #ifndef CONSOLE_TERM_PANEL_H
 #define CONSOLE_TERM_PANEL_H
 
-#include <stdint.h>
-
 #include "console/model/text_format.h"
 #include "console/term/screen.h"
 

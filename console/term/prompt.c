@@ -1,11 +1,7 @@
 #include "console/term/prompt.h"
 
-#include <stdio.h>
-#include <string.h>
 #include <wchar.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/term/key_bindings.h"
 
 static void set_text(struct prompt *p, const char *text)

@@ -3,10 +3,7 @@
 #ifndef CONSOLE_TERM_PROMPT_H
 #define CONSOLE_TERM_PROMPT_H
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "common/base/arena.h"
+#include "console/model/prelude.h"
 
 enum { PROMPT_MAX_BYTES = 512, PROMPT_HISTORY_LINES = 50, PROMPT_MAX_CHOICES = 64 };
 

@@ -1,9 +1,6 @@
 #include "console/term/row_selection.h"
 
-#include <string.h>
-
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 
 struct mark {
     UT_hash_handle hh;

@@ -2,9 +2,7 @@
 #ifndef CONSOLE_TERM_ROW_SELECTION_H
 #define CONSOLE_TERM_ROW_SELECTION_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "console/model/prelude.h"
 
 struct mark;
 

@@ -9,14 +9,8 @@
 #include <curses.h>
 #include <errno.h>
 #include <limits.h>
-#include <stdlib.h>
-#include <string.h>
 #include <wchar.h>
 
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/buf.h"
-#include "common/base/mem.h"
 #include "console/term/key_bindings.h"
 #include "console/model/meter.h"
 #include "console/term/tty.h"

@@ -9,10 +9,7 @@
 #ifndef CONSOLE_TERM_SCREEN_H
 #define CONSOLE_TERM_SCREEN_H
 
-#include <stdbool.h>
-#include <stdio.h>
-
-#include "common/base/err.h"
+#include "console/model/prelude.h"
 #include "console/term/theme.h"
 
 struct screen;

@@ -1,11 +1,5 @@
 #include "console/term/table.h"
 
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/model/model.h"
 
 enum { WHEEL_ROWS = 3 };

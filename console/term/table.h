@@ -6,11 +6,7 @@
 #define CONSOLE_TERM_TABLE_H
 
 #include <regex.h>
-#include <stdbool.h>
-#include <stdint.h>
-#include <stdio.h>
 
-#include "common/base/err.h"
 #include "console/term/key_bindings.h"
 #include "console/term/row_selection.h"
 #include "console/model/field_value.h"

@@ -1,5 +1,4 @@
 /* Measures and draws the visible rows of a table. */
-#include <sys/param.h>
 
 #include "console/model/meter.h"
 #include "console/term/column_layout.h"

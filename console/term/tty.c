@@ -4,16 +4,12 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <termios.h>
 #include <unistd.h>
 
-#include "common/base/arrays.h"
-#include "common/base/buf.h"
-#include "common/base/mem.h"
+#include "console/model/prelude.h"
 
 enum { RESET_SEQUENCE_BYTES = 256, DRAIN_TIMEOUT_MS = 500 };
 

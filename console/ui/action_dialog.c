@@ -1,8 +1,5 @@
 #include "console/ui/action_dialog.h"
 
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/model/config_value.h"
 #include "console/ui/ui_internal.h"

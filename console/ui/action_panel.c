@@ -1,10 +1,7 @@
 #include "console/ui/action_panel.h"
 
-#include <string.h>
 #include <wchar.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"

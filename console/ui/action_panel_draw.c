@@ -1,7 +1,4 @@
 /* Lays out and draws the action dialog. */
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
 
 #include "console/term/name_set.h"
 #include "console/ui/ui_internal.h"

@@ -1,9 +1,6 @@
 /* Runs a line typed at the `:` prompt: a command of the command table, or the name of a view. */
 #include "console/ui/ui_internal.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "console/ui/action_dialog.h"
 #include "console/ui/views/command_target.h"
 

@@ -1,8 +1,6 @@
 /* The pane below a table, which shows the details of the selected row. */
 #include <ctype.h>
-#include <sys/param.h>
 
-#include "common/base/mem.h"
 #include "console/model/lag_history.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"

@@ -1,5 +1,4 @@
 /* The picker for a partition's new leader. A choice opens the preview of `partition lead`. */
-#include <stdio.h>
 
 #include "console/ui/action_dialog.h"
 #include "console/ui/ui_internal.h"

@@ -1,10 +1,5 @@
 #include "console/ui/prompt_commands.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/group_detail.h"

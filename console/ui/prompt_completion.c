@@ -1,6 +1,5 @@
 /* Connects the prompt to command_completion.h, and adds what depends on the screen: the names of
  * views, and the arguments of a command whose target is the selected row. */
-#include <string.h>
 
 #include "console/model/command_completion.h"
 #include "console/ui/ui_internal.h"

@@ -1,5 +1,4 @@
 /* Draws the prompt, and above it the command's usage and the choices for the current word. */
-#include <stdio.h>
 
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"

@@ -1,8 +1,5 @@
 #include "console/ui/record_commands.h"
 
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "console/ui/ui_internal.h"
 
 static const struct message *selected_message(const struct view *v)

@@ -1,8 +1,6 @@
 /* Sorting, and the picker that lists every column with a letter that sorts by it. */
 #include <ctype.h>
-#include <string.h>
 #include <strings.h>
-#include <sys/param.h>
 
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"

@@ -1,10 +1,7 @@
 /* Draws a frame: the title and status lines, the tab bar, the current view, and below it either the
  * action dialog or the message line and hint bar. */
-#include <string.h>
-#include <sys/param.h>
 #include <time.h>
 
-#include "common/base/assert.h"
 #include "console/term/panel.h"
 #include "console/model/freshness.h"
 #include "console/model/text_format.h"

@@ -1,5 +1,4 @@
 /* The tab bar, which names the top-level screens and their keys. */
-#include <sys/param.h>
 
 #include "console/term/screen.h"
 #include "console/ui/ui_internal.h"

@@ -1,12 +1,7 @@
 #include "console/ui/ui.h"
 
 #include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
 
-#include "common/base/assert.h"
-#include "common/base/buf.h"
-#include "common/base/mem.h"
 #include "console/model/causes.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/record_commands.h"

@@ -6,9 +6,6 @@
 #ifndef CONSOLE_UI_UI_H
 #define CONSOLE_UI_UI_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "console/ui/action_panel.h"
 #include "console/model/command.h"
 #include "console/model/model.h"

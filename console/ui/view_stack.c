@@ -1,9 +1,5 @@
 #include "console/ui/ui_internal.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/buf.h"
 #include "console/model/group_type.h"
 #include "console/ui/action_dialog.h"
 #include "console/ui/views/group_detail.h"

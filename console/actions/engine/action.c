@@ -11,10 +11,6 @@
  * - The response is lost or progress cannot be read: the outcome is reported as unknown. */
 #include "console/actions/engine/action.h"
 
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/intent.h"

@@ -15,11 +15,6 @@
 #ifndef CONSOLE_ACTIONS_ENGINE_ACTION_H
 #define CONSOLE_ACTIONS_ENGINE_ACTION_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "common/base/arena.h"
-#include "common/base/err.h"
 #include "console/cluster/recovery_api.h"
 #include "console/model/model.h"
 #include "console/model/command.h"

@@ -3,8 +3,6 @@
 #ifndef CONSOLE_ACTIONS_ENGINE_ACTION_OPS_H
 #define CONSOLE_ACTIONS_ENGINE_ACTION_OPS_H
 
-#include <stdio.h>
-
 #include "console/actions/engine/action.h"
 #include "console/actions/engine/action_query.h"
 #include "console/actions/engine/admin_request.h"

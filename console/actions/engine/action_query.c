@@ -1,6 +1,5 @@
 #include "console/actions/engine/action_query.h"
 
-#include "common/base/mem.h"
 #include "console/actions/engine/action_ops.h"
 
 struct query_call {

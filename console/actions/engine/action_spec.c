@@ -1,6 +1,4 @@
 /* Builds the specs of actions from command arguments. */
-#include <stdlib.h>
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 

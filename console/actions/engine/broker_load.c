@@ -1,8 +1,5 @@
 #include "console/actions/engine/broker_load.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "console/model/meter.h"
 #include "console/model/planning.h"
 #include "console/model/tiering.h"

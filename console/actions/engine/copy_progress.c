@@ -1,6 +1,5 @@
 #include "console/actions/engine/copy_progress.h"
 
-#include "common/base/mem.h"
 #include "console/actions/engine/replication_throttle.h"
 #include "console/model/meter.h"
 #include "console/actions/engine/action_ops.h"

@@ -5,8 +5,6 @@
  * failover of the controller only delays the reports. */
 #include "console/actions/engine/intent.h"
 
-#include <sys/param.h>
-
 bool intent_awaits_controller(struct action_plan *plan, const struct model *m)
 {
     if (m->awaits_healing) {

@@ -1,6 +1,5 @@
 #include "console/actions/engine/journal_entry.h"
 
-#include "common/base/mem.h"
 #include "console/actions/engine/action_ops.h"
 
 struct journal_entry *journal_entry_new(void)

@@ -3,7 +3,6 @@
 #ifndef CONSOLE_ACTIONS_ENGINE_KAFKA_COMMAND_H
 #define CONSOLE_ACTIONS_ENGINE_KAFKA_COMMAND_H
 
-#include "common/base/buf.h"
 #include "console/actions/engine/action.h"
 
 /* Returns the command for the action's plan. The caller releases it with mem_free(). */

@@ -1,5 +1,4 @@
 /* Sends the requests of the partition phases, or calls the kind's own send(). */
-#include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/replica_dirs.h"

@@ -1,8 +1,5 @@
 /* Helpers for building plans, shared by all types of action. */
-#include <inttypes.h>
-#include <string.h>
 
-#include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/model/dir_contents.h"

@@ -1,11 +1,5 @@
 #include "console/actions/engine/replication_throttle.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/buf.h"
-#include "common/base/mem.h"
 #include "console/actions/engine/action_ops.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SET = 0, DELETE = 1 };

@@ -7,7 +7,6 @@
  * not take effect in time; cluster health degrades while batches remain; a partition in the next
  * batch has changed since the preview; the operator requests a stop. A plan that copies
  * data runs for long, so it first pauses to see whether health recovers. */
-#include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replica_dirs.h"
 #include "console/actions/engine/replication_throttle.h"

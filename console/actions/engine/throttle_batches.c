@@ -5,7 +5,6 @@
  *
  * Failure modes: a batch that cannot be throttled is not started. If the action ends while replicas
  * are being copied, they stay throttled, and the outcome says how to remove the throttle. */
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"

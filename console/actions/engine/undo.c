@@ -1,7 +1,6 @@
 #include "console/actions/engine/undo.h"
 
 #include <stdarg.h>
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/model/config_value.h"

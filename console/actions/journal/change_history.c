@@ -1,8 +1,5 @@
 #include "console/actions/journal/change_history.h"
 
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/model/json_strings.h"

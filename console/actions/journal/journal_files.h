@@ -3,7 +3,6 @@
 #define CONSOLE_ACTIONS_JOURNAL_JOURNAL_FILES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "console/actions/engine/journal_entry.h"
 #include "console/model/state_directory.h"

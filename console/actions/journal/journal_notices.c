@@ -1,7 +1,5 @@
 #include "console/actions/journal/journal_notices.h"
 
-#include <stdlib.h>
-
 #include "console/actions/engine/action_ops.h"
 
 enum { READ_EVERY_MS = 1000 };

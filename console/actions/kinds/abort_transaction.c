@@ -4,7 +4,6 @@
  * one partition would not stop the others from committing. Only a hanging transaction gets abort
  * markers (KIP-664). If its producer's epoch is still valid, the producer could join the partition
  * just before the marker and lose new records, so it is fenced first. */
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/model/transactions.h"

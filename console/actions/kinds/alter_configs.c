@@ -7,10 +7,7 @@
 #include "console/actions/kinds/alter_configs.h"
 
 #include <ctype.h>
-#include <stdlib.h>
-#include <string.h>
 #include <strings.h>
-#include <sys/param.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/resource_requests.h"

@@ -1,5 +1,4 @@
 /* The commands that consist of one AlterSelfHealing request. */
-#include <string.h>
 
 #include "console/actions/engine/intent.h"
 

@@ -5,11 +5,8 @@
  */
 #include "console/actions/kinds/alter_security.h"
 
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
 #include "common/sasl/scram.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/config_list.h"

@@ -3,10 +3,7 @@
  * Each partition's replicas are reordered so that another in-sync replica comes first, and that
  * replica is elected. The evacuated broker goes last, so automatic leader rebalancing does not move
  * leadership back. The new leader is the candidate that leads the fewest partitions. */
-#include <inttypes.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/actions/kinds/partition_replay.h"
 
 struct leader_counts {

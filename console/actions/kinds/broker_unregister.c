@@ -1,5 +1,4 @@
 /* Removes the registration of a stopped broker (KIP-631). */
-#include <inttypes.h>
 
 #include "console/actions/engine/action_ops.h"
 

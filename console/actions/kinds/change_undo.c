@@ -1,5 +1,4 @@
 /* `change undo` and `change resume`, which become an action of the journal entry's kind. */
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/journal.h"

@@ -1,6 +1,4 @@
 /* Sets or removes the replication throttle of all brokers; see replication_throttle.h. */
-#include <stdlib.h>
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/intent.h"

@@ -1,6 +1,5 @@
 /* Removes members from a consumer group without waiting for their sessions to expire (KIP-345,
  * KIP-571). A row's `topic` is the member id, and its detail the instance id of a static member. */
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/model/group_type.h"

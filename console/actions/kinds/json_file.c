@@ -1,10 +1,7 @@
 #include "console/actions/kinds/json_file.h"
 
 #include <jansson.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "common/secrets/read_file.h"
 
 bool json_file_reject(const struct json_file *f, const struct json_file_entry *e,

@@ -1,11 +1,7 @@
 #include "console/actions/kinds/offsets_csv.h"
 
 #include <errno.h>
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "common/secrets/read_file.h"
 
 enum { MAX_FIELDS = 4 };

@@ -4,7 +4,6 @@
 #ifndef CONSOLE_ACTIONS_KINDS_OFFSETS_CSV_H
 #define CONSOLE_ACTIONS_KINDS_OFFSETS_CSV_H
 
-#include "common/base/buf.h"
 #include "console/actions/engine/action.h"
 
 struct partition_offset {

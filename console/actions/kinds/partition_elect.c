@@ -1,6 +1,5 @@
 /* Preferred leader elections: for one partition, or for those of a topic, a broker, the marked rows
  * or the whole cluster. Partitions whose preferred leader is unavailable are skipped. */
-#include <string.h>
 
 #include "console/actions/kinds/partition_replay.h"
 

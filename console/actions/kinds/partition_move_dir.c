@@ -5,8 +5,6 @@
  *
  * Failure modes: a future replica that disappears counts as a failed move. Resume and undo compare
  * the journal with the current directories, so an undo also cancels the unfinished moves. */
-#include <stdlib.h>
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/model/dir_contents.h"

@@ -2,8 +2,6 @@
  *
  * Removed replicas are deleted only after the added ones have joined the ISR. Until then,
  * cancelling restores the original replicas. */
-#include <inttypes.h>
-#include <string.h>
 
 #include "console/actions/kinds/partition_replay.h"
 #include "console/model/tiering.h"

@@ -2,7 +2,6 @@
  *
  * The row's old and new values are the voter's directory id, and its detail holds the listeners.
  * The quorum's leader checks that a new voter is reachable and has caught up. */
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 

@@ -6,7 +6,6 @@
  *
  * Failure modes: an entry that the cluster cannot satisfy rejects the whole file. An offline
  * partition is skipped, because its batch would never end. */
-#include <string.h>
 
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/replica_dirs.h"

@@ -1,7 +1,6 @@
 #include "console/actions/kinds/rebalance.h"
 
 #include <limits.h>
-#include <sys/param.h>
 
 #include "console/actions/engine/broker_load.h"
 

@@ -7,8 +7,6 @@
  * its end offset or its epoch unknown. */
 #include "console/actions/kinds/replica_logs.h"
 
-#include <sys/param.h>
-
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 #include "console/cluster/responses/list_offsets_builder.h"

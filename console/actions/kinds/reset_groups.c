@@ -4,7 +4,6 @@
  * Failure modes: a group that cannot be reset, such as an active one, is left out. The first
  * request that fails ends the action, and the remaining rows count as failed. */
 #include <fnmatch.h>
-#include <string.h>
 
 #include "console/actions/kinds/reset_offsets.h"
 

@@ -7,12 +7,7 @@
  * that an undo recreates a deleted group with the right type. */
 #include <errno.h>
 #include <fnmatch.h>
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
 
-#include "common/base/assert.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/committed_offsets.h"
 #include "console/actions/kinds/reset_offsets.h"

@@ -1,7 +1,5 @@
 #include "console/actions/kinds/share_offsets.h"
 
-#include <string.h>
-
 enum { NO_START_OFFSET = -1 };
 
 static bool is_sent(const struct action_plan *plan, int row)

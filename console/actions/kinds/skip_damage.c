@@ -1,9 +1,7 @@
 /* Gives up the records of a damaged range that cannot be repaired, so that consumers can read past
  * it. One replica replaces the range with an empty batch, and the others repair themselves from
  * that replica. The action is done when no live replica reports the range. */
-#include <string.h>
 
-#include "common/base/str.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/model/damage.h"
 #include "console/model/freshness.h"

@@ -1,6 +1,4 @@
 /* Creates a delegation token. The outcome names only its id; `token export` prints the password. */
-#include <inttypes.h>
-#include <string.h>
 
 #include "console/actions/kinds/token_lookup.h"
 #include "console/model/security.h"

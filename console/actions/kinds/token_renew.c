@@ -1,5 +1,4 @@
 /* Moves the expiry of a delegation token, within the cluster's limits. */
-#include <inttypes.h>
 
 #include "console/actions/kinds/token_lookup.h"
 #include "console/cluster/responses/tokens.h"

@@ -1,5 +1,4 @@
 /* Creates a topic. */
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/resource_requests.h"

@@ -1,8 +1,5 @@
 /* Deletes the records of a topic or partition that precede an offset or a time, by raising the log
  * start offset (KIP-107). Each row holds a partition's old and new log start offset. */
-#include <inttypes.h>
-#include <string.h>
-#include <sys/param.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/json_file.h"

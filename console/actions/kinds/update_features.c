@@ -1,8 +1,5 @@
 /* Raises or lowers the cluster's feature levels (KIP-584, KIP-778). The controller checks that all
  * nodes support a level, and refuses a downgrade that would lose metadata. */
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
 
 #include "console/actions/engine/action_ops.h"
 

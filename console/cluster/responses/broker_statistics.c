@@ -1,6 +1,5 @@
 /* Applies the broker section of a DescribeStatistics response. Its counters are cumulative, so
  * rates and latencies are their change over a window of 5 to 10 seconds. */
-#include <sys/param.h>
 
 #include "console/cluster/responses/statistics.h"
 #include "console/cluster/responses/tiering.h"

@@ -1,10 +1,5 @@
 #include "console/cluster/responses/client_tracker.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 #include "common/wire/kafka_error.h"
 #include "console/model/freshness.h"

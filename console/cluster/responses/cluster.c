@@ -1,10 +1,5 @@
 /* Applies responses about brokers, topics, partitions, offsets and the metadata quorum. */
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/response_limits.h"
 #include "console/cluster/responses/responses.h"

@@ -1,6 +1,4 @@
 /* Applies DescribeConfigs and DescribeLogDirs responses. */
-#include <stdlib.h>
-#include <string.h>
 
 #include "common/wire/kafka_error.h"
 #include "console/cluster/responses/responses.h"
@@ -100,7 +98,7 @@ static const char *source_name(int8_t source)
     return source < 0 || (size_t)source >= sizeof names / sizeof *names ? names[0] : names[source];
 }
 
-static bool ends_with(struct wire_str s, const char *end)
+static bool has_suffix(struct wire_str s, const char *end)
 {
     int32_t size = (int32_t)strlen(end);
     return s.size >= size && memcmp(s.data + s.size - size, end, (size_t)size) == 0;
@@ -111,10 +109,10 @@ static bool ends_with(struct wire_str s, const char *end)
 static const char *convert_synonym(struct arena *arena, struct wire_str name,
                                    struct wire_str synonym, struct wire_str text)
 {
-    int64_t unit_ms = !ends_with(name, ".ms")          ? 1
-                      : ends_with(synonym, ".hours")   ? 3600000
-                      : ends_with(synonym, ".minutes") ? 60000
-                                                       : 1;
+    int64_t unit_ms = !has_suffix(name, ".ms")          ? 1
+                      : has_suffix(synonym, ".hours")   ? 3600000
+                      : has_suffix(synonym, ".minutes") ? 60000
+                                                        : 1;
     int64_t value = unit_ms == 1 ? MODEL_UNKNOWN : parse_number(text);
     if (!model_known(value) || value > INT64_MAX / unit_ms) {
         return wire_str_dup(arena, text);

@@ -2,9 +2,7 @@
  *
  * Any client can choose what its group contains, so a group that is too large gets an error in
  * place of its members or offsets, and the other groups stay visible. */
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"
 #include "console/cluster/responses/group_update.h"

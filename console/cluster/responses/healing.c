@@ -1,8 +1,6 @@
 /* Applies DescribeSelfHealing to a snapshot. A value from a later release is shown as unknown. */
 #include "console/model/healing.h"
 
-#include <sys/param.h>
-
 #include "console/cluster/responses/responses.h"
 #include "console/model/fields.h"
 

@@ -1,10 +1,6 @@
 #include "console/cluster/responses/list_offsets_builder.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-#include "common/base/arrays.h"
+#include "console/model/prelude.h"
 
 static struct list_offsets_batch *request_for(struct list_offsets_builder *b, int32_t broker)
 {

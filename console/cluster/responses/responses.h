@@ -8,9 +8,6 @@
 #ifndef CONSOLE_CLUSTER_RESPONSES_RESPONSES_H
 #define CONSOLE_CLUSTER_RESPONSES_RESPONSES_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "common/wire/messages.h"
 #include "console/model/model.h"
 

@@ -2,11 +2,7 @@
  *
  * A member's partitions are the input partitions of its active tasks, so the group's offsets and
  * lag are shown like those of a consumer group. Tasks of an unknown subtopology are ignored. */
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
 
-#include "common/base/str.h"
 #include "console/cluster/responses/group_update.h"
 #include "console/cluster/responses/responses.h"
 #include "console/model/topology.h"

@@ -1,7 +1,5 @@
 #include "console/cluster/responses/tiering.h"
 
-#include <sys/param.h>
-
 #include "common/wire/kafka_error.h"
 #include "common/wire/restore.h"
 #include "console/model/broker_status.h"

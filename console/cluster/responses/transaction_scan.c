@@ -1,9 +1,6 @@
 #include "console/cluster/responses/transaction_scan.h"
 
-#include <string.h>
-
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 #include "console/model/fields.h"
 #include "common/wire/kafka_error.h"
 

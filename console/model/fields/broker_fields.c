@@ -1,5 +1,4 @@
 /* The fields of brokers and their log directories. See rows.h for the notation. */
-#include <string.h>
 
 #include "console/model/broker_pauses.h"
 #include "console/model/broker_status.h"

@@ -1,6 +1,4 @@
 /* The fields of self-healing. See rows.h for the notation. */
-#include <stdlib.h>
-#include <string.h>
 
 #include "console/model/fields/rows.h"
 #include "console/model/healing.h"

@@ -1,6 +1,4 @@
 /* The fields of users, ACLs, quotas, certificates and tokens. See rows.h for the notation. */
-#include <stdlib.h>
-#include <string.h>
 
 #include "console/model/fields/rows.h"
 #include "console/model/security.h"

@@ -2,10 +2,6 @@
  * count by the remaining bytes, and bounds the snapshot's memory. */
 #include "console/model/recording/codec.h"
 
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/assert.h"
 #include "console/model/clients.h"
 #include "console/model/damage.h"
 #include "console/model/fields.h"

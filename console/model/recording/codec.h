@@ -10,11 +10,6 @@
 #ifndef CONSOLE_MODEL_RECORDING_CODEC_H
 #define CONSOLE_MODEL_RECORDING_CODEC_H
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "console/model/model.h"
 
 /* Serializes the cluster snapshot `m` and appends it to `out`. model_freeze() must have been called

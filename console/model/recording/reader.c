@@ -8,15 +8,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <zstd.h>
 
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/mem.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
 #include "console/model/state_directory.h"

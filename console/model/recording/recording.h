@@ -10,10 +10,6 @@
 #ifndef CONSOLE_MODEL_RECORDING_RECORDING_H
 #define CONSOLE_MODEL_RECORDING_RECORDING_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "common/base/err.h"
 #include "console/model/model.h"
 
 enum {

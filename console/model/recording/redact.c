@@ -1,11 +1,8 @@
 #include "console/model/recording/redact.h"
 
 #include <openssl/evp.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
-#include "common/base/buf.h"
 #include "console/model/clients.h"
 #include "console/model/fields.h"
 

@@ -5,8 +5,6 @@
 #ifndef CONSOLE_MODEL_RECORDING_REDACT_H
 #define CONSOLE_MODEL_RECORDING_REDACT_H
 
-#include <stdint.h>
-
 #include "console/model/model.h"
 
 enum { REDACT_SALT_BYTES = 32 };

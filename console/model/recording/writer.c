@@ -6,18 +6,11 @@
  * Files are not fsynced, so a power failure can lose the latest snapshots. */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <zstd.h>
 
-#include "common/base/assert.h"
-#include "common/base/buf.h"
 #include "common/base/crc32c.h"
-#include "common/base/mem.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/file_format.h"
 #include "console/model/recording/redact.h"

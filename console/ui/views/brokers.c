@@ -1,4 +1,3 @@
-#include <stdio.h>
 
 #include "console/model/broker_status.h"
 #include "console/ui/views/view.h"

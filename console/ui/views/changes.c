@@ -1,5 +1,4 @@
 /* The past changes of this cluster that the journal holds, and the objects of one change. */
-#include <string.h>
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/journal/change_history.h"

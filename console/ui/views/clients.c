@@ -1,9 +1,6 @@
 /* The list of clients, the busiest first, and one client's traffic by topic and partition. */
 #include "console/ui/views/clients.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "console/model/client_groups.h"
 #include "console/model/freshness.h"
 

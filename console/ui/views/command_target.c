@@ -1,7 +1,5 @@
 #include "console/ui/views/command_target.h"
 
-#include <string.h>
-
 #include "console/model/transactions.h"
 #include "console/ui/views/security.h"
 

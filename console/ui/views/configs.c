@@ -1,8 +1,6 @@
 /* The configs view: the settings of one topic, broker or group, or a comparison across all brokers.
  * The loggers view shows a broker's log levels, which Kafka also treats as settings. */
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "console/model/config_value.h"
 #include "console/ui/views/view.h"
 

@@ -1,5 +1,4 @@
 /* The events view: changes observed since the console started, newest first. */
-#include <string.h>
 
 #include "console/model/time_format.h"
 #include "console/ui/views/view.h"

@@ -1,5 +1,4 @@
 /* The members of one group, with their partitions or tasks. */
-#include <string.h>
 
 #include "console/model/group_type.h"
 #include "console/model/topology.h"

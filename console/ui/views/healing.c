@@ -1,8 +1,6 @@
 /* The healing view: one row for each goal of the controller, with its moves and obstacles. */
 #include "console/model/healing.h"
 
-#include <sys/param.h>
-
 #include "console/model/meter.h"
 #include "console/ui/views/view.h"
 

@@ -1,6 +1,5 @@
 /* The help view, generated from the key and command tables. Its first page has the keys of the
  * current screen and one row for each section. A filter searches all sections. */
-#include <string.h>
 
 #include "console/model/command.h"
 #include "console/term/key_bindings.h"

@@ -1,6 +1,5 @@
 /* The log-dirs view: size, free space, scrub progress, damage and state of each broker's log
  * directories. */
-#include <stdio.h>
 
 #include "console/model/damage.h"
 #include "console/model/meter.h"

@@ -2,10 +2,6 @@
  * produced. */
 #include "console/ui/views/message_detail.h"
 
-#include <inttypes.h>
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 #include "console/model/time_format.h"
 #include "console/ui/views/view.h"

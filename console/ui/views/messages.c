@@ -1,5 +1,4 @@
 /* The list of a topic's or a partition's records, below a statement of what has been read. */
-#include <string.h>
 
 #include "console/model/meter.h"
 #include "console/model/time_format.h"

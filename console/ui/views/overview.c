@@ -3,10 +3,7 @@
  * them among other panels.
  *
  * Pressing Enter on a problem lists the affected partitions, brokers or groups. */
-#include <string.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/model/freshness.h"
 #include "console/model/totals.h"
 #include "console/model/health_conditions.h"

@@ -1,6 +1,4 @@
 /* Finds and draws the overview's hot partition and top client. */
-#include <string.h>
-#include <sys/param.h>
 
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"

@@ -1,7 +1,5 @@
 /* The overview's health panel. Warnings and critical problems stay at the top whatever is selected;
  * only the notices below them scroll. The frame counts every cause that is not shown. */
-#include <string.h>
-#include <sys/param.h>
 
 #include "console/term/panel.h"
 #include "console/ui/views/overview_internal.h"

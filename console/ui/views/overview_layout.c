@@ -1,5 +1,4 @@
 /* Divides the window among the overview's panels. */
-#include <sys/param.h>
 
 #include "console/ui/views/overview_internal.h"
 

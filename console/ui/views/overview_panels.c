@@ -1,7 +1,5 @@
 /* The overview's broker, graph, topic, group and event panels. In their tables, a row's owner is
  * the snapshot, and its id.number is the value that fills its meter. */
-#include <string.h>
-#include <sys/param.h>
 
 #include "console/model/freshness.h"
 #include "console/term/panel.h"

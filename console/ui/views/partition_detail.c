@@ -1,8 +1,5 @@
 /* One partition's writers and readers, above its most frequent keys and its replicas. */
-#include <string.h>
-#include <sys/param.h>
 
-#include "common/base/mem.h"
 #include "console/model/client_groups.h"
 #include "console/term/panel.h"
 #include "console/ui/views/clients.h"

@@ -1,4 +1,3 @@
-#include <string.h>
 
 #include "console/model/causes.h"
 #include "console/model/freshness.h"

@@ -1,6 +1,4 @@
 /* The reassignments view: progress, copy rate and estimated time left for each moving partition. */
-#include <stdlib.h>
-#include <string.h>
 
 #include "console/ui/views/view.h"
 #include "console/model/healing.h"

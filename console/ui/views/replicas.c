@@ -1,7 +1,5 @@
 #include "console/ui/views/replicas.h"
 
-#include <string.h>
-
 #include "console/model/freshness.h"
 #include "console/term/panel.h"
 #include "console/ui/views/short_names.h"

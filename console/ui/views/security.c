@@ -1,10 +1,5 @@
 #include "console/ui/views/security.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/mem.h"
-
 bool security_is_view(enum view_id id)
 {
     return (id >= VIEW_USERS && id <= VIEW_CERTIFICATES) || id == VIEW_EXPLAIN;

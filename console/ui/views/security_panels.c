@@ -1,6 +1,4 @@
 /* The parts of the Security tab around its table: the line of lists above, and the panels below. */
-#include <string.h>
-#include <sys/param.h>
 
 #include "console/term/panel.h"
 #include "console/ui/views/security.h"

@@ -1,8 +1,5 @@
 #include "console/ui/views/short_names.h"
 
-#include <string.h>
-#include <sys/param.h>
-
 #include "console/term/name_set.h"
 
 enum { NEIGHBOURS = 32 }; /* On each side. */

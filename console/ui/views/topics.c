@@ -1,6 +1,4 @@
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "console/model/backup.h"
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"

@@ -1,10 +1,7 @@
 #include "console/ui/views/view.h"
 
 #include <ctype.h>
-#include <string.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/actions/journal/change_history.h"
 #include "console/model/transactions.h"
 

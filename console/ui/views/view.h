@@ -5,9 +5,6 @@
 #ifndef CONSOLE_UI_VIEWS_VIEW_H
 #define CONSOLE_UI_VIEWS_VIEW_H
 
-#include <stdbool.h>
-#include <stdint.h>
-
 #include "console/model/clients.h"
 #include "console/model/throughput.h"
 #include "console/records/format.h"

@@ -1,0 +1,23 @@
+/* The standard headers and small helpers that nearly every file of the console uses. A file that
+ * includes model.h or text_format.h, directly or not, has them. */
+#ifndef CONSOLE_MODEL_PRELUDE_H
+#define CONSOLE_MODEL_PRELUDE_H
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "common/base/arena.h"
+#include "common/base/arrays.h"
+#include "common/base/assert.h"
+#include "common/base/buf.h"
+#include "common/base/err.h"
+#include "common/base/mem.h"
+#include "common/base/str.h"
+
+#endif
