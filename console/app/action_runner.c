@@ -13,7 +13,6 @@
 #include "console/actions/action_executor.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
-#include "console/app/plan_files.h"
 #include "console/app/print_action.h"
 #include "console/cluster/session.h"
 #include "console/model/clock.h"

@@ -1,6 +1,5 @@
 #include "console/app/backup_list.h"
 
-#include "console/app/csv_output.h"
 #include "console/app/json_output.h"
 #include "console/cluster/session.h"
 #include "console/model/json_strings.h"

@@ -1,9 +1,7 @@
-#include "console/app/change_commands.h"
 
 #include "console/actions/journal/change_history.h"
-#include "console/app/cluster_restart.h"
 #include "console/app/print_view_once.h"
-#include "console/app/run_action.h"
+#include "console/app/commands.h"
 
 void change_commands_print_json(const struct view *v, FILE *to)
 {

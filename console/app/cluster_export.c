@@ -3,7 +3,7 @@
  *
  * Failure modes: without metadata, nothing is printed. Anything else that is missing is listed in
  * the manifest and on standard error, and the exit status is 3. */
-#include "console/app/cluster_export.h"
+#include "console/app/commands.h"
 
 #include <errno.h>
 

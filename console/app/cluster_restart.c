@@ -4,14 +4,13 @@
  *
  * Failure modes: any failure ends the run at the current node, and leaves the journal entry
  * unfinished. The same holds if the console is interrupted or killed. */
-#include "console/app/cluster_restart.h"
 
 #include <unistd.h>
 
 #include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
 #include "console/app/restart_leaders.h"
-#include "console/app/run_action.h"
+#include "console/app/commands.h"
 #include "console/model/json_strings.h"
 #include "console/model/outage.h"
 #include "console/restart/restart_command.h"

@@ -1,4 +1,4 @@
-#include "console/app/copy_advice.h"
+#include "console/app/commands.h"
 
 #include "console/actions/engine/kafka_command.h"
 #include "console/model/time_format.h"

@@ -1,4 +1,3 @@
-#include "console/app/csv_output.h"
 
 #include "common/base/utf8.h"
 #include "console/actions/journal/change_history.h"

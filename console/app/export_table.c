@@ -4,9 +4,8 @@
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "console/app/csv_output.h"
 #include "console/term/screen.h"
-#include "console/app/change_commands.h"
+#include "console/app/commands.h"
 #include "console/app/json_output.h"
 #include "console/app/listing_gaps.h"
 #include "console/app/record_output.h"

@@ -1,4 +1,4 @@
-#include "console/app/health_check.h"
+#include "console/app/commands.h"
 
 #include <strings.h>
 

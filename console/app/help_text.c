@@ -1,4 +1,4 @@
-#include "console/app/help_text.h"
+#include "console/app/commands.h"
 
 #include <ctype.h>
 

@@ -9,13 +9,13 @@
 #include <signal.h>
 
 #include "console/app/multi_cluster_monitor.h"
-#include "console/app/mute_group.h"
+#include "console/app/commands.h"
 #include "console/cluster/session.h"
 #include "console/model/clock.h"
 #include "console/actions/action_executor.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/app/record_session.h"
-#include "console/ui/action_dialog.h"
+#include "console/ui/commands.h"
 #include "console/app/recording_playback.h"
 #include "console/term/screen.h"
 #include "console/app/command_table.h"

@@ -1,8 +1,7 @@
-#include "console/app/migration_check.h"
 
 #include <unistd.h>
 
-#include "console/app/health_check.h"
+#include "console/app/commands.h"
 #include "console/migration/survey.h"
 #include "console/model/json_strings.h"
 #include "console/model/text_format.h"

@@ -1,4 +1,4 @@
-#include "console/app/mute_group.h"
+#include "console/app/commands.h"
 
 #include "console/app/print_view_once.h"
 #include "console/cluster/muted_groups.h"

@@ -1,4 +1,4 @@
-#include "console/app/plan_files.h"
+#include "console/app/print_action.h"
 
 #include <errno.h>
 #include <sys/stat.h>

@@ -2,7 +2,6 @@
 
 #include <unistd.h>
 
-#include "console/app/csv_output.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/app/multi_cluster_monitor.h"
 #include "console/cluster/session.h"

@@ -1,9 +1,6 @@
-#include "console/app/prompt_options.h"
+#include "console/app/commands.h"
 
-#include "console/app/topic_consume.h"
-#include "console/ui/action_dialog.h"
-#include "console/ui/prompt_commands.h"
-#include "console/ui/record_commands.h"
+#include "console/ui/commands.h"
 
 static void show_error(struct ui *ui, const struct err_text *why)
 {

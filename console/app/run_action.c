@@ -1,4 +1,4 @@
-#include "console/app/run_action.h"
+#include "console/app/commands.h"
 
 #include <unistd.h>
 

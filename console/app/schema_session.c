@@ -1,7 +1,7 @@
 #include "console/app/schema_session.h"
 
 #include "console/app/record_session.h"
-#include "console/records/schema_text.h"
+#include "console/records/record_decoder.h"
 
 static void cancel(struct schema_session *session)
 {

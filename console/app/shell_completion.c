@@ -1,4 +1,4 @@
-#include "console/app/shell_completion.h"
+#include "console/app/commands.h"
 
 #include "console/app/command_table.h"
 #include "console/app/print_view_once.h"

@@ -1,4 +1,4 @@
-#include "console/app/subscription_list.h"
+#include "console/app/commands.h"
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"

@@ -1,4 +1,4 @@
-#include "console/app/token_export.h"
+#include "console/app/commands.h"
 
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"

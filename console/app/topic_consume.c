@@ -1,4 +1,4 @@
-#include "console/app/topic_consume.h"
+#include "console/app/commands.h"
 
 #include <errno.h>
 #ifdef __GLIBC__

@@ -1,4 +1,11 @@
-#include "console/app/topic_copy.h"
+/* Implements `topic copy`.
+ *
+ * Happy path: a first scan fixes the range of every partition. The command then reads a chunk of
+ * committed records, produces it and saves a checkpoint, until the ranges are empty.
+ *
+ * Failure modes: the scanner and the idempotent producer retry after a leader change. After any
+ * other failure or a signal, the checkpoint lists the records that were not acknowledged. After
+ * SIGKILL it may also list those of the last chunk. */
 
 #include <unistd.h>
 
@@ -8,8 +15,7 @@
 #include "console/app/copy_checkpoint.h"
 #include "console/app/destination.h"
 #include "console/app/record_output.h"
-#include "console/app/topic_consume.h"
-#include "console/app/topic_produce.h"
+#include "console/app/commands.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/identify_contexts.h"
 #include "console/model/json_strings.h"

@@ -1,4 +1,3 @@
-#include "console/app/topic_produce.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -8,8 +7,7 @@
 #include "console/actions/record_producer.h"
 #include "console/app/destination.h"
 #include "console/app/record_input.h"
-#include "console/app/run_action.h"
-#include "console/app/topic_consume.h"
+#include "console/app/commands.h"
 #include "console/cluster/session.h"
 #include "console/model/json_strings.h"
 #include "console/records/topic_client.h"

@@ -1,11 +1,10 @@
-#include "console/app/topic_schema.h"
 
 #include <jansson.h>
 
-#include "console/app/topic_consume.h"
+#include "console/app/commands.h"
 #include "console/cluster/session.h"
 #include "console/records/scanner.h"
-#include "console/records/schema_text.h"
+#include "console/records/record_decoder.h"
 
 /* The end of a partition can hold tombstones, which have no schema. */
 enum { LAST_RECORDS = 20 };

@@ -1,8 +1,7 @@
-#include "console/app/what_if.h"
 
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/journal/journal_files.h"
-#include "console/app/health_check.h"
+#include "console/app/commands.h"
 #include "console/app/print_action.h"
 #include "console/app/print_view_once.h"
 #include "console/model/json_strings.h"

@@ -1,4 +1,4 @@
-#include "console/model/broker_advice.h"
+#include "console/model/causes.h"
 
 #include "console/model/advice.h"
 #include "console/model/healing.h"

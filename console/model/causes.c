@@ -9,7 +9,6 @@
 #include "console/model/freshness.h"
 #include "console/model/health_conditions.h"
 #include "console/model/security.h"
-#include "console/model/broker_advice.h"
 
 /* A fenced broker's directories are read every five seconds while it still responds. */
 enum { CURRENT_DISK_MS = 10000 };

@@ -1,4 +1,4 @@
-#include "console/model/client_groups.h"
+#include "console/model/clients.h"
 
 /* Kafka reports a member's host as Java formats an address: "/10.0.0.7". */
 static const char *host_of(const struct model_member *member)

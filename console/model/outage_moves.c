@@ -1,6 +1,6 @@
 /* A partition survives if min ISR replicas are on other brokers. The planner chooses the moves that
  * make this true, and the other partitions at risk get advice. */
-#include "console/model/outage_moves.h"
+#include "console/model/outage_report.h"
 
 #include <limits.h>
 

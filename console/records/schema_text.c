@@ -1,4 +1,4 @@
-#include "console/records/schema_text.h"
+#include "console/records/record_decoder.h"
 
 #include "console/records/format.h"
 

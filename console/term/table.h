@@ -207,4 +207,18 @@ void cell_group_digits(struct cell *c);
 /* Formats an estimated duration, such as "~12s". */
 void cell_estimate(struct cell *c, int64_t time_ms);
 
+/* Decides which table columns fit on the screen and how wide they are. */
+enum {
+    LAYOUT_GAP_CELLS = 2,
+    LAYOUT_LEGIBLE_CELLS = 20, /* Shorter names are shortened only as a last resort. */
+    LAYOUT_HOLD_MS = 10000
+};
+
+/* Chooses each column's display width (t->widths) from the width of its content (t->content), so
+ * that the table fits a terminal that is `columns` characters wide. */
+void layout_columns(struct table *t, int columns);
+/* Records that the content is `cells` wide. The held width grows at once, but shrinks only after
+ * the content has been narrower for LAYOUT_HOLD_MS, so that a changing value moves no columns. */
+void layout_hold_width(struct held_width *w, int cells, int64_t now_ms);
+
 #endif

@@ -1,7 +1,7 @@
 /* Measures and draws the visible rows of a table. */
 
 #include "console/model/meter.h"
-#include "console/term/column_layout.h"
+#include "console/term/table.h"
 #include "console/term/name_set.h"
 
 enum {

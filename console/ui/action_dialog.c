@@ -1,4 +1,4 @@
-#include "console/ui/action_dialog.h"
+#include "console/ui/commands.h"
 
 #include "console/actions/engine/action_ops.h"
 #include "console/model/config_value.h"

@@ -1,7 +1,7 @@
 /* Runs a line typed at the `:` prompt: a command of the command table, or the name of a view. */
 #include "console/ui/ui_internal.h"
 
-#include "console/ui/action_dialog.h"
+#include "console/ui/commands.h"
 #include "console/ui/views/command_target.h"
 
 void command_open_prompt(struct ui *ui, const char *text)

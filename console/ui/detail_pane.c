@@ -4,10 +4,7 @@
 #include "console/model/lag_history.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/broker_detail.h"
-#include "console/ui/views/clients.h"
-#include "console/ui/views/message_detail.h"
-#include "console/ui/views/replicas.h"
+#include "console/ui/views/details.h"
 #include "console/ui/views/security.h"
 #include "console/ui/views/short_names.h"
 

@@ -1,8 +1,8 @@
 /* The picker for a partition's new leader. A choice opens the preview of `partition lead`. */
 
-#include "console/ui/action_dialog.h"
+#include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/replicas.h"
+#include "console/ui/views/details.h"
 
 const struct model_partition *leader_picker_partition(const struct ui *ui)
 {

@@ -1,8 +1,7 @@
-#include "console/ui/prompt_commands.h"
 
-#include "console/ui/action_dialog.h"
+#include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
-#include "console/ui/views/group_detail.h"
+#include "console/ui/views/details.h"
 
 void prompt_commands_set_interval(struct ui *ui, const struct command_call *call)
 {

@@ -1,4 +1,4 @@
-#include "console/ui/record_commands.h"
+#include "console/ui/commands.h"
 
 #include "console/ui/ui_internal.h"
 

@@ -3,8 +3,7 @@
 #include <stdarg.h>
 
 #include "console/model/causes.h"
-#include "console/ui/action_dialog.h"
-#include "console/ui/record_commands.h"
+#include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
 
 enum { RESULT_DISPLAY_MS = 5000 };

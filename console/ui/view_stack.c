@@ -1,8 +1,8 @@
 #include "console/ui/ui_internal.h"
 
 #include "console/model/group_type.h"
-#include "console/ui/action_dialog.h"
-#include "console/ui/views/group_detail.h"
+#include "console/ui/commands.h"
+#include "console/ui/views/details.h"
 
 /* Frees a view that has left the stack, unless it is one of the cluster-wide screens. */
 static void close_view(struct ui *ui, struct view *v)

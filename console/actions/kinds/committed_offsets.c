@@ -1,4 +1,4 @@
-#include "console/actions/kinds/committed_offsets.h"
+#include "console/actions/kinds/reset_offsets.h"
 
 enum {
     BY_NAME_MAX = 9, /* The last OffsetCommit version that identifies topics by name. */

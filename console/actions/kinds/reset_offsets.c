@@ -9,9 +9,7 @@
 #include <fnmatch.h>
 
 #include "console/actions/engine/action_ops.h"
-#include "console/actions/kinds/committed_offsets.h"
 #include "console/actions/kinds/reset_offsets.h"
-#include "console/actions/kinds/share_offsets.h"
 #include "console/model/group_type.h"
 #include "console/model/time_format.h"
 #include "console/model/topology.h"

@@ -44,4 +44,23 @@ const char *reset_offsets_advice(int16_t code);
     .state_label = "committed", .row = reset_offsets_format_row, .kafka_file = offsets_csv_write,  \
     .advice = reset_offsets_advice, .verify = reset_offsets_verify, .checks_topic_ids = true
 
+/* The requests that change a group's committed offsets, for reset_offsets.c. */
+/* These select the rows that set an offset, and those that delete one. */
+bool committed_offsets_sets(const struct action_row *row);
+bool committed_offsets_deletes(const struct action_row *row);
+bool committed_offsets_any(const struct action_plan *plan,
+                           bool (*selects)(const struct action_row *row));
+
+/* Sends OffsetCommit (KIP-122), OffsetDelete (KIP-496) or both for the rows of r->plan, which are
+ * sorted by topic. Replaces r->data. */
+void committed_offsets_send(struct admin_request *r, const char *group);
+
+/* The requests that change a share group's start offsets (KIP-932), for reset_offsets.c. Both need
+ * a group without members. `r->plan` has one row per partition, sorted by topic. */
+/* Sends AlterShareGroupOffsets, which creates the group if necessary. A row whose `after` is
+ * MODEL_NONE keeps its share state, but without a start offset. */
+void share_offsets_alter(struct admin_request *r, const char *group);
+/* Sends DeleteShareGroupOffsets, which deletes the state of all partitions of the rows' topics. */
+void share_offsets_delete(struct admin_request *r, const char *group);
+
 #endif

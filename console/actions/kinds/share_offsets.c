@@ -1,4 +1,4 @@
-#include "console/actions/kinds/share_offsets.h"
+#include "console/actions/kinds/reset_offsets.h"
 
 enum { NO_START_OFFSET = -1 };
 

@@ -1,4 +1,4 @@
-#include "console/ui/views/broker_detail.h"
+#include "console/ui/views/details.h"
 
 #include "console/model/broker_status.h"
 #include "console/model/freshness.h"

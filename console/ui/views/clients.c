@@ -1,7 +1,7 @@
 /* The list of clients, the busiest first, and one client's traffic by topic and partition. */
-#include "console/ui/views/clients.h"
+#include "console/ui/views/details.h"
 
-#include "console/model/client_groups.h"
+#include "console/model/clients.h"
 #include "console/model/freshness.h"
 
 static int64_t rate_of(const struct row *row, enum client_measure measure)

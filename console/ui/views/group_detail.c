@@ -1,6 +1,6 @@
 /* The view of one group. It has a row for each assigned or committed partition and each idle
  * member. */
-#include "console/ui/views/group_detail.h"
+#include "console/ui/views/details.h"
 
 #include "console/model/causes.h"
 #include "console/model/freshness.h"

@@ -3,7 +3,7 @@
 #include "console/model/group_type.h"
 #include "console/model/topology.h"
 #include "console/model/totals.h"
-#include "console/ui/views/group_detail.h"
+#include "console/ui/views/details.h"
 
 struct line {
     const struct model_member *member;

@@ -1,6 +1,6 @@
 /* The views of one record in full: a record that was read, its schemas, or one that is about to be
  * produced. */
-#include "console/ui/views/message_detail.h"
+#include "console/ui/views/details.h"
 
 #include "common/base/utf8.h"
 #include "console/model/time_format.h"

@@ -1,9 +1,8 @@
 /* One partition's writers and readers, above its most frequent keys and its replicas. */
 
-#include "console/model/client_groups.h"
+#include "console/model/clients.h"
 #include "console/term/panel.h"
-#include "console/ui/views/clients.h"
-#include "console/ui/views/replicas.h"
+#include "console/ui/views/details.h"
 
 /* A writer or a reader. */
 struct participant {

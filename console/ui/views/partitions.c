@@ -2,7 +2,7 @@
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"
-#include "console/ui/views/replicas.h"
+#include "console/ui/views/details.h"
 
 static void style_topic(const struct row *row, struct cell *c)
 {

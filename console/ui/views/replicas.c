@@ -1,4 +1,4 @@
-#include "console/ui/views/replicas.h"
+#include "console/ui/views/details.h"
 
 #include "console/model/freshness.h"
 #include "console/term/panel.h"

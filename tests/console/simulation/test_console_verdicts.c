@@ -13,7 +13,7 @@
 #include <sys/param.h>
 #include <cmocka.h>
 
-#include "console/app/health_check.h"
+#include "console/app/commands.h"
 #include "console/app/print_view_once.h"
 #include "console/cluster/session.h"
 #include "console/model/causes.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/records/avro_json.h"
+#include "console/records/avro_schema.h"
 
 /* The texts of these tests have ' for ". */
 static const char *quoted(struct arena *arena, const char *text)

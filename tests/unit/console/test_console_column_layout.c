@@ -5,7 +5,7 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/term/column_layout.h"
+#include "console/term/table.h"
 
 static const struct column columns[] = {
     {"name", 8, 0, TEXT_LEFT, 0, .value = NULL},

@@ -7,7 +7,6 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/csv_output.h"
 #include "console/model/json_strings.h"
 #include "console/term/key_bindings.h"
 #include "console/term/prompt.h"

@@ -7,7 +7,7 @@
 
 #include "console/actions/engine/intent.h"
 #include "console/cluster/responses/responses.h"
-#include "console/model/broker_advice.h"
+#include "console/model/causes.h"
 #include "console/model/recording/codec.h"
 #include "console/model/recording/redact.h"
 #include "tests/unit/console/action_fixture.h"

@@ -17,7 +17,7 @@
 #include "console/actions/journal/journal_files.h"
 #include "console/actions/journal/journal.h"
 #include "tests/console/driver/simulated_clock.h"
-#include "console/ui/action_dialog.h"
+#include "console/ui/commands.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 #include "common/base/utf8.h"

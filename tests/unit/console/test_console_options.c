@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "console/app/command_table.h"
-#include "console/app/help_text.h"
+#include "console/app/commands.h"
 #include "console/model/units.h"
 #include <setjmp.h>
 #include <stdarg.h>

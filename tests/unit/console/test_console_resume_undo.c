@@ -10,7 +10,7 @@
 #include "console/app/command_table.h"
 #include "console/actions/engine/undo.h"
 #include "console/actions/journal/journal.h"
-#include "console/ui/action_dialog.h"
+#include "console/ui/commands.h"
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/bulk_action_fixture.h"
 

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <cmocka.h>
 
-#include "console/app/csv_output.h"
 #include "console/app/json_output.h"
 #include "console/app/listing_gaps.h"
 #include "console/model/clients.h"

@@ -1,0 +1,70 @@
+/* The keys and prompt commands of the interactive console, grouped by the file that defines them.
+ */
+#ifndef CONSOLE_UI_COMMANDS_H
+#define CONSOLE_UI_COMMANDS_H
+
+#include "console/ui/ui.h"
+
+/* Starts admin actions in response to key presses and typed commands. An action applies to the
+ * topic, partition, group or broker named in the command. If none is named, it applies to the table
+ * rows that the user marked, or else to the row under the cursor. */
+/* Starts the action that is bound to a key, if any. */
+void action_dialog_start(struct ui *ui, enum input input);
+/* Opens the prompt with a command that alters the selected configs. */
+void action_dialog_edit_config(struct ui *ui);
+/* Starts the admin action for a command typed at the prompt. If the command omits its partition or
+ * group, the selected one is used. */
+void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],
+                               int count);
+/* The prompt's `change list`, `change describe` and `change forget`. */
+void action_dialog_list_changes(struct ui *ui, const struct command_call *call);
+void action_dialog_describe_change(struct ui *ui, const struct command_call *call);
+void action_dialog_forget(struct ui *ui, const struct command_call *call);
+/* Offers to resume the cluster's interrupted action, if there is one. Returns false without
+ * checking if the cluster id is unknown, the console is read-only or a prompt is open. */
+bool action_dialog_offer_resume(struct ui *ui);
+/* Handles a key while the action panel is open. */
+void action_dialog_handle_key(struct ui *ui, int key);
+/* Quits the console. If an action would be left unfinished, the first attempt only warns. */
+void action_dialog_quit(struct ui *ui);
+
+/* The prompt commands that change only the console's own state. The command table points at these
+ * functions. They report errors on the message line. */
+void prompt_commands_set_interval(struct ui *ui, const struct command_call *call);
+void prompt_commands_set_theme(struct ui *ui, const struct command_call *call);
+void prompt_commands_set_mouse(struct ui *ui, const struct command_call *call);
+void prompt_commands_mute(struct ui *ui, const struct command_call *call);
+void prompt_commands_unmute(struct ui *ui, const struct command_call *call);
+void prompt_commands_play_back(struct ui *ui, const struct command_call *call);
+void prompt_commands_export(struct ui *ui, const struct command_call *call);
+void prompt_commands_show_urp(struct ui *ui, const struct command_call *call);
+void prompt_commands_toggle_internal(struct ui *ui, const struct command_call *call);
+void prompt_commands_sort(struct ui *ui, const struct command_call *call);
+void prompt_commands_pause(struct ui *ui, const struct command_call *call);
+void prompt_commands_refresh(struct ui *ui, const struct command_call *call);
+void prompt_commands_help(struct ui *ui, const struct command_call *call);
+void prompt_commands_quit(struct ui *ui, const struct command_call *call);
+
+/* Opens the what-if view; see outage_select() for the arguments. */
+void prompt_commands_what_if(struct ui *ui, const char *rack, const char *nodes);
+
+/* The keys and prompt commands that read, search and produce records. */
+/* Returns false if the key should have its usual effect instead. */
+bool record_commands_handle_key(struct ui *ui, int key);
+
+/* Resolves TOPIC or TOPIC-PARTITION; a topic with exactly that name takes precedence. Returns false
+ * after showing a message if there is neither. */
+bool record_commands_resolve_name(struct ui *ui, const char *name, char topic[ACTION_TOPIC_BYTES],
+                                  int32_t *partition);
+/* Opens the records that match `query`, and takes over its memory. */
+void record_commands_open_query(struct ui *ui, struct query *query);
+
+/* The command table points at these. They report errors on the message line. */
+void record_commands_tail(struct ui *ui, const struct command_call *call);
+void record_commands_seek(struct ui *ui, const struct command_call *call);
+void record_commands_search(struct ui *ui, const struct command_call *call);
+void record_commands_produce(struct ui *ui, const struct command_call *call);
+void record_commands_republish(struct ui *ui, const struct command_call *call);
+void record_commands_confirm(struct ui *ui, const struct command_call *call);
+
+#endif
