@@ -31,8 +31,7 @@ static void print_list(const struct change_history *h)
 /* Prints one change, or the list if `id` is NULL. */
 static int print_changes(const struct options *o, const char *id)
 {
-    struct view *v = view_new(&(struct view_target){
-        .id = id == NULL ? VIEW_CHANGES : VIEW_CHANGE, .change = id, .broker = MODEL_NO_BROKER});
+    struct view *v = view_new(&VIEW_TARGET(id == NULL ? VIEW_CHANGES : VIEW_CHANGE, .change = id));
     view_read_changes(v);
     bool complete = v->history->error.text[0] == '\0';
     if (o->format == FORMAT_JSON) {

@@ -57,15 +57,12 @@ void copy_advice_show(struct ui *ui, const struct command_call *call)
 {
     struct record_list *list = ui_view(ui)->records;
     if (call->count < 2) {
-        ui_set_message(
-            ui, STYLE_WARNING,
-            "usage: topic copy TOPIC DESTINATION; add the topic that receives the records");
+        UI_WARN(ui, "usage: topic copy TOPIC DESTINATION; add the topic that receives the records");
         return;
     }
     if (list == NULL || strcmp(list->query.topic, call->words[0]) != 0) {
-        ui_set_message(
-            ui, STYLE_WARNING,
-            "press t on the source topic and then P, or run barnabas topic copy in a shell");
+        UI_WARN(ui,
+                "press t on the source topic and then P, or run barnabas topic copy in a shell");
         return;
     }
     struct bytes command = {0};
@@ -82,5 +79,5 @@ void copy_advice_show(struct ui *ui, const struct command_call *call)
     bytes_free(&command);
     mem_free(ui->copy);
     ui->copy = mem_strdup(list->copy_command);
-    ui_set_message(ui, STYLE_NORMAL, "copied the command to the clipboard");
+    UI_INFORM(ui, "copied the command to the clipboard");
 }

@@ -63,8 +63,7 @@ static void write_rows(struct ui *ui, const char *path)
     bool csv = ends_in(path, ".csv");
     if ((json || csv) && (v->id == VIEW_HELP || v->id == VIEW_SCHEMA || unread ||
                           (v->ops->shows_changes && v->history == NULL))) {
-        ui_set_message(ui, STYLE_NORMAL, "this screen has no data to export as %s",
-                       json ? "JSON" : "CSV");
+        UI_INFORM(ui, "this screen has no data to export as %s", json ? "JSON" : "CSV");
         return;
     }
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
@@ -82,7 +81,7 @@ static void write_rows(struct ui *ui, const char *path)
                            ? " (all fields, unfiltered)"
                            : "");
     } else {
-        ui_set_message(ui, STYLE_WARNING, "cannot write %s: %s", path, strerror(errno));
+        UI_WARN(ui, "cannot write %s: %s", path, strerror(errno));
     }
 }
 
@@ -90,8 +89,7 @@ void export_run_pending(struct ui *ui, struct screen *screen)
 {
     if (ui->copy != NULL) {
         if (!screen_copy(screen, ui->copy)) {
-            ui_set_message(ui, STYLE_WARNING,
-                           "this terminal has no clipboard; press w to export to a file");
+            UI_WARN(ui, "this terminal has no clipboard; press w to export to a file");
         }
         mem_free(ui->copy);
         ui->copy = NULL;

@@ -283,7 +283,7 @@ static void record_snapshot(struct app *app)
     struct err_text text = {""};
     if (app->recorder != NULL && app->ui.model != NULL &&
         recorder_add(app->recorder, app->ui.model, &text) != ERR_NONE) {
-        ui_set_message(&app->ui, STYLE_WARNING, "%s", text.text);
+        UI_WARN(&app->ui, "%s", text.text);
     }
 }
 
@@ -460,8 +460,7 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
         app->shutting_down = true;
         app->status = 2;
     } else {
-        ui_set_message(&app->ui, STYLE_WARNING, "%s",
-                       notice[0] != '\0' ? notice : o->target.notice);
+        UI_WARN(&app->ui, "%s", notice[0] != '\0' ? notice : o->target.notice);
         start_handles(app);
         process_ui_output(app);
         session_run(&app->session);

@@ -39,10 +39,7 @@ struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows)
     if (v->scope.group != NULL) {
         poll_scope_add_group(&scope, v->scope.group);
     }
-    poll_scope_add_view_settings(&scope, &(struct view_target){.id = v->id,
-                                                               .topic = v->scope.topic,
-                                                               .group = v->scope.group,
-                                                               .broker = v->scope.broker});
+    poll_scope_add_view_settings(&scope, &v->scope);
     if (v->id == VIEW_DIR_REPLICAS) {
         scope.dir_contents[scope.dir_contents_count++] = v->scope.broker;
     }

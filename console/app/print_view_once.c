@@ -120,8 +120,7 @@ static void print_model(const struct model *m, const struct view_target *target,
     }
     print_view(m, target, to);
     for (int i = 0; o->details && target->id == VIEW_GROUPS && i < m->group_count; i++) {
-        struct view_target group = {
-            .id = VIEW_GROUP, .group = m->groups[i].group, .broker = MODEL_NO_BROKER};
+        struct view_target group = VIEW_TARGET(VIEW_GROUP, .group = m->groups[i].group);
         fprintf(to, "\ngroup %s\n", TEXT_SAFE(m->groups[i].group));
         print_view(m, &group, to);
     }

@@ -4,7 +4,7 @@
 
 static void show_error(struct ui *ui, const struct err_text *why)
 {
-    ui_set_message(ui, STYLE_WARNING, "%s", TEXT_SAFE(why->text));
+    UI_WARN(ui, "%s", TEXT_SAFE(why->text));
 }
 
 void prompt_options_run_action(struct ui *ui, const struct command_call *call)

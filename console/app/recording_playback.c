@@ -46,7 +46,7 @@ static bool show_snapshot(struct playback *r, struct ui *ui, int index)
     const struct model *m = NULL;
     struct err_text text;
     if (recording_load(r->recording, index, &m, &text) != ERR_NONE) {
-        ui_set_message(ui, STYLE_WARNING, "%s", text.text);
+        UI_WARN(ui, "%s", text.text);
         return false;
     }
     r->index = index;
@@ -81,7 +81,7 @@ static void return_to_live(struct playback *r, struct ui *ui)
     r->recording = NULL;
     if (ui->recorded != NULL) {
         ui_show_recorded(ui, NULL, 0, 0);
-        ui_set_message(ui, STYLE_NORMAL, "showing live data");
+        UI_INFORM(ui, "showing live data");
     }
 }
 
@@ -93,17 +93,17 @@ static bool open_recording(struct playback *r, struct ui *ui)
     char path[4096];
     const struct model *m = ui->model;
     if (r->folder == NULL || m == NULL || m->cluster_id == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "no cluster history is available to play back");
+        UI_INFORM(ui, "no cluster history is available to play back");
         return false;
     }
     snprintf(path, sizeof path, "%s/%s", r->folder, m->cluster_id);
     if (recording_open(path, &r->recording, &text) != ERR_NONE) {
-        ui_set_message(ui, STYLE_WARNING, "%s", text.text);
+        UI_WARN(ui, "%s", text.text);
         return false;
     }
     r->index = recording_index_before(r->recording, m->taken_ms) + 1;
     if (r->index == 0) {
-        ui_set_message(ui, STYLE_NORMAL, "no earlier cluster state was recorded");
+        UI_INFORM(ui, "no earlier cluster state was recorded");
         return_to_live(r, ui);
     }
     return r->index > 0;
@@ -119,7 +119,7 @@ static bool parse_seek_time(const struct playback *r, struct ui *ui, const char 
                                : ui->now_ms;
     bool good = time_parse(word, now_ms, at_ms);
     if (!good) {
-        ui_set_message(ui, STYLE_WARNING, ":at expects a time such as %s", TIME_FORMAT_USAGE);
+        UI_WARN(ui, ":at expects a time such as %s", TIME_FORMAT_USAGE);
     }
     return good;
 }
@@ -145,9 +145,8 @@ static void go_to(struct playback *r, struct ui *ui, int to)
         return;
     }
     if (to != clamped) {
-        ui_set_message(ui, STYLE_NORMAL, "%s",
-                       to < 0 ? "no earlier cluster state was recorded"
-                              : "the recording ends here");
+        UI_INFORM(ui, "%s",
+                  to < 0 ? "no earlier cluster state was recorded" : "the recording ends here");
     }
 }
 

@@ -61,8 +61,7 @@ static void show_entries(struct cell *c, bool is_map, struct field_value value)
 {
     char number[TEXT_MAX];
     if (!model_known(value.number) || (value.number == 0 && !is_map)) {
-        cell_text(c, value.number == 0 ? glyph(GLYPH_NONE) : NULL);
-        c->style = STYLE_DIM;
+        cell_styled(c, STYLE_DIM, value.number == 0 ? glyph(GLYPH_NONE) : NULL);
         return;
     }
     for (int64_t i = 0; i < value.number; i++) {
@@ -150,4 +149,16 @@ void cell_value(struct cell *c, enum field_unit unit, struct field_value value)
     }
     c->is_lower_bound = value.is_lower_bound;
     c->stale_ms = value.stale_ms;
+}
+
+void cell_styled(struct cell *c, enum style style, const char *text)
+{
+    cell_text(c, text);
+    c->style = style;
+}
+
+void cell_sort_by(struct cell *c, int64_t number)
+{
+    c->number = number;
+    c->numeric = true;
 }

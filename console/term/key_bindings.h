@@ -118,7 +118,7 @@ enum input {
     INPUT_TOGGLE_TITLE,
     INPUT_TOGGLE_DETAILS,
     INPUT_HELP,
-    INPUT_QUIT
+    INPUT_QUIT /* Must be last: it gives the size of the tables of handlers. */
 };
 
 enum { KEYS_HINT_ALWAYS = 90 };

@@ -497,8 +497,7 @@ void cell_text(struct cell *c, const char *text)
 void cell_number(struct cell *c, int64_t number)
 {
     text_number(number, c->text);
-    c->number = number;
-    c->numeric = true;
+    cell_sort_by(c, number);
     if (!model_known(number)) {
         c->style = STYLE_DIM;
     }
@@ -524,8 +523,7 @@ void cell_rate(struct cell *c, int64_t rate_milli)
 
 void cell_meter(struct cell *c, int64_t value, int64_t total)
 {
-    c->number = value;
-    c->numeric = true;
+    cell_sort_by(c, value);
     c->meter_total = total > 0 ? total : 1;
 }
 

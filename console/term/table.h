@@ -196,6 +196,8 @@ void table_get_cell(const struct table *t, int column, const struct row *row, st
 /* Helpers with which a column's value function fills its cell. */
 void cell_value(struct cell *c, enum field_unit unit, struct field_value value);
 void cell_text(struct cell *c, const char *text); /* NULL is shown as unknown. */
+void cell_styled(struct cell *c, enum style style, const char *text);
+void cell_sort_by(struct cell *c, int64_t number); /* Leaves the text as it is. */
 void cell_number(struct cell *c, int64_t number);
 void cell_id(struct cell *c, int64_t id); /* For identifiers such as a broker id. */
 void cell_size(struct cell *c, int64_t bytes);

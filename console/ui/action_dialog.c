@@ -14,15 +14,14 @@
 static bool is_forbidden(struct ui *ui)
 {
     if (ui->read_only) {
-        ui_set_message(ui, STYLE_WARNING, "this console is read-only; actions are disabled");
+        UI_WARN(ui, "this console is read-only; actions are disabled");
         return true;
     }
     if (ui->recorded != NULL) {
-        ui_set_message(
-            ui, STYLE_WARNING, "%s",
-            ui->model == NULL
-                ? "actions are disabled while replaying recorded cluster state"
-                : "actions are disabled during playback; press Esc to return to live data");
+        UI_WARN(ui, "%s",
+                ui->model == NULL
+                    ? "actions are disabled while replaying recorded cluster state"
+                    : "actions are disabled during playback; press Esc to return to live data");
     }
     return ui->recorded != NULL;
 }
@@ -53,7 +52,7 @@ static void open_action(struct ui *ui, struct action_spec *spec)
         journal_write_outcome(ui->journal, &ui->action);
     }
     if (action_open(&ui->action, ui->model, ui->bootstrap, spec, &why) != ERR_NONE) {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+        UI_WARN(ui, "%s", why.text);
         return;
     }
     apply_options(ui);
@@ -89,7 +88,7 @@ static bool reject_multiple_marks(struct ui *ui, const char *what)
 {
     size_t count = marked_count(ui);
     if (count > 1) {
-        ui_set_message(ui, STYLE_WARNING, "%s; press U to unmark the %zu rows", what, count);
+        UI_WARN(ui, "%s; press U to unmark the %zu rows", what, count);
     }
     return count > 1;
 }
@@ -120,7 +119,7 @@ static bool parse(struct ui *ui, struct action_spec *spec, const struct command 
         command_check_count(c, count, &why) &&
         action_parse(spec, c->action, words, count, ui->now_ms, ui->journal, &why) == ERR_NONE;
     if (!valid) {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+        UI_WARN(ui, "%s", why.text);
     }
     return valid;
 }
@@ -141,14 +140,11 @@ static void elect(struct ui *ui)
     bool many = marked_count(ui) > 1;
     if (v->ops->elects == VIEW_ELECTS_NONE || (row == NULL && !many) ||
         ui_displayed_model(ui) == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "to elect leaders, select a broker, topic, partition or overview row");
+        UI_INFORM(ui, "to elect leaders, select a broker, topic, partition or overview row");
         return;
     }
     if (v->ops->elects == VIEW_ELECTS_ALL && marked_count(ui) > 0) {
-        ui_set_message(
-            ui, STYLE_WARNING,
-            "an election from this view covers the whole cluster; press U to unmark rows");
+        UI_WARN(ui, "an election from this view covers the whole cluster; press U to unmark rows");
         return;
     }
     char name[PROMPT_MAX_BYTES];
@@ -185,8 +181,7 @@ static void prompt_reassign(struct ui *ui)
         p = model_find_partition(ui_displayed_model(ui), row->id.name, (int32_t)row->id.number);
     }
     if (p == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "to reassign, select a partition in the partitions view (press 4)");
+        UI_INFORM(ui, "to reassign, select a partition in the partitions view (press 4)");
         return;
     }
     bool any = false;
@@ -217,8 +212,7 @@ static void prompt_reset(struct ui *ui)
         return;
     }
     if (selected_group(ui) == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "to reset offsets, select a group in the groups view (press 5)");
+        UI_INFORM(ui, "to reset offsets, select a group in the groups view (press 5)");
     } else {
         command_open_prompt(ui, "group reset ");
     }
@@ -232,9 +226,8 @@ static bool name_broker(struct ui *ui, char name[PROMPT_MAX_BYTES])
         return false;
     }
     if (ui_view(ui)->ops->elects != VIEW_ELECTS_BROKER || row == NULL) {
-        ui_set_message(
-            ui, STYLE_NORMAL,
-            "select a broker in the brokers view, or give its id, as in :broker evacuate 1");
+        UI_INFORM(ui,
+                  "select a broker in the brokers view, or give its id, as in :broker evacuate 1");
         return false;
     }
     snprintf(name, PROMPT_MAX_BYTES, "%d", (int)row->id.number);
@@ -289,8 +282,7 @@ static void prompt_delete(struct ui *ui)
         return;
     }
     if (!v->ops->deletes || row == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "select the topic, group or stopped broker that you want to delete");
+        UI_INFORM(ui, "select the topic, group or stopped broker that you want to delete");
         return;
     }
     struct arena arena = {0};
@@ -355,12 +347,11 @@ void action_dialog_edit_config(struct ui *ui)
         }
     }
     if (count == 0) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "to alter a config, press d on a topic or broker and select the config");
+        UI_INFORM(ui, "to alter a config, press d on a topic or broker and select the config");
     } else if (strlen(command) == PROMPT_MAX_BYTES) {
         /* The command filled the prompt buffer. Reject it, because a config value may be cut
          * short. */
-        ui_set_message(ui, STYLE_WARNING, "the command would be too long; mark fewer configs");
+        UI_WARN(ui, "the command would be too long; mark fewer configs");
     } else {
         command_open_prompt(ui, command);
     }
@@ -376,8 +367,7 @@ static bool name_partition(struct ui *ui, const char *command, char name[PROMPT_
         return false;
     }
     if (ui_view(ui)->ops->elects != VIEW_ELECTS_PARTITION || row == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "%s needs TOPIC-PARTITION, or a selected partition",
-                       command);
+        UI_INFORM(ui, "%s needs TOPIC-PARTITION, or a selected partition", command);
         return false;
     }
     snprintf(name, PROMPT_MAX_BYTES, "%s:%d", row->id.name, (int)row->id.number);
@@ -394,15 +384,13 @@ static bool name_group(struct ui *ui, char name[PROMPT_MAX_BYTES], bool *of_rows
         return false;
     }
     if (group == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "group reset needs a group: type its id or select it in the groups view");
+        UI_INFORM(ui, "group reset needs a group: type its id or select it in the groups view");
         return false;
     }
     if (snprintf(name, PROMPT_MAX_BYTES, "%s", group) >= PROMPT_MAX_BYTES) {
         /* Reject a group id that does not fit: once truncated, it could match a different group. */
-        ui_set_message(ui, STYLE_WARNING,
-                       "the group id exceeds %d bytes; run barnabas group reset in a shell",
-                       PROMPT_MAX_BYTES - 1);
+        UI_WARN(ui, "the group id exceeds %d bytes; run barnabas group reset in a shell",
+                PROMPT_MAX_BYTES - 1);
         return false;
     }
     return true;
@@ -414,7 +402,7 @@ static void abort_transaction(struct ui *ui)
     const struct row *row = v->id == VIEW_TRANSACTIONS ? selected_row(ui) : NULL;
     const char *name = row != NULL ? row->id.name : v->scope.transaction;
     if (name == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "to abort a transaction, press T and select one");
+        UI_INFORM(ui, "to abort a transaction, press T and select one");
     } else {
         start_named(ui, "transaction abort", &name, 1);
     }
@@ -491,7 +479,7 @@ void action_dialog_run_command(struct ui *ui, const struct command *c, const cha
     if (count == 0 && strcmp(c->name, "change resume") == 0 && action_is_running(&ui->action)) {
         ui->panel.hidden = false;
     } else if (ui_displayed_model(ui) == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "the cluster has not responded yet");
+        UI_INFORM(ui, "the cluster has not responded yet");
     } else if (takes(c, "[TOPIC[-PARTITION]]") && count == 0 && marked_count(ui) > 0) {
         elect(ui); /* Elect leaders only for the items that the user marked in the table. */
     } else {
@@ -507,11 +495,9 @@ static void forget(struct ui *ui, const char *id)
     }
     if (journal_forget(ui->journal, journal_resolve_unfinished(ui->journal, id, TEXT_BUFFER),
                        &why) == ERR_NONE) {
-        ui_set_message(
-            ui, STYLE_NORMAL,
-            "interrupted action abandoned; the changes it already made remain in effect");
+        UI_INFORM(ui, "interrupted action abandoned; the changes it already made remain in effect");
     } else {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+        UI_WARN(ui, "%s", why.text);
     }
 }
 
@@ -547,8 +533,7 @@ static void pick_leader(struct ui *ui)
         return;
     }
     if (!view_supports_key(ui_view(ui)->ops, INPUT_PICK_LEADER) || row == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "to choose a leader, select a partition in the partitions view (press 4)");
+        UI_INFORM(ui, "to choose a leader, select a partition in the partitions view (press 4)");
     } else {
         leader_picker_open(ui, row->id.name, (int32_t)row->id.number);
     }
@@ -568,8 +553,7 @@ static void prompt_dir_move(struct ui *ui, const struct row *row, bool cancels)
                               : "") < (int)sizeof command) {
         command_open_prompt(ui, command);
     } else {
-        ui_set_message(ui, STYLE_WARNING,
-                       "the names are too long; run barnabas partition move-dir instead");
+        UI_WARN(ui, "the names are too long; run barnabas partition move-dir instead");
     }
 }
 
@@ -581,7 +565,7 @@ static void start_dir_action(struct ui *ui, enum input input)
         return;
     }
     if (row == NULL || !view_supports_key(ui_view(ui)->ops, input)) {
-        ui_set_message(ui, STYLE_NORMAL, "select a directory in the log dirs view (press 0)");
+        UI_INFORM(ui, "select a directory in the log dirs view (press 0)");
     } else if (ui_view(ui)->id == VIEW_DIR_REPLICAS) {
         prompt_dir_move(ui, row, input == INPUT_CANCEL);
     } else {
@@ -601,7 +585,7 @@ static void list_or_skip_damage(struct ui *ui)
     if (ui_view(ui)->id != VIEW_DAMAGE) {
         view_stack_open(ui, VIEW_DAMAGE);
     } else if (row == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "select one damaged range to skip");
+        UI_INFORM(ui, "select one damaged range to skip");
     } else {
         const struct damaged_range *r = row->item;
         char partition[16];
@@ -620,21 +604,19 @@ static void prompt_quota(struct ui *ui)
                                                     : v->ops->quota(v, table_selected(&v->table));
     const struct model_client *c = quota.client;
     if (c == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "select a client first; press W for the list of clients");
+        UI_INFORM(ui, "select a client first; press W for the list of clients");
         return;
     }
     struct arena arena = {0};
     enum { LIMIT_BYTES = 24 }; /* Room for what the user types. */
     const char *command = client_quota_command(&arena, c->user, c->client_id, quota.measure);
     if (c->kind == CLIENT_NODE) {
-        ui_set_message(
-            ui, STYLE_NORMAL,
-            "quotas do not apply to brokers; to limit replication, type :cluster throttle");
+        UI_INFORM(ui,
+                  "quotas do not apply to brokers; to limit replication, type :cluster throttle");
     } else if (c->is_truncated || strlen(command) + LIMIT_BYTES > PROMPT_MAX_BYTES) {
-        ui_set_message(ui, STYLE_WARNING,
-                       "the user or the client id is too long; use barnabas quota set in a shell");
+        UI_WARN(ui, "the user or the client id is too long; use barnabas quota set in a shell");
     } else if (c->user == NULL && c->client_id[0] == '\0') {
-        ui_set_message(ui, STYLE_WARNING, "the member has no client id, and its user is unknown");
+        UI_WARN(ui, "the member has no client id, and its user is unknown");
     } else {
         command_open_prompt(ui, command);
     }
@@ -653,11 +635,10 @@ void action_dialog_describe_change(struct ui *ui, const struct command_call *cal
     struct err_text why;
     if (journal_load(ui->journal, change_id(ui, call->words, call->count), &entry, &why) !=
         ERR_NONE) {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+        UI_WARN(ui, "%s", why.text);
         return;
     }
-    view_stack_push(ui, &(struct view_target){
-                            .id = VIEW_CHANGE, .change = entry->id, .broker = MODEL_NO_BROKER});
+    view_stack_push(ui, &VIEW_TARGET(VIEW_CHANGE, .change = entry->id));
     journal_entry_free(entry);
 }
 
@@ -668,7 +649,7 @@ static void undo_or_resume(struct ui *ui, enum input input)
         return;
     }
     if (id == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "select a change in the list of changes (press H)");
+        UI_INFORM(ui, "select a change in the list of changes (press H)");
     } else if (input == INPUT_RESUME && action_is_running(&ui->action) &&
                strcmp(id, ui->action.entry_id) == 0) {
         ui->panel.hidden = false;
@@ -684,12 +665,12 @@ static void start_healing_action(struct ui *ui, enum input input)
     const struct view *v = ui_view(ui);
     const struct row *row = selected_row(ui);
     if (v->id != VIEW_HEALING || v->model == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "open the self-healing view first (press h)");
+        UI_INFORM(ui, "open the self-healing view first (press h)");
     } else if (input == INPUT_PAUSE_HEALING) {
         bool is_paused = model_healing_of(v->model)->state == HEALING_PAUSED;
         start_named(ui, is_paused ? "healing resume" : "healing pause", NULL, 0);
     } else if (row == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "select one goal");
+        UI_INFORM(ui, "select one goal");
     } else {
         const struct model_goal *g = row->item;
         const char *words[] = {row->id.name, TEXT_NUMBER(g->broker)};
@@ -706,67 +687,36 @@ static void start_healing_action(struct ui *ui, enum input input)
 
 void action_dialog_start(struct ui *ui, enum input input)
 {
+    static void (*const handlers[INPUT_QUIT + 1])(struct ui * ui) = {
+        [INPUT_ELECT] = elect,
+        [INPUT_PICK_LEADER] = pick_leader,
+        [INPUT_MOVE] = prompt_reassign,
+        [INPUT_CANCEL] = cancel_reassignment,
+        [INPUT_RESET] = prompt_reset,
+        [INPUT_QUOTA] = prompt_quota,
+        [INPUT_ABORT] = abort_transaction,
+        [INPUT_DAMAGE] = list_or_skip_damage,
+        [INPUT_DELETE] = prompt_delete,
+        [INPUT_DRAIN] = drain_or_fill,
+        [INPUT_EVACUATE] = evacuate_or_restore,
+    };
+    const struct view *v = ui_view(ui);
     if (input == INPUT_ACCEPT || input == INPUT_PAUSE_HEALING ||
-        (input == INPUT_CANCEL && ui_view(ui)->id == VIEW_HEALING)) {
+        (input == INPUT_CANCEL && v->id == VIEW_HEALING)) {
         start_healing_action(ui, input);
-        return;
-    }
-    if (input == INPUT_MOVE_DIR || input == INPUT_CORDON ||
-        (input == INPUT_CANCEL && ui_view(ui)->id == VIEW_DIR_REPLICAS)) {
+    } else if (input == INPUT_MOVE_DIR || input == INPUT_CORDON ||
+               (input == INPUT_CANCEL && v->id == VIEW_DIR_REPLICAS)) {
         start_dir_action(ui, input);
-        return;
-    }
-    switch ((int)input) {
-    case INPUT_ELECT:
-        elect(ui);
-        break;
-    case INPUT_PICK_LEADER:
-        pick_leader(ui);
-        break;
-    case INPUT_MOVE:
-        prompt_reassign(ui);
-        break;
-    case INPUT_CANCEL:
-        cancel_reassignment(ui);
-        break;
-    case INPUT_RESET:
-        prompt_reset(ui);
-        break;
-    case INPUT_ADD:
-        if (ui_view(ui)->ops->add_command != NULL) {
-            command_open_prompt(ui, ui_view(ui)->ops->add_command);
-        } else {
-            ui_set_message(ui, STYLE_NORMAL, "to add a user, an ACL or a quota, press u first");
-        }
-        break;
-    case INPUT_QUOTA:
-        prompt_quota(ui);
-        break;
-    case INPUT_ABORT:
-        abort_transaction(ui);
-        break;
-    case INPUT_DAMAGE:
-        list_or_skip_damage(ui);
-        break;
-    case INPUT_DELETE:
-        prompt_delete(ui);
-        break;
-    case INPUT_CHANGES:
-    case INPUT_HEALING:
+    } else if (input == INPUT_ADD && v->ops->add_command != NULL) {
+        command_open_prompt(ui, v->ops->add_command);
+    } else if (input == INPUT_ADD) {
+        UI_INFORM(ui, "to add a user, an ACL or a quota, press u first");
+    } else if (input == INPUT_CHANGES || input == INPUT_HEALING) {
         view_stack_open(ui, input == INPUT_CHANGES ? VIEW_CHANGES : VIEW_HEALING);
-        break;
-    case INPUT_UNDO:
-    case INPUT_RESUME:
+    } else if (input == INPUT_UNDO || input == INPUT_RESUME) {
         undo_or_resume(ui, input);
-        break;
-    case INPUT_DRAIN:
-        drain_or_fill(ui);
-        break;
-    case INPUT_EVACUATE:
-        evacuate_or_restore(ui);
-        break;
-    default:
-        break;
+    } else if (handlers[input] != NULL) {
+        handlers[input](ui);
     }
 }
 
@@ -778,9 +728,8 @@ void action_dialog_quit(struct ui *ui)
     }
     struct action_progress t = action_progress(&ui->action);
     ui->switch_to[0] = '\0';
-    ui_set_message(ui, STYLE_WARNING,
-                   "an action is running (%d of %d done); quit again to interrupt it", t.done,
-                   t.done + t.failed + t.left);
+    UI_WARN(ui, "an action is running (%d of %d done); quit again to interrupt it", t.done,
+            t.done + t.failed + t.left);
     ui->quit_warned = true;
 }
 
@@ -796,7 +745,7 @@ static void handle_resume_key(struct ui *ui, int key)
     } else if (key == 'c') {
         forget(ui, entry->id);
     } else {
-        ui_set_message(ui, STYLE_NORMAL, "postponed; use :change resume|undo|forget %s", entry->id);
+        UI_INFORM(ui, "postponed; use :change resume|undo|forget %s", entry->id);
     }
     journal_entry_free(entry);
 }
@@ -835,11 +784,10 @@ void action_dialog_handle_key(struct ui *ui, int key)
     }
     bool changes_nothing = ui->action.state <= ACTION_CHECKING;
     if (!action_panel_key(&ui->panel, &ui->action, key, ui->now_ms) && changes_nothing) {
-        ui_set_message(ui, STYLE_NORMAL, "nothing was changed");
+        UI_INFORM(ui, "nothing was changed");
     } else if (ui->panel.hidden && copy_progress_applies(&ui->action)) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "the %s continues; :change resume shows its progress again",
-                       ui->action.plan.copies_data ? "reassignment" : "move");
+        UI_INFORM(ui, "the %s continues; :change resume shows its progress again",
+                  ui->action.plan.copies_data ? "reassignment" : "move");
     }
     ui->refresh = ui->refresh || action_wants_snapshot(&ui->action, ui->now_ms);
 }

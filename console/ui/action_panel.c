@@ -18,11 +18,7 @@ static char *add_line(struct lines *l, const char *label, enum style style)
 {
     ASSERT(l->count < ACTION_MAX_LINES);
     struct action_line *line = &l->at[l->count++];
-    line->label = label;
-    line->style = style;
-    line->optional = false;
-    line->one_line = false;
-    line->text[0] = '\0';
+    *line = (struct action_line){.label = label, .style = style};
     return line->text;
 }
 
@@ -225,44 +221,28 @@ int action_panel_lines(const struct action_panel *p, const struct action *a,
     struct lines l = {.at = lines, .panel = p};
     ASSERT(a->state != ACTION_CLOSED);
     text_add(add_line(&l, "", STYLE_TITLE), "%s", a->plan.title);
-    switch (a->state) {
-    case ACTION_RESUME_PROMPT:
-        add_details(&l, &a->plan);
-        text_add(add_line(&l, "", STYLE_WARNING),
-                 "This action did not finish and may be partly applied.");
-        text_add(add_line(&l, "", STYLE_KEY), "r: resume   %sc: forget   Any other key: later",
-                 a->spec.entry->reversible ? "b: undo   " : "");
-        break;
-    case ACTION_PREVIEW:
+    if (a->state == ACTION_PREVIEW) {
         add_preview(&l, a);
-        break;
-    case ACTION_TYPING:
+    } else if (a->state == ACTION_OUTCOME) {
+        add_outcome(&l, a);
+    } else if (action_is_running(a) && copy_progress_applies(a)) {
+        add_copy_progress(&l, a);
+    } else {
         add_details(&l, &a->plan);
-        add_typing(&l, a);
-        break;
-    case ACTION_PASSWORD:
-        add_details(&l, &a->plan);
-        add_password(&l);
-        break;
-    case ACTION_CHECKING:
-        add_details(&l, &a->plan);
-        add_checking(&l, a);
-        break;
-    case ACTION_READY:
-    case ACTION_IN_FLIGHT:
-    case ACTION_VERIFYING:
-        if (copy_progress_applies(a)) {
-            add_copy_progress(&l, a);
+        if (a->state == ACTION_RESUME_PROMPT) {
+            text_add(add_line(&l, "", STYLE_WARNING),
+                     "This action did not finish and may be partly applied.");
+            text_add(add_line(&l, "", STYLE_KEY), "r: resume   %sc: forget   Any other key: later",
+                     a->spec.entry->reversible ? "b: undo   " : "");
+        } else if (a->state == ACTION_TYPING) {
+            add_typing(&l, a);
+        } else if (a->state == ACTION_PASSWORD) {
+            add_password(&l);
+        } else if (a->state == ACTION_CHECKING) {
+            add_checking(&l, a);
         } else {
-            add_details(&l, &a->plan);
             add_progress(&l, a);
         }
-        break;
-    case ACTION_OUTCOME:
-        add_outcome(&l, a);
-        break;
-    case ACTION_CLOSED:
-        break;
     }
     *rows_at = l.rows_at;
     return l.count;

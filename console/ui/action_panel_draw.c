@@ -21,19 +21,22 @@ struct panel {
     int bars; /* The most brokers, or partitions being copied, to draw bars for. */
 };
 
+static void panel_row(struct panel *p, int indent, const char *text, enum style style)
+{
+    if (p->s != NULL) {
+        screen_put(p->s, p->row, indent, style, text);
+    }
+    p->row++;
+}
+
 static void panel_text(struct panel *p, const char *label, const char *text, enum style style)
 {
-    char part[TEXT_MAX];
     int indent = label[0] == '\0' ? 0 : LABEL_CELLS;
     if (p->s != NULL) {
         screen_put(p->s, p->row, 0, STYLE_DIM, label);
     }
     for (size_t size = 0; (size = text_line(text, p->columns - indent)) > 0; text += size) {
-        snprintf(part, sizeof part, "%.*s", (int)size, text);
-        if (p->s != NULL) {
-            screen_put(p->s, p->row, indent, style, part);
-        }
-        p->row++;
+        panel_row(p, indent, TEXT_FORMAT("%.*s", (int)size, text), style);
     }
 }
 
@@ -108,14 +111,9 @@ static char *fit_change(const struct changes *all, const char *text, int cells, 
 
 static void panel_change(struct panel *p, const char *text)
 {
-    char part[TEXT_MAX];
     int indent = 2;
     for (size_t size = 0; (size = text_line(text, p->columns - indent)) > 0; text += size) {
-        snprintf(part, sizeof part, "%.*s", (int)size, text);
-        if (p->s != NULL) {
-            screen_put(p->s, p->row, indent, STYLE_NORMAL, part);
-        }
-        p->row++;
+        panel_row(p, indent, TEXT_FORMAT("%.*s", (int)size, text), STYLE_NORMAL);
         indent = 4;
     }
 }
@@ -175,14 +173,6 @@ static void panel_changes(struct panel *p, const struct action *a, int available
     }
 }
 
-static void panel_row(struct panel *p, const char *text, enum style style)
-{
-    if (p->s != NULL) {
-        screen_put(p->s, p->row, 0, style, text);
-    }
-    p->row++;
-}
-
 static void panel_brokers(struct panel *p, const struct action_plan *plan)
 {
     char text[TEXT_MAX];
@@ -190,16 +180,16 @@ static void panel_brokers(struct panel *p, const struct action_plan *plan)
         return;
     }
     p->row += !p->brief;
-    panel_row(p, broker_load_line(plan, BROKER_LOAD_HEADING, p->columns, text), STYLE_HEADING);
+    panel_row(p, 0, broker_load_line(plan, BROKER_LOAD_HEADING, p->columns, text), STYLE_HEADING);
     for (int i = 0; i < plan->load_count; i++) {
         if (plan->loads[i].rank < p->bars) {
-            panel_row(p, broker_load_line(plan, i, p->columns, text), STYLE_NORMAL);
+            panel_row(p, 0, broker_load_line(plan, i, p->columns, text), STYLE_NORMAL);
         }
     }
     if (p->bars < plan->load_count) {
         snprintf(text, sizeof text, "The %d of %d brokers that change most are shown.", p->bars,
                  plan->load_count);
-        panel_row(p, text, STYLE_DIM);
+        panel_row(p, 0, text, STYLE_DIM);
     }
     p->row += !p->brief;
 }
@@ -228,7 +218,7 @@ static void panel_copies(struct panel *p, const struct action *a)
             text_add(text, "  %s",
                      fit_change(&all, action_row_text(a, i, TEXT_BUFFER), p->columns - cells - 7,
                                 TEXT_BUFFER));
-            panel_row(p, text, row->state == ACTION_ROW_DONE ? STYLE_DIM : STYLE_NORMAL);
+            panel_row(p, 0, text, row->state == ACTION_ROW_DONE ? STYLE_DIM : STYLE_NORMAL);
             left--;
         }
     }

@@ -40,7 +40,7 @@ static void open_filtered(struct ui *ui, enum view_id id, const char *filter)
     struct err_text why;
     view_stack_open(ui, id);
     if (filter[0] != '\0' && view_filter(ui_view(ui), filter + (filter[0] == '/'), &why)) {
-        ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+        UI_WARN(ui, "%s", why.text);
     }
 }
 
@@ -177,7 +177,7 @@ void command_run(struct ui *ui, const char *text)
         ran = open_or_explain(ui, &w, &why);
     }
     if (!ran) {
-        ui_set_message(ui, STYLE_WARNING, "%s", TEXT_SAFE(why.text));
+        UI_WARN(ui, "%s", TEXT_SAFE(why.text));
     }
     /* A rejected user command may contain a password that was typed as an argument. */
     if (strcmp(w.words[0], "user") == 0 && w.count > 3 &&

@@ -116,7 +116,7 @@ static int draw_group(const struct view *v, const struct model_group *g, struct 
     } else {
         graph_rows = 0;
     }
-    struct view_target to = {.id = VIEW_GROUP, .group = g->group, .broker = MODEL_NO_BROKER};
+    struct view_target to = VIEW_TARGET(VIEW_GROUP, .group = g->group);
     body.row -= graph_rows; /* Its height, which decides on borders, stays the same. */
     return graph_rows + draw_preview(v, &to, s, body, rows - graph_rows);
 }

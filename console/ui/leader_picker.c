@@ -37,8 +37,7 @@ void leader_picker_open(struct ui *ui, const char *topic, int32_t partition)
     }
     if (ui->picker.broker == MODEL_NO_BROKER) {
         ui->picker.open = false;
-        ui_set_message(ui, STYLE_WARNING, "%s-%d has no in-sync follower that could lead it", topic,
-                       (int)partition);
+        UI_WARN(ui, "%s-%d has no in-sync follower that could lead it", topic, (int)partition);
     }
 }
 

@@ -9,7 +9,7 @@ void prompt_commands_set_interval(struct ui *ui, const struct command_call *call
     char *end = NULL;
     double seconds = strtod(word, &end);
     if (end == word || *end != '\0' || !(seconds > 0 && seconds <= 600)) {
-        ui_set_message(ui, STYLE_WARNING, "usage: interval SECONDS (0.5 to 600)");
+        UI_WARN(ui, "usage: interval SECONDS (0.5 to 600)");
     } else {
         ui_set_interval(ui, (int64_t)(seconds * 1000));
     }
@@ -19,7 +19,7 @@ void prompt_commands_set_theme(struct ui *ui, const struct command_call *call)
 {
     const char *name = call->text;
     if (!theme_by_name(name, &ui->display.theme)) {
-        ui_set_message(ui, STYLE_WARNING, "unknown theme \"%.60s\"; choose " THEME_NAMES, name);
+        UI_WARN(ui, "unknown theme \"%.60s\"; choose " THEME_NAMES, name);
     }
 }
 
@@ -27,19 +27,19 @@ void prompt_commands_set_mouse(struct ui *ui, const struct command_call *call)
 {
     const char *word = call->text;
     if (strcmp(word, "on") != 0 && strcmp(word, "off") != 0) {
-        ui_set_message(ui, STYLE_WARNING, "usage: mouse on|off");
+        UI_WARN(ui, "usage: mouse on|off");
         return;
     }
     ui->display.no_mouse = strcmp(word, "off") == 0;
-    ui_set_message(ui, STYLE_NORMAL, "the mouse is %s", word);
+    UI_INFORM(ui, "the mouse is %s", word);
 }
 
 static void request_mute(struct ui *ui, const char *group, bool mutes)
 {
     if (group[0] == '\0') {
-        ui_set_message(ui, STYLE_WARNING, "usage: group %s GROUP", mutes ? "mute" : "unmute");
+        UI_WARN(ui, "usage: group %s GROUP", mutes ? "mute" : "unmute");
     } else if (ui->model == NULL || ui->recorded != NULL) {
-        ui_set_message(ui, STYLE_WARNING, "groups can be muted only while live data is shown");
+        UI_WARN(ui, "groups can be muted only while live data is shown");
     } else {
         mem_free(ui->mute_group);
         ui->mute_group = mem_strdup(group);
@@ -52,7 +52,7 @@ void command_toggle_mute(struct ui *ui)
     const struct view *v = ui_view(ui);
     const struct model_group *g = group_detail_selected(v);
     if (g == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "select a group in the groups view (5) to mute it");
+        UI_INFORM(ui, "select a group in the groups view (5) to mute it");
     } else {
         request_mute(ui, g->group, !g->muted);
     }
@@ -81,16 +81,12 @@ void prompt_commands_export(struct ui *ui, const struct command_call *call)
 void prompt_commands_show_urp(struct ui *ui, const struct command_call *call)
 {
     (void)call;
-    view_stack_push(ui, &(struct view_target){.id = VIEW_PARTITIONS,
-                                              .broker = MODEL_NO_BROKER,
-                                              .reason = MODEL_REASON_OUT_OF_SYNC});
+    view_stack_push(ui, &VIEW_TARGET(VIEW_PARTITIONS, .reason = MODEL_REASON_OUT_OF_SYNC));
 }
 
 void prompt_commands_what_if(struct ui *ui, const char *rack, const char *nodes)
 {
-    view_stack_push(
-        ui, &(struct view_target){
-                .id = VIEW_WHAT_IF, .rack = rack, .nodes = nodes, .broker = MODEL_NO_BROKER});
+    view_stack_push(ui, &VIEW_TARGET(VIEW_WHAT_IF, .rack = rack, .nodes = nodes));
 }
 
 void prompt_commands_toggle_internal(struct ui *ui, const struct command_call *call)

@@ -17,7 +17,7 @@ static const char *require_topic(struct ui *ui)
         return row->id.name;
     }
     if (v->scope.topic == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "select a topic first; press 3 for the list of topics");
+        UI_INFORM(ui, "select a topic first; press 3 for the list of topics");
     }
     return v->scope.topic;
 }
@@ -31,7 +31,7 @@ bool record_commands_resolve_name(struct ui *ui, const char *name, char topic[AC
         *partition = ANY_PARTITION;
     } else if (m == NULL || !text_parse_partition(name, topic, ACTION_TOPIC_BYTES, partition) ||
                model_find_partition(m, topic, *partition) == NULL) {
-        ui_set_message(ui, STYLE_WARNING, "unknown topic or partition %s", name);
+        UI_WARN(ui, "unknown topic or partition %s", name);
         return false;
     }
     return true;
@@ -49,8 +49,7 @@ static void open_messages(struct ui *ui, const char *arguments)
     char *name = TEXT_FORMAT("%.*s", (int)size, arguments);
     char *from_text = TEXT_FORMAT("%.*s", (int)(jq - rest) - (jq > rest && *jq != '\0'), rest);
     if (size == 0 || !position_parse_browsing(from_text, ui->now_ms, &from)) {
-        ui_set_message(ui, STYLE_WARNING, "usage: topic tail TOPIC[-PARTITION] [FROM]; FROM is %s",
-                       POSITION_USAGE);
+        UI_WARN(ui, "usage: topic tail TOPIC[-PARTITION] [FROM]; FROM is %s", POSITION_USAGE);
     } else if (record_commands_resolve_name(ui, name, topic, &partition)) {
         struct query query;
         struct err_text error;
@@ -59,7 +58,7 @@ static void open_messages(struct ui *ui, const char *arguments)
         if (query_parse(&query, jq, ui->now_ms, &error)) {
             record_commands_open_query(ui, &query);
         } else {
-            ui_set_message(ui, STYLE_WARNING, "%s", error.text);
+            UI_WARN(ui, "%s", error.text);
             query_free(&query);
         }
     }
@@ -82,10 +81,9 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
     struct view *v = ui_view(ui);
     struct position from;
     if (v->id != VIEW_MESSAGES) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "the :from command works only in the messages view; press t on a topic");
+        UI_INFORM(ui, "the :from command works only in the messages view; press t on a topic");
     } else if (!position_parse_browsing(call->text, ui->now_ms, &from)) {
-        ui_set_message(ui, STYLE_WARNING, ":from expects %s", POSITION_USAGE);
+        UI_WARN(ui, ":from expects %s", POSITION_USAGE);
     } else {
         query_seek(&v->records->query, from);
         restart_scan(v);
@@ -94,11 +92,9 @@ void record_commands_seek(struct ui *ui, const struct command_call *call)
 
 void record_commands_open_query(struct ui *ui, struct query *query)
 {
-    struct view_target to = {.id = VIEW_MESSAGES,
-                             .topic = query->topic,
-                             .partition = query->partition,
-                             .records = record_list_new(query),
-                             .broker = MODEL_NO_BROKER};
+    struct view_target to =
+        VIEW_TARGET(VIEW_MESSAGES, .topic = query->topic, .partition = query->partition,
+                    .records = record_list_new(query));
     view_stack_open_target(ui, &to);
     record_list_unref(to.records);
 }
@@ -116,7 +112,7 @@ void record_commands_search(struct ui *ui, const struct command_call *call)
     query_init(&query, topic, ANY_PARTITION);
     command_check_count(call->command, 0, &error);
     if (line[0] == '\0' || !query_parse(&query, line, ui->now_ms, &error)) {
-        ui_set_message(ui, STYLE_WARNING, "%s", error.text);
+        UI_WARN(ui, "%s", error.text);
         query_free(&query);
         return;
     }
@@ -136,7 +132,7 @@ static bool may_produce(struct ui *ui)
                       : ui->outgoing != NULL ? "the previous record is still being sent"
                                              : NULL;
     if (why != NULL) {
-        ui_set_message(ui, STYLE_WARNING, "cannot produce: %s", why);
+        UI_WARN(ui, "cannot produce: %s", why);
     }
     return why == NULL;
 }
@@ -144,11 +140,8 @@ static bool may_produce(struct ui *ui)
 static void preview(struct ui *ui, const char *topic, const struct message *m)
 {
     if (may_produce(ui)) {
-        view_stack_push(ui, &(struct view_target){.id = VIEW_DRAFT,
-                                                  .topic = topic,
-                                                  .partition = m->partition,
-                                                  .message = m,
-                                                  .broker = MODEL_NO_BROKER});
+        view_stack_push(
+            ui, &VIEW_TARGET(VIEW_DRAFT, .topic = topic, .partition = m->partition, .message = m));
     }
 }
 
@@ -173,8 +166,7 @@ void record_commands_produce(struct ui *ui, const struct command_call *call)
     }
     m.value.raw = message_text_bytes(line);
     if (line[0] == '\0' || strncmp(line, "--", 2) == 0) {
-        ui_set_message(ui, STYLE_WARNING,
-                       "usage: produce TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE");
+        UI_WARN(ui, "usage: produce TOPIC[-PARTITION] [key=K] [header=H=V]... VALUE");
     } else if (record_commands_resolve_name(ui, destination, topic, &m.partition)) {
         preview(ui, topic, &m);
     }
@@ -185,7 +177,7 @@ static const struct message *require_record(struct ui *ui)
 {
     const struct message *m = selected_message(ui_view(ui));
     if (m == NULL || m->is_marker || ui_view(ui)->id == VIEW_DRAFT) {
-        ui_set_message(ui, STYLE_NORMAL, "select a record in the messages view first");
+        UI_INFORM(ui, "select a record in the messages view first");
         return NULL;
     }
     return m;
@@ -214,16 +206,15 @@ static void confirm(struct ui *ui, const char *name)
     const struct view *v = ui_view(ui);
     /* A table has no widths until it is drawn, so keys typed ahead cannot confirm a preview. */
     if (v->id != VIEW_DRAFT || v->table.widths[0] == 0) {
-        ui_set_message(ui, STYLE_NORMAL, "a record must be previewed before it can be confirmed");
+        UI_INFORM(ui, "a record must be previewed before it can be confirmed");
     } else if (ui->protected_name != NULL &&
                (name == NULL || strcmp(name, ui->protected_name) != 0)) {
-        ui_set_message(ui, STYLE_WARNING, "this cluster is protected; to produce, type :confirm %s",
-                       ui->protected_name);
+        UI_WARN(ui, "this cluster is protected; to produce, type :confirm %s", ui->protected_name);
     } else if (may_produce(ui)) {
         ui->outgoing = message_copy(v->message);
         snprintf(ui->outgoing_topic, sizeof ui->outgoing_topic, "%s", v->scope.topic);
         view_stack_pop(ui);
-        ui_set_message(ui, STYLE_NORMAL, "producing to %s", ui->outgoing_topic);
+        UI_INFORM(ui, "producing to %s", ui->outgoing_topic);
     }
 }
 
@@ -261,11 +252,8 @@ static void open_schema(struct ui *ui)
 {
     const struct message *m = require_record(ui);
     if (m != NULL) {
-        view_stack_push(ui, &(struct view_target){.id = VIEW_SCHEMA,
-                                                  .topic = ui_view(ui)->scope.topic,
-                                                  .partition = m->partition,
-                                                  .message = m,
-                                                  .broker = MODEL_NO_BROKER});
+        view_stack_push(ui, &VIEW_TARGET(VIEW_SCHEMA, .topic = ui_view(ui)->scope.topic,
+                                         .partition = m->partition, .message = m));
     }
 }
 
@@ -274,12 +262,11 @@ static void copy_value(struct ui *ui, const struct message *m)
     struct bytes text = {0};
     record_format_line(message_shown_value(m), UI_MAX_COPY_BYTES + 1, RECORD_FORMAT_AUTO, &text);
     if (text.size > UI_MAX_COPY_BYTES) {
-        ui_set_message(ui, STYLE_WARNING,
-                       "too large for the clipboard; press w to export to a .json file");
+        UI_WARN(ui, "too large for the clipboard; press w to export to a .json file");
     } else {
         mem_free(ui->copy);
         ui->copy = mem_strdup((char *)text.data);
-        ui_set_message(ui, STYLE_NORMAL, "copied the record's value");
+        UI_INFORM(ui, "copied the record's value");
     }
     bytes_free(&text);
 }
@@ -318,11 +305,9 @@ bool record_commands_handle_key(struct ui *ui, int key)
     if (v->id == VIEW_DRAFT && key == 'y') {
         confirm(ui, NULL);
     } else if (input == INPUT_TAIL && v->id == VIEW_PARTITION) {
-        struct view_target to = {.id = VIEW_MESSAGES,
-                                 .topic = v->scope.topic,
-                                 .partition = v->scope.partition,
-                                 .from = {POSITION_BEFORE_END, QUERY_TAIL_RECORDS},
-                                 .broker = MODEL_NO_BROKER};
+        struct view_target to =
+            VIEW_TARGET(VIEW_MESSAGES, .topic = v->scope.topic, .partition = v->scope.partition,
+                        .from = {POSITION_BEFORE_END, QUERY_TAIL_RECORDS});
         view_stack_open_target(ui, &to);
     } else if (input == INPUT_TAIL) {
         const char *topic = require_topic(ui);

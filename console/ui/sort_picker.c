@@ -10,9 +10,9 @@ enum { CHOICE_CELLS = 19, DEFAULT_ORDER_KEY = '-' };
 static void show_sort_order(struct ui *ui)
 {
     const struct table *t = &ui_view(ui)->table;
-    ui_set_message(ui, STYLE_NORMAL, "sorted by %s%s",
-                   t->sort_column < 0 ? "the default order" : t->columns[t->sort_column].title,
-                   t->sort_column >= 0 && t->sort_descending ? ", largest first" : "");
+    UI_INFORM(ui, "sorted by %s%s",
+              t->sort_column < 0 ? "the default order" : t->columns[t->sort_column].title,
+              t->sort_column >= 0 && t->sort_descending ? ", largest first" : "");
 }
 
 /* The rows of the help and of a single record are lines of text. */
@@ -20,7 +20,7 @@ static bool check_sortable(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
     if (v->id == VIEW_HELP || v->table.column_count < 2) {
-        ui_set_message(ui, STYLE_NORMAL, "this screen cannot be sorted");
+        UI_INFORM(ui, "this screen cannot be sorted");
         return false;
     }
     return true;
@@ -45,7 +45,7 @@ void sort_by_title(struct ui *ui, const char *title)
             return;
         }
     }
-    ui_set_message(ui, STYLE_WARNING, "no column is titled \"%.60s\"; press s for a list", title);
+    UI_WARN(ui, "no column is titled \"%.60s\"; press s for a list", title);
 }
 
 bool sort_handle_key(struct ui *ui, enum input input)

@@ -53,9 +53,7 @@ bool tab_bar_handle_key(struct ui *ui, enum input input)
     const struct model_transaction *blocking =
         input == INPUT_TRANSACTIONS ? view_blocking_transaction(ui_view(ui)) : NULL;
     if (blocking != NULL) {
-        view_stack_push(ui, &(struct view_target){.id = VIEW_TRANSACTION,
-                                                  .transaction = blocking->name,
-                                                  .broker = MODEL_NO_BROKER});
+        view_stack_push(ui, &VIEW_TARGET(VIEW_TRANSACTION, .transaction = blocking->name));
         return true;
     }
     enum view_id current = ui_view(ui)->id;

@@ -14,7 +14,7 @@ void ui_init(struct ui *ui, const struct grammar *grammar, const char *bootstrap
     ui->grammar = grammar;
     ui->bootstrap = bootstrap;
     ui->interval_ms = interval_ms;
-    ui->stack[0] = view_new(&(struct view_target){.id = VIEW_OVERVIEW, .broker = MODEL_NO_BROKER});
+    ui->stack[0] = view_new(&VIEW_TARGET(VIEW_OVERVIEW));
     ui->screens[VIEW_OVERVIEW] = ui->stack[0];
     ui->depth = 1;
     view_show(ui->stack[0], NULL);
@@ -60,8 +60,7 @@ static void update_action_panel(struct ui *ui)
     bool done = ui->action.result == ACTION_DONE;
     ui_set_message(ui, done ? STYLE_GOOD : STYLE_WARNING, "%s", ui->action.headline);
     if (action_resumable(&ui->action)) {
-        ui_set_message(ui, STYLE_WARNING, "To continue, type :change resume. %s",
-                       ui->action.headline);
+        UI_WARN(ui, "To continue, type :change resume. %s", ui->action.headline);
     }
     ui->message_expiry_ms = ui->now_ms + RESULT_DISPLAY_MS;
     ui->bell = ui->bell || !done;
@@ -161,7 +160,7 @@ void ui_set_interval(struct ui *ui, int64_t interval_ms)
     interval_ms = interval_ms < UI_MIN_INTERVAL_MS ? UI_MIN_INTERVAL_MS : interval_ms;
     interval_ms = interval_ms > UI_MAX_INTERVAL_MS ? UI_MAX_INTERVAL_MS : interval_ms;
     ui->interval_ms = (int)interval_ms;
-    ui_set_message(ui, STYLE_NORMAL, "refreshing every %g s", ui->interval_ms / 1000.0);
+    UI_INFORM(ui, "refreshing every %g s", ui->interval_ms / 1000.0);
 }
 
 static const int intervals_ms[] = {1000, 2000, 5000, 10000, 30000, 60000};
@@ -202,8 +201,7 @@ static bool handle_time_key(struct ui *ui, enum input input)
     case INPUT_LATER:
     case INPUT_MINUTE_LATER:
         if (ui->recorded == NULL && ui->step >= 0 && ui->minutes >= 0) {
-            ui_set_message(ui, STYLE_NORMAL,
-                           "already showing live data; press [ to go back in time");
+            UI_INFORM(ui, "already showing live data; press [ to go back in time");
         } else if (input == INPUT_LATER) {
             ui->step++;
         } else {
@@ -253,18 +251,17 @@ static void copy_names(struct ui *ui)
         count = 1;
     }
     if (names.size == 0) {
-        ui_set_message(ui, STYLE_NORMAL, "there is nothing to copy");
+        UI_INFORM(ui, "there is nothing to copy");
     } else if (names.size > UI_MAX_COPY_BYTES) {
-        ui_set_message(ui, STYLE_WARNING,
-                       "too large for the clipboard; press w to export to a file");
+        UI_WARN(ui, "too large for the clipboard; press w to export to a file");
     } else {
         bytes_append(&names, "", 1);
         mem_free(ui->copy);
         ui->copy = mem_strdup((const char *)names.data);
         if (count == 1) {
-            ui_set_message(ui, STYLE_NORMAL, "copied: %s", ui->copy);
+            UI_INFORM(ui, "copied: %s", ui->copy);
         } else {
-            ui_set_message(ui, STYLE_NORMAL, "copied %s names, one per line", TEXT_COUNT(count));
+            UI_INFORM(ui, "copied %s names, one per line", TEXT_COUNT(count));
         }
     }
     bytes_free(&names);
@@ -290,7 +287,7 @@ static void prompt_input(struct ui *ui, int key)
         } else if (event == PROMPT_CANCELLED) {
             view_filter(v, ui->saved_filter, NULL);
         } else if (event == PROMPT_ACCEPTED && view_filter(v, ui->prompt.text, &why)) {
-            ui_set_message(ui, STYLE_WARNING, "%s", why.text);
+            UI_WARN(ui, "%s", why.text);
         }
     } else if (event == PROMPT_ACCEPTED) {
         command_run(ui, ui->prompt.text);
@@ -309,7 +306,7 @@ static void toggle_problem_filter(struct ui *ui)
 {
     struct view *v = ui_view(ui);
     if (v->ops->has_problem == NULL) {
-        ui_set_message(ui, STYLE_NORMAL, "this screen cannot be filtered to show only problems");
+        UI_INFORM(ui, "this screen cannot be filtered to show only problems");
         return;
     }
     v->problems_only = !v->problems_only;
@@ -320,16 +317,15 @@ static void next_format(struct ui *ui)
 {
     struct view *v = ui_view(ui);
     if (!v->ops->shows_records) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "the f key works only in the messages view; press Enter on a partition");
+        UI_INFORM(ui, "the f key works only in the messages view; press Enter on a partition");
         return;
     }
     ui->format = (enum record_format)((ui->format + 1) % RECORD_FORMAT_COUNT);
     v->format = ui->format;
     view_reload(v);
-    ui_set_message(
-        ui, STYLE_NORMAL, "format %s%s", record_format_name(ui->format),
-        ui->format == RECORD_FORMAT_AUTO ? ": detects JSON, text or binary for each record" : "");
+    UI_INFORM(ui, "format %s%s", record_format_name(ui->format),
+              ui->format == RECORD_FORMAT_AUTO ? ": detects JSON, text or binary for each record"
+                                               : "");
 }
 
 static void prompt_suggested_move(struct ui *ui)
@@ -340,72 +336,37 @@ static void prompt_suggested_move(struct ui *ui)
     if (row != NULL && v->ops->suggest_move(row, command)) {
         command_open_prompt(ui, command);
     } else {
-        ui_set_message(ui, STYLE_NORMAL, "select a partition whose remedy is a reassignment");
+        UI_INFORM(ui, "select a partition whose remedy is a reassignment");
     }
 }
 
-/* Handles the keys that filter, copy or export rows. Returns false for any other key. */
-static bool handle_row_key(struct ui *ui, enum input input)
-{
-    struct table *t = &ui_view(ui)->table;
-    switch ((int)input) {
-    case INPUT_COPY:
-        copy_names(ui);
-        break;
-    case INPUT_WRITE:
-        prompt_for_export(ui);
-        break;
-    case INPUT_SWAP_COLUMNS:
-        t->swap_columns = !t->swap_columns;
-        break;
-    case INPUT_PROBLEM_FILTER:
-        toggle_problem_filter(ui);
-        break;
-    case INPUT_INTERNAL:
-        view_stack_toggle_internal(ui);
-        break;
-    case INPUT_MOVE:
-        if (ui_view(ui)->ops->suggest_move == NULL) {
-            return false;
-        }
-        prompt_suggested_move(ui);
-        break;
-    default:
-        return false;
-    }
-    return true;
-}
+static void (*const key_handlers[INPUT_QUIT + 1])(struct ui *ui) = {
+    [INPUT_OPEN] = view_stack_open_selected,
+    [INPUT_DESCRIBE] = view_stack_describe,
+    [INPUT_MEMBERS] = view_stack_step_group,
+    [INPUT_WHAT_IF] = view_stack_open_what_if,
+    [INPUT_BACK] = view_stack_back,
+    [INPUT_PREVIOUS] = view_stack_pop,
+    [INPUT_FILTER] = open_filter,
+    [INPUT_HELP] = view_stack_toggle_help,
+    [INPUT_MUTE] = command_toggle_mute,
+    [INPUT_FORMAT] = next_format,
+    [INPUT_QUIT] = action_dialog_quit,
+    [INPUT_COPY] = copy_names,
+    [INPUT_WRITE] = prompt_for_export,
+    [INPUT_PROBLEM_FILTER] = toggle_problem_filter,
+    [INPUT_INTERNAL] = view_stack_toggle_internal,
+};
 
 static void handle_key(struct ui *ui, enum input input)
 {
     switch ((int)input) {
-    case INPUT_OPEN:
-        view_stack_open_selected(ui);
-        break;
-    case INPUT_DESCRIBE:
-        view_stack_describe(ui);
-        break;
-    case INPUT_MEMBERS:
-        view_stack_step_group(ui);
-        break;
-    case INPUT_WHAT_IF:
-        view_stack_open_what_if(ui);
-        break;
-    case INPUT_BACK:
-        view_stack_back(ui);
-        break;
-    case INPUT_PREVIOUS:
-        view_stack_pop(ui);
-        break;
     case INPUT_COMMAND:
         command_open_prompt(ui, "");
         break;
-    case INPUT_FILTER:
-        open_filter(ui);
-        break;
     case INPUT_REFRESH:
         ui->refresh = true;
-        ui_set_message(ui, STYLE_NORMAL, "refreshing");
+        UI_INFORM(ui, "refreshing");
         break;
     case INPUT_TOGGLE_TITLE:
         ui->hide_title = !ui->hide_title;
@@ -416,24 +377,17 @@ static void handle_key(struct ui *ui, enum input input)
     case INPUT_REPAINT:
         ui->repaint = true;
         break;
-    case INPUT_HELP:
-        view_stack_toggle_help(ui);
-        break;
-    case INPUT_MUTE:
-        command_toggle_mute(ui);
-        break;
-    case INPUT_FORMAT:
-        next_format(ui);
-        break;
-    case INPUT_QUIT:
-        action_dialog_quit(ui);
+    case INPUT_SWAP_COLUMNS:
+        ui_view(ui)->table.swap_columns = !ui_view(ui)->table.swap_columns;
         break;
     default:
-        if (!handle_time_key(ui, input) && !handle_row_key(ui, input) &&
-            !sort_handle_key(ui, input)) {
+        if (key_handlers[input] != NULL) {
+            key_handlers[input](ui);
+        } else if (input == INPUT_MOVE && ui_view(ui)->ops->suggest_move != NULL) {
+            prompt_suggested_move(ui);
+        } else if (!handle_time_key(ui, input) && !sort_handle_key(ui, input)) {
             action_dialog_start(ui, input);
         }
-        break;
     }
 }
 
@@ -452,7 +406,7 @@ void ui_paste(struct ui *ui, int key)
             action_dialog_handle_key(ui, key);
         }
     } else if (!ui->prompt.open) {
-        ui_set_message(ui, STYLE_WARNING, "pasted text ignored; press / or : before pasting");
+        UI_WARN(ui, "pasted text ignored; press / or : before pasting");
     } else if (printable) {
         prompt_input(ui, key);
     }

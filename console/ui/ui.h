@@ -153,4 +153,8 @@ struct view *ui_view(const struct ui *ui);
  * and returns the index after the last. */
 size_t ui_visible_rows(const struct ui *ui, int screen_rows_count, size_t *first);
 
+/* Short forms of ui_set_message() for its two usual styles. */
+#define UI_INFORM(ui, ...) ui_set_message(ui, STYLE_NORMAL, __VA_ARGS__)
+#define UI_WARN(ui, ...)   ui_set_message(ui, STYLE_WARNING, __VA_ARGS__)
+
 #endif

@@ -61,7 +61,7 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
 
 void view_stack_open(struct ui *ui, enum view_id id)
 {
-    view_stack_push(ui, &(struct view_target){.id = id, .broker = MODEL_NO_BROKER});
+    view_stack_push(ui, &VIEW_TARGET(id));
 }
 
 void view_stack_pop(struct ui *ui)
@@ -80,8 +80,7 @@ void view_stack_pop(struct ui *ui)
 void view_stack_open_target(struct ui *ui, const struct view_target *to)
 {
     if (to->id == VIEW_MESSAGES && ui->recorded != NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "recordings do not contain messages; press Esc to return to live data");
+        UI_INFORM(ui, "recordings do not contain messages; press Esc to return to live data");
     } else {
         view_stack_push(ui, to);
     }
@@ -104,7 +103,7 @@ void view_stack_open_selected(struct ui *ui)
         return;
     }
     if (row == NULL || !view_open_row(v, row, &to)) {
-        ui_set_message(ui, STYLE_NORMAL, "this row has no details to open");
+        UI_INFORM(ui, "this row has no details to open");
         return;
     }
     view_stack_open_target(ui, &to);
@@ -116,8 +115,8 @@ void view_stack_open_what_if(struct ui *ui)
     const struct row *selected = table_selected(t);
     struct bytes ids = {0};
     if (!view_supports_key(ui_view(ui)->ops, INPUT_WHAT_IF) || selected == NULL) {
-        ui_set_message(
-            ui, STYLE_NORMAL,
+        UI_INFORM(
+            ui,
             "select or mark brokers in the brokers view (2), or type :cluster what-if --rack RACK");
         return;
     }
@@ -129,9 +128,7 @@ void view_stack_open_what_if(struct ui *ui)
         }
     }
     bytes_append(&ids, "", 1);
-    view_stack_push(ui, &(struct view_target){.id = VIEW_WHAT_IF,
-                                              .nodes = (const char *)ids.data,
-                                              .broker = MODEL_NO_BROKER});
+    view_stack_push(ui, &VIEW_TARGET(VIEW_WHAT_IF, .nodes = (const char *)ids.data));
     bytes_free(&ids);
 }
 
@@ -139,14 +136,13 @@ void view_stack_describe(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
     const struct row *row = table_selected(&v->table);
-    struct view_target to = {.id = VIEW_CONFIGS, .broker = MODEL_NO_BROKER};
+    struct view_target to = VIEW_TARGET(VIEW_CONFIGS);
     const struct model_group *g = group_detail_selected(v);
     if (g != NULL) {
         to.group = g->group;
     } else if (!v->ops->has_settings || row == NULL || v->scope.group != NULL) {
-        ui_set_message(
-            ui, STYLE_NORMAL,
-            "select a topic, group or broker to see its configs, or press 9 for all brokers");
+        UI_INFORM(ui,
+                  "select a topic, group or broker to see its configs, or press 9 for all brokers");
         return;
     } else if (row->id.name[0] == '\0') {
         to.broker = (int32_t)row->id.number;
@@ -161,16 +157,14 @@ void view_stack_step_group(struct ui *ui)
     struct view *v = ui_view(ui);
     const struct model_group *g = group_detail_selected(v);
     if (g == NULL) {
-        ui_set_message(ui, STYLE_NORMAL,
-                       "select a group in the groups view (5) to see its members");
+        UI_INFORM(ui, "select a group in the groups view (5) to see its members");
         return;
     }
     enum view_id last = group_type_of(g)->has_topology ? VIEW_GROUP_TOPOLOGY : VIEW_GROUP_MEMBERS;
     enum view_id next = v->id == VIEW_GROUPS ? VIEW_GROUP_MEMBERS
                         : v->id >= last      ? VIEW_GROUP
                                              : v->id + 1;
-    view_stack_push(
-        ui, &(struct view_target){.id = next, .group = g->group, .broker = MODEL_NO_BROKER});
+    view_stack_push(ui, &VIEW_TARGET(next, .group = g->group));
     if (view_is_of_group(v->id)) {
         ui->depth--;
         ui->stack[ui->depth - 1] = ui->stack[ui->depth];
@@ -183,7 +177,7 @@ void view_stack_back(struct ui *ui)
     struct view *v = ui_view(ui);
     if (ui->recorded != NULL && ui->model != NULL) {
         ui_show_recorded(ui, NULL, 0, 0);
-        ui_set_message(ui, STYLE_NORMAL, "showing live data");
+        UI_INFORM(ui, "showing live data");
     } else if (v->table.filter[0] != '\0') {
         view_filter(v, "", NULL);
     } else if (v->problems_only) {
@@ -199,8 +193,7 @@ void view_stack_toggle_internal(struct ui *ui)
     ui->hide_internal = !ui->hide_internal;
     ui_view(ui)->hide_internal = ui->hide_internal;
     view_reload(ui_view(ui));
-    ui_set_message(ui, STYLE_NORMAL, "internal topics are %s",
-                   ui->hide_internal ? "hidden" : "shown");
+    UI_INFORM(ui, "internal topics are %s", ui->hide_internal ? "hidden" : "shown");
 }
 
 void view_stack_toggle_help(struct ui *ui)

@@ -84,14 +84,12 @@ static void restart_value(const struct row *row, struct cell *c)
 {
     const struct model_broker *b = row->item;
     const struct model *m = row->owner;
-    c->number = b->stop.loses_quorum
-                    ? INT64_MAX
-                    : (b->stop.offline + b->stop.unclean) * 1000000 + b->stop.unwritable;
-    c->numeric = true;
+    cell_sort_by(c, b->stop.loses_quorum
+                        ? INT64_MAX
+                        : (b->stop.offline + b->stop.unclean) * 1000000 + b->stop.unwritable);
     c->style = STYLE_WARNING;
     if (!b->alive) {
-        cell_text(c, text_is_utf8() ? "\u2014" : "-");
-        c->style = STYLE_DIM;
+        cell_styled(c, STYLE_DIM, text_is_utf8() ? "\u2014" : "-");
     } else if (m->unreachable_ms != 0) {
         cell_text(c, NULL);
     } else if (b->alive && b->unresponsive_since_ms != 0) {

@@ -22,7 +22,7 @@ bool command_target_parse(struct command_target *out, const struct command *c,
                           const char *const words[], int count, struct err_text *text)
 {
     struct view_target *to = &out->view;
-    *to = (struct view_target){.id = view_id_of(c->view), .broker = MODEL_NO_BROKER};
+    *to = VIEW_TARGET(view_id_of(c->view));
     if (count == 0) {
         return true;
     }

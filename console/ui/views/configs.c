@@ -60,8 +60,7 @@ static void style_source(const struct row *row, struct cell *c)
 static void change_value(const struct row *row, struct cell *c)
 {
     const struct line *l = row->item;
-    cell_text(c, l->setting->read_only ? "restart" : "live");
-    c->style = STYLE_DIM;
+    cell_styled(c, STYLE_DIM, l->setting->read_only ? "restart" : "live");
 }
 
 static const void *setting_of(const struct row *row)

@@ -10,8 +10,7 @@ static void time_value(const struct row *row, struct cell *c)
     char when[TEXT_MAX];
     const char *clock = strchr(time_format_local(e->at_ms, when), ' ');
     cell_text(c, clock == NULL ? when : clock + 1);
-    c->number = e->at_ms;
-    c->numeric = true;
+    cell_sort_by(c, e->at_ms);
 }
 
 static void style_event(const struct row *row, struct cell *c)

@@ -57,16 +57,14 @@ static void status_value(const struct row *row, struct cell *c)
     const struct line *l = row->item;
     const struct model_offset *o = l->offset;
     if (o == NULL) {
-        cell_text(c, "idle");
-        c->style = STYLE_DIM;
+        cell_styled(c, STYLE_DIM, "idle");
     } else if (o->committed == MODEL_NONE && o->progress == MODEL_PROGRESS_UNKNOWN) {
         cell_text(c, group_type_of(row->owner)->has_share_state ? "no start offset" : "no commit");
         c->style = STYLE_NOTICE;
     } else if (l->stale) {
         cell_text(c, NULL);
     } else if (model_at_marker(row->owner, o)) {
-        cell_text(c, "ok (txn marker)");
-        c->style = STYLE_GOOD;
+        cell_styled(c, STYLE_GOOD, "ok (txn marker)");
     } else {
         cell_text(c, model_offset_status(o, TEXT_BUFFER));
         c->style = view_progress_style(o->progress);

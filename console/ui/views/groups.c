@@ -22,8 +22,7 @@ static void progress_value(const struct row *row, struct cell *c)
     const struct model_group *g = row->item;
     enum model_progress progress = model_current_progress(row->owner, g);
     cell_text(c, model_group_status(row->owner, g, TEXT_BUFFER));
-    c->number = (int64_t)progress;
-    c->numeric = true;
+    cell_sort_by(c, (int64_t)progress);
     c->style = view_progress_style(progress);
     /* A rebalance explains why partitions are stalled or have no member. */
     char awaited[TEXT_MAX] = "waits for ";
@@ -36,8 +35,7 @@ static void progress_value(const struct row *row, struct cell *c)
     } else if (progress <= MODEL_STALLED &&
                !model_sample_is_stale(row->owner, g->members_read_ms) &&
                group_name_awaited(g, awaited) != NULL) {
-        cell_text(c, awaited);
-        c->style = STYLE_NOTICE;
+        cell_styled(c, STYLE_NOTICE, awaited);
     }
 }
 

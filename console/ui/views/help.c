@@ -27,8 +27,7 @@ static void keys_value(const struct row *row, struct cell *c)
 {
     char name[16];
     if (row->id.number == IS_HEADING) {
-        cell_text(c, row->id.name);
-        c->style = STYLE_TITLE;
+        cell_styled(c, STYLE_TITLE, row->id.name);
     } else if (row->id.number == IS_SECTION) {
         text_add(c->text, "  %s", row->id.name);
     } else if (row->id.number == IS_TERM) {
@@ -57,8 +56,7 @@ static void help_value(const struct row *row, struct cell *c)
     } else if (row->id.number == IS_TERM) {
         cell_text(c, ((const struct term *)row->item)->meaning);
     } else if (row->id.number <= IS_SECTION) {
-        cell_text(c, row->item != NULL ? row->item : "");
-        c->style = STYLE_DIM;
+        cell_styled(c, STYLE_DIM, row->item != NULL ? row->item : "");
     } else {
         cell_text(c, ((const struct key_binding *)row->item)->help);
         c->style = row->id.number == IS_KEY_OF_OTHER_SCREENS ? STYLE_DIM : STYLE_NORMAL;

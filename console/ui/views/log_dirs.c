@@ -65,8 +65,7 @@ static void state_value(const struct row *row, struct cell *c)
     const struct model_broker *b = row->owner;
     bool full = d->usable_bytes == 0;
     if (!b->alive || b->unresponsive_since_ms != 0) {
-        cell_text(c, "stale");
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, "stale");
         return;
     }
     bool damaged = count_damaged(d) > 0;

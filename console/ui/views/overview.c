@@ -19,8 +19,7 @@ static void severity_value(const struct row *row, struct cell *c)
 {
     const struct overview_line *l = row->item;
     cell_text(c, has_problem(row) ? model_severity_name(l->cause.severity) : "");
-    c->number = (int64_t)l->cause.severity;
-    c->numeric = true;
+    cell_sort_by(c, (int64_t)l->cause.severity);
 }
 
 static void what_value(const struct row *row, struct cell *c)
@@ -35,8 +34,7 @@ void overview_since_value(const struct row *row, struct cell *c)
     const struct overview_line *l = row->item;
     const struct model *m = row->owner;
     bool before = l->cause.since_ms == m->first_ms && l->cause.reason != MODEL_REASON_UNREACHABLE;
-    c->number = model_age_ms(m, l->cause.since_ms);
-    c->numeric = true;
+    cell_sort_by(c, model_age_ms(m, l->cause.since_ms));
     if (model_known(c->number) && model_now_ms(m) > m->first_ms) {
         text_add(c->text, "%s%s", before ? ">" : "", TEXT_AGE(c->number));
     }

@@ -87,25 +87,20 @@ static void state_value(const struct row *row, struct cell *c)
     bool silent =
         fault < MODEL_UNDER_MIN_ISR && model_leader_is_unresponsive(row->owner, row->item);
     cell_text(c, silent ? "leader silent" : model_fault_name(fault));
-    c->number = (int64_t)fault;
-    c->numeric = true;
+    cell_sort_by(c, (int64_t)fault);
     c->style = silent ? STYLE_WARNING : view_fault_style(fault);
     const struct model_offset *blocked = model_blocked_offset(row->owner, p);
     if (fault == MODEL_HEALTHY && !silent && model_quorum_is_lost(row->owner)) {
-        cell_text(c, "no controller");
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, "no controller");
     } else if (fault == MODEL_HEALTHY && !silent && blocked != NULL) {
-        cell_text(c, model_offset_status(blocked, TEXT_BUFFER));
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, model_offset_status(blocked, TEXT_BUFFER));
     } else if (model_is_reassigning(p) && fault == MODEL_HEALTHY && !silent) {
-        cell_text(c, "moving");
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, "moving");
     } else if (model_is_reassigning(p)) {
         c->brief_bytes = strlen(c->text);
         text_add(c->text, ", moving");
     } else if (fault == MODEL_HEALTHY && !silent && tiering_partition_is_failing(p)) {
-        cell_text(c, "tiering failing");
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, "tiering failing");
     }
 }
 

@@ -87,8 +87,7 @@ void replicas_summarize_lag(const struct model *m, const struct model_partition 
             lag = its;
         }
     }
-    c->number = model_worst_lag(p);
-    c->numeric = true;
+    cell_sort_by(c, model_worst_lag(p));
     c->style = level >= OUT_OF_SYNC       ? STYLE_WARNING
                : model_known(lag.records) ? STYLE_NORMAL
                                           : STYLE_DIM;

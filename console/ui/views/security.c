@@ -79,8 +79,7 @@ static void rules_value(const struct row *row, struct cell *c)
     struct security_list list = entries_of(row, SECURITY_ACL, c);
     int denials =
         ARRAY_SUM(int, item, list.items, list.count, item->acl.permission_type == ACL_DENY);
-    c->numeric = true;
-    c->number = list.count;
+    cell_sort_by(c, list.count);
     if (list.count > denials) {
         text_add(c->text, "%d allow%s", list.count - denials, denials > 0 ? ", " : "");
     }
@@ -201,8 +200,7 @@ static void limit_value(const struct row *row, struct cell *c)
     const struct security_entry *e = entry_of(row);
     double milli = strtod(e->value, NULL) * 1000;
     quota_format(e->quota, e->value, c->text);
-    c->numeric = true;
-    c->number = milli >= 0 && milli < (double)INT64_MAX ? (int64_t)milli : INT64_MAX;
+    cell_sort_by(c, milli >= 0 && milli < (double)INT64_MAX ? (int64_t)milli : INT64_MAX);
     c->style = STYLE_EMPHASIS;
 }
 
@@ -215,8 +213,7 @@ static void dim_cell(const struct row *row, struct cell *c)
 static void meaning_value(const struct row *row, struct cell *c)
 {
     const struct quota_info *info = quota_info_of(entry_of(row)->quota);
-    cell_text(c, info == NULL ? NULL : info->meaning);
-    c->style = STYLE_DIM;
+    cell_styled(c, STYLE_DIM, info == NULL ? NULL : info->meaning);
 }
 
 static const struct column quota_columns[] = {

@@ -35,24 +35,19 @@ static void state_value(const struct row *row, struct cell *c)
     int faulty = 0;
     enum model_fault worst = model_worst_fault(t, &faulty);
     if (t->error != NULL) {
-        cell_text(c, t->error);
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, t->error);
         return;
     }
     if (worst < MODEL_UNDER_MIN_ISR && unresponsive > 0) {
-        cell_text(c, "leader silent");
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, "leader silent");
         faulty = unresponsive;
     } else if (worst == MODEL_HEALTHY && model_quorum_is_lost(of->m)) {
-        cell_text(c, "no controller");
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, "no controller");
     } else if (worst == MODEL_HEALTHY && tiering_totals_of(t).failing_count > 0) {
-        cell_text(c, "tiering failing");
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, "tiering failing");
         faulty = tiering_totals_of(t).failing_count;
     } else if (worst == MODEL_HEALTHY && backup_misses_target(backup_totals_of(t))) {
-        cell_text(c, "backup overdue");
-        c->style = STYLE_WARNING;
+        cell_styled(c, STYLE_WARNING, "backup overdue");
     } else {
         cell_text(c, model_fault_name(worst));
         c->style = view_fault_style(worst);

@@ -8,16 +8,14 @@ static void cell_status(struct cell *c, enum transaction_status status)
 {
     static const enum style styles[] = {STYLE_DIM, STYLE_GOOD, STYLE_WARNING, STYLE_WARNING,
                                         STYLE_CRITICAL};
-    c->number = status;
-    c->numeric = true;
+    cell_sort_by(c, status);
     c->style = styles[status];
 }
 
 static void cell_waiting_groups(struct cell *c, const struct model *m,
                                 const struct transaction_partition *partitions, int count)
 {
-    cell_text(c, "");
-    c->style = STYLE_NOTICE;
+    cell_styled(c, STYLE_NOTICE, "");
     for (int i = 0; count > 0 && i < m->group_count; i++) {
         bool waits = ARRAY_ANY(partition, partitions, count,
                                transaction_blocks_group(partition, &m->groups[i]));
@@ -59,8 +57,7 @@ static void elapsed_value(const struct row *row, struct cell *c)
 
 static void partitions_value(const struct row *row, struct cell *c)
 {
-    const struct model_transaction *t = row->item;
-    transaction_list_partitions(t, c->text);
+    transaction_list_partitions(row->item, c->text);
 }
 
 static void groups_value(const struct row *row, struct cell *c)
@@ -160,8 +157,7 @@ static void partition_record_value(const struct row *row, struct cell *c)
 
 static void partition_groups_value(const struct row *row, struct cell *c)
 {
-    const struct transaction_partition *p = row->item;
-    cell_waiting_groups(c, row->owner, p, 1);
+    cell_waiting_groups(c, row->owner, row->item, 1);
 }
 
 static const struct column partition_columns[] = {

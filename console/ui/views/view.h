@@ -90,6 +90,9 @@ struct view_target {
     const struct message *message;
 };
 
+/* A target that is not limited to one broker: the view, and any other members by name. */
+#define VIEW_TARGET(...) ((struct view_target){.broker = MODEL_NO_BROKER, .id = __VA_ARGS__})
+
 /* The last known state of one cluster from console.ini. */
 struct view_context {
     const char *name;
