@@ -12,9 +12,7 @@
 
 static bool ends_in(const char *path, const char *ending)
 {
-    size_t size = strlen(path);
-    size_t tail = strlen(ending);
-    return size > tail && strcmp(path + size - tail, ending) == 0;
+    return strlen(path) > strlen(ending) && ends_with(path, ending);
 }
 
 static void print_records(const struct view *v, const char *path, FILE *to)

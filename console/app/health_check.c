@@ -78,8 +78,7 @@ static enum model_health check_group(const struct model *m, const char *name,
 
 static const char *setting_of(const struct model *m, int32_t broker, const char *name)
 {
-    const struct model_settings *all = model_find_settings(m, NULL, broker);
-    const struct model_setting *s = all == NULL ? NULL : model_find_setting(all, name);
+    const struct model_setting *s = model_broker_setting(m, broker, name);
     return s == NULL || s->value == NULL ? "" : s->value;
 }
 

@@ -18,7 +18,7 @@ static int columns_of(FILE *file)
     if (ioctl(fileno(file), TIOCGWINSZ, &size) != 0 || size.ws_col == 0) {
         return DEFAULT_COLUMNS;
     }
-    return size.ws_col < MAX_COLUMNS ? size.ws_col : MAX_COLUMNS;
+    return MIN(size.ws_col, MAX_COLUMNS);
 }
 
 /* Prints a labelled line, wrapped between words on a terminal. */
@@ -134,7 +134,7 @@ const char *print_connection_options(const struct target *t, struct arena *arena
     for (int i = 0; i < t->set_count; i++) {
         /* No change uses schemas, and the registry's URL may contain a password. */
         if (strcmp(t->set[i].name, "schema.registry.url") != 0 &&
-            strncmp(t->set[i].name, "protobuf.", strlen("protobuf.")) != 0) {
+            !starts_with(t->set[i].name, "protobuf.")) {
             options = add_option(arena, options, "--", t->set[i].option, t->set[i].value);
         }
     }

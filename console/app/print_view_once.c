@@ -208,7 +208,7 @@ int64_t once_sampling_ms(const struct options *o, const struct model *m, const c
         /* The cluster's health lists a group without members only if its lag grows. */
         if (group == NULL && (o->check || o->view == VIEW_OVERVIEW) &&
             g->progress == MODEL_STOPPED && g->lag_trend != MODEL_GROWING) {
-            needed_ms = o->sample_ms < GROWTH_SAMPLE_MS ? o->sample_ms : GROWTH_SAMPLE_MS;
+            needed_ms = MIN(o->sample_ms, GROWTH_SAMPLE_MS);
         }
     }
     return needed_ms;

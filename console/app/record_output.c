@@ -126,7 +126,7 @@ static void print_row(struct record_output *out, const struct message *m)
     const char *key = m->is_marker ? "" : field_text(out, &m->key);
     int cells = strlen(key) > MAX_KEY_CELLS ? MAX_KEY_CELLS : text_cells(key);
     out->key_cells = out->count == 0 ? MIN_KEY_CELLS : out->key_cells;
-    out->key_cells = cells > out->key_cells ? cells : out->key_cells;
+    out->key_cells = MAX(cells, out->key_cells);
     if (out->count == 0) {
         fprintf(out->to, "part  %10s  %-19s  %-*s  value\n", "offset", "time", out->key_cells,
                 "key");

@@ -62,7 +62,7 @@ static void arm_timer(struct admin_client *a)
     int64_t now = now_ms(a);
     for (int i = 0; i < DESTINATIONS; i++) {
         int64_t next = a->forwarded[i] == NULL ? INT64_MAX : cluster_next_deadline(a->forwarded[i]);
-        due = next < due ? next : due;
+        due = MIN(next, due);
     }
     if (due == INT64_MAX) {
         uv_timer_stop(&a->timer);

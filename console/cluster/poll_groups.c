@@ -63,13 +63,8 @@ static bool has_listed(void *ctx, int32_t broker)
 {
     const struct poll *p = ctx;
     const struct model_broker *b = model_find_broker(p->draft, broker);
-    for (size_t i = 0; i < p->listed_count; i++) {
-        if (p->listed[i] == broker) {
-            return true;
-        }
-    }
     /* Do not expect a ListGroups response from a broker that has left the cluster. */
-    return b == NULL;
+    return b == NULL || ARRAY_CONTAINS(p->listed, p->listed_count, broker);
 }
 
 /* Reports that the group list may be incomplete because a broker did not respond or a

@@ -34,8 +34,7 @@ static void on_cluster(struct call *c, const void *response)
 
 bool poll_can_call(const struct poll *p, int32_t broker)
 {
-    const struct model_broker *b = model_find_broker(p->draft, broker);
-    return b != NULL && b->alive && !poll_has_overdue_call(p, broker);
+    return model_broker_is_alive(p->draft, broker) && !poll_has_overdue_call(p, broker);
 }
 
 void poll_request_controllers(struct poll *p)

@@ -229,8 +229,7 @@ static void drop_stopped_brokers(struct poll *p)
     struct statistics_poll *all = &p->statistics;
     size_t kept = 0;
     for (size_t i = 0; i < all->source_count; i++) {
-        const struct model_broker *b = model_find_broker(p->draft, all->sources[i].broker);
-        if (b != NULL && b->alive) {
+        if (model_broker_is_alive(p->draft, all->sources[i].broker)) {
             all->sources[kept++] = all->sources[i];
         } else {
             forget_source(p, &all->sources[i]);

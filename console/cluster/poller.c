@@ -228,7 +228,7 @@ static void report_overdue_calls(struct poll *p)
 int64_t poll_budget(const struct poll *p)
 {
     enum { MAX_PERIOD_MS = 10000 };
-    int64_t period_ms = p->period_ms < MAX_PERIOD_MS ? p->period_ms : MAX_PERIOD_MS;
+    int64_t period_ms = MIN(p->period_ms, MAX_PERIOD_MS);
     int64_t budget = POLL_BUDGET_PER_BROKER_S * period_ms * p->draft->broker_count / 1000;
     return p->scope.everything ? INT64_MAX : budget > POLL_MIN_BUDGET ? budget : POLL_MIN_BUDGET;
 }
@@ -237,9 +237,9 @@ static int64_t sweep_ms(const struct poll *p)
 {
     enum { MAX_SWEEP_MS = 3600000 };
     int64_t polls = p->sampling.all.polls;
-    polls = p->group_rotation.polls > polls ? p->group_rotation.polls : polls;
+    polls = MAX(p->group_rotation.polls, polls);
     int64_t total_ms = polls > 1 ? polls * p->period_ms : 0;
-    return total_ms < MAX_SWEEP_MS ? total_ms : MAX_SWEEP_MS;
+    return MIN(total_ms, MAX_SWEEP_MS);
 }
 
 static void publish(struct poll *p)
@@ -403,7 +403,7 @@ int64_t poll_partition_count(const struct poll *p)
 static bool cluster_is_due(const struct poll *p)
 {
     int64_t wait_ms = poll_partition_count(p) / POLL_PARTITIONS_PER_MS;
-    wait_ms = wait_ms > POLL_CLUSTER_MS ? POLL_CLUSTER_MS : wait_ms;
+    wait_ms = MIN(wait_ms, POLL_CLUSTER_MS);
     wait_ms = poll_is_unchanged(p, MODEL_CLUSTER) ? POLL_UNCHANGED_EVERY_MS : wait_ms;
     return p->is_refresh || p->failed_rounds > 0 || !cluster_was_read(p) ||
            p->round_began_ms - p->metadata_sent_ms >= (uint64_t)wait_ms;

@@ -251,7 +251,7 @@ static void plan_entry(struct planner *pl, const struct security_entry *e, const
     if (security_unavailable(pl->model, e->kind, text) != NULL) {
         refuse(pl, e->name, line, text);
     } else if (pl->spec->undo ? undo_restores_text(pl->plan, &pl->spec->entry->rows[line], current)
-                              : !action_same_text(current, value)) {
+                              : !str_equal(current, value)) {
         const struct action_row *row = alter_security_add_row(pl->plan, pl->model, e, value);
         struct apply_row data = {.entry = *(const struct security_entry *)row->data,
                                  .line = line,
@@ -300,7 +300,7 @@ static void leave_out_topic(struct planner *pl, const struct action_row *row)
         action_leave_out(pl->plan, row->topic, -1,
                          "it may hold records; `barnabas topic delete %s` removes it", name);
     } else if (t != NULL &&
-               action_same_text(row->to_text, format_count(pl, t->partition_count, "partition"))) {
+               str_equal(row->to_text, format_count(pl, t->partition_count, "partition"))) {
         action_leave_out(pl->plan, row->topic, -1, "partitions cannot be removed");
     }
 }

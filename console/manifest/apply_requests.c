@@ -40,7 +40,7 @@ static bool may_share_request(const struct apply_row *a, const struct apply_row 
 {
     bool shares = a->step == b->step;
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
-        shares = shares && action_same_text(a->entry.entity[i], b->entry.entity[i]);
+        shares = shares && str_equal(a->entry.entity[i], b->entry.entity[i]);
     }
     return shares;
 }

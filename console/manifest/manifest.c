@@ -239,7 +239,7 @@ bool manifest_has_entry(const struct manifest *m, const struct security_entry *e
 
 bool manifest_prefix_covers(const char *prefix, const char *name)
 {
-    return strncmp(name, prefix, strlen(prefix)) == 0;
+    return starts_with(name, prefix);
 }
 
 bool manifest_prefix_covers_entry(const char *prefix, const struct security_entry *e)

@@ -28,7 +28,7 @@ void migration_report_add(struct migration_report *report, enum migration_severi
         *MEM_PUSH(f->objects, f->object_count, f->object_capacity) =
             arena_strdup(&report->arena, object);
     }
-    report->worst = severity > report->worst ? severity : report->worst;
+    report->worst = MAX(severity, report->worst);
 }
 
 void migration_report_free(struct migration_report *report)

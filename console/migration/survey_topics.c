@@ -7,7 +7,7 @@ static int compare_topics(const void *left, const void *right)
 {
     struct wire_str a = ((const struct metadata_response_topic *)left)->name;
     struct wire_str b = ((const struct metadata_response_topic *)right)->name;
-    int32_t shared = a.size < b.size ? a.size : b.size;
+    int32_t shared = MIN(a.size, b.size);
     int order = shared > 0 ? memcmp(a.data, b.data, (size_t)shared) : 0;
     return order != 0 ? order : a.size - b.size;
 }

@@ -16,8 +16,7 @@ static void add_partition(struct prospects *out, const struct model *m,
     const struct model_replica *own = model_find_replica(p, broker);
     int live_replicas = 0;
     FOR_EACH(r, p->replicas, p->replica_count) {
-        const struct model_broker *b = model_find_broker(m, r->broker);
-        live_replicas += b != NULL && b->alive;
+        live_replicas += model_broker_is_alive(m, r->broker);
     }
     if (p->leader != MODEL_NO_BROKER) {
         out->can_move |= own != NULL && (live_replicas < live_brokers || model_is_reassigning(p));
@@ -76,10 +75,8 @@ void broker_advice_add_for_down(const struct model *m, const struct model_broker
     if (live_brokers == 0 || model_quorum_is_lost(m)) {
         return;
     }
-    FOR_EACH(t, m->topics, m->topic_count) {
-        FOR_EACH(p, t->partitions, t->partition_count) {
-            add_partition(&prospects, m, p, b->id, live_brokers);
-        }
+    FOR_EACH_PARTITION(p, m) {
+        add_partition(&prospects, m, p, b->id, live_brokers);
     }
     if (prospects.can_elect) {
         advice_add(out,

@@ -169,8 +169,7 @@ static bool should_list(struct comparison *c, enum change kind, enum model_healt
     if (c->counts[kind]++ < MAX_LISTED) {
         return true;
     }
-    c->unlisted_severity[kind] =
-        severity > c->unlisted_severity[kind] ? severity : c->unlisted_severity[kind];
+    c->unlisted_severity[kind] = MAX(severity, c->unlisted_severity[kind]);
     return false;
 }
 

@@ -102,7 +102,7 @@ struct model_clients *clients_copy(struct arena *arena, const struct model_clien
         return NULL;
     }
     struct model_clients *to = arena_dup(arena, from, sizeof *from);
-    to->count = from->count < max_clients ? from->count : max_clients;
+    to->count = MIN(from->count, max_clients);
     struct arena scratch = {0};
     to->items = arena_dup(&scratch, from->items, (size_t)to->count * sizeof *to->items);
     for (int i = to->count; i < from->count; i++) {

@@ -112,7 +112,7 @@ struct command command_form(const struct command *c, const char *const words[], 
 {
     struct command form = *c;
     /* A group id may start with @ too. */
-    bool is_group = count > 1 && strncmp(c->synopsis, "GROUP", strlen("GROUP")) == 0;
+    bool is_group = count > 1 && starts_with(c->synopsis, "GROUP");
     if (c->file_action != NULL && count > 0 && words[0][0] == '@' && !is_group) {
         form.action = c->file_action;
         form.synopsis = c->file_synopsis;

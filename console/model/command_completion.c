@@ -9,7 +9,7 @@ void completion_offer(const struct completion *c, const char *word)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:,/@+";
-    if (strncmp(word, c->prefix, strlen(c->prefix)) == 0 && word[strspn(word, plain)] == '\0') {
+    if (starts_with(word, c->prefix) && word[strspn(word, plain)] == '\0') {
         c->add(c->ctx, word);
     }
 }

@@ -199,7 +199,7 @@ bool model_below_log_start(const struct model_offset *o)
 int64_t model_position(const struct model_offset *o)
 {
     int64_t next = model_backlog_of(o)->next_offset;
-    next = o->log_start_offset > next ? o->log_start_offset : next;
+    next = MAX(o->log_start_offset, next);
     return model_known(o->committed) && next > o->committed ? next : o->committed;
 }
 
@@ -296,7 +296,7 @@ struct model_lag model_lag_of(const struct model_partition *p, const struct mode
     int64_t end = leader == NULL ? MODEL_UNKNOWN : leader->end_offset;
     int64_t end_ms = leader == NULL ? 0 : leader->sampled_ms;
     struct model_lag lag = {.records = lag_behind(end, r->end_offset),
-                            .taken_ms = end_ms < r->sampled_ms ? end_ms : r->sampled_ms,
+                            .taken_ms = MIN(end_ms, r->sampled_ms),
                             .noise = MODEL_UNKNOWN};
     if (r != leader && model_known(lag.records) && lag.taken_ms != 0) {
         int64_t caught_up_ms = model_replica_progress_of(r)->caught_up_ms;
@@ -365,7 +365,7 @@ enum model_fault model_worst_fault(const struct model_topic *t, int *faulty)
     *faulty = 0;
     for (int i = 0; i < model_active_count(t); i++) {
         enum model_fault fault = model_partition_fault(&t->partitions[i]);
-        worst = fault > worst ? fault : worst;
+        worst = MAX(fault, worst);
         *faulty += fault != MODEL_HEALTHY;
     }
     return worst;

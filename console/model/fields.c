@@ -42,7 +42,7 @@ static void prepare(struct field_table *t)
         }
         ASSERT(f - t->rows < FIELD_MAX_ROWS && f->tag < FIELD_MAX_ROWS);
         t->by_tag[f->tag] = f->tag != 0 ? f : NULL;
-        t->max_tag = f->tag > t->max_tag ? f->tag : t->max_tag;
+        t->max_tag = MAX(f->tag, t->max_tag);
         t->deep_rows |= (uint64_t)(f->kind >= FIELD_LOCAL) << (f - t->rows);
         const void *child = f->of == NULL ? NULL : fields_initial(f->of);
         for (int i = 0; i < f->length; i++) {

@@ -19,13 +19,10 @@ bool model_sample_is_stale(const struct model *m, int64_t read_ms)
 int64_t model_oldest_lag_age_ms(const struct model *m)
 {
     int64_t oldest_ms = model_now_ms(m);
-    for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            for (int k = 0; p->leader != MODEL_NO_BROKER && k < p->replica_count; k++) {
-                const struct model_broker *b = model_find_broker(m, p->replicas[k].broker);
-                if (b != NULL && b->alive) {
-                    oldest_ms = MIN(oldest_ms, p->replicas[k].sampled_ms);
-                }
+    FOR_EACH_PARTITION(p, m) {
+        for (int k = 0; p->leader != MODEL_NO_BROKER && k < p->replica_count; k++) {
+            if (model_broker_is_alive(m, p->replicas[k].broker)) {
+                oldest_ms = MIN(oldest_ms, p->replicas[k].sampled_ms);
             }
         }
     }
@@ -104,8 +101,7 @@ bool model_broker_responds(const struct model *m, int32_t broker)
 
 bool model_leader_is_unresponsive(const struct model *m, const struct model_partition *p)
 {
-    const struct model_broker *b = model_find_broker(m, p->leader);
-    return b != NULL && b->alive && !model_broker_responds(m, p->leader);
+    return model_broker_is_alive(m, p->leader) && !model_broker_responds(m, p->leader);
 }
 
 enum model_progress model_current_progress(const struct model *m, const struct model_group *g)

@@ -17,7 +17,7 @@ char *meter_text(int64_t value, int64_t total, int cells, char out[TEXT_MAX])
     bool known = model_known(value) && model_known(total);
     const char *on = text_is_utf8() ? METER_FILLED : "#";
     const char *off = text_is_utf8() ? METER_EMPTY : ".";
-    cells = cells < METER_MAX_CELLS ? cells : METER_MAX_CELLS;
+    cells = MIN(cells, METER_MAX_CELLS);
     int filled = scale(value, total, cells);
     filled = filled == 0 && value > 0 ? 1 : filled;
     out[0] = '\0';

@@ -367,3 +367,16 @@ struct model_offset *model_find_offset(const struct model_group *g, int count, c
     struct model_offset key = {.topic = topic, .partition = partition};
     return ARRAY_SEARCH(&key, g->offsets, count, by_offset);
 }
+
+bool model_broker_is_alive(const struct model *m, int32_t id)
+{
+    const struct model_broker *b = model_find_broker(m, id);
+    return b != NULL && b->alive;
+}
+
+const struct model_setting *model_broker_setting(const struct model *m, int32_t id,
+                                                 const char *name)
+{
+    const struct model_settings *all = model_find_settings(m, NULL, id);
+    return all == NULL ? NULL : model_find_setting(all, name);
+}

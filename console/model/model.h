@@ -876,4 +876,15 @@ const char *model_health_name(enum model_health v);
  * "unknown". */
 const char *model_severity_name(enum model_health severity);
 
+/* Returns true if the broker exists and is alive. */
+bool model_broker_is_alive(const struct model *m, int32_t id);
+/* Returns one of a broker's configs, or NULL if it is not listed or has not been read. */
+const struct model_setting *model_broker_setting(const struct model *m, int32_t id,
+                                                 const char *name);
+
+/* Declares `p` as a pointer to each partition of each topic in turn. The body must not `break`. */
+#define FOR_EACH_PARTITION(p, m)                                                                   \
+    FOR_EACH(p##_topic, (m)->topics, (m)->topic_count)                                             \
+        FOR_EACH(p, p##_topic->partitions, p##_topic->partition_count)
+
 #endif

@@ -111,13 +111,11 @@ void outage_derive(struct model *draft)
         draft->brokers[i].stop = (struct model_impact){.loses_quorum = outages[i].loses_quorum};
     }
     /* Calling outage_impact() for each broker would visit every partition once per broker. */
-    for (int i = 0; i < draft->topic_count; i++) {
-        FOR_EACH(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
-            for (int k = 0; k < p->replica_count; k++) {
-                struct model_broker *b = model_find_broker(draft, p->replicas[k].broker);
-                if (b != NULL) {
-                    outage_count(&b->stop, outage_predict(&outages[b - draft->brokers], p));
-                }
+    FOR_EACH_PARTITION(p, draft) {
+        for (int k = 0; k < p->replica_count; k++) {
+            struct model_broker *b = model_find_broker(draft, p->replicas[k].broker);
+            if (b != NULL) {
+                outage_count(&b->stop, outage_predict(&outages[b - draft->brokers], p));
             }
         }
     }

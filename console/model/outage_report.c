@@ -98,13 +98,11 @@ static void list_partitions(struct outage_report *r, struct arena *arena)
     int64_t count = r->impact.offline + r->impact.unclean + r->impact.unwritable;
     r->partitions = arena_array(arena, (size_t)count + 1, sizeof *r->partitions);
     for (enum outage_effect effect = OUTAGE_OFFLINE; r->partition_count < count; effect--) {
-        for (int i = 0; i < m->topic_count; i++) {
-            FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-                struct outage_partition predicted = outage_predict(&r->outage, p);
-                if (predicted.effect == effect) {
-                    r->partitions[r->partition_count++] =
-                        (struct outage_partition_risk){.partition = p, .predicted = predicted};
-                }
+        FOR_EACH_PARTITION(p, m) {
+            struct outage_partition predicted = outage_predict(&r->outage, p);
+            if (predicted.effect == effect) {
+                r->partitions[r->partition_count++] =
+                    (struct outage_partition_risk){.partition = p, .predicted = predicted};
             }
         }
     }
@@ -114,12 +112,10 @@ static void note_unlisted_partitions(struct outage_report *r, struct arena *aren
 {
     const struct model *m = r->outage.model;
     int later = 0;
-    for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            if (outage_predict(&r->outage, p).effect == OUTAGE_NONE) {
-                r->faulty_count += model_partition_fault(p) >= MODEL_UNDER_MIN_ISR;
-                later += model_is_reassigning(p) && !outage_target_survives(&r->outage, p);
-            }
+    FOR_EACH_PARTITION(p, m) {
+        if (outage_predict(&r->outage, p).effect == OUTAGE_NONE) {
+            r->faulty_count += model_partition_fault(p) >= MODEL_UNDER_MIN_ISR;
+            later += model_is_reassigning(p) && !outage_target_survives(&r->outage, p);
         }
     }
     if (r->faulty_count > 0) {

@@ -20,4 +20,9 @@
 #include "common/base/mem.h"
 #include "common/base/str.h"
 
+static inline char *arena_strdup_or_null(struct arena *a, const char *s)
+{
+    return s == NULL ? NULL : arena_strdup(a, s);
+}
+
 #endif

@@ -168,7 +168,7 @@ static enum model_trend trend_of(const struct time_series *t, int64_t noise)
     }
     int64_t from = t->points[time_series_window(t, TREND_WINDOW_MS, TREND_POINTS)].value;
     int64_t to = t->points[t->count - 1].value;
-    int64_t larger = from > to ? from : to;
+    int64_t larger = MAX(from, to);
     int64_t slack = larger / 20;
     slack = model_known(noise) && noise > slack ? noise : slack;
     if (to - from > slack) {
@@ -290,8 +290,8 @@ static int64_t update_counter(struct trends *h, const struct model *m,
         /* Idle samples are not stored. Without one at the start of the window, a single record
          * would count as if it arrived in every poll. */
         int64_t idle_ms = p->sampled_ms - RATE_WINDOW_MS;
-        idle_ms = idle_ms > m->first_ms ? idle_ms : m->first_ms;
-        add_monotonic(h, t, idle_ms < c.before_ms ? idle_ms : c.before_ms, c.before);
+        idle_ms = MAX(idle_ms, m->first_ms);
+        add_monotonic(h, t, MIN(idle_ms, c.before_ms), c.before);
     }
     if (c.before_ms != 0) {
         add_monotonic(h, t, c.before_ms, c.before);
@@ -495,7 +495,7 @@ static int64_t commit_swing(const struct time_series *sums)
     for (int i = time_series_window(sums, TREND_WINDOW_MS, TREND_POINTS) + 1; i < sums->count;
          i++) {
         int64_t change = sums->points[i].value - sums->points[i - 1].value;
-        rise = change > rise ? change : rise;
+        rise = MAX(change, rise);
         fall = -change > fall ? -change : fall;
     }
     return rise > 0 && fall > 0 ? model_sum(rise, fall) : 0;
@@ -528,7 +528,7 @@ static void update_group(struct trends *h, struct model *draft, struct model_gro
     const struct model_offset *largest = NULL;
     FOR_EACH_MUTABLE(o, g->offsets, g->offset_count) {
         update_time_lag(h, draft, o);
-        g->lag_ms = o->lag_ms > g->lag_ms ? o->lag_ms : g->lag_ms;
+        g->lag_ms = MAX(o->lag_ms, g->lag_ms);
         largest = largest == NULL || o->lag > largest->lag ? o : largest;
     }
     /* The other partitions say nothing about a backlog that is older than the history. */

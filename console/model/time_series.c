@@ -38,7 +38,7 @@ void time_series_add(struct time_series *t, int64_t at_ms, int64_t value, int ma
     }
     if (t->count == t->capacity) {
         t->capacity = t->capacity == 0 ? FIRST_CAPACITY : t->capacity * 2;
-        t->capacity = t->capacity > max_points ? max_points : t->capacity;
+        t->capacity = MIN(t->capacity, max_points);
         t->points = mem_realloc(t->points, (size_t)t->capacity * sizeof *t->points);
     }
     ASSERT(t->count < t->capacity && t->capacity <= TIME_SERIES_MAX_POINTS);

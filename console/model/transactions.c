@@ -64,8 +64,7 @@ int64_t transaction_age_ms(const struct model *m, const struct model_transaction
             since_ms = p->last_record_ms;
         }
     }
-    return t->status == TRANSACTION_IDLE ? MODEL_NONE
-                                         : model_age_ms(m, since_ms > 0 ? since_ms : 0);
+    return t->status == TRANSACTION_IDLE ? MODEL_NONE : model_age_ms(m, MAX(since_ms, 0));
 }
 
 const char *transaction_status_name(enum transaction_status status)

@@ -199,7 +199,7 @@ enum err avro_json_decode(const struct avro_schema *schema, struct wire_bytes da
     size_t limit = BASE_OUTPUT_BYTES + (size_t)data.size * MAX_EXPANSION;
     struct decoder d = {.in = wire_in_of(data.data, (size_t)data.size),
                         .out = out,
-                        .max_output_bytes = limit < MAX_OUTPUT_BYTES ? limit : MAX_OUTPUT_BYTES};
+                        .max_output_bytes = MIN(limit, MAX_OUTPUT_BYTES)};
     out->size = 0;
     if (schema->root->kind == AVRO_BYTES) {
         decode_top_level_bytes(&d, schema->root);

@@ -15,7 +15,7 @@ struct prefix {
 
 static struct prefix prefix_of(struct wire_bytes data, int32_t max_bytes)
 {
-    return (struct prefix){data.data, data.size < max_bytes ? data.size : max_bytes, data.size};
+    return (struct prefix){data.data, MIN(data.size, max_bytes), data.size};
 }
 
 const char *record_format_name(enum record_format format)

@@ -26,7 +26,7 @@ bool position_parse(const char *word, int64_t now_ms, struct position *out)
         out->kind = POSITION_OFFSET;
     } else if (time_parse(word, now_ms, &out->value)) {
         /* ListOffsets gives special meanings to negative times. */
-        *out = (struct position){POSITION_TIME, out->value < 0 ? 0 : out->value};
+        *out = (struct position){POSITION_TIME, MAX(out->value, 0)};
     } else {
         return strcmp(word, "latest") == 0;
     }

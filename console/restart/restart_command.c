@@ -43,7 +43,7 @@ bool restart_command_rejects(const char *command, const struct restart_node *nod
 
 static bool skip_prefix(const char **at, const char *prefix)
 {
-    bool matches = strncmp(*at, prefix, strlen(prefix)) == 0;
+    bool matches = starts_with(*at, prefix);
     *at += matches ? strlen(prefix) : 0;
     return matches;
 }

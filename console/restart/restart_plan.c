@@ -17,20 +17,15 @@ const char *restart_step_name(enum restart_step step)
     return names[step];
 }
 
-static const char *copy_text(struct restart_plan *plan, const char *text)
-{
-    return text == NULL ? NULL : arena_strdup(&plan->arena, text);
-}
-
 static void add_node(struct restart_plan *plan, const struct model *m, int32_t id)
 {
     const struct model_broker *b = model_find_broker(m, id);
     const struct model_voter *v = model_find_voter(m, id);
     struct restart_node *node = &plan->nodes[plan->node_count++];
     *node = (struct restart_node){.id = id, .is_broker = b != NULL};
-    node->host = copy_text(plan, b != NULL ? b->host : v->host);
+    node->host = arena_strdup_or_null(&plan->arena, b != NULL ? b->host : v->host);
     node->port = b != NULL ? b->port : v->port;
-    node->rack = copy_text(plan, b != NULL ? b->rack : NULL);
+    node->rack = arena_strdup_or_null(&plan->arena, b != NULL ? b->rack : NULL);
 }
 
 static int compare_racks(const struct restart_node *a, const struct restart_node *b)
@@ -91,7 +86,8 @@ enum err restart_plan_select(struct restart_plan *plan, const struct model *m, c
         return e;
     }
     bool is_all = rack == NULL && ids == NULL;
-    plan->cluster_id = copy_text(plan, m->cluster_id == NULL ? "" : m->cluster_id);
+    plan->cluster_id =
+        arena_strdup_or_null(&plan->arena, m->cluster_id == NULL ? "" : m->cluster_id);
     plan->nodes = arena_array(&plan->arena, (size_t)(m->broker_count + m->quorum.node_count) + 1,
                               sizeof *plan->nodes);
     for (int i = 0; i < m->broker_count; i++) {
@@ -160,12 +156,10 @@ static struct split_impact split_impact(struct outage o)
     split.lasting.loses_quorum = o.loses_quorum && o.voters_left == voters - 1;
     split.temporary.loses_quorum = o.loses_quorum && !split.lasting.loses_quorum;
     o.loses_quorum = false; /* Otherwise it would hide the partitions' own lack of replicas. */
-    for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            struct outage_partition predicted = outage_predict(&o, p);
-            bool lasts = predicted.effect != OUTAGE_NONE && is_at_full_strength(m, p);
-            outage_count(lasts ? &split.lasting : &split.temporary, predicted);
-        }
+    FOR_EACH_PARTITION(p, m) {
+        struct outage_partition predicted = outage_predict(&o, p);
+        bool lasts = predicted.effect != OUTAGE_NONE && is_at_full_strength(m, p);
+        outage_count(lasts ? &split.lasting : &split.temporary, predicted);
     }
     return split;
 }
@@ -259,11 +253,9 @@ bool restart_must_wait(const struct restart_plan *plan, const struct restart_nod
 int restart_count_lagging(const struct model *m, int32_t broker)
 {
     int count = 0;
-    for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            const struct model_replica *r = model_find_replica(p, broker);
-            count += r != NULL && p->leader != MODEL_NO_BROKER && model_replica_is_missing(r);
-        }
+    FOR_EACH_PARTITION(p, m) {
+        const struct model_replica *r = model_find_replica(p, broker);
+        count += r != NULL && p->leader != MODEL_NO_BROKER && model_replica_is_missing(r);
     }
     return count;
 }

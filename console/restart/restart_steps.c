@@ -168,8 +168,8 @@ static bool is_dependable_voter(const struct model *m, int32_t node)
 
 static bool is_listed_as_down(const struct restart_node *node, const struct model *m)
 {
-    const struct model_broker *b = model_find_broker(m, node->id);
-    return node->is_broker ? b == NULL || !b->alive : !is_dependable_voter(m, node->id);
+    return node->is_broker ? !model_broker_is_alive(m, node->id)
+                           : !is_dependable_voter(m, node->id);
 }
 
 /* A closed connection alone could be a network fault. It has to suffice for a controller, which can

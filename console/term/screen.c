@@ -461,7 +461,7 @@ static void put_base64(struct bytes *to, const char *text)
     static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     for (size_t left = strlen(text); left > 0;) {
         unsigned char three[3] = {0};
-        size_t size = left < 3 ? left : 3;
+        size_t size = MIN(left, 3);
         memcpy(three, text, size);
         char four[4] = {digits[three[0] >> 2], digits[(three[0] & 3) << 4 | three[1] >> 4],
                         size < 2 ? '=' : digits[(three[1] & 15) << 2 | three[2] >> 6],

@@ -66,8 +66,7 @@ bool tty_has_xterm_extensions(void)
     static const char *const kinds[] = {"xterm",     "tmux", "screen", "rxvt",
                                         "alacritty", "foot", "wezterm"};
     const char *term = getenv("TERM");
-    return term != NULL &&
-           ARRAY_ANY(kind, kinds, ARRAY_LENGTH(kinds), strncmp(term, *kind, strlen(*kind)) == 0);
+    return term != NULL && ARRAY_ANY(kind, kinds, ARRAY_LENGTH(kinds), starts_with(term, *kind));
 }
 
 /* ON saves the window title and enables bracketed paste. OFF reverses both. */

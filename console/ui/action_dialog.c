@@ -239,13 +239,11 @@ static bool name_broker(struct ui *ui, char name[PROMPT_MAX_BYTES])
 static bool is_evacuated(const struct model *m, int32_t broker)
 {
     bool has_replica = false;
-    for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            if (p->replica_count > 1 && (p->leader == broker || p->replicas[0].broker == broker)) {
-                return false;
-            }
-            has_replica |= p->replica_count > 1 && model_find_replica(p, broker) != NULL;
+    FOR_EACH_PARTITION(p, m) {
+        if (p->replica_count > 1 && (p->leader == broker || p->replicas[0].broker == broker)) {
+            return false;
         }
+        has_replica |= p->replica_count > 1 && model_find_replica(p, broker) != NULL;
     }
     return has_replica;
 }
@@ -423,7 +421,7 @@ static const char *change_id(const struct ui *ui, const char *const words[], int
 
 static bool takes(const struct command *c, const char *first_arguments)
 {
-    return strncmp(c->synopsis, first_arguments, strlen(first_arguments)) == 0;
+    return starts_with(c->synopsis, first_arguments);
 }
 
 /* Tells "earliest my-topic" from "my-group earliest": on a group screen, the first of two arguments

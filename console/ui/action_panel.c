@@ -282,7 +282,7 @@ bool action_panel_is_open(const struct action_panel *p, const struct action *a)
 /* If `key` is a navigation key, scrolls the list of planned changes and returns true. */
 static bool scroll(struct action_panel *p, const struct action *a, int key)
 {
-    int page = p->page > 1 ? p->page : 1;
+    int page = MAX(p->page, 1);
     int last = action_row_count(a) - page;
     int top = p->row_top;
     switch ((int)keys_lookup(key)) {
@@ -307,8 +307,8 @@ static bool scroll(struct action_panel *p, const struct action *a, int key)
     default:
         return false;
     }
-    top = top > last ? last : top;
-    p->row_top = top < 0 ? 0 : top;
+    top = MIN(top, last);
+    p->row_top = MAX(top, 0);
     return true;
 }
 
@@ -435,7 +435,7 @@ void action_panel_mark_drawn(struct action_panel *p, const struct action *a, boo
     int last = count > rows ? count - rows : 0;
     p->page = rows;
     /* Clamp the scroll position, in case the terminal was enlarged. */
-    p->row_top = p->row_top > last ? last : p->row_top;
+    p->row_top = MIN(p->row_top, last);
     int seen = p->row_top + rows < count ? p->row_top + rows : count;
-    p->rows_seen = seen > p->rows_seen ? seen : p->rows_seen;
+    p->rows_seen = MAX(seen, p->rows_seen);
 }

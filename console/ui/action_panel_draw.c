@@ -265,8 +265,8 @@ int action_panel_draw(struct ui *ui, struct screen *s, int top)
     int rows = screen_rows(s);
     int count = action_row_count(a);
     /* Each planned change takes at least one line, so list no more than the screen height. */
-    int available = count < rows ? count : rows;
-    int min_changes = available < MIN_VISIBLE_CHANGES ? available : MIN_VISIBLE_CHANGES;
+    int available = MIN(count, rows);
+    int min_changes = MIN(available, MIN_VISIBLE_CHANGES);
     struct panel p = {.s = s,
                       .state = &ui->panel,
                       .columns = screen_columns(s),

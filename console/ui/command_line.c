@@ -161,7 +161,7 @@ void command_run(struct ui *ui, const char *text)
     enum view_id id;
     bool ran = true;
     /* Advice is written for a shell. */
-    text += strncmp(text, "barnabas ", strlen("barnabas ")) == 0 ? strlen("barnabas ") : 0;
+    text += starts_with(text, "barnabas ") ? strlen("barnabas ") : 0;
     command_split(text, &w);
     if (w.count == 0) {
         return;

@@ -33,10 +33,10 @@ static bool omits_target(const struct ui *ui, const struct command_words *w)
     }
     const char *synopsis = call.command->synopsis;
     const char *first = call.count > 0 ? call.words[0] : "";
-    if (strncmp(synopsis, "GROUP TO", strlen("GROUP TO")) == 0) {
+    if (starts_with(synopsis, "GROUP TO")) {
         return v->ops->resets && model_find_group(v->model, first) == NULL;
     }
-    return strncmp(synopsis, "TOPIC-PARTITION BROKER", strlen("TOPIC-PARTITION BROKER")) == 0 &&
+    return starts_with(synopsis, "TOPIC-PARTITION BROKER") &&
            v->ops->elects == VIEW_ELECTS_PARTITION && strpbrk(first, ":-") == NULL;
 }
 

@@ -157,8 +157,8 @@ void ui_show_contexts(struct ui *ui, const struct view_contexts *contexts)
 
 void ui_set_interval(struct ui *ui, int64_t interval_ms)
 {
-    interval_ms = interval_ms < UI_MIN_INTERVAL_MS ? UI_MIN_INTERVAL_MS : interval_ms;
-    interval_ms = interval_ms > UI_MAX_INTERVAL_MS ? UI_MAX_INTERVAL_MS : interval_ms;
+    interval_ms = MAX(interval_ms, UI_MIN_INTERVAL_MS);
+    interval_ms = MIN(interval_ms, UI_MAX_INTERVAL_MS);
     ui->interval_ms = (int)interval_ms;
     UI_INFORM(ui, "refreshing every %g s", ui->interval_ms / 1000.0);
 }

@@ -27,17 +27,16 @@ static bool same_rows(const struct action_plan *a, const struct action_plan *b)
         const struct action_row *y = &b->rows[i];
         same = strcmp(x->topic, y->topic) == 0 && x->partition == y->partition &&
                x->before == y->before && x->after == y->after &&
-               uuid_equal(&x->topic_id, &y->topic_id) &&
-               action_same_text(x->from_text, y->from_text) &&
-               action_same_text(x->to_text, y->to_text) && action_same_text(x->detail, y->detail) &&
+               uuid_equal(&x->topic_id, &y->topic_id) && str_equal(x->from_text, y->from_text) &&
+               str_equal(x->to_text, y->to_text) && str_equal(x->detail, y->detail) &&
                action_brokers_equal(x->replicas, y->replicas) &&
                action_brokers_equal(x->to_replicas, y->to_replicas) &&
                x->cancel_first == y->cancel_first && x->dir_count == y->dir_count &&
-               action_same_text(x->group, y->group) &&
+               str_equal(x->group, y->group) &&
                (x->skip_reason == NULL) == (y->skip_reason == NULL);
         for (int k = 0; same && k < x->dir_count; k++) {
-            same = action_same_text(x->dirs[k].from, y->dirs[k].from) &&
-                   action_same_text(x->dirs[k].to, y->dirs[k].to);
+            same = str_equal(x->dirs[k].from, y->dirs[k].from) &&
+                   str_equal(x->dirs[k].to, y->dirs[k].to);
         }
     }
     return same;

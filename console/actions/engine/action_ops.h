@@ -168,8 +168,6 @@ const struct action_ops *action_ops_of(const struct action *a);
 /* Returns the name to display for the node that the action is waiting on, such as "the active
  * controller". */
 const char *action_awaited_node(const struct action *a);
-/* Compares two strings, either of which may be NULL. */
-bool action_same_text(const char *a, const char *b);
 /* Adds a labelled line to the preview and returns its empty text buffer. */
 char *action_add_detail(struct action_plan *plan, const char *label);
 /* Formats a broker as "3@host:9092", sanitized for display. */
@@ -233,6 +231,9 @@ const char *action_resource_advice(int16_t code);
 const char *action_reassign_advice(int16_t code);
 /* Returns the partition's current assignment, allocated in the plan's arena. */
 struct action_brokers action_replicas_of(struct action_plan *plan, const struct model_partition *p);
+/* Returns the assignment without the replicas that an ongoing reassignment adds. */
+struct action_brokers action_original_replicas(struct action_plan *plan,
+                                               const struct model_partition *p);
 /* Returns the assignment that the partition will have once any ongoing reassignment completes. */
 struct action_brokers action_target_replicas(struct action_plan *plan,
                                              const struct model_partition *p);
@@ -250,6 +251,8 @@ void action_set_missing_group_error(const struct model *m, const char *group,
 /* Returns true if the target group's members and offsets were fetched at or after `since_ms`. */
 bool action_group_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
                         char why[TEXT_MAX]);
+/* Appends the replicas, with those that a reassignment adds and removes, as in "2,+4,-1". */
+void action_format_replicas(char text[TEXT_MAX], const struct model_partition *p);
 /* Appends the broker ids, as in "1,2,3". */
 void action_brokers_list(char text[TEXT_MAX], struct action_brokers b);
 

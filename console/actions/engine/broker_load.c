@@ -44,13 +44,11 @@ void broker_load_project(struct action_plan *plan, const struct model *m)
 {
     plan->loads = arena_array(&plan->arena, (size_t)m->broker_count + 1, sizeof *plan->loads);
     plan->load_count = m->broker_count;
-    for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            int64_t bytes = planning_partition_bytes(p);
-            load_of(plan, m, p->leader)->before.leaders++;
-            for (int k = 0; k < p->replica_count; k++) {
-                add_replica(&load_of(plan, m, p->replicas[k].broker)->before, bytes, 1);
-            }
+    FOR_EACH_PARTITION(p, m) {
+        int64_t bytes = planning_partition_bytes(p);
+        load_of(plan, m, p->leader)->before.leaders++;
+        for (int k = 0; k < p->replica_count; k++) {
+            add_replica(&load_of(plan, m, p->replicas[k].broker)->before, bytes, 1);
         }
     }
     for (int i = 0; i < plan->load_count; i++) {
@@ -72,9 +70,9 @@ void broker_load_project(struct action_plan *plan, const struct model *m)
 
 static void raise_to(struct broker_totals *most, const struct broker_totals *t)
 {
-    most->bytes = t->bytes > most->bytes ? t->bytes : most->bytes;
-    most->replicas = t->replicas > most->replicas ? t->replicas : most->replicas;
-    most->leaders = t->leaders > most->leaders ? t->leaders : most->leaders;
+    most->bytes = MAX(t->bytes, most->bytes);
+    most->replicas = MAX(t->replicas, most->replicas);
+    most->leaders = MAX(t->leaders, most->leaders);
 }
 
 char *broker_load_line(const struct action_plan *plan, int index, int columns, char out[TEXT_MAX])
@@ -125,7 +123,7 @@ void broker_load_size_row(struct action_row *row, const struct model *m,
     for (int i = 0; tiering_applies(p) && i < row->to_replicas.count; i++) {
         if (action_row_adds(row, row->to_replicas.ids[i])) {
             int64_t bytes = tiering_bytes_to_copy(m, p, row->to_replicas.ids[i]);
-            most_copied = bytes > most_copied ? bytes : most_copied;
+            most_copied = MAX(bytes, most_copied);
         }
     }
     row->skipped_bytes = most_copied >= 0 ? row->size_bytes - most_copied : 0;

@@ -28,15 +28,14 @@ static void measure_row(struct action_row *row, const struct model *m)
             copied = model_sum(copied, whole ? size_bytes : r->size_bytes);
         }
     }
-    row->copied_bytes = copied > row->copied_bytes ? copied : row->copied_bytes;
+    row->copied_bytes = MAX(copied, row->copied_bytes);
 }
 
 int32_t copy_progress_find_dead_destination(const struct action_row *row, const struct model *m)
 {
     for (int i = 0; i < row->to_replicas.count && !row->is_reverted && !row->cancel_first; i++) {
         int32_t id = row->to_replicas.ids[i];
-        const struct model_broker *b = model_find_broker(m, id);
-        if (action_row_adds(row, id) && (b == NULL || !b->alive)) {
+        if (action_row_adds(row, id) && !model_broker_is_alive(m, id)) {
             return id;
         }
     }
@@ -78,7 +77,7 @@ static double end_batch(struct channel *channels, int count)
     double longest = 0;
     for (int i = 0; i < count; i++) {
         double seconds = channels[i].bytes / channels[i].bytes_per_s;
-        longest = seconds > longest ? seconds : longest;
+        longest = MAX(seconds, longest);
         channels[i].bytes = 0;
     }
     return longest + BATCH_OVERHEAD_S;
@@ -89,8 +88,7 @@ static double predict_seconds(const struct action *a, const struct model *m)
 {
     int count = m->broker_count * THROTTLE_SIDES;
     struct channel *channels = mem_array((size_t)count + 1, sizeof *channels);
-    int64_t assumed =
-        a->throttle.rate > ASSUMED_BYTES_PER_S ? a->throttle.rate : ASSUMED_BYTES_PER_S;
+    int64_t assumed = MAX(a->throttle.rate, ASSUMED_BYTES_PER_S);
     double seconds = 0;
     int rows = 0;
     for (int i = 0; i < count; i++) {

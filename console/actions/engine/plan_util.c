@@ -62,26 +62,35 @@ bool action_reassignments_fresh(const struct action_spec *spec, const struct mod
            moves->read_ms >= since_ms;
 }
 
-struct action_brokers action_replicas_of(struct action_plan *plan, const struct model_partition *p)
+static struct action_brokers select_replicas(struct action_plan *plan,
+                                             const struct model_partition *p, bool with_adding,
+                                             bool with_removing)
 {
     int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
-    for (int i = 0; i < p->replica_count; i++) {
-        ids[i] = p->replicas[i].broker;
+    int count = 0;
+    FOR_EACH(r, p->replicas, p->replica_count) {
+        if ((with_adding || !r->adding) && (with_removing || !r->removing)) {
+            ids[count++] = r->broker;
+        }
     }
-    return (struct action_brokers){ids, p->replica_count};
+    return (struct action_brokers){ids, count};
+}
+
+struct action_brokers action_original_replicas(struct action_plan *plan,
+                                               const struct model_partition *p)
+{
+    return select_replicas(plan, p, false, true);
+}
+
+struct action_brokers action_replicas_of(struct action_plan *plan, const struct model_partition *p)
+{
+    return select_replicas(plan, p, true, true);
 }
 
 struct action_brokers action_target_replicas(struct action_plan *plan,
                                              const struct model_partition *p)
 {
-    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
-    int count = 0;
-    for (int i = 0; i < p->replica_count; i++) {
-        if (!p->replicas[i].removing) {
-            ids[count++] = p->replicas[i].broker;
-        }
-    }
-    return (struct action_brokers){ids, count};
+    return select_replicas(plan, p, true, false);
 }
 
 bool action_has_target_replicas(const struct model_partition *p, struct action_brokers order)
@@ -352,8 +361,8 @@ struct action_row *action_resource_row(struct action_plan *plan, const char *nam
         .partition = -1,
         .before = MODEL_NONE,
         .after = MODEL_NONE,
-        .from_text = from == NULL ? NULL : arena_strdup(&plan->arena, from),
-        .to_text = to == NULL ? NULL : arena_strdup(&plan->arena, to),
+        .from_text = arena_strdup_or_null(&plan->arena, from),
+        .to_text = arena_strdup_or_null(&plan->arena, to),
     };
     plan->change_count++;
     return row;
@@ -448,11 +457,6 @@ bool action_verify_partition_count(const struct model *m, const char *topic, int
     return t != NULL && (count < 0 || t->partition_count == count);
 }
 
-bool action_same_text(const char *a, const char *b)
-{
-    return a == NULL || b == NULL ? a == b : strcmp(a, b) == 0;
-}
-
 bool action_brokers_equal(struct action_brokers a, struct action_brokers b)
 {
     bool same = a.count == b.count;
@@ -526,4 +530,16 @@ void action_format_omission(const struct action_omission *o, char out[TEXT_MAX])
         text_add(out, "-%d", (int)o->partition);
     }
     text_add(out, "  left out: %s", TEXT_SAFE(o->reason));
+}
+
+void action_format_replicas(char text[TEXT_MAX], const struct model_partition *p)
+{
+    for (int i = 0; i < p->replica_count; i++) {
+        const struct model_replica *r = &p->replicas[i];
+        text_add(text, "%s%s%d", i == 0 ? "" : ",",
+                 r->adding     ? "+"
+                 : r->removing ? "-"
+                               : "",
+                 (int)r->broker);
+    }
 }

@@ -57,7 +57,7 @@ bool replica_dirs_reached(const struct action_row *row, const struct model *m, b
     FOR_EACH(move, row->dirs, row->dir_count) {
         struct replica_location at = replica_dirs_locate(row, m, move->broker);
         if (move->to != NULL && (with_new || move->from != NULL) &&
-            (at.dir == NULL || at.future != NULL || !action_same_text(at.dir->path, move->to))) {
+            (at.dir == NULL || at.future != NULL || !str_equal(at.dir->path, move->to))) {
             return false;
         }
     }
@@ -68,7 +68,7 @@ bool replica_dirs_copying(const struct action_row *row, const struct model *m)
 {
     FOR_EACH(move, row->dirs, row->dir_count) {
         struct replica_location at = replica_dirs_locate(row, m, move->broker);
-        if (at.future != NULL && action_same_text(at.future_dir->path, move->to)) {
+        if (at.future != NULL && str_equal(at.future_dir->path, move->to)) {
             return true;
         }
     }

@@ -37,9 +37,7 @@ bool throttle_has_rate(const struct model *m, int32_t broker, int64_t rate)
 /* Returns true if the broker has its own limit for moves between its log directories. */
 static bool has_dir_rate(const struct model *m, int32_t broker)
 {
-    const struct model_settings *s = model_find_settings(m, NULL, broker);
-    const struct model_setting *rate =
-        s == NULL ? NULL : model_find_setting(s, DIR_MOVE_THROTTLE_CONFIG);
+    const struct model_setting *rate = model_broker_setting(m, broker, DIR_MOVE_THROTTLE_CONFIG);
     return rate != NULL && rate->set;
 }
 

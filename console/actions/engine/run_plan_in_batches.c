@@ -514,7 +514,7 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
         return BATCH_STEP_SEND;
     }
     if (!applied) {
-        int64_t since_ms = a->copied_ms > a->response_ms ? a->copied_ms : a->response_ms;
+        int64_t since_ms = MAX(a->copied_ms, a->response_ms);
         if (m->taken_ms - since_ms > ACTION_VERIFY_TIMEOUT_MS) {
             text_add(why, "cluster metadata still does not show the change %d s after %s",
                      ACTION_VERIFY_TIMEOUT_MS / 1000,

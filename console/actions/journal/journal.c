@@ -108,6 +108,12 @@ static bool is_resume(const struct action *a)
     return a->spec.entry != NULL && !a->spec.undo;
 }
 
+static json_t *describe_change(const char *kind, const char *cluster_id, const char *bootstrap)
+{
+    return json_pack("{so so so}", "cluster_id", json_text_encode(cluster_id), "bootstrap_servers",
+                     json_text_encode(bootstrap), "action", json_text_encode(kind));
+}
+
 static json_t *head_of(const struct journal *l, const struct action *a)
 {
     json_t *o = new_event_line("plan", l->id);
@@ -119,9 +125,7 @@ static json_t *head_of(const struct journal *l, const struct action *a)
                                   json_string(journal_phase_name((enum action_phase)phase)));
         }
     }
-    journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    journal_set(o, "bootstrap_servers", json_text_encode(a->bootstrap));
-    journal_set(o, "action", json_text_encode(action_name(a)));
+    json_object_update_new(o, describe_change(action_name(a), a->cluster_id, a->bootstrap));
     journal_set(o, "title", json_text_encode(a->plan.title));
     journal_set(o, "phases", changes);
     journal_set(o, "reversible", json_boolean(action_reversible(a)));
@@ -179,9 +183,8 @@ static enum err write_plan(struct journal *l, const struct action *a, struct err
         e = journal_append_unsynced(l->plan_fd, row_of(a, i), l->id, text);
     }
     if (e == ERR_NONE) {
-        json_t *o = json_object();
-        journal_set(o, "planned", json_integer(a->plan.row_count));
-        e = journal_append(l->plan_fd, o, l->id, text);
+        e = journal_append(l->plan_fd, json_pack("{si}", "planned", a->plan.row_count), l->id,
+                           text);
     }
     return e;
 }
@@ -299,9 +302,7 @@ static json_t *audit_line(const struct journal *l, const struct action *a, const
     snprintf(inverse, sizeof inverse, "barnabas change undo %s", l->id);
     json_t *o = new_event_line("id", l->id);
     journal_set(o, "event", json_text_encode(event));
-    journal_set(o, "cluster_id", json_text_encode(a->cluster_id));
-    journal_set(o, "bootstrap_servers", json_text_encode(a->bootstrap));
-    journal_set(o, "action", json_text_encode(action_name(a)));
+    json_object_update_new(o, describe_change(action_name(a), a->cluster_id, a->bootstrap));
     journal_set(o, "title", json_text_encode(a->plan.title));
     journal_set(o, "group",
                 a->spec.group[0] == '\0' ? json_null() : json_text_encode(a->spec.group));
@@ -353,12 +354,6 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
         write_syslog(l, a, LOG_NOTICE, "sending");
     }
     return e;
-}
-
-static json_t *describe_change(const char *kind, const char *cluster_id, const char *bootstrap)
-{
-    return json_pack("{so so so}", "cluster_id", json_text_encode(cluster_id), "bootstrap_servers",
-                     json_text_encode(bootstrap), "action", json_text_encode(kind));
 }
 
 static enum err audit_without_plan(const struct journal *l, json_t *change, const char *title,
@@ -467,6 +462,14 @@ static const char *result_of(const struct action_response *response)
     return response->not_sent ? "not sent" : "unknown";
 }
 
+static void append_or_log(const struct journal *l, const struct action *a, json_t *line)
+{
+    struct err_text text;
+    if (journal_append(l->plan_fd, line, l->id, &text) != ERR_NONE) {
+        write_syslog(l, a, LOG_ERR, text.text);
+    }
+}
+
 void journal_write_response(struct journal *l, const struct action *a,
                             const struct action_response *response)
 {
@@ -494,14 +497,11 @@ void journal_write_response(struct journal *l, const struct action *a,
     if (a->plan.is_intent && why == NULL && batch_is_last_request(a)) {
         journal_set(line, "end", json_string("submitted"));
     }
-    if (journal_append(l->plan_fd, line, l->id, &text) != ERR_NONE) {
-        write_syslog(l, a, LOG_ERR, text.text);
-    }
+    append_or_log(l, a, line);
 }
 
 static void write_end(const struct journal *l, const struct action *a, const char *status)
 {
-    struct err_text text;
     struct action_progress t = action_progress(a);
     json_t *o = new_event_line("ended", l->id);
     journal_set(o, "end", json_text_encode(status));
@@ -516,9 +516,7 @@ static void write_end(const struct journal *l, const struct action *a, const cha
         }
     }
     journal_set(o, "failed_rows", failed_rows);
-    if (journal_append(l->plan_fd, o, l->id, &text) != ERR_NONE) {
-        write_syslog(l, a, LOG_ERR, text.text);
-    }
+    append_or_log(l, a, o);
 }
 
 /* Appends a final status to the journal file of the earlier action `id`. `undone_by` is the id of
@@ -550,14 +548,11 @@ static void end_earlier(struct journal *l, const struct action *a, const char *i
 /* Records the moves that the controller has made. One line replaces all rows, or none. */
 static void write_moves(const struct journal *l, const struct action *a)
 {
-    struct err_text text;
     json_t *moves = json_array();
     for (int i = 0; i < a->plan.row_count; i++) {
         json_array_append_new(moves, row_of(a, i));
     }
-    if (journal_append(l->plan_fd, json_pack("{so}", "moves", moves), l->id, &text) != ERR_NONE) {
-        write_syslog(l, a, LOG_ERR, text.text);
-    }
+    append_or_log(l, a, json_pack("{so}", "moves", moves));
 }
 
 void journal_write_outcome(struct journal *l, const struct action *a)

@@ -321,7 +321,7 @@ static struct action_brokers brokers_of(struct arena *a, const json_t *o, const 
 {
     const json_t *list = json_object_get(o, name);
     size_t count = json_array_size(list);
-    count = count > ACTION_MAX_REPLICAS ? ACTION_MAX_REPLICAS : count;
+    count = MIN(count, ACTION_MAX_REPLICAS);
     int32_t *ids = arena_array(a, count + 1, sizeof *ids);
     for (size_t i = 0; i < count; i++) {
         ids[i] = id_of(json_integer_value(json_array_get(list, i)));

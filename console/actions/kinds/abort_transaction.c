@@ -64,8 +64,7 @@ static void plan_markers(struct action_plan *plan, const struct model *m,
                                   .first_offset = p->first_offset,
                                   .producer_id = t->producer_id,
                                   .producer_epoch = (int16_t)p->producer_epoch,
-                                  .coordinator_epoch =
-                                      p->coordinator_epoch < 0 ? 0 : p->coordinator_epoch};
+                                  .coordinator_epoch = MAX(p->coordinator_epoch, 0)};
         struct action_row *row = action_resource_row(
             plan, arena_printf(&plan->arena, "%s-%d", p->topic, (int)p->partition), NULL,
             arena_printf(&plan->arena, "abort marker for offset %lld, epoch %d, on broker %d",

@@ -169,7 +169,7 @@ static bool may_delete_records(const char *key, const char *from, const char *to
         return adds_policy(from, to, "compact") || adds_policy(from, to, "delete");
     }
     if (strcmp(key, "remote.storage.enable") == 0) {
-        return !action_same_text(from, "false") && (to == NULL || strcasecmp(to, "true") != 0);
+        return !str_equal(from, "false") && (to == NULL || strcasecmp(to, "true") != 0);
     }
     for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++) {
         if (strcmp(key, bounds[i]) == 0) {
@@ -220,9 +220,9 @@ static void add_inherited_values(struct action_plan *plan, struct action_row *ro
 static const char *own_value(const struct action_spec *spec, const struct model_setting *now)
 {
     if (now == NULL || is_cluster_wide(spec)) {
-        return now == NULL                                                  ? NULL
-               : now->sensitive && action_same_text(now->source, "cluster") ? HIDDEN
-                                                                            : now->cluster_value;
+        return now == NULL                                           ? NULL
+               : now->sensitive && str_equal(now->source, "cluster") ? HIDDEN
+                                                                     : now->cluster_value;
     }
     bool elsewhere = resource_of(spec) == CONFIG_RESOURCE_BROKER && now->source != NULL &&
                      strcmp(now->source, "broker") != 0;
@@ -272,7 +272,7 @@ static const struct model_setting *find_setting(const struct action_spec *spec,
     if (now != NULL || resource_of(spec) != CONFIG_RESOURCE_BROKER) {
         return now;
     }
-    if (strncmp(key, prefix, strlen(prefix)) == 0 && strchr(key + strlen(prefix), '.') != NULL) {
+    if (starts_with(key, prefix) && strchr(key + strlen(prefix), '.') != NULL) {
         const struct model_setting *base =
             model_find_setting(s, strchr(key + strlen(prefix), '.') + 1);
         return base == NULL || base->sensitive ? &unset_secret : &unset;
@@ -300,9 +300,9 @@ struct planner {
 static const char *effective_value(const struct model_settings *s, const char *value)
 {
     bool is_barnabasd = s->loggers && s->count == 1;
-    return is_barnabasd && action_same_text(value, "TRACE")   ? "DEBUG"
-           : is_barnabasd && action_same_text(value, "FATAL") ? "ERROR"
-                                                              : value;
+    return is_barnabasd && str_equal(value, "TRACE")   ? "DEBUG"
+           : is_barnabasd && str_equal(value, "FATAL") ? "ERROR"
+                                                       : value;
 }
 
 /* Adds one change of the resource that has the configs `s`. `t` is NULL unless that is a topic. */
@@ -349,7 +349,7 @@ static void add_setting(struct planner *pl, const struct model_topic *t,
     add_inherited_values(plan, row, data, now);
     /* Setting a store's path again makes the broker reload it (KIP-226). */
     bool reloads = to != NULL && !pl->spec->undo && strstr(change.key, "store.location") != NULL;
-    if (action_same_text(from, to) && !reloads) {
+    if (str_equal(from, to) && !reloads) {
         row->skip_reason = "unchanged";
         plan->change_count--;
     } else if (data->is_sensitive) {
@@ -646,7 +646,7 @@ static bool verify_config(const struct action *a, const struct model *m, char no
             text_add(now, "%s%s = %s", i == 0 ? "" : ", ", row->topic,
                      value == NULL ? "not set" : TEXT_SAFE(value));
         }
-        matching += s != NULL && action_same_text(value, row->to_text);
+        matching += s != NULL && str_equal(value, row->to_text);
     }
     if (has_pattern(&a->spec)) {
         text_add(now, "%d of %d config%s as planned", matching, a->plan.row_count,
@@ -705,8 +705,7 @@ static struct resource_rows collect_resource(const struct action *a, int first, 
                                              : spec->broker != MODEL_NO_BROKER
                                                  ? arena_printf(arena, "%d", (int)spec->broker)
                                                  : spec->group};
-    while (r.end < a->plan.row_count &&
-           action_same_text(topic_of(&rows[r.end]), topic_of(&rows[first]))) {
+    while (r.end < a->plan.row_count && str_equal(topic_of(&rows[r.end]), topic_of(&rows[first]))) {
         r.end++;
     }
     r.changes.items = arena_array(arena, (size_t)(r.end - first), sizeof *r.changes.items);

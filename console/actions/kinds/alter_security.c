@@ -60,7 +60,7 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
     (void)text;
     for (int kind = 0; spec->entry->row_count > 0 && kind < SECURITY_KINDS; kind++) {
         const char *command = security_kinds[kind].command;
-        if (strncmp(spec->entry->rows[0].topic, command, strlen(command)) == 0) {
+        if (starts_with(spec->entry->rows[0].topic, command)) {
             set_kind(spec, (enum security_kind)kind);
         }
     }
@@ -77,7 +77,7 @@ struct action_row *alter_security_add_row(struct action_plan *plan, const struct
     security_copy_entry(&plan->arena, copy);
     row->data = copy;
     bool sets_password = e->kind == SECURITY_USER && value != NULL;
-    if (!sets_password && action_same_text(row->from_text, value)) {
+    if (!sets_password && str_equal(row->from_text, value)) {
         row->skip_reason = "unchanged";
         plan->change_count--;
     }
@@ -163,7 +163,7 @@ static void review_users(struct action_plan *plan, const struct model *m)
         return;
     }
     plan->irreversible = "brokers never reveal a credential, so the old one cannot be restored";
-    if (action_same_text(principal, m->security.principal)) {
+    if (str_equal(principal, m->security.principal)) {
         warn(plan, "This console logs in as this user, and may be unable to reconnect.");
     }
     warn(plan, "Open connections stay authenticated.");
@@ -279,7 +279,7 @@ static void review_quotas(struct action_plan *plan, const struct model *m)
 {
     (void)m;
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
-        if (action_same_text(entry_of(&plan->rows[0])->entity[i], "*")) {
+        if (str_equal(entry_of(&plan->rows[0])->entity[i], "*")) {
             warn(plan, "A default applies to every client that has no more specific quota.");
         }
     }
@@ -420,7 +420,7 @@ static void add_quotas(struct bytes *out, const struct action *a)
     bytes_printf(out, " --alter");
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
         const char *name = entry_of(a->plan.rows)->entity[i];
-        if (action_same_text(name, "*")) {
+        if (str_equal(name, "*")) {
             bytes_printf(out, " --entity-type %s --entity-default", quota_entities[i].cli_type);
         } else if (name != NULL) {
             kafka_command_option(out, "--entity-type", quota_entities[i].cli_type);
@@ -685,7 +685,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct security_entry *e =
             security_find(m->security.entries[kind_of(&a->spec)], entry_of(row));
-        matching += action_same_text(e == NULL ? NULL : e->value, row->to_text);
+        matching += str_equal(e == NULL ? NULL : e->value, row->to_text);
     }
     if (a->spec.needs_password && a->plan.irreversible != NULL) {
         text_add(now, "a password can be verified only by logging in");

@@ -21,8 +21,8 @@ static int64_t *leaders_of(struct leader_counts *s, int32_t broker)
 
 static bool can_lead(const struct model *m, const struct model_replica *r)
 {
-    const struct model_broker *b = model_find_broker(m, r->broker);
-    return r->in_sync && !r->adding && !r->removing && !r->offline && b != NULL && b->alive;
+    return r->in_sync && !r->adding && !r->removing && !r->offline &&
+           model_broker_is_alive(m, r->broker);
 }
 
 /* Returns true if the replica's broker does not respond. A hung broker stays in the ISR until it is
@@ -95,11 +95,9 @@ static void add_rows(struct action_plan *plan, const struct model *m, int32_t br
         s.leaders[i] = m->brokers[i].leaders;
     }
     action_reserve_rows(plan, m);
-    for (int i = 0; i < m->topic_count; i++) {
-        for (int j = 0; j < m->topics[i].partition_count; j++) {
-            if (is_selected(&m->topics[i].partitions[j], broker)) {
-                add_row(plan, &s, &m->topics[i].partitions[j], broker);
-            }
+    FOR_EACH_PARTITION(p, m) {
+        if (is_selected(p, broker)) {
+            add_row(plan, &s, p, broker);
         }
     }
     mem_free(s.leaders);
@@ -137,7 +135,6 @@ static void describe_changes(struct action_plan *plan)
 static bool plan_evacuation(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)
 {
-    char word[TEXT_MAX];
     text_add(plan->title, "Evacuate the leaders of broker %d", (int)spec->broker);
     if (action_find_broker(spec, m, text) == NULL) {
         return false;
@@ -147,8 +144,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     }
     plan->phases = 1u << ACTION_PHASE_REPLICAS | 1u << ACTION_PHASE_LEADERS;
     plan->needs_verification = true;
-    action_broker_text(m, spec->broker, word);
-    text_add(action_add_detail(plan, "from"), "%s", word);
+    action_broker_text(m, spec->broker, action_add_detail(plan, "from"));
     add_rows(plan, m, spec->broker);
     add_shares(plan, m);
     describe_changes(plan);

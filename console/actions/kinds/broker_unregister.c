@@ -6,17 +6,15 @@ static bool plan_unregister(struct action_plan *plan, const struct action_spec *
                             const struct model *m, struct err_text *text)
 {
     char id[16];
-    char word[TEXT_MAX];
-    const struct model_broker *b = model_find_broker(m, spec->broker);
+    const struct model_broker *b = action_find_broker(spec, m, text);
     if (b == NULL) {
-        return ERR_FAIL(text, false, "broker %d does not exist", (int)spec->broker);
+        return false;
     }
     action_resource_begin(plan, 1);
     snprintf(id, sizeof id, "%d", (int)spec->broker);
     action_resource_row(plan, id, "registered", NULL);
     text_add(plan->title, "Unregister broker %d", (int)spec->broker);
-    action_broker_text(m, spec->broker, word);
-    text_add(action_add_detail(plan, "broker"), "%s", word);
+    action_broker_text(m, spec->broker, action_add_detail(plan, "broker"));
     text_add(action_add_detail(plan, "replicas"), "%" PRId64, b->replicas);
     if (b->alive) {
         text_add(plan->notice, "Cannot unregister a running broker. Stop it first.");

@@ -173,14 +173,11 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 {
     bool applied = true;
     int brokers = 0;
-    int topics = 0;
+    int topics = ARRAY_SUM(int, t, m->topics, m->topic_count, t->throttled);
     for (int i = 0; i < m->broker_count; i++) {
         brokers += model_known(throttle_rate_of(m, m->brokers[i].id, THROTTLE_LEADER));
         applied = applied && (!m->brokers[i].alive ||
                               throttle_has_rate(m, m->brokers[i].id, rate_of(&a->spec)));
-    }
-    for (int i = 0; i < m->topic_count; i++) {
-        topics += m->topics[i].throttled;
     }
     text_add(now, "%d broker%s and %d topic%s are throttled", brokers, action_plural(brokers),
              topics, action_plural(topics));

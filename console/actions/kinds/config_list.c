@@ -96,7 +96,7 @@ bool config_list_check_tiering(const struct config_list *list, const struct mode
             return false;
         }
         const struct model_setting *setting = model_find_setting(s, key);
-        if (setting != NULL && action_same_text(setting->value, "false")) {
+        if (setting != NULL && str_equal(setting->value, "false")) {
             text_add(plan->notice,
                      "Cannot tier the topic: broker %d has %s=false. Configure tiered storage on "
                      "every node and restart it first.",

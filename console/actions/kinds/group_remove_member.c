@@ -16,12 +16,11 @@ static void add_members(struct action_plan *plan, const struct model_group *g, c
 {
     FOR_EACH(member, g->members, g->member_count) {
         if (name == NULL || strcmp(member->member_id, name) == 0 ||
-            action_same_text(member->instance_id, name)) {
+            str_equal(member->instance_id, name)) {
             const char *client =
                 arena_printf(&plan->arena, "client %s on %s", member->client_id, member->host);
             action_resource_row(plan, member->member_id, client, NULL)->detail =
-                member->instance_id == NULL ? NULL
-                                            : arena_strdup(&plan->arena, member->instance_id);
+                arena_strdup_or_null(&plan->arena, member->instance_id);
         }
     }
 }

@@ -42,7 +42,7 @@ static int find_lines(const char *at, const char *end, const char *key, struct j
         }
         bool starts_item = previous == '{' || previous == '[' || previous == ',';
         if (starts_item && depth == 1) {
-            index = strncmp(at + 1, key, strlen(key)) == 0 && at[strlen(key) + 1] == '"' ? 0 : -1;
+            index = starts_with(at + 1, key) && at[strlen(key) + 1] == '"' ? 0 : -1;
             key_line = index == 0 ? line : key_line;
         } else if (starts_item && depth == 2 && f != NULL && index >= 0 && index < f->count) {
             f->entries[index++].line = line;

@@ -128,8 +128,7 @@ enum err offsets_csv_read(const char *path, struct arena *arena, struct offset_l
         return ERR_INVALID;
     }
     struct reader r = {arena_strdup(arena, data), 1};
-    r.at +=
-        strncmp(data, byte_order_mark, strlen(byte_order_mark)) == 0 ? strlen(byte_order_mark) : 0;
+    r.at += starts_with(data, byte_order_mark) ? strlen(byte_order_mark) : 0;
     while (reason == NULL && *r.at != '\0') {
         reason = read_line(&r, &row);
         if (reason == NULL && row.topic != NULL) {

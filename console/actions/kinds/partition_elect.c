@@ -7,13 +7,12 @@ static void validate(struct action_plan *plan, const struct model *m,
                      const struct model_partition *p, int to)
 {
     char *notice = plan->notice;
-    const struct model_broker *b = model_find_broker(m, to);
     if (to == MODEL_NO_BROKER) {
         text_add(notice, "Cannot elect: the partition has no replicas.");
     } else if (model_leader_is_preferred(p)) {
         text_add(notice, "Nothing to do: broker %d is the preferred leader and already leads.", to);
         plan->already_applied = true;
-    } else if (b == NULL || !b->alive) {
+    } else if (!model_broker_is_alive(m, to)) {
         text_add(
             notice,
             "Cannot elect: broker %d is down. Start it, and retry when it has rejoined the ISR.",
@@ -127,11 +126,9 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m)
 {
     action_reserve_rows(plan, m);
-    for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            if (is_selected(spec, p)) {
-                add_row(plan, m, p);
-            }
+    FOR_EACH_PARTITION(p, m) {
+        if (is_selected(spec, p)) {
+            add_row(plan, m, p);
         }
     }
 }

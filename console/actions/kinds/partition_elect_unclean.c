@@ -87,11 +87,9 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
         return;
     }
     survey->partitions = arena_array(&q->arena, (size_t)offline, sizeof *survey->partitions);
-    for (int i = 0; i < m->topic_count; i++) {
-        FOR_EACH(p, m->topics[i].partitions, m->topics[i].partition_count) {
-            if (model_partition_fault(p) == MODEL_OFFLINE && is_selected(spec, p)) {
-                survey->partitions[survey->count++] = replica_logs_of(q, m, p);
-            }
+    FOR_EACH_PARTITION(p, m) {
+        if (model_partition_fault(p) == MODEL_OFFLINE && is_selected(spec, p)) {
+            survey->partitions[survey->count++] = replica_logs_of(q, m, p);
         }
     }
     replica_logs_read(q, m, survey->partitions, survey->count);
@@ -105,12 +103,6 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
     }
 }
 
-static bool is_live(const struct model *m, int64_t broker)
-{
-    const struct model_broker *b = model_find_broker(m, (int32_t)broker);
-    return b != NULL && b->alive;
-}
-
 /* Returns true if the partition has not changed since its logs were read. */
 static bool is_current(const struct partition_logs *logs, const struct model *m,
                        const struct model_partition *p)
@@ -119,7 +111,7 @@ static bool is_current(const struct partition_logs *logs, const struct model *m,
                 p->leader_epoch == logs->leader_epoch && p->replica_count == logs->count;
     for (int i = 0; same && i < logs->count; i++) {
         same = logs->logs[i].broker == p->replicas[i].broker &&
-               logs->logs[i].is_live == is_live(m, p->replicas[i].broker);
+               logs->logs[i].is_live == model_broker_is_alive(m, p->replicas[i].broker);
     }
     return same;
 }
@@ -338,7 +330,7 @@ static enum batch_step advance(struct action *a, const struct model *m, char why
     bool will_elect = step == BATCH_STEP_SEND && a->batch.phase != ACTION_PHASE_ORDER;
     for (int i = a->batch.from; will_elect && i < a->batch.to; i++) {
         const struct action_row *row = &a->plan.rows[i];
-        if (row->skip_reason == NULL && !is_live(m, row->after)) {
+        if (row->skip_reason == NULL && !model_broker_is_alive(m, (int32_t)row->after)) {
             text_add(why, "broker %d went down after the preview", (int)row->after);
             return BATCH_STEP_STOP;
         }

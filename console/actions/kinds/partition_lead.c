@@ -6,13 +6,12 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
                      const struct model *m, const struct model_partition *p)
 {
     const struct model_replica *r = model_find_replica(p, spec->broker);
-    const struct model_broker *b = model_find_broker(m, spec->broker);
     char *notice = plan->notice;
     int id = (int)spec->broker;
     if (r == NULL) {
         text_add(notice, "Cannot change the leader: broker %d has no replica of this partition.",
                  id);
-    } else if (b == NULL || !b->alive) {
+    } else if (!model_broker_is_alive(m, spec->broker)) {
         text_add(notice, "Cannot change the leader: broker %d is down.", id);
     } else if (!r->in_sync) {
         text_add(notice, "Cannot change the leader: broker %d is not in the ISR.", id);
@@ -34,7 +33,6 @@ static void validate(struct action_plan *plan, const struct action_spec *spec,
 static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
                       const struct model *m, struct err_text *text)
 {
-    char word[TEXT_MAX];
     const struct model_partition *p = action_find_partition(spec, m, text);
     text_add(plan->title, "Make broker %d the leader of %s-%d", (int)spec->broker,
              TEXT_SAFE(spec->topic), (int)spec->partition);
@@ -49,8 +47,7 @@ static bool plan_lead(struct action_plan *plan, const struct action_spec *spec,
     row->to_replicas =
         plan->possible ? action_reordered(plan, p, spec->broker, MODEL_NO_BROKER) : row->replicas;
     action_leader_text(m, p, action_add_detail(plan, "from"));
-    action_broker_text(m, spec->broker, word);
-    text_add(action_add_detail(plan, "to"), "%s", word);
+    action_broker_text(m, spec->broker, action_add_detail(plan, "to"));
     char *order = action_add_detail(plan, "replicas");
     action_brokers_list(order, row->replicas);
     if (!action_brokers_equal(row->replicas, row->to_replicas)) {

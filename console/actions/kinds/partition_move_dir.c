@@ -228,9 +228,7 @@ static enum batch_step track_moves(struct action *a, const struct model *m, char
             a->copy.moving++;
             a->copied_ms = b->dirs_read_ms;
             row->size_bytes = at.current->size_bytes;
-            row->copied_bytes =
-                model_sum(0, at.future->size_bytes < row->size_bytes ? at.future->size_bytes
-                                                                     : row->size_bytes);
+            row->copied_bytes = model_sum(0, MIN(at.future->size_bytes, row->size_bytes));
         }
     }
     if (action_progress(a).left == 0) {
@@ -313,15 +311,8 @@ static void add_row(struct admin_request *r, struct alter_replica_log_dirs_reque
         dir->path = wire_str(row->to_text);
         ITEMS_RESERVE(&r->arena, dir->topics, r->plan->row_count);
     }
-    if (dir->topics.count == 0 ||
-        !wire_str_is(dir->topics.items[dir->topics.count - 1].name, row->topic)) {
-        size_t capacity = (size_t)action_rows_of_topic(r->plan, index);
-        dir->topics.items[dir->topics.count++] = (struct alter_replica_log_dirs_request_topic){
-            .name = wire_str(row->topic),
-            .partitions = {arena_array(&r->arena, capacity, sizeof(int32_t)), 0}};
-    }
-    struct alter_replica_log_dirs_request_topic *topic = &dir->topics.items[dir->topics.count - 1];
-    topic->partitions.items[topic->partitions.count++] = row->partition;
+    ADMIN_ADD_PARTITION(r, dir->topics, name, row->topic, action_rows_of_topic(r->plan, index),
+                        row->partition);
 }
 
 static void send_request(struct admin_request *r, const struct action *a)

@@ -25,19 +25,6 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
     return action_spec_set_partition(spec, spec->args[0], text);
 }
 
-/* Appends the replicas with adding and removing ones marked, as in "1,2,+4,-3". */
-static void add_replicas(char text[TEXT_MAX], const struct model_partition *p)
-{
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
-        text_add(text, "%s%s%d", i == 0 ? "" : ",",
-                 r->adding     ? "+"
-                 : r->removing ? "-"
-                               : "",
-                 (int)r->broker);
-    }
-}
-
 static void add_leader(char text[TEXT_MAX], const struct model_partition *p)
 {
     if (p->leader == MODEL_NO_BROKER) {
@@ -130,26 +117,25 @@ static int describe_changes(struct action_plan *plan, struct action_brokers targ
 }
 
 /* Appends warnings that do not block the reassignment. `adds` is the number of new replicas. */
-static void add_warnings(char notice[TEXT_MAX], struct action_brokers target,
+static void add_warnings(struct action_plan *plan, struct action_brokers target,
                          const struct model_partition *p, int adds)
 {
     if (target.count == 0) {
         return;
     }
-    action_warn_replicas(notice, target.count, p->replica_count, p->topic->min_insync);
+    action_warn_replicas(plan->notice, target.count, p->replica_count, p->topic->min_insync);
     if (adds > 0 && action_copy_blocks_writes(p)) {
-        text_add(notice,
-                 "%sWrites with acks=all will fail until the new replicas catch up, because "
+        text_add(action_add_notice(plan),
+                 "Writes with acks=all will fail until the new replicas catch up, because "
                  "min.insync.replicas=%" PRId64 ".",
-                 notice[0] == '\0' ? "" : " ", p->topic->min_insync);
+                 p->topic->min_insync);
     }
     if (adds > 0 && p->leader == MODEL_NO_BROKER) {
-        text_add(notice, "%sThe partition is offline; copying starts when it has a leader.",
-                 notice[0] == '\0' ? "" : " ");
+        text_add(action_add_notice(plan),
+                 "The partition is offline; copying starts when it has a leader.");
     }
     if (model_is_reassigning(p)) {
-        text_add(notice, "%sA reassignment is already in progress and will be %s.",
-                 notice[0] == '\0' ? "" : " ",
+        text_add(action_add_notice(plan), "A reassignment is already in progress and will be %s.",
                  needs_cancellation(target, p) ? "cancelled first" : "replaced");
     }
 }
@@ -186,7 +172,7 @@ static void validate(struct action_plan *plan, struct action_brokers target, con
         plan->already_applied = true;
     } else {
         plan->possible = true;
-        add_warnings(notice, target, p, adds);
+        add_warnings(plan, target, p, adds);
     }
 }
 
@@ -215,7 +201,7 @@ static bool plan_reassignment(struct action_plan *plan, const struct action_spec
     }
     text_add(action_add_detail(plan, "partition"), "%s-%d", safe, (int)p->partition);
     char *from = action_add_detail(plan, "from");
-    add_replicas(from, p);
+    action_format_replicas(from, p);
     add_leader(from, p);
     add_target(plan, target, p);
     int64_t bytes = bytes_to_copy(plan, target, m, p);
@@ -244,7 +230,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     if (p == NULL) {
         return false;
     }
-    add_replicas(now, p);
+    action_format_replicas(now, p);
     add_leader(now, p);
     text_add(now, "%s", model_is_reassigning(p) ? "; reassignment in progress" : "");
     return !model_is_reassigning(p) &&

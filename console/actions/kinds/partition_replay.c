@@ -151,7 +151,7 @@ static void plan_dirs(struct action_plan *plan, bool undo, const struct model *m
         const struct model_dir *now = at.future != NULL ? at.future_dir : at.dir;
         const char *path = undo ? move->from : move->to;
         if (path != NULL && move->from != NULL && now != NULL &&
-            !action_same_text(now->path, move->from) && !action_same_text(now->path, move->to)) {
+            !str_equal(now->path, move->from) && !str_equal(now->path, move->to)) {
             action_leave_out(plan, row->topic, row->partition,
                              "its log directory, because broker %d has since moved it to %s",
                              (int)move->broker, now->path);

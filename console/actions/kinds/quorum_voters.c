@@ -148,8 +148,7 @@ static void plan_removal(struct action_plan *plan, const struct action_spec *spe
                  active, remaining);
     } else {
         struct action_row *row = action_resource_row(plan, name, directory_of(plan, voter), NULL);
-        row->detail =
-            voter->endpoints == NULL ? NULL : arena_strdup(&plan->arena, voter->endpoints);
+        row->detail = arena_strdup_or_null(&plan->arena, voter->endpoints);
         row->data = arena_dup(&plan->arena, &voter->directory_id, sizeof voter->directory_id);
         plan->possible = true;
         text_add(plan->notice,

@@ -50,19 +50,6 @@ static bool begin_plan(struct action_plan *plan, const struct json_file *f, cons
     return !f->names_dirs || !replica_dirs_await(plan, m);
 }
 
-static struct action_brokers replicas_before_copy(struct action_plan *plan,
-                                                  const struct model_partition *p)
-{
-    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count + 1, sizeof *ids);
-    int count = 0;
-    FOR_EACH(r, p->replicas, p->replica_count) {
-        if (!r->adding) {
-            ids[count++] = r->broker;
-        }
-    }
-    return (struct action_brokers){ids, count};
-}
-
 static bool add_reassignment(struct action_plan *plan, const struct json_file *f,
                              const struct json_file_entry *e, const struct model *m,
                              struct err_text *text)
@@ -71,7 +58,8 @@ static bool add_reassignment(struct action_plan *plan, const struct json_file *f
     struct action_row *row = action_add_partition(plan, p);
     /* A reassignment to the same target continues, and any other is cancelled. */
     row->cancel_first = model_is_reassigning(p) && !action_has_target_replicas(p, e->replicas);
-    row->replicas = (row->cancel_first ? action_target_replicas : replicas_before_copy)(plan, p);
+    row->replicas =
+        (row->cancel_first ? action_target_replicas : action_original_replicas)(plan, p);
     row->to_replicas = e->replicas;
     broker_load_size_row(row, m, p);
     for (int i = 0; i < e->replicas.count; i++) {
@@ -190,10 +178,8 @@ static bool may_remove_throttles(struct action_plan *plan, const struct action_s
                                  const struct model *m, int own)
 {
     int others = -own;
-    FOR_EACH(t, m->topics, m->topic_count) {
-        FOR_EACH(p, t->partitions, t->partition_count) {
-            others += model_is_reassigning(p);
-        }
+    FOR_EACH_PARTITION(p, m) {
+        others += model_is_reassigning(p);
     }
     if (others > 0) {
         text_add(plan->notice, "Other partitions are being reassigned, so any throttles stay.");

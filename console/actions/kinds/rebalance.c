@@ -11,15 +11,8 @@ static const char cancellation[] = "cancels its reassignment";
 static void cancel_move(struct action_plan *plan, const struct model_partition *p,
                         struct action_row *row)
 {
-    int32_t *ids = arena_array(&plan->arena, (size_t)p->replica_count, sizeof *ids);
-    int count = 0;
-    FOR_EACH(r, p->replicas, p->replica_count) {
-        if (!r->adding) {
-            ids[count++] = r->broker;
-        }
-    }
     row->replicas = action_target_replicas(plan, p);
-    row->to_replicas = (struct action_brokers){ids, count};
+    row->to_replicas = action_original_replicas(plan, p);
     row->cancel_first = true;
     row->detail = cancellation;
     row->skip_reason = NULL;
@@ -213,10 +206,7 @@ static bool is_applicable(const struct action_plan *previewed, const struct acti
     }
     bool valid = p != NULL && uuid_equal(&p->topic->id, &row->topic_id) &&
                  !model_is_reassigning(p) && p->leader != MODEL_NO_BROKER &&
-                 p->replica_count == row->replicas.count;
-    for (int i = 0; valid && i < row->replicas.count; i++) {
-        valid = p->replicas[i].broker == row->replicas.ids[i];
-    }
+                 action_has_target_replicas(p, row->replicas);
     for (int i = 0; valid && i < row->to_replicas.count; i++) {
         const struct model_broker *to = model_find_broker(m, row->to_replicas.ids[i]);
         valid = to != NULL && (to->alive || action_brokers_contain(row->replicas, to->id));

@@ -155,10 +155,9 @@ struct partition_logs replica_logs_of(struct action_query *q, const struct model
 {
     struct replica_log *logs = arena_array(&q->arena, (size_t)p->replica_count + 1, sizeof *logs);
     for (int i = 0; i < p->replica_count; i++) {
-        const struct model_broker *b = model_find_broker(m, p->replicas[i].broker);
         logs[i] = (struct replica_log){
             .broker = p->replicas[i].broker,
-            .is_live = b != NULL && b->alive,
+            .is_live = model_broker_is_alive(m, p->replicas[i].broker),
             .error = KAFKA_REPLICA_NOT_AVAILABLE,
             .end_offset = -1,
             .high_watermark = -1,

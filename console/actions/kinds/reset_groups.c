@@ -80,7 +80,7 @@ static bool narrow_spec(struct action_spec *one, const struct action_spec *spec,
         struct journal_entry *entry = one->entry = arena_dup(arena, spec->entry, sizeof *entry);
         entry->row_count = 0;
         for (int i = spec->entry->row_count - 1; i >= 0; i--) {
-            if (action_same_text(spec->entry->rows[i].group, group)) {
+            if (str_equal(spec->entry->rows[i].group, group)) {
                 entry->rows = &spec->entry->rows[i];
                 entry->row_count++;
             }

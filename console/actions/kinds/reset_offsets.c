@@ -209,8 +209,8 @@ static void target_text(const struct action_spec *spec, const char *offset_name,
 
 static int64_t clamp(int64_t offset, int64_t start, int64_t end)
 {
-    offset = offset < start ? start : offset;
-    return offset > end ? end : offset;
+    offset = MAX(offset, start);
+    return MIN(offset, end);
 }
 
 /* Any member of a group can commit the largest offset. */

@@ -117,7 +117,7 @@ static bool is_blocked(struct action_plan *plan, const struct model *m, const st
         text_add(plan->notice, "Cannot truncate an internal topic.");
     } else if (s == NULL) {
         action_await_settings(plan, s, "the topic");
-    } else if (policy != NULL && action_same_text(policy->value, "compact")) {
+    } else if (policy != NULL && str_equal(policy->value, "compact")) {
         text_add(plan->notice, "Cannot truncate: the topic's cleanup.policy is compact. Set it to "
                                "compact,delete first, which also enables retention.");
     }

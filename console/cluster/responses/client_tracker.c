@@ -97,7 +97,7 @@ static void set_counters(struct counter_window *w, const int64_t values[CLIENT_M
                          bool starts_window)
 {
     for (int i = 0; i < CLIENT_MEASURES; i++) {
-        w->latest[i] = values[i] > 0 ? values[i] : 0;
+        w->latest[i] = MAX(values[i], 0);
         if (starts_window) {
             w->start[i] = w->next[i] = w->latest[i];
         }
@@ -198,7 +198,7 @@ static void apply_client(struct tracked_broker *b,
     const struct wire_api *api = wire_api_of(from->last_error_api_key);
     set_software(*slot, from);
     set_report(*slot, from);
-    c->connections = from->connections > 0 ? from->connections : 0;
+    c->connections = MAX(from->connections, 0);
     c->active_ms = clamp_ms(from->active_ms);
     c->error = from->last_error == KAFKA_NONE ? NULL : kafka_error_name(from->last_error);
     c->error_api = c->error == NULL ? NULL : api != NULL ? api->name : "an unknown API";
@@ -443,9 +443,9 @@ static void list_clients(struct merge *m, const struct tracked_broker *b)
 static void merge_client(struct model_client *to, const struct model_client *from)
 {
     to->software = to->software != NULL ? to->software : from->software;
-    to->kind = from->kind > to->kind ? from->kind : to->kind;
+    to->kind = MAX(from->kind, to->kind);
     to->connections += from->connections;
-    to->active_ms = from->active_ms > to->active_ms ? from->active_ms : to->active_ms;
+    to->active_ms = MAX(from->active_ms, to->active_ms);
     if (from->error_ms > to->error_ms) {
         to->error = from->error;
         to->error_api = from->error_api;

@@ -60,11 +60,9 @@ void apply_reassignments(struct model *draft, const struct list_partition_reassi
         return;
     }
     clear_reassignments(draft);
-    for (int32_t i = 0; i < r->topics.count; i++) {
-        char *topic = wire_str_dup(&draft->arena, r->topics.items[i].name);
-        for (int32_t j = 0; topic != NULL && j < r->topics.items[i].partitions.count; j++) {
-            const struct list_partition_reassignments_response_partition *from =
-                &r->topics.items[i].partitions.items[j];
+    FOR_EACH_ITEM(t, r->topics) {
+        char *topic = wire_str_dup(&draft->arena, t->name);
+        FOR_EACH(from, t->partitions.items, topic == NULL ? 0 : t->partitions.count) {
             struct model_partition *p = model_find_partition(draft, topic, from->partition_index);
             for (int k = 0; p != NULL && k < p->replica_count; k++) {
                 struct model_replica *replica = &p->replicas[k];
@@ -81,9 +79,7 @@ void apply_eligible_leaders(struct model *draft, const struct describe_topic_par
 {
     FOR_EACH_ITEM(t, r->topics) {
         char *topic = wire_str_dup(&draft->arena, t->name);
-        for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
-            const struct describe_topic_partitions_response_partition *from =
-                &t->partitions.items[j];
+        FOR_EACH(from, t->partitions.items, topic == NULL ? 0 : t->partitions.count) {
             struct model_partition *p = model_find_partition(draft, topic, from->partition_index);
             for (int k = 0; p != NULL && k < p->replica_count; k++) {
                 p->replicas[k].eligible =
@@ -155,7 +151,7 @@ static void read_partition(struct model *draft, struct model_partition *p,
     p->leader_epoch = model_or_unknown(from->leader_epoch);
     if (!same_replicas(p, from)) {
         const struct model_partition before = *p;
-        int32_t count = from->replica_nodes.count > 0 ? from->replica_nodes.count : 0;
+        int32_t count = MAX(from->replica_nodes.count, 0);
         struct model_replica *r = model_set_replicas(draft, p, count);
         p->replica_count = 0;
         for (int32_t i = 0; i < count; i++) {
@@ -216,7 +212,7 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     t->throttled = previous != NULL && previous->throttled;
     for (int i = 0; i < 2 && t->throttled; i++) {
         const char *list = previous->throttled_replicas[i];
-        t->throttled_replicas[i] = list == NULL ? NULL : arena_strdup(&draft->arena, list);
+        t->throttled_replicas[i] = arena_strdup_or_null(&draft->arena, list);
     }
     if (from->error_code != KAFKA_NONE) {
         t->denied = is_authorization_error(from->error_code);
@@ -225,7 +221,7 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     if (update_in_place(draft, t, previous, from)) {
         return;
     }
-    int32_t count = from->partitions.count > 0 ? from->partitions.count : 0;
+    int32_t count = MAX(from->partitions.count, 0);
     struct model_partition *p = model_set_partitions(draft, t, count);
     for (int32_t i = 0; i < count; i++) {
         read_partition(draft, &p[i], &from->partitions.items[i]);
@@ -274,11 +270,9 @@ static void read_brokers(struct model *draft, const struct model *old,
     for (int32_t i = 0; i < r->brokers.count; i++) {
         add_id(&ids, r->brokers.items[i].node_id);
     }
-    for (int i = 0; i < draft->topic_count; i++) {
-        FOR_EACH(p, draft->topics[i].partitions, draft->topics[i].partition_count) {
-            for (int k = 0; k < p->replica_count; k++) {
-                add_id(&ids, p->replicas[k].broker);
-            }
+    FOR_EACH_PARTITION(p, draft) {
+        for (int k = 0; k < p->replica_count; k++) {
+            add_id(&ids, p->replicas[k].broker);
         }
     }
     for (int i = 0; i < old->broker_count; i++) {
@@ -381,7 +375,7 @@ void apply_metadata(struct model *draft, const struct metadata_response *r, int6
         apply_part_status(draft, MODEL_CLUSTER, "Metadata", r->error_code, now_ms);
         return;
     }
-    struct model_topic *t = model_set_topics(draft, r->topics.count > 0 ? r->topics.count : 0);
+    struct model_topic *t = model_set_topics(draft, MAX(r->topics.count, 0));
     int count = 0;
     for (int32_t i = 0; i < r->topics.count; i++) {
         if (r->topics.items[i].name.size > 0) {
@@ -549,8 +543,7 @@ void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t brok
     FOR_EACH_ITEM(t, r->topics) {
         struct arena scratch = {0};
         const char *name = wire_str_dup(&scratch, t->name);
-        for (int32_t j = 0; name != NULL && j < t->partitions.count; j++) {
-            const struct list_offsets_response_partition *from = &t->partitions.items[j];
+        FOR_EACH(from, t->partitions.items, name == NULL ? 0 : t->partitions.count) {
             struct model_partition *p = model_find_partition(draft, name, from->partition_index);
             if (p != NULL) {
                 draft->topics[p->topic - draft->topics].is_idle = false;
@@ -568,8 +561,7 @@ void apply_offsets_for_time(struct model *draft, int64_t at_ms,
 {
     FOR_EACH_ITEM(t, r->topics) {
         char *name = wire_str_dup(&draft->arena, t->name);
-        for (int32_t j = 0; name != NULL && j < t->partitions.count; j++) {
-            const struct list_offsets_response_partition *from = &t->partitions.items[j];
+        FOR_EACH(from, t->partitions.items, name == NULL ? 0 : t->partitions.count) {
             struct model_partition *p = model_find_partition(draft, name, from->partition_index);
             if (p != NULL && from->error_code == KAFKA_NONE) {
                 p->found_for_ms = at_ms;
@@ -605,8 +597,8 @@ static void read_quorum(struct model *draft, const struct describe_quorum_respon
 {
     struct model_quorum *q = &draft->quorum;
     const struct model_quorum old = *q;
-    int voters = from->current_voters.count > 0 ? from->current_voters.count : 0;
-    int observers = from->observers.count > 0 ? from->observers.count : 0;
+    int voters = MAX(from->current_voters.count, 0);
+    int observers = MAX(from->observers.count, 0);
     q->leader = from->leader_id < 0 ? MODEL_NO_BROKER : from->leader_id;
     q->leader_epoch = from->leader_epoch;
     q->high_watermark = model_or_unknown(from->high_watermark);

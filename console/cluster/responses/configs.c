@@ -233,7 +233,7 @@ void read_resource_configs(struct arena *arena, const struct describe_configs_re
                          kafka_error_name(from->error_code));
         return;
     }
-    int32_t count = from->configs.count > 0 ? from->configs.count : 0;
+    int32_t count = MAX(from->configs.count, 0);
     s->error = NULL;
     s->read_ms = now_ms;
     s->settings = arena_array(arena, (size_t)count + 1, sizeof *s->settings);
@@ -341,14 +341,12 @@ static struct log_conflicts read_conflicts(struct model *draft,
         return (struct log_conflicts){0};
     }
     const char *topic = wire_str_dup(&draft->arena, from->conflict_topic);
-    int64_t first_offset = from->conflict_first_offset < 0 ? 0 : from->conflict_first_offset;
+    int64_t first_offset = MAX(from->conflict_first_offset, 0);
     return (struct log_conflicts){.count = from->conflict_count,
                                   .topic = topic == NULL ? "" : topic,
                                   .partition = from->conflict_partition,
                                   .first_offset = first_offset,
-                                  .next_offset = from->conflict_next_offset < first_offset
-                                                     ? first_offset
-                                                     : from->conflict_next_offset};
+                                  .next_offset = MAX(from->conflict_next_offset, first_offset)};
 }
 
 static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
@@ -364,14 +362,13 @@ static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
                                  .scrub_enabled = from->scrub_enabled,
                                  .scrub_checked_bytes = model_or_unknown(from->scrub_checked_bytes),
                                  .scrub_total_bytes = model_or_unknown(from->scrub_total_bytes),
-                                 .scrub_completed_ms =
-                                     from->scrub_completed_ms < 0 ? 0 : from->scrub_completed_ms};
+                                 .scrub_completed_ms = MAX(from->scrub_completed_ms, 0)};
     to->conflicts = read_conflicts(draft, from);
     to->ranges =
         arena_array(&draft->arena, (size_t)from->damaged_ranges.count + 1, sizeof *to->ranges);
     FOR_EACH_ITEM(r, from->damaged_ranges) {
         const char *topic = wire_str_dup(&draft->arena, r->topic);
-        int64_t first_offset = r->first_offset < 0 ? 0 : r->first_offset;
+        int64_t first_offset = MAX(r->first_offset, 0);
         /* A state from a newer broker must neither pass as harmless nor invite a skip. */
         bool is_known_state = r->state >= 0 && r->state < DAMAGE_STATES;
         to->ranges[to->range_count++] = (struct damaged_range){
@@ -380,7 +377,7 @@ static struct dir_integrity *read_integrity(struct model *draft, int32_t broker,
             .broker = broker,
             .state = is_known_state ? (enum damage_state)r->state : DAMAGE_SOURCE_UNAVAILABLE,
             .first_offset = first_offset,
-            .next_offset = r->next_offset < first_offset ? first_offset : r->next_offset,
+            .next_offset = MAX(r->next_offset, first_offset),
             .segment_offset = r->segment_offset,
             .size_bytes = model_or_unknown(r->size_bytes),
             .found_ms = model_or_unknown(r->found_ms)};
@@ -396,8 +393,7 @@ static void read_log_dir(struct model *draft, struct model_broker *b,
     FOR_EACH_ITEM(t, dir->topics) {
         struct arena scratch = {0};
         const char *name = wire_str_dup(&scratch, t->name);
-        for (int32_t j = 0; name != NULL && j < t->partitions.count; j++) {
-            const struct describe_log_dirs_response_partition *from = &t->partitions.items[j];
+        FOR_EACH(from, t->partitions.items, name == NULL ? 0 : t->partitions.count) {
             struct model_partition *p = model_find_partition(draft, name, from->partition_index);
             struct model_replica *replica = p == NULL ? NULL : model_find_replica(p, b->id);
             if (from->partition_size >= 0) {

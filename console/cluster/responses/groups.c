@@ -55,11 +55,6 @@ static int by_name(const void *a, const void *b)
     return names != 0 ? names : x->carried_over - y->carried_over;
 }
 
-static const char *dup_or_null(struct arena *a, const char *s)
-{
-    return s == NULL ? NULL : arena_strdup(a, s);
-}
-
 void apply_group_listing(struct model *draft, struct group_listing *l,
                          bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms)
 {
@@ -68,8 +63,8 @@ void apply_group_listing(struct model *draft, struct group_listing *l,
         if (previous->coordinator != MODEL_NO_BROKER && !responded(ctx, previous->coordinator)) {
             struct listed_group *g = MEM_PUSH(l->groups, l->group_count, l->group_capacity);
             g->group = arena_strdup(&l->arena, previous->group);
-            g->state = dup_or_null(&l->arena, previous->state);
-            g->type = dup_or_null(&l->arena, previous->type);
+            g->state = arena_strdup_or_null(&l->arena, previous->state);
+            g->type = arena_strdup_or_null(&l->arena, previous->type);
             g->coordinator = previous->coordinator;
             g->carried_over = true;
         }
@@ -87,8 +82,8 @@ void apply_group_listing(struct model *draft, struct group_listing *l,
             *g = *previous;
         }
         g->group = arena_strdup(&draft->arena, from->group);
-        g->state = dup_or_null(&draft->arena, from->state);
-        g->type = dup_or_null(&draft->arena, from->type);
+        g->state = arena_strdup_or_null(&draft->arena, from->state);
+        g->type = arena_strdup_or_null(&draft->arena, from->type);
         g->coordinator = from->coordinator;
     }
     draft->group_count = count;
@@ -235,11 +230,10 @@ static size_t decode_assignment(struct wire_bytes bytes, struct consumer_protoco
     struct wire_in in = wire_in_of(bytes.data, bytes.size > 0 ? (size_t)bytes.size : 0);
     int16_t version = wire_get_i16(&in);
     int16_t max = wire_message_max(&wire_consumer_protocol_assignment);
-    enum err error =
-        version < 0 || in.error != ERR_NONE
-            ? ERR_CORRUPT
-            : wire_decode_within(&wire_consumer_protocol_assignment, version > max ? max : version,
-                                 &in, out, arena, max_bytes);
+    enum err error = version < 0 || in.error != ERR_NONE
+                         ? ERR_CORRUPT
+                         : wire_decode_within(&wire_consumer_protocol_assignment, MIN(version, max),
+                                              &in, out, arena, max_bytes);
     if (error != ERR_NONE) {
         *out = (struct consumer_protocol_assignment){0};
         return error == ERR_TOO_LARGE ? max_bytes : 0;
@@ -277,7 +271,7 @@ const char *group_update_text(struct model *draft, struct wire_str s)
 static void read_members(struct model *draft, struct model_group *g,
                          const struct describe_groups_response_group *from)
 {
-    int count = from->members.count > 0 ? from->members.count : 0;
+    int count = MAX(from->members.count, 0);
     /* Other protocol types, such as Connect, have different assignment formats. */
     bool consumers = wire_str_is(from->protocol_type, "consumer");
     g->is_simple = from->protocol_type.size <= 0;
@@ -293,7 +287,7 @@ static void read_members(struct model *draft, struct model_group *g,
             size += decode_assignment(m->member_assignment, &assignments[i], &scratch,
                                       draft->max_bytes);
         }
-        size = scratch.used_bytes > size ? scratch.used_bytes : size;
+        size = MAX(scratch.used_bytes, size);
     }
     if (group_update_admit(draft, g, size)) {
         g->members = arena_array(&draft->arena, (size_t)count + 1, sizeof *g->members);
@@ -450,8 +444,7 @@ static void read_committed(struct model *draft, struct model_group *g,
     g->offset_count = 0;
     FOR_EACH_ITEM(t, from->topics) {
         const char *topic = topic_of(draft, t);
-        for (int32_t j = 0; topic != NULL && j < t->partitions.count; j++) {
-            const struct offset_fetch_response_group_partition *p = &t->partitions.items[j];
+        FOR_EACH(p, t->partitions.items, topic == NULL ? 0 : t->partitions.count) {
             struct model_offset *o = &g->offsets[g->offset_count++];
             *o = model_offset_of(topic, p->partition_index);
             o->committed = committed_of(p->error_code, p->committed_offset);
@@ -573,11 +566,9 @@ static void read_share_offsets(struct model *draft, struct model_group *g,
     size_t count = COUNT_NESTED(from->topics, partitions);
     g->offsets = arena_array(&draft->arena, count + 1, sizeof *g->offsets);
     g->offset_count = 0;
-    for (int32_t i = 0; i < from->topics.count; i++) {
-        const char *topic = group_update_topic(draft, from->topics.items[i].topic_name);
-        for (int32_t j = 0; topic != NULL && j < from->topics.items[i].partitions.count; j++) {
-            const struct describe_share_group_offsets_response_partition *p =
-                &from->topics.items[i].partitions.items[j];
+    FOR_EACH_ITEM(t, from->topics) {
+        const char *topic = group_update_topic(draft, t->topic_name);
+        FOR_EACH(p, t->partitions.items, topic == NULL ? 0 : t->partitions.count) {
             struct model_offset *o = &g->offsets[g->offset_count++];
             *o = model_offset_of(topic, p->partition_index);
             o->committed = committed_of(p->error_code, p->start_offset);
@@ -614,7 +605,7 @@ static void read_commit(struct model_offset *o,
     bool has_time = from->commit_time_ms > 0 && from->commit_time_ms <= r->now_ms &&
                     r->now_ms - from->commit_time_ms < now_ms;
     o->commit_ms = has_time ? now_ms - (r->now_ms - from->commit_time_ms) : MODEL_UNKNOWN;
-    o->commit_interval_ms = from->commit_interval_ms > 0 ? from->commit_interval_ms : 0;
+    o->commit_interval_ms = MAX(from->commit_interval_ms, 0);
 }
 
 /* Updates the offsets in place. Returns false if the group lacks an entry for one of them. */

@@ -258,7 +258,7 @@ static void finish_producer(struct transaction_scan *s, const struct model *m,
     t->partitions = arena_array(&s->arena, producer->count + 1, sizeof *t->partitions);
     FOR_EACH_MUTABLE(p, producer->partitions, producer->count) {
         p->value.status = evaluate(s, m, producer, p);
-        t->status = p->value.status > t->status ? p->value.status : t->status;
+        t->status = MAX(p->value.status, t->status);
         if (p->value.status != TRANSACTION_IDLE) {
             t->partitions[t->partition_count++] = p->value;
         }

@@ -62,7 +62,7 @@ static void dirs_value(const struct row *row, struct cell *c)
         text_add(c->text, "%s%s%s", i == 0 ? "" : ", ",
                  d->error != NULL ? "failed" : TEXT_NUMBER(used),
                  d->error == NULL && model_known(used) ? "%" : "");
-        c->number = used > c->number ? used : c->number;
+        c->number = MAX(used, c->number);
         if (d->error != NULL || model_reason_of_dir(MODEL_REASON_DIR_FULL, d)) {
             c->style = STYLE_WARNING;
         }

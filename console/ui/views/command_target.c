@@ -5,7 +5,7 @@
 
 static bool starts_with_placeholder(const struct command *c, const char *name)
 {
-    return strncmp(c->synopsis + (c->synopsis[0] == '['), name, strlen(name)) == 0;
+    return starts_with(c->synopsis + (c->synopsis[0] == '['), name);
 }
 
 static bool parse_security_filter(struct command_target *out, const struct command *c,

@@ -81,9 +81,7 @@ static void compare_brokers(const struct model *m, const char *name, struct line
 {
     const struct model_setting *first = NULL;
     for (int i = 0; i < m->broker_count; i++) {
-        const struct model_settings *resource = model_find_settings(m, NULL, m->brokers[i].id);
-        const struct model_setting *s =
-            resource != NULL ? model_find_setting(resource, name) : NULL;
+        const struct model_setting *s = model_broker_setting(m, m->brokers[i].id, name);
         if (s == NULL) {
             continue;
         }
@@ -91,7 +89,7 @@ static void compare_brokers(const struct model *m, const char *name, struct line
         const char *value = s->value == NULL ? glyph(GLYPH_NONE) : s->value;
         const char *other = first->value == NULL ? glyph(GLYPH_NONE) : first->value;
         l->differs |= strcmp(value, other) != 0;
-        text_add(l->values, "%s%d: %s", l->values[0] == '\0' ? "" : ", ", (int)resource->broker,
+        text_add(l->values, "%s%d: %s", l->values[0] == '\0' ? "" : ", ", (int)m->brokers[i].id,
                  readable(name, value, TEXT_BUFFER));
     }
 }

@@ -1,4 +1,5 @@
 
+#include "console/actions/engine/action_ops.h"
 #include "console/model/causes.h"
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"
@@ -26,15 +27,7 @@ static void mark_leader(const struct row *row, struct cell *c)
 
 static void replicas_value(const struct row *row, struct cell *c)
 {
-    const struct model_partition *p = row->item;
-    for (int i = 0; i < p->replica_count; i++) {
-        const struct model_replica *r = &p->replicas[i];
-        text_add(c->text, "%s%s%d", i == 0 ? "" : ",",
-                 r->adding     ? "+"
-                 : r->removing ? "-"
-                               : "",
-                 (int)r->broker);
-    }
+    action_format_replicas(c->text, row->item);
 }
 
 static void isr_value(const struct row *row, struct cell *c)

@@ -130,9 +130,8 @@ static void add_throttles(const struct model *m, char out[TEXT_MAX])
 {
     const char *before = NULL;
     for (int i = 0; i < m->broker_count; i++) {
-        const struct model_settings *s = model_find_settings(m, NULL, m->brokers[i].id);
         const struct model_setting *rate =
-            s == NULL ? NULL : model_find_setting(s, "leader.replication.throttled.rate");
+            model_broker_setting(m, m->brokers[i].id, "leader.replication.throttled.rate");
         if (rate == NULL || !rate->set || rate->value == NULL) {
             continue;
         }

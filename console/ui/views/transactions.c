@@ -150,7 +150,7 @@ static void partition_leader_value(const struct row *row, struct cell *c)
 static void partition_record_value(const struct row *row, struct cell *c)
 {
     const struct transaction_partition *p = row->item;
-    int64_t age_ms = model_age_ms(row->owner, p->last_record_ms > 0 ? p->last_record_ms : 0);
+    int64_t age_ms = model_age_ms(row->owner, MAX(p->last_record_ms, 0));
     cell_value(c, UNIT_DURATION, value_number(age_ms));
     text_add(c->text, "%s", model_known(c->number) ? " ago" : "");
 }

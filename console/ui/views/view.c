@@ -157,7 +157,7 @@ struct view *view_new(const struct view_target *to)
     const char **names[] = {&s->topic,  &s->group, &s->transaction, &s->directory, &s->change,
                             &s->client, &s->rack,  &s->nodes,       &s->command};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
-        *names[i] = *names[i] == NULL ? NULL : arena_strdup(&v->scope_arena, *names[i]);
+        *names[i] = arena_strdup_or_null(&v->scope_arena, *names[i]);
     }
     s->message = v->message = to->message == NULL ? NULL : message_copy(to->message);
     if (to->records != NULL) {
@@ -367,7 +367,7 @@ struct column view_column(const struct view_ops *ops, const char *title, int ran
         struct column column = column_bind(ops->columns[i]);
         if (strcmp(column.title, title) == 0) {
             int limit = column.align == TEXT_LEFT ? 8 : 12;
-            column.min_cells = column.min_cells < limit ? column.min_cells : limit;
+            column.min_cells = MIN(column.min_cells, limit);
             column.rank = rank;
             return column;
         }
