@@ -22,7 +22,7 @@
  * a check 2 means "critical", so "unknown" is returned instead. */
 static int report_usage_error(const char *message, bool check)
 {
-    fprintf(stderr, "barnabas: %s\n", message);
+    PRINT_ERROR("%s", message);
     return check ? CHECK_UNKNOWN : 2;
 }
 
@@ -94,7 +94,7 @@ int main(int argc, char **argv)
     struct options o;
     struct err_text text;
     if (!secrets_exclude_from_core_dumps()) {
-        fprintf(stderr, "barnabas: cannot keep secrets out of core dumps: %s\n", strerror(errno));
+        PRINT_ERROR("cannot keep secrets out of core dumps: %s", strerror(errno));
     }
     configure_allocator();
     kerberos_apply_java_options();

@@ -42,10 +42,9 @@ static int print_changes(const struct options *o, const char *id)
         print_view_table(v, stdout);
     }
     if (!complete) {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(v->history->error.text));
+        PRINT_ERROR("%s", TEXT_SAFE(v->history->error.text));
     } else if (v->history->older_count > 0) {
-        fprintf(stderr, "barnabas: %d older journal entries are not listed\n",
-                v->history->older_count);
+        PRINT_ERROR("%d older journal entries are not listed", v->history->older_count);
     }
     view_free(v);
     return fflush(stdout) != 0 ? RUN_ACTION_UNKNOWN

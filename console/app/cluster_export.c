@@ -108,13 +108,13 @@ static int print_manifest(struct exporter *x, const struct options *o)
     bool written = (o->format == FORMAT_JSON || export_print_yaml(manifest, stdout)) &&
                    fflush(stdout) == 0 && !ferror(stdout);
     if (!written) {
-        fprintf(stderr, "barnabas: cannot write the export: %s\n", strerror(errno));
+        PRINT_ERROR("cannot write the export: %s", strerror(errno));
     }
     const json_t *gaps = json_object_get(manifest, "incomplete");
     size_t gap_count = json_array_size(gaps);
     for (size_t i = 0; i < gap_count && i < GAPS_SHOWN; i++) {
-        fprintf(stderr, "barnabas: the export is incomplete (%zu of %zu): %s\n", i + 1, gap_count,
-                TEXT_SAFE(json_string_value(json_array_get(gaps, i))));
+        PRINT_ERROR("the export is incomplete (%zu of %zu): %s", i + 1, gap_count,
+                    TEXT_SAFE(json_string_value(json_array_get(gaps, i))));
     }
     json_decref(manifest);
     return written && gap_count == 0 ? RUN_ACTION_DONE : RUN_ACTION_UNKNOWN;
@@ -144,7 +144,7 @@ int cluster_export_run(const struct options *o)
         status = x.has_metadata ? print_manifest(&x, o) : RUN_ACTION_UNKNOWN;
     }
     if (!x.has_metadata) {
-        fprintf(stderr, "barnabas: nothing was exported: %s\n", TEXT_SAFE(why.text));
+        PRINT_ERROR("nothing was exported: %s", TEXT_SAFE(why.text));
     }
     session_close(s);
     return status;

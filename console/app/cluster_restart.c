@@ -75,9 +75,9 @@ static void report_evacuations(const struct restart_run *run, const char *id,
     if (node == NULL || !journal_previous_step(run->journal, id, "evacuate", node->id, step)) {
         return;
     }
-    fprintf(stderr, "barnabas: broker %d is still evacuated; %s\n", (int)node->id,
-            can_resume ? "resuming the restart restores its leaders"
-                       : "when it is up and in sync, restore its leaders as follows");
+    PRINT_ERROR("broker %d is still evacuated; %s", (int)node->id,
+                can_resume ? "resuming the restart restores its leaders"
+                           : "when it is up and in sync, restore its leaders as follows");
     if (!can_resume) {
         do {
             print_change_command("undo", step, &o->target, stderr);
@@ -96,7 +96,7 @@ static int finish(const struct restart_run *run, const struct options *o, int st
                          : id != NULL && status != RUN_ACTION_DONE ? "partial"
                                                                    : results[status];
     if (status != RUN_ACTION_DONE) {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(message));
+        PRINT_ERROR("%s", TEXT_SAFE(message));
     }
     if (is_unfinished) {
         report_evacuations(run, id, o, true);
@@ -232,8 +232,7 @@ static bool check_nodes(const struct restart_plan *plan, const struct model *m,
             text_add(why, " while it restarts (--allow-outage)");
         }
         if (is_refused ? ++count <= MAX_OBSTACLES : why[0] != '\0') {
-            fprintf(stderr, "barnabas: %s %d: %s\n", restart_node_role(node), (int)node->id,
-                    TEXT_SAFE(why));
+            PRINT_ERROR("%s %d: %s", restart_node_role(node), (int)node->id, TEXT_SAFE(why));
         }
     }
     err_set(text, "nothing was changed: %d of %d nodes cannot be restarted", count,
@@ -286,8 +285,7 @@ static void report_observers(const struct model *m)
         }
     }
     if (ids[0] != '\0') {
-        fprintf(stderr,
-                "barnabas: left out, because they are neither brokers nor voters: nodes %s\n", ids);
+        PRINT_ERROR("left out, because they are neither brokers nor voters: nodes %s", ids);
     }
 }
 

@@ -32,11 +32,9 @@ static void on_configs(void *ctx, const struct client_result *result)
     const struct describe_configs_response_result *topic =
         response != NULL && response->results.count == 1 ? response->results.items : NULL;
     if (topic == NULL || topic->error_code != KAFKA_NONE) {
-        fprintf(
-            stderr,
-            "barnabas: warning: the retention and timestamp settings of %s were not checked: %s\n",
-            d->client->topic,
-            topic == NULL ? "DescribeConfigs failed" : kafka_error_name(topic->error_code));
+        PRINT_ERROR("warning: the retention and timestamp settings of %s were not checked: %s",
+                    d->client->topic,
+                    topic == NULL ? "DescribeConfigs failed" : kafka_error_name(topic->error_code));
     }
     config_value(topic, "cleanup.policy", text);
     d->is_compacted = strstr(text, "compact") != NULL;
@@ -65,10 +63,9 @@ void destination_init(struct destination *d, struct session *session, const stru
     }
     record_producer_keep_timestamps(producer);
     if (d->uses_append_time) {
-        fprintf(stderr,
-                "barnabas: warning: %s has message.timestamp.type=LogAppendTime, so it overwrites "
-                "the records' timestamps\n",
-                d->client->topic);
+        PRINT_ERROR("warning: %s has message.timestamp.type=LogAppendTime, so it overwrites the "
+                    "records' timestamps",
+                    d->client->topic);
     }
 }
 
@@ -91,10 +88,9 @@ bool destination_accepts(struct destination *d, const struct message *m, struct 
                 topic, age_ms > 0 ? "before" : "after");
     } else {
         if (age_ms > d->retention_ms && d->expired++ == 0) {
-            fprintf(stderr,
-                    "barnabas: warning: records may expire at once, before they are consumed: one "
-                    "is %s old, and the retention.ms of %s is %s; use --new-timestamps\n",
-                    TEXT_AGE(age_ms), topic, TEXT_AGE(d->retention_ms));
+            PRINT_ERROR("warning: records may expire at once, before they are consumed: one is %s "
+                        "old, and the retention.ms of %s is %s; use --new-timestamps",
+                        TEXT_AGE(age_ms), topic, TEXT_AGE(d->retention_ms));
         }
         return true;
     }

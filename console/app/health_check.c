@@ -263,12 +263,12 @@ int health_check_run(const struct options *o)
         return CHECK_UNKNOWN;
     }
     if (m == NULL) {
-        fprintf(stderr, "barnabas: %s\n", why);
+        PRINT_ERROR("%s", why);
         return CHECK_UNKNOWN;
     }
     enum model_health health = check(o, m, summary);
     if (m->mute_error != NULL) {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(m->mute_error));
+        PRINT_ERROR("%s", TEXT_SAFE(m->mute_error));
     }
     if (o->format == FORMAT_JSON) {
         json_print_check(m, health, summary, stdout);

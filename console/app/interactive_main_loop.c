@@ -477,7 +477,7 @@ static void run(struct app *app, struct options *o, const char *notice, char nex
     screen_close(app->screen);
     ui_free(&app->ui);
     if (text.text[0] != '\0') {
-        fprintf(stderr, "barnabas: %s\n", text.text);
+        PRINT_ERROR("%s", text.text);
     }
 }
 
@@ -512,7 +512,7 @@ int app_run_with_driver(struct options *o, const struct app_driver *driver,
     if (options_load_display(o, &text) != ERR_NONE ||
         (driver->start != NULL && driver->start(&app.session.loop, o, &text) != ERR_NONE) ||
         open_cluster(&app, o, &text) != ERR_NONE || open_screen(&app, &notice, &text) != ERR_NONE) {
-        fprintf(stderr, "barnabas: %s\n", text.text);
+        PRINT_ERROR("%s", text.text);
         app.status = 2;
     } else {
         run(&app, o, notice.text, next);

@@ -153,10 +153,7 @@ static json_t *client_list_of(const struct model *m, const struct view_target *t
 static json_t *explanation_of(const struct view *v, json_t *acls)
 {
     const struct acl_explanation *x = security_view_explanation(v);
-    json_t *caveats = json_array();
-    for (int i = 0; i < x->caveat_count; i++) {
-        json_array_append_new(caveats, json_string(x->caveats[i]));
-    }
+    json_t *caveats = JSON_ARRAY_OF(item, x->caveats, x->caveat_count, json_string(*item));
     return json_pack("{ss? so? sb so so so}", "outcome", x->outcome, "rule",
                      x->rule == NULL ? NULL : json_of_struct(&rule_fields, v->model, NULL, x->rule),
                      "depends_on_host", x->depends_on_host, "reason", json_text_encode(x->reason),
@@ -350,13 +347,9 @@ static json_t *totals_of(const struct broker_totals *t)
 
 static json_t *loads_of(const struct action_plan *plan)
 {
-    json_t *list = json_array();
-    FOR_EACH(l, plan->loads, plan->load_count) {
-        json_array_append_new(list,
-                              json_pack("{sisoso}", "broker", (int)l->broker, "before",
-                                        totals_of(&l->before), "after", totals_of(&l->after)));
-    }
-    return list;
+    return JSON_ARRAY_OF(l, plan->loads, plan->load_count,
+                         json_pack("{sisoso}", "broker", (int)l->broker, "before",
+                                   totals_of(&l->before), "after", totals_of(&l->after)));
 }
 
 void json_print_action(const struct action *a, int status, const char *ending, FILE *to)

@@ -59,10 +59,8 @@ static void print_finding(const struct migration_finding *finding)
 
 static json_t *encode_finding(const struct migration_finding *finding)
 {
-    json_t *objects = json_array();
-    for (size_t i = 0; i < finding->object_count; i++) {
-        json_array_append_new(objects, json_text_encode(finding->objects[i]));
-    }
+    json_t *objects =
+        JSON_ARRAY_OF(item, finding->objects, finding->object_count, json_text_encode(*item));
     return json_pack("{s:s, s:o, s:o, s:o}", "severity", severities[finding->severity].name,
                      "problem", json_text_encode(finding->problem), "remedy",
                      json_text_encode(finding->remedy), "objects", objects);

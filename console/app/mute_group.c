@@ -42,13 +42,13 @@ static int run(const struct options *o, bool muted)
         return status;
     }
     if (m == NULL) {
-        fprintf(stderr, "barnabas: %s\n", why);
+        PRINT_ERROR("%s", why);
         return NOT_FOUND;
     }
     status = set_muted(m, o->words[0], muted, message);
     model_unref(m);
     if (status != SAVED) {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(message));
+        PRINT_ERROR("%s", TEXT_SAFE(message));
     } else if (o->format == FORMAT_JSON) {
         json_t *result =
             json_pack("{s:o,s:b}", "group", json_text_encode(o->words[0]), "muted", muted);

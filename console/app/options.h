@@ -152,4 +152,7 @@ const struct option_row *options_table(void);
 bool option_applies(const struct option_row *row, const struct command *command);
 bool options_format_applies(enum output_format format, const struct command *c);
 
+/* Prints a line to standard error after the program's name. `format` must be a string literal. */
+#define PRINT_ERROR(format, ...) fprintf(stderr, "barnabas: " format "\n", ##__VA_ARGS__)
+
 #endif

@@ -82,7 +82,7 @@ void print_progress(struct progress_printer *p, const struct action *a, int64_t 
     if (a->copy.paused_ms != 0 && a->copy.paused_ms != p->paused_ms) {
         p->paused_ms = a->copy.paused_ms;
         print_progress_end(p);
-        fprintf(stderr, "barnabas: paused: %s\n", text_sanitize(a->copy.pause_reason, text));
+        PRINT_ERROR("paused: %s", text_sanitize(a->copy.pause_reason, text));
     }
     if (p->prints_title && !copies) {
         text_add(status, "%s: ", a->plan.title);
@@ -98,7 +98,7 @@ void print_progress(struct progress_printer *p, const struct action *a, int64_t 
         fprintf(stderr, "\r%s", text_fit(text, columns, TEXT_LEFT, status));
         p->line_open = true;
     } else if (t.done != p->done || (copies && now_ms - p->printed_ms >= LINE_EVERY_MS)) {
-        fprintf(stderr, "barnabas: %s\n", status);
+        PRINT_ERROR("%s", status);
         p->done = t.done;
         p->printed_ms = now_ms;
     }

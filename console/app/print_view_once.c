@@ -66,7 +66,7 @@ static void report_gaps(const struct gaps *gaps)
     static const char *const labels[GAP_KINDS] = {"the output is incomplete", "not checked"};
     for (int kind = 0; kind < GAP_KINDS; kind++) {
         if (gaps->counts[kind] > 0) {
-            fprintf(stderr, "barnabas: %s: %s\n", labels[kind], gaps->texts[kind]);
+            PRINT_ERROR("%s: %s", labels[kind], gaps->texts[kind]);
         }
     }
 }
@@ -168,11 +168,9 @@ static void explain_undecided_groups(const struct options *o, const struct model
     int count = count_undecided_groups(m);
     if (count > 0 && o->replay == NULL && o->format == FORMAT_TABLE &&
         o->sample_ms < GROUP_MIN_OBSERVED_MS) {
-        fprintf(
-            stderr,
-            "barnabas: the status of %s group%s with lag takes %d s to observe; add --sample %d\n",
-            TEXT_COUNT(count), count == 1 ? "" : "s", GROUP_MIN_OBSERVED_MS / 1000,
-            GROUP_MIN_OBSERVED_MS * 3 / 2 / 1000);
+        PRINT_ERROR("the status of %s group%s with lag takes %d s to observe; add --sample %d",
+                    TEXT_COUNT(count), count == 1 ? "" : "s", GROUP_MIN_OBSERVED_MS / 1000,
+                    GROUP_MIN_OBSERVED_MS * 3 / 2 / 1000);
     }
 }
 
@@ -282,10 +280,8 @@ static void continue_or_stop(struct once *o)
     if (!o->announced && elapsed_ms >= ANNOUNCE_AFTER_MS && left_ms >= ANNOUNCE_AFTER_MS &&
         isatty(STDERR_FILENO)) {
         o->announced = true;
-        fprintf(
-            stderr,
-            "barnabas: observing the cluster for up to %lld s more (see --sample and --timeout)\n",
-            (long long)(left_ms / 1000));
+        PRINT_ERROR("observing the cluster for up to %lld s more (see --sample and --timeout)",
+                    (long long)(left_ms / 1000));
     }
     session_set_deadline(&o->session, left_ms + POLL_REQUEST_MS + allowance_ms(o));
     if (o->options->check_broker != MODEL_NO_BROKER) {
@@ -334,7 +330,7 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     if (session_start_poller(&o.session, &options->target,
                              reports_health ? MIN(stage_ms, POLL_STAGE_MS) : stage_ms,
                              options->timeout_ms, &text) != ERR_NONE) {
-        fprintf(stderr, "barnabas: %s\n", text.text);
+        PRINT_ERROR("%s", text.text);
         poll_scope_free(scope);
         session_close(&o.session);
         return 2;
@@ -368,7 +364,7 @@ static int load_last_snapshot(const struct options *options, const struct model 
         recording_load(recording, recording_count(recording) - 1, m, &text);
     }
     if (*m == NULL) {
-        fprintf(stderr, "barnabas: %s\n", text.text);
+        PRINT_ERROR("%s", text.text);
     }
     recording_close(recording);
     mem_free(path);
@@ -393,7 +389,7 @@ static int print_snapshot(const struct options *o, const struct model *m,
 {
     struct err_text text;
     if (!command_target_exists(target, m, &text)) {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(text.text));
+        PRINT_ERROR("%s", TEXT_SAFE(text.text));
         return 3;
     }
     print_model(m, target, o, gaps, stdout);
@@ -478,7 +474,7 @@ int print_view_run(const struct options *options)
         view_ops_of(options->view)->parts | (describes_topic(options) ? 1u << MODEL_SETTINGS : 0);
     if (!command_target_parse(&parsed, options->command, options->words, options->word_count,
                               &text)) {
-        fprintf(stderr, "barnabas: %s\n", text.text);
+        PRINT_ERROR("%s", text.text);
         return 2;
     }
     struct view_target target = parsed.view;
@@ -503,7 +499,7 @@ int print_view_run(const struct options *options)
         return load_status;
     }
     if (m == NULL) {
-        fprintf(stderr, "barnabas: %s\n", why);
+        PRINT_ERROR("%s", why);
         return 3;
     }
     struct gaps gaps = listing_gaps_find(m, &target, parts);

@@ -28,7 +28,7 @@ static void print_outcome(const struct action_run *run, FILE *to)
 int run_action_fail(const struct options *o, int status, const char *message)
 {
     static const struct action none = {.state = ACTION_CLOSED};
-    fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(message));
+    PRINT_ERROR("%s", TEXT_SAFE(message));
     if (o->format == FORMAT_JSON) {
         json_print_action(&none, status, message, stdout);
     }
@@ -46,7 +46,7 @@ static void print_csv(const struct action *a)
     }
     mem_free(csv);
     for (int i = a->plan.row_count; i < action_listed_count(a); i++) {
-        fprintf(stderr, "barnabas: %s\n", action_row_text(a, i, TEXT_BUFFER));
+        PRINT_ERROR("%s", action_row_text(a, i, TEXT_BUFFER));
     }
 }
 
@@ -68,7 +68,7 @@ static int report(const struct action_run *run, int status)
     } else if (run->refused) {
         print_plan(a, &o->target, stdout);
         fflush(stdout); /* In a log of both streams, the reason must follow the plan. */
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(run->message));
+        PRINT_ERROR("%s", TEXT_SAFE(run->message));
     } else {
         if (!run->plan_printed || a->replanned) {
             print_plan(a, &o->target, stdout);
@@ -82,7 +82,7 @@ static int report(const struct action_run *run, int status)
 static bool read_password(const char *file, char **password, struct err_text *text)
 {
     if (file != NULL && secrets_file_is_exposed(file)) {
-        fprintf(stderr, "barnabas: " SECRETS_EXPOSED_FORMAT "\n", file, "a password");
+        PRINT_ERROR(SECRETS_EXPOSED_FORMAT, file, "a password");
     }
     if (password_get_new(file, password, text) != ERR_NONE) {
         return false;

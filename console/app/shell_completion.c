@@ -38,7 +38,7 @@ int shell_completion_run(const struct options *o)
 {
     const char *shell = o->words[0];
     if (strcmp(shell, "bash") != 0 && strcmp(shell, "zsh") != 0) {
-        fprintf(stderr, "barnabas: no completion for the shell %s; choose bash or zsh\n", shell);
+        PRINT_ERROR("no completion for the shell %s; choose bash or zsh", shell);
         return 2;
     }
     fputs(strcmp(shell, "bash") == 0 ? bash_script : zsh_script, stdout);

@@ -111,7 +111,7 @@ int subscription_list_run(const struct options *o)
     }
     session_close(&session);
     if (l.status != 0) {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(l.error.text));
+        PRINT_ERROR("%s", TEXT_SAFE(l.error.text));
     } else if (o->format == FORMAT_JSON) {
         json_text_print(l.subscriptions, stdout);
     } else {

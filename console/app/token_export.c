@@ -61,7 +61,7 @@ int token_export_run(const struct options *o)
     }
     session_close(&session);
     if (lookup.password.size == 0) {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(lookup.why.text));
+        PRINT_ERROR("%s", TEXT_SAFE(lookup.why.text));
         return 3;
     }
     print_login(o, lookup.id, (const char *)lookup.password.data);

@@ -33,7 +33,7 @@ struct consume {
 void topic_print_notice(const char *text)
 {
     if (text[0] != '\0') {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(text));
+        PRINT_ERROR("%s", TEXT_SAFE(text));
     }
 }
 
@@ -188,8 +188,7 @@ void topic_print_gaps(const struct scanner *scanner, const struct scan_report *r
         }
     }
     if (gaps > MAX_GAP_LINES) {
-        fprintf(stderr, "barnabas: %d more partitions were not read completely\n",
-                gaps - MAX_GAP_LINES);
+        PRINT_ERROR("%d more partitions were not read completely", gaps - MAX_GAP_LINES);
     }
     topic_print_notice(problem_printed ? "" : report->problem);
 }
@@ -220,9 +219,9 @@ static int print_statement(const struct consume *c)
     query_describe(&c->query, text);
     topic_print_notice(text);
     if (r->counts.aborted + r->counts.uncommitted > 0) {
-        fprintf(stderr, "barnabas: %s aborted and %s uncommitted records were %s\n",
-                TEXT_COUNT(r->counts.aborted), TEXT_COUNT(r->counts.uncommitted),
-                c->query.committed_only ? "omitted" : "included");
+        PRINT_ERROR("%s aborted and %s uncommitted records were %s", TEXT_COUNT(r->counts.aborted),
+                    TEXT_COUNT(r->counts.uncommitted),
+                    c->query.committed_only ? "omitted" : "included");
     }
     for (int kind = 0; kind < SCAN_WARNING_COUNT; kind++) {
         topic_print_notice(r->warnings[kind]);

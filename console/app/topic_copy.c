@@ -375,7 +375,7 @@ static bool begin_copy(struct copy *c)
     if (!copy_checkpoint_save(&c->checkpoint, &c->source, &c->error)) {
         return false;
     }
-    fprintf(stderr, "barnabas: copying; the checkpoint for --resume is %s\n", c->checkpoint.path);
+    PRINT_ERROR("copying; the checkpoint for --resume is %s", c->checkpoint.path);
     return true;
 }
 
@@ -386,9 +386,8 @@ static bool print_remainder(const struct copy *c)
     int count = 0;
     for (int i = 0; i < k->range_count; i++) {
         if (k->ranges[i].next < k->ranges[i].end && count++ < MAX_RANGE_LINES) {
-            fprintf(stderr, "barnabas: %s-%d: stopped at offset %" PRId64 " of %" PRId64 "\n",
-                    c->source.topic, i + MAX(c->source.partition, 0), k->ranges[i].next,
-                    k->ranges[i].end);
+            PRINT_ERROR("%s-%d: stopped at offset %" PRId64 " of %" PRId64, c->source.topic,
+                        i + MAX(c->source.partition, 0), k->ranges[i].next, k->ranges[i].end);
         }
     }
     if (count == 0) {
@@ -403,8 +402,8 @@ static bool print_remainder(const struct copy *c)
     if (c->options->records.resume == NULL) {
         kafka_command_option(&command, "--resume", k->path);
     }
-    fprintf(stderr, "barnabas: to copy the rest, in %d partition%s, run:\n %.*s\n", count,
-            count == 1 ? "" : "s", (int)command.size, (const char *)command.data);
+    PRINT_ERROR("to copy the rest, in %d partition%s, run:\n %.*s", count, count == 1 ? "" : "s",
+                (int)command.size, (const char *)command.data);
     bytes_free(&command);
     return true;
 }
@@ -423,11 +422,11 @@ static void print_summary(const struct copy *c, const struct produce_result *r)
         text_add(what, " in %s", o->records.to_context);
     }
     if (has_failed(c) && (o->dry_run || count + r->unknown == 0)) {
-        fprintf(stderr, "barnabas: nothing was copied: %s\n", c->error.text);
+        PRINT_ERROR("nothing was copied: %s", c->error.text);
         return;
     }
     if (has_failed(c)) {
-        fprintf(stderr, "barnabas: INCOMPLETE: copied %s: %s\n", what, c->error.text);
+        PRINT_ERROR("INCOMPLETE: copied %s: %s", what, c->error.text);
     } else if (o->dry_run) {
         printf("Dry run: would copy %s. To copy, omit --dry-run; a copy cannot be undone.\n", what);
     } else {
@@ -435,12 +434,10 @@ static void print_summary(const struct copy *c, const struct produce_result *r)
     }
     fflush(stdout);
     if (r->unknown > 0) {
-        fprintf(stderr, "barnabas: %s more may have been written, and would be repeated\n",
-                TEXT_COUNT(r->unknown));
+        PRINT_ERROR("%s more may have been written, and would be repeated", TEXT_COUNT(r->unknown));
     }
     if (c->report.counts.aborted > 0) {
-        fprintf(stderr, "barnabas: aborted records that were omitted: %s\n",
-                TEXT_COUNT(c->report.counts.aborted));
+        PRINT_ERROR("aborted records that were omitted: %s", TEXT_COUNT(c->report.counts.aborted));
     }
 }
 

@@ -291,13 +291,11 @@ static int report(const struct produce *p)
         json_decref(object);
         putchar('\n');
     } else if (has_failed(p)) {
-        fprintf(stderr, "barnabas: %s%s%s\n", record_producer_describe(p->producer, TEXT_BUFFER),
-                p->input_error.text[0] != '\0' ? "; " : "", p->input_error.text);
+        PRINT_ERROR("%s%s%s", record_producer_describe(p->producer, TEXT_BUFFER),
+                    p->input_error.text[0] != '\0' ? "; " : "", p->input_error.text);
         if (r->produced > 0) {
-            fprintf(stderr,
-                    "barnabas: record %" PRId64
-                    " of the input is the first that was not acknowledged\n",
-                    p->completed + 1);
+            PRINT_ERROR("record %" PRId64 " of the input is the first that was not acknowledged",
+                        p->completed + 1);
         }
     } else if (p->options->dry_run) {
         printf("Dry run: %" PRId64 " record%s would be produced to %s\n", p->completed,
@@ -356,7 +354,7 @@ int topic_produce_run(const struct options *o)
         status = RUN_ACTION_USAGE;
     }
     if (p.producer == NULL) {
-        fprintf(stderr, "barnabas: %s\n", error.text);
+        PRINT_ERROR("%s", error.text);
     } else {
         produce_all(&p);
         status = report(&p);

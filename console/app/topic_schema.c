@@ -142,7 +142,7 @@ int topic_schema_run(const struct options *o)
         }
     }
     if (error.text[0] != '\0') {
-        fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(error.text));
+        PRINT_ERROR("%s", TEXT_SAFE(error.text));
     }
     mem_free(s.newest);
     query_free(&query);

@@ -168,11 +168,8 @@ static json_t *json_quorum(const struct outage_report *r)
 static json_t *json_report(const struct outage_report *r, const char *options, struct arena *arena)
 {
     char summary[TEXT_MAX] = "";
-    json_t *notes = json_array();
     outage_report_line(r, 0, summary);
-    for (int i = 0; i < r->note_count; i++) {
-        json_array_append_new(notes, json_text_encode(r->notes[i]));
-    }
+    json_t *notes = JSON_ARRAY_OF(item, r->notes, r->note_count, json_text_encode(*item));
     return json_pack(
         "{so so so sb so so so so so}", "nodes",
         journal_brokers((struct action_brokers){r->outage.nodes, r->outage.node_count}), "safe",
@@ -199,7 +196,7 @@ json_t *what_if_json(const struct model *m, const struct view_target *target)
 
 static int fail(const char *message)
 {
-    fprintf(stderr, "barnabas: %s\n", TEXT_SAFE(message));
+    PRINT_ERROR("%s", TEXT_SAFE(message));
     return CHECK_UNKNOWN;
 }
 

@@ -20,4 +20,14 @@ const char *json_text_decode(struct arena *arena, const json_t *value);
  */
 void json_text_print(const json_t *document, FILE *to);
 
+/* Evaluates to a new array with the new JSON value `value` for each `item`, as in FOR_EACH. */
+#define JSON_ARRAY_OF(item, items, count, value)                                                   \
+    ({                                                                                             \
+        json_t *item##_array = json_array();                                                       \
+        FOR_EACH(item, items, count) {                                                             \
+            json_array_append_new(item##_array, value);                                            \
+        }                                                                                          \
+        item##_array;                                                                              \
+    })
+
 #endif

@@ -75,10 +75,7 @@ static bool decode_node(struct arena *arena, const json_t *o, struct restart_nod
 enum err restart_journal_write_plan(struct journal *l, const struct restart_plan *plan,
                                     struct err_text *text)
 {
-    json_t *nodes = json_array();
-    for (int i = 0; i < plan->node_count; i++) {
-        json_array_append_new(nodes, encode_node(&plan->nodes[i]));
-    }
+    json_t *nodes = JSON_ARRAY_OF(item, plan->nodes, plan->node_count, encode_node(item));
     return journal_write_note(l,
                               json_pack("{so sb sI so}", "command", json_text_encode(plan->command),
                                         "allows_outage", plan->allows_outage, "timeout_ms",

@@ -137,10 +137,7 @@ static json_t *change_json(const struct change *c, bool details)
                 json_text_encode(r->reversible ? NULL : undo_irreversible_reason(r)));
     journal_set(o, "undone_by", json_text_encode(r->undone_by[0] == '\0' ? NULL : r->undone_by));
     if (details) {
-        json_t *objects = json_array();
-        for (int i = 0; i < r->row_count; i++) {
-            json_array_append_new(objects, object_json(&r->rows[i]));
-        }
+        json_t *objects = JSON_ARRAY_OF(item, r->rows, r->row_count, object_json(item));
         journal_set(o, "changes", objects);
         journal_set(o, "left_out", journal_omissions(r->omissions, r->omission_count));
     }

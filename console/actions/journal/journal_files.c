@@ -25,16 +25,11 @@ json_t *journal_number(int64_t n)
 
 json_t *journal_omissions(const struct action_omission *omissions, int count)
 {
-    json_t *list = json_array();
-    FOR_EACH(omission, omissions, count) {
-        json_t *o = json_object();
-        journal_set(o, "name", json_text_encode(omission->name));
-        journal_set(o, "partition",
-                    omission->partition < 0 ? json_null() : json_integer(omission->partition));
-        journal_set(o, "reason", json_text_encode(omission->reason));
-        json_array_append_new(list, o);
-    }
-    return list;
+    return JSON_ARRAY_OF(
+        omission, omissions, count,
+        json_pack("{so so so}", "name", json_text_encode(omission->name), "partition",
+                  omission->partition < 0 ? json_null() : json_integer(omission->partition),
+                  "reason", json_text_encode(omission->reason)));
 }
 
 void journal_set_group_and_dirs(json_t *o, const struct action_row *row)
@@ -43,23 +38,17 @@ void journal_set_group_and_dirs(json_t *o, const struct action_row *row)
         journal_set(o, "group", json_text_encode(row->group));
     }
     if (row->dir_count > 0) {
-        json_t *list = json_array();
-        FOR_EACH(move, row->dirs, row->dir_count) {
-            json_array_append_new(list, json_pack("{si so so}", "broker", (int)move->broker,
-                                                  "before", json_text_encode(move->from), "after",
-                                                  json_text_encode(move->to)));
-        }
+        json_t *list = JSON_ARRAY_OF(move, row->dirs, row->dir_count,
+                                     json_pack("{si so so}", "broker", (int)move->broker, "before",
+                                               json_text_encode(move->from), "after",
+                                               json_text_encode(move->to)));
         journal_set(o, "log_dirs", list);
     }
 }
 
 json_t *journal_brokers(struct action_brokers b)
 {
-    json_t *list = json_array();
-    for (int i = 0; i < b.count; i++) {
-        json_array_append_new(list, json_integer(b.ids[i]));
-    }
-    return list;
+    return JSON_ARRAY_OF(item, b.ids, b.count, json_integer(*item));
 }
 
 const char *journal_phase_name(enum action_phase phase)
