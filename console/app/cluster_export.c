@@ -70,7 +70,7 @@ static void on_probe(void *ctx, const struct client_result *result)
 static void probe_hidden_topics(struct exporter *x, const struct model *m, const char *prefix)
 {
     static const char suffix[] = "0-barnabas-probe";
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct security_list acls = m->security.entries[SECURITY_ACL];
     struct metadata_request body = {.allow_auto_topic_creation = false};
     body.topics.items = arena_array(&arena, (size_t)acls.count + 1, sizeof *body.topics.items);
@@ -88,7 +88,6 @@ static void probe_hidden_topics(struct exporter *x, const struct model *m, const
         client_request_of(WIRE_METADATA, &body, x->timeout_ms, on_probe, x);
     request.min_version = 4; /* Earlier versions create the topics. */
     session_call(&x->session, cluster_any(), request);
-    arena_free(&arena);
 }
 
 static int print_manifest(struct exporter *x, const struct options *o)
@@ -100,7 +99,7 @@ static int print_manifest(struct exporter *x, const struct options *o)
     } else if (!m->security.no_authorizer) {
         probe_hidden_topics(x, m, prefix);
     }
-    json_t *manifest = export_manifest(m, prefix, x->gap);
+    json_auto_t *manifest = export_manifest(m, prefix, x->gap);
     model_unref(m);
     if (o->format == FORMAT_JSON) {
         json_text_print(manifest, stdout);
@@ -116,7 +115,6 @@ static int print_manifest(struct exporter *x, const struct options *o)
         PRINT_ERROR("the export is incomplete (%zu of %zu): %s", i + 1, gap_count,
                     TEXT_SAFE(json_string_value(json_array_get(gaps, i))));
     }
-    json_decref(manifest);
     return written && gap_count == 0 ? RUN_ACTION_DONE : RUN_ACTION_UNKNOWN;
 }
 

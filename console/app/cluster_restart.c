@@ -103,11 +103,10 @@ static int finish(const struct restart_run *run, const struct options *o, int st
         print_change_command("resume", id, &o->target, stderr);
     }
     if (o->format == FORMAT_JSON) {
-        json_t *document =
+        json_auto_t *document =
             json_pack("{ss so so so}", "result", result, "message", json_text_encode(message), "id",
                       json_text_encode(id), "nodes", json_nodes(&run->plan));
         json_text_print(document, stdout);
-        json_decref(document);
     } else if (status == RUN_ACTION_DONE) {
         puts(TEXT_SAFE(message));
     }

@@ -65,7 +65,7 @@ void copy_advice_show(struct ui *ui, const struct command_call *call)
                 "press t on the source topic and then P, or run barnabas topic copy in a shell");
         return;
     }
-    struct bytes command = {0};
+    LOCAL_BYTES(command);
     bytes_printf(&command, "barnabas");
     add_connection(&command, ui->target);
     /* The option comes first, so that a part of a wrapped command copies nothing. */
@@ -76,7 +76,6 @@ void copy_advice_show(struct ui *ui, const struct command_call *call)
     add_conditions(&command, &list->query);
     list->copy_command =
         arena_printf(&list->query.arena, "%.*s", (int)command.size, (const char *)command.data);
-    bytes_free(&command);
     mem_free(ui->copy);
     ui->copy = mem_strdup(list->copy_command);
     UI_INFORM(ui, "copied the command to the clipboard");

@@ -43,7 +43,7 @@ static json_t *encode(const struct copy_checkpoint *c, const struct query *q)
 /* Writes the start of a new file's path, and deletes the oldest files of abandoned copies. */
 static bool prepare_folder(char path[STATE_PATH_BYTES], struct err_text *error)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     if (journal_root(path, error) != ERR_NONE) {
         return false;
     }
@@ -56,7 +56,6 @@ static bool prepare_folder(char path[STATE_PATH_BYTES], struct err_text *error)
         }
     }
     snprintf(path, STATE_PATH_BYTES, "%s/%lld", folder, (long long)(clock_ms() / 1000));
-    arena_free(&arena);
     return true;
 }
 
@@ -123,7 +122,7 @@ bool copy_checkpoint_load(struct copy_checkpoint *c, const char *path, struct qu
                           struct err_text *error)
 {
     json_error_t syntax;
-    json_t *document = json_load_file(path, 0, &syntax);
+    json_auto_t *document = json_load_file(path, 0, &syntax);
     bool loaded = document != NULL && decode(c, document, q);
     if (loaded) {
         snprintf(c->path, sizeof c->path, "%s", path);
@@ -132,7 +131,6 @@ bool copy_checkpoint_load(struct copy_checkpoint *c, const char *path, struct qu
     } else {
         err_set(error, "%s is not a checkpoint of topic copy", path);
     }
-    json_decref(document);
     return loaded;
 }
 

@@ -38,9 +38,10 @@ static json_t *collect_rows(const struct view *v)
         }
         return rows;
     }
-    json_t *document = v->id == VIEW_CONTEXTS ? json_of_contexts(v->contexts)
-                       : v->history != NULL ? change_history_json(v->history, v->id == VIEW_CHANGE)
-                                            : json_document(v->model, &v->scope);
+    json_auto_t *document = v->id == VIEW_CONTEXTS ? json_of_contexts(v->contexts)
+                            : v->history != NULL
+                                ? change_history_json(v->history, v->id == VIEW_CHANGE)
+                                : json_document(v->model, &v->scope);
     json_t *object = json_is_array(document) ? json_array_get(document, 0) : document;
     if (lists[0] == NULL) {
         (json_is_array(document) ? json_array_extend : json_array_append)(rows, document);
@@ -48,7 +49,6 @@ static json_t *collect_rows(const struct view *v)
     for (int i = 0; i < 2 && lists[i] != NULL; i++) {
         json_array_extend(rows, json_object_get(object, lists[i]));
     }
-    json_decref(document);
     return rows;
 }
 
@@ -122,14 +122,13 @@ static void append_value(struct bytes *out, json_t *value, const char *inner)
             append_value(out, json_object_iter_value(at), NULL);
         }
     } else if (json_is_string(value)) {
-        struct arena arena = {0};
+        LOCAL_ARENA(arena);
         /* A text may be longer than the buffer in which it is sanitized. */
         for (const char *text = json_text_decode(&arena, value); *text != '\0';) {
             size_t size = utf8_prefix_size(text, strnlen(text, TEXT_MAX), TEXT_MAX / 2);
             bytes_printf(out, "%s", TEXT_SAFE(TEXT_FORMAT("%.*s", (int)size, text)));
             text += size;
         }
-        arena_free(&arena);
     } else if (json_is_integer(value)) {
         bytes_printf(out, "%lld", json_integer_value(value));
     } else if (json_is_real(value)) {
@@ -148,7 +147,7 @@ static void print_line(json_t *columns, const struct field_table *t, const json_
         const char *key = json_string_value(json_array_get(keys, 0));
         const char *inner = json_string_value(json_array_get(keys, 1));
         json_t *value = json_object_get(row, key);
-        struct bytes cell = {0};
+        LOCAL_BYTES(cell);
         if (json_is_array(value) && inner == NULL && t != NULL &&
             field_find(t, key)->unit == UNIT_LIST) {
             bytes_printf(&cell, "%zu", json_array_size(value));
@@ -158,7 +157,6 @@ static void print_line(json_t *columns, const struct field_table *t, const json_
         bytes_append(&cell, "", 1);
         fputs(at == json_object_iter(columns) ? "" : ",", to);
         table_print_csv_field(to, row == NULL ? json_object_iter_key(at) : (char *)cell.data);
-        bytes_free(&cell);
     }
     fputs("\r\n", to);
 }
@@ -167,8 +165,8 @@ void csv_print(const struct view *v, const struct gaps *gaps, FILE *to)
 {
     const struct field_table *t = v->ops->fields != NULL ? v->ops->fields : sources[v->id].fields;
     bool is_incomplete = gaps->counts[GAP_INCOMPLETE] > 0;
-    json_t *rows = collect_rows(v);
-    json_t *columns = json_object();
+    json_auto_t *rows = collect_rows(v);
+    json_auto_t *columns = json_object();
     if (t != NULL) {
         add_field_columns(columns, t);
     }
@@ -189,6 +187,4 @@ void csv_print(const struct view *v, const struct gaps *gaps, FILE *to)
     for (size_t i = 0; i < json_array_size(rows); i++) {
         print_line(columns, t, json_array_get(rows, i), to);
     }
-    json_decref(columns);
-    json_decref(rows);
 }

@@ -211,7 +211,7 @@ static void man_screens(struct bytes *to)
              "partition's keys are read with Fetch (READ on the topic).");
     for (int i = 0; i < VIEW_COUNT; i++) {
         const struct view_ops *ops = view_ops_of((enum view_id)i);
-        struct bytes needs = {0};
+        LOCAL_BYTES(needs);
         for (int part = 0; part < MODEL_PART_COUNT; part++) {
             if ((ops->parts >> part & 1) != 0) {
                 bytes_printf(&needs, "%s%s", needs.size == 0 ? "" : "; ",
@@ -222,7 +222,6 @@ static void man_screens(struct bytes *to)
             bytes_append(&needs, "", 1);
             man_term(to, ops->name, (const char *)needs.data);
         }
-        bytes_free(&needs);
     }
 }
 

@@ -105,10 +105,8 @@ static json_t *encode_struct(const struct field_table *t, const struct field *ou
 json_t *json_of_struct(const struct field_table *t, const struct model *m, const void *parent,
                        const void *item)
 {
-    struct arena arena = {0};
-    json_t *object = encode_struct(t, NULL, &(struct field_source){m, parent, item, &arena});
-    arena_free(&arena);
-    return object;
+    LOCAL_ARENA(arena);
+    return encode_struct(t, NULL, &(struct field_source){m, parent, item, &arena});
 }
 
 static json_t *configs_of(const struct model *m, const struct view_target *target)
@@ -131,7 +129,7 @@ static json_t *configs_of(const struct model *m, const struct view_target *targe
 
 static json_t *client_list_of(const struct model *m, const struct view_target *target)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     char gap[TEXT_MAX] = "";
     const struct model_clients *all = clients_or_members(&arena, m);
     json_t *list = json_array();
@@ -146,7 +144,6 @@ static json_t *client_list_of(const struct model *m, const struct view_target *t
     journal_set(o, "clients", list);
     journal_set(o, "omitted_per_second", json_of_struct(&rate_fields, m, all, &all->omitted));
     journal_set(o, "incomplete", json_text_encode(clients_describe_gap(m, gap) ? gap : NULL));
-    arena_free(&arena);
     return o;
 }
 
@@ -274,7 +271,7 @@ void json_print_check(const struct model *m, enum model_health health, const cha
                       FILE *to)
 {
     json_t *o = json_object();
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct field_source at = {m, NULL, m, &arena};
     journal_set(o, "cluster_id", json_text_encode(m->cluster_id));
     journal_set(o, "verdict", json_text_encode(model_health_name(health)));
@@ -282,7 +279,6 @@ void json_print_check(const struct model *m, enum model_health health, const cha
     journal_set(o, "causes", encode_field(field_find(&model_fields, "causes"), &at));
     journal_set(o, "reasons", encode_field(field_find(&model_fields, "reasons"), &at));
     journal_set(o, "taken_ms", encode_field(field_find(&model_fields, "taken_ms"), &at));
-    arena_free(&arena);
     print(o, to);
 }
 

@@ -50,10 +50,9 @@ static int run(const struct options *o, bool muted)
     if (status != SAVED) {
         PRINT_ERROR("%s", TEXT_SAFE(message));
     } else if (o->format == FORMAT_JSON) {
-        json_t *result =
+        json_auto_t *result =
             json_pack("{s:o,s:b}", "group", json_text_encode(o->words[0]), "muted", muted);
         json_text_print(result, stdout);
-        json_decref(result);
     } else {
         printf("%s\n", TEXT_SAFE(message));
     }

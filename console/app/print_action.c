@@ -115,10 +115,9 @@ void print_progress_end(struct progress_printer *p)
 static const char *add_option(struct arena *arena, const char *options, const char *dashes,
                               const char *name, const char *value)
 {
-    struct bytes word = {0};
+    LOCAL_BYTES(word);
     kafka_command_option(&word, "", value);
     options = arena_printf(arena, "%s %s%s%s", options, dashes, name, (const char *)word.data);
-    bytes_free(&word);
     return options;
 }
 
@@ -143,18 +142,16 @@ const char *print_connection_options(const struct target *t, struct arena *arena
 
 void print_advice(const char *text, const struct target *t, FILE *to)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     advice_print(text, print_connection_options(t, &arena), to);
     fputc('\n', to);
-    arena_free(&arena);
 }
 
 void print_change_command(const char *verb, const char *id, const struct target *t, FILE *to)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     fprintf(to, "To %s: barnabas change %s %s", verb, verb, id);
     fprintf(to, "%s\n", print_connection_options(t, &arena));
-    arena_free(&arena);
 }
 
 void print_next_commands(const struct action *a, const struct options *o, FILE *to)

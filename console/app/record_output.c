@@ -75,7 +75,7 @@ static void begin_json_item(const struct record_output *out, bool starts_record)
 static void print_json(struct record_output *out, const struct message *m)
 {
     json_t *headers = json_array();
-    json_t *object = json_pack(
+    json_auto_t *object = json_pack(
         "{si sI so ss? ss? ss?}", "partition", (int)m->partition, "offset", (json_int_t)m->offset,
         "timestamp_ms", unless_negative(m->timestamp_ms), "compression", message_codec_name(m),
         "transaction", message_status_name(m), "marker", message_marker_name(m));
@@ -93,7 +93,6 @@ static void print_json(struct record_output *out, const struct message *m)
     begin_json_item(out, true);
     json_dumpf(object, out->to, JSON_COMPACT | JSON_ENSURE_ASCII);
     fputs(out->json_array ? "" : "\n", out->to);
-    json_decref(object);
 }
 
 static void print_csv_header(struct record_output *out)
@@ -163,15 +162,15 @@ static void print_raw(struct record_output *out, const struct message *m)
 /* Like jq --raw-output, this prints a string without its quotes. */
 static void print_raw_result(struct record_output *out, struct wire_bytes text)
 {
-    json_t *string = text.data[0] != '"' ? NULL
-                                         : json_loadb((const char *)text.data, (size_t)text.size,
-                                                      JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    json_auto_t *string = text.data[0] != '"'
+                              ? NULL
+                              : json_loadb((const char *)text.data, (size_t)text.size,
+                                           JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
     if (string != NULL) {
         text.data = (const uint8_t *)json_string_value(string);
         text.size = (int32_t)json_string_length(string);
     }
     print_raw_line(out, text);
-    json_decref(string);
 }
 
 /* Escapes all but ASCII, as JSON_ENSURE_ASCII does. Jansson would round or refuse wide numbers. */

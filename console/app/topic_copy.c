@@ -286,7 +286,7 @@ static uint32_t compute_identity(const struct copy *c)
 {
     const struct record_options *r = &c->options->records;
     const char *const options[] = {c->source.topic, c->to.topic, r->from, r->to, r->jq};
-    struct bytes all = {0};
+    LOCAL_BYTES(all);
     bytes_append(&all, &scanner_client(c->scanner)->topic_id, sizeof(struct uuid));
     bytes_append(&all, &c->destination.client->topic_id, sizeof(struct uuid));
     bytes_printf(&all, "%d %d %d", (int)c->source.partition, (int)c->to.partition,
@@ -297,9 +297,7 @@ static uint32_t compute_identity(const struct copy *c)
     for (int i = 0; i < c->source.term_count; i++) {
         bytes_printf(&all, "\n%d%s", (int)c->source.terms[i].kind, c->source.terms[i].source);
     }
-    uint32_t identity = (uint32_t)murmur2(all.data, all.size);
-    bytes_free(&all);
-    return identity;
+    return (uint32_t)murmur2(all.data, all.size);
 }
 
 /* Fixes every range before the first record is produced. A consumer that fails again, and appends
@@ -395,7 +393,7 @@ static bool print_remainder(const struct copy *c)
     }
     topic_print_notice(
         k->copied_count > 0 ? "some later records were copied too; --resume skips them" : "");
-    struct bytes command = {0};
+    LOCAL_BYTES(command);
     for (int i = 0; i < c->options->argc; i++) {
         kafka_command_option(&command, "", c->options->argv[i]);
     }
@@ -404,7 +402,6 @@ static bool print_remainder(const struct copy *c)
     }
     PRINT_ERROR("to copy the rest, in %d partition%s, run:\n %.*s", count, count == 1 ? "" : "s",
                 (int)command.size, (const char *)command.data);
-    bytes_free(&command);
     return true;
 }
 
@@ -466,14 +463,13 @@ static int run_copy(struct copy *c)
         record_producer_mark_partial(c->producer);
     }
     if (o->format == FORMAT_JSON) {
-        json_t *object = json_pack(
+        json_auto_t *object = json_pack(
             "{sI sI sI sI sI so so}", "selected", (json_int_t)c->selected, "copied",
             (json_int_t)r.produced, "unknown", (json_int_t)r.unknown, "aborted",
             (json_int_t)c->report.counts.aborted, "expired", (json_int_t)c->destination.expired,
             "checkpoint", json_text_encode(has_rest ? c->checkpoint.path : NULL), "error",
             json_text_encode(has_failed(c) ? c->error.text : NULL));
         json_text_print(object, stdout);
-        json_decref(object);
     }
     return r.unknown > 0 || c->is_unreachable ? RUN_ACTION_UNKNOWN
            : has_failed(c)                    ? RUN_ACTION_FAILED

@@ -184,7 +184,7 @@ static void produce_lines(struct produce *p, struct bytes *input, size_t searche
 
 static void produce_file(struct produce *p, int fd)
 {
-    struct bytes input = {0};
+    LOCAL_BYTES(input);
     bool has_format = p->is_json;
     bool shows_progress = isatty(STDERR_FILENO) && !isatty(fd);
     if (isatty(fd)) {
@@ -214,7 +214,6 @@ static void produce_file(struct produce *p, int fd)
                     p->spool != NULL ? "checked" : "records");
         }
     }
-    bytes_free(&input);
 }
 
 static void produce_input(struct produce *p)
@@ -281,14 +280,13 @@ static int report(const struct produce *p)
     const struct produce_result *r = record_producer_result(p->producer);
     const char *error = r->error.text[0] != '\0' ? r->error.text : p->input_error.text;
     if (p->options->format == FORMAT_JSON) {
-        json_t *object =
+        json_auto_t *object =
             json_pack("{sI sI sI so so so}", "produced", (json_int_t)r->produced, "unknown",
                       (json_int_t)r->unknown, "input_completed", (json_int_t)p->completed,
                       "partition", r->produced > 0 ? json_integer(r->partition) : json_null(),
                       "offset", r->produced > 0 ? json_integer(r->offset) : json_null(), "error",
                       json_text_encode(has_failed(p) ? error : NULL));
         json_dumpf(object, stdout, JSON_ENSURE_ASCII);
-        json_decref(object);
         putchar('\n');
     } else if (has_failed(p)) {
         PRINT_ERROR("%s%s%s", record_producer_describe(p->producer, TEXT_BUFFER),

@@ -81,9 +81,9 @@ static json_t *schema_json(const struct record_schema *schema, const char *probl
 static int print_schemas(const struct options *o, const char *topic, const struct message *m)
 {
     struct record_decoder *decoder = record_decoder_new(o->target.settings, topic, o->timeout_ms);
-    json_t *object =
+    json_auto_t *object =
         json_pack("{si sI}", "partition", (int)m->partition, "offset", (json_int_t)m->offset);
-    struct bytes text = {0};
+    LOCAL_BYTES(text);
     int status = 0;
     bytes_printf(&text, "partition %d, offset %" PRId64 "\n", (int)m->partition, m->offset);
     for (enum message_part part = 0; part < MESSAGE_PART_COUNT; part++) {
@@ -103,8 +103,6 @@ static int print_schemas(const struct options *o, const char *topic, const struc
         json_dumpf(object, stdout, JSON_INDENT(2) | JSON_ENSURE_ASCII);
     }
     fputs(o->format == FORMAT_JSON ? "\n" : (char *)text.data, stdout);
-    json_decref(object);
-    bytes_free(&text);
     record_decoder_free(decoder);
     return status;
 }

@@ -14,19 +14,17 @@ static const char *move_command(const struct outage_partition_risk *risk, const 
                                 struct arena *arena)
 {
     char replicas[TEXT_MAX] = "";
-    struct bytes words = {0};
+    LOCAL_BYTES(words);
     char *name =
         TEXT_FORMAT("%s-%d", risk->partition->topic->name, (int)risk->partition->partition);
     outage_ids_text(risk->replicas, risk->replica_count, replicas);
     kafka_command_option(&words, "", name);
     kafka_command_option(&words, "", replicas);
     /* A topic's name may start with a hyphen. */
-    const char *command = name[0] == '-' ? arena_printf(arena, "barnabas partition reassign%s --%s",
-                                                        options, (const char *)words.data)
-                                         : arena_printf(arena, "barnabas partition reassign%s%s",
-                                                        (const char *)words.data, options);
-    bytes_free(&words);
-    return command;
+    return name[0] == '-' ? arena_printf(arena, "barnabas partition reassign%s --%s", options,
+                                         (const char *)words.data)
+                          : arena_printf(arena, "barnabas partition reassign%s%s",
+                                         (const char *)words.data, options);
 }
 
 static void print_moves(const struct outage_report *r, const char *options, int limit,
@@ -183,14 +181,13 @@ static json_t *json_report(const struct outage_report *r, const char *options, s
 
 json_t *what_if_json(const struct model *m, const struct view_target *target)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct outage outage;
     json_t *document = NULL;
     if (outage_select(m, target->rack, target->nodes, &arena, &outage, NULL) == ERR_NONE) {
         struct outage_report r = outage_report_of(&outage, &arena);
         document = json_report(&r, "", &arena);
     }
-    arena_free(&arena);
     return document != NULL ? document : json_object();
 }
 
@@ -217,9 +214,8 @@ static int report(const struct options *o, const struct model *m, struct arena *
     struct outage_report r = outage_report_of(&outage, arena);
     const char *options = print_connection_options(&o->target, arena);
     if (o->format == FORMAT_JSON) {
-        json_t *document = json_report(&r, options, arena);
+        json_auto_t *document = json_report(&r, options, arena);
         json_text_print(document, stdout);
-        json_decref(document);
     } else if (o->prints_commands) {
         print_commands(&r, options, arena);
     } else {
@@ -250,9 +246,8 @@ int what_if_run(const struct options *o)
     if (m == NULL) {
         return fail(why);
     }
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     int status = report(o, m, &arena);
-    arena_free(&arena);
     model_unref(m);
     return status;
 }

@@ -202,14 +202,13 @@ struct admin_client *admin_client_new_for_address(struct uv_loop_s *loop,
                                                   struct connection_options *connection,
                                                   const char *host, int32_t port)
 {
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     struct admin_client *created = NULL;
     const char *address =
         arena_printf(&scratch, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, (int)port);
     if (admin_client_new(loop, address, connection, &created, NULL) != ERR_NONE) {
         created = NULL;
     }
-    arena_free(&scratch);
     return created;
 }
 
@@ -419,7 +418,7 @@ static struct cluster *cluster_for(struct admin_client *a, struct cluster_target
     const struct cluster_node *brokers = cluster_brokers(a->cluster, &count);
     for (size_t i = 0; i < count && *slot == NULL; i++) {
         if (brokers[i].id == target.broker_id) {
-            struct arena scratch = {0};
+            LOCAL_ARENA(scratch);
             bool ipv6 = strchr(brokers[i].host, ':') != NULL;
             const char *addresses =
                 arena_printf(&scratch, ipv6 ? "[%s]:%d,%s" : "%s:%d,%s", brokers[i].host,
@@ -427,7 +426,6 @@ static struct cluster *cluster_for(struct admin_client *a, struct cluster_target
             if (new_cluster(a, addresses, slot, &text) != ERR_NONE) {
                 *slot = NULL;
             }
-            arena_free(&scratch);
         }
     }
     if (*slot == NULL) {

@@ -35,7 +35,7 @@ static char *id_path(const struct target *t, struct arena *arena)
 /* Returns a copy of the last known id, or NULL if it was not read from the present addresses. */
 static char *recall_id(const struct target *t)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct err_text unused;
     const char *path = t->bootstrap == NULL ? NULL : id_path(t, &arena);
     char *data = NULL;
@@ -48,7 +48,6 @@ static char *recall_id(const struct target *t)
                                                                      : NULL;
     }
     mem_free(data);
-    arena_free(&arena);
     return id;
 }
 
@@ -59,7 +58,7 @@ void identify_contexts_remember(const struct target *t, const char *cluster_id)
         !(t->is_protected || settings_bool(t->settings, "read.only"))) {
         return;
     }
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     char *known = recall_id(t);
     char *path = id_path(t, &arena);
     if (path != NULL && (known == NULL || strcmp(known, cluster_id) != 0)) {
@@ -74,7 +73,6 @@ void identify_contexts_remember(const struct target *t, const char *cluster_id)
         }
     }
     mem_free(known);
-    arena_free(&arena);
 }
 
 static void on_metadata(void *ctx, const struct client_result *result)

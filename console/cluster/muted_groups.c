@@ -80,7 +80,7 @@ static void refresh(struct muted_groups *list)
 
 void muted_groups_apply(struct muted_groups *list, struct model *draft)
 {
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     refresh(list);
     draft->mute_error =
         list->error.text[0] == '\0' ? NULL : arena_strdup(&draft->arena, list->error.text);
@@ -96,7 +96,6 @@ void muted_groups_apply(struct muted_groups *list, struct model *draft)
             g->muted = true;
         }
     }
-    arena_free(&scratch);
 }
 
 static enum err fail(const char *path, struct err_text *text)
@@ -140,7 +139,7 @@ static enum err save(const json_t *clusters, int directory, const char *path, st
 /* Returns true if it changed the array. */
 static bool update_names(json_t *names, const char *group, bool muted)
 {
-    json_t *name = json_text_encode(group);
+    json_auto_t *name = json_text_encode(group);
     size_t count = json_array_size(names);
     for (size_t i = count; i > 0; i--) {
         if (json_equal(json_array_get(names, i - 1), name)) {
@@ -151,7 +150,6 @@ static bool update_names(json_t *names, const char *group, bool muted)
     if (muted) {
         json_array_append(names, name);
     }
-    json_decref(name);
     return muted != was_muted;
 }
 
@@ -174,7 +172,7 @@ enum err muted_groups_set(const char *cluster_id, const char *group, bool muted,
     if (fd < 0) {
         return fail(directory, text);
     }
-    json_t *clusters = load(path, text);
+    json_auto_t *clusters = load(path, text);
     enum err e = clusters == NULL ? ERR_CORRUPT : ERR_NONE;
     if (e == ERR_NONE && json_object_get(clusters, cluster_id) == NULL &&
         json_object_set_new(clusters, cluster_id, json_array()) != 0) {
@@ -183,7 +181,6 @@ enum err muted_groups_set(const char *cluster_id, const char *group, bool muted,
     }
     *changed = e == ERR_NONE && update_names(json_object_get(clusters, cluster_id), group, muted);
     e = *changed ? save(clusters, fd, path, text) : e;
-    json_decref(clusters);
     close(fd);
     return e;
 }

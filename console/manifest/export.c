@@ -64,7 +64,7 @@ static json_t *encode_topic(const struct model_topic *t, json_t *gaps)
 /* Encodes an ACL without its operation, or a quota's entity. */
 static json_t *encode_subject(const struct security_entry *e)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     json_t *o = json_object();
     if (e->kind == SECURITY_ACL) {
         set_text(o, "principal", e->acl.principal);
@@ -77,7 +77,6 @@ static json_t *encode_subject(const struct security_entry *e)
             set_text(o, quota_entities[i].word, e->entity[i]);
         }
     }
-    arena_free(&arena);
     return o;
 }
 

@@ -194,7 +194,7 @@ bool manifest_read(struct manifest *out, struct arena *arena, const char *path,
 {
     struct yaml_reader r = {.path = path, .arena = arena, .text = text};
     struct yaml_mapping root;
-    struct bytes entries = {0};
+    LOCAL_BYTES(entries);
     yaml_reader_mapping(&r, yaml_reader_open(&r), "topics acls quotas prefix incomplete", &root);
     struct yaml_member topics = yaml_reader_find(&root, "topics");
     struct yaml_member acls = yaml_reader_find(&root, "acls");
@@ -219,7 +219,6 @@ bool manifest_read(struct manifest *out, struct arena *arena, const char *path,
     out->entry_count = (int)(entries.size / sizeof *out->entries);
     out->entries = entries.size == 0 ? arena_alloc(arena, sizeof *out->entries)
                                      : arena_dup(arena, entries.data, entries.size);
-    bytes_free(&entries);
     sort_and_reject_duplicates(&r, out);
     yaml_reader_close(&r);
     return !r.failed;

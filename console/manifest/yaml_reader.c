@@ -263,7 +263,7 @@ struct yaml_member yaml_reader_item(struct yaml_reader *r, struct yaml_member li
 
 const char *yaml_reader_join(struct yaml_reader *r, struct yaml_member m)
 {
-    struct bytes joined = {0};
+    LOCAL_BYTES(joined);
     if (m.value == NULL || m.value->type != YAML_SEQUENCE_NODE) {
         return yaml_reader_text(r, m, "");
     }
@@ -274,7 +274,5 @@ const char *yaml_reader_join(struct yaml_reader *r, struct yaml_member m)
     if (joined.size > INT16_MAX) {
         yaml_reader_fail(r, m.line, "the value exceeds %d bytes", INT16_MAX);
     }
-    const char *text = joined.size == 0 ? "" : arena_strdup(r->arena, (const char *)joined.data);
-    bytes_free(&joined);
-    return text;
+    return joined.size == 0 ? "" : arena_strdup(r->arena, (const char *)joined.data);
 }

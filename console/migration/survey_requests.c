@@ -82,7 +82,7 @@ void survey_configs(const struct survey *s, const char *kind,
                     struct describe_configs_request_resource *resources, int32_t count)
 {
     for (int32_t at = 0; at < count; at += CONFIGS_PER_REQUEST) {
-        struct arena scratch = {0};
+        LOCAL_ARENA(scratch);
         struct survey batch = *s;
         batch.arena = &scratch;
         struct describe_configs_request body = {.resources.items = resources + at};
@@ -98,6 +98,5 @@ void survey_configs(const struct survey *s, const char *kind,
                 }
             }
         }
-        arena_free(&scratch);
     }
 }

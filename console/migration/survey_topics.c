@@ -39,7 +39,7 @@ static void find_hidden_topics(const struct survey *s, const struct metadata_res
 static void check_first_batch(const struct survey *s, int32_t leader, struct wire_str name,
                               const struct list_offsets_response_partition *start)
 {
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     struct survey fetch = *s;
     fetch.arena = &scratch;
     struct fetch_request_partition partition;
@@ -71,7 +71,6 @@ static void check_first_batch(const struct survey *s, int32_t leader, struct wir
             }
         }
     }
-    arena_free(&scratch);
 }
 
 /* The old formats have no leader epochs, so only logs that start without an epoch are fetched. */
@@ -134,11 +133,10 @@ void survey_topics(const struct survey *s, struct metadata_response *metadata)
     }
     survey_configs(s, "topic", resources, (int32_t)count);
     FOR_EACH_ITEM(broker, metadata->brokers) {
-        struct arena scratch = {0};
+        LOCAL_ARENA(scratch);
         struct survey one = *s;
         one.arena = &scratch;
         find_hidden_topics(&one, metadata, broker->node_id);
         check_message_formats(&one, metadata, broker->node_id);
-        arena_free(&scratch);
     }
 }

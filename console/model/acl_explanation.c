@@ -101,7 +101,7 @@ void acl_explain(const struct model *m, const struct acl *request, struct acl_ex
         [ACL_NOT_GRANTED] = {"not_granted", "Denied"},
         [ACL_ALLOWED] = {"allowed", "Allowed"},
         [ACL_DENIED] = {"denied", "Denied"}};
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *verdict = "Unknown";
     *out = (struct acl_explanation){.outcome = "unknown"};
     security_unavailable(m, SECURITY_ACL, out->reason);
@@ -121,5 +121,4 @@ void acl_explain(const struct model *m, const struct acl *request, struct acl_ex
     if (out->depends_on_host || strcmp(request->host, "*") != 0) {
         text_add(out->verdict, " from %s", out->depends_on_host ? "unlisted hosts" : request->host);
     }
-    arena_free(&arena);
 }

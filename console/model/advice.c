@@ -29,10 +29,9 @@ void advice_quote(struct bytes *out, const char *word)
 
 char *advice_name(const char *name, char out[TEXT_MAX])
 {
-    struct bytes word = {0};
+    LOCAL_BYTES(word);
     advice_quote(&word, name);
     text_format(out, "%s%s", name[0] == '-' ? "-- " : "", (const char *)word.data);
-    bytes_free(&word);
     return out;
 }
 

@@ -103,7 +103,7 @@ struct model_clients *clients_copy(struct arena *arena, const struct model_clien
     }
     struct model_clients *to = arena_dup(arena, from, sizeof *from);
     to->count = MIN(from->count, max_clients);
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     to->items = arena_dup(&scratch, from->items, (size_t)to->count * sizeof *to->items);
     for (int i = to->count; i < from->count; i++) {
         client_rates_add(&to->omitted, &from->items[i].rates);
@@ -111,7 +111,6 @@ struct model_clients *clients_copy(struct arena *arena, const struct model_clien
     }
     trim_partitions(to, max_partitions);
     fields_copy(arena, &client_list_fields, to);
-    arena_free(&scratch);
     return to;
 }
 
@@ -337,14 +336,13 @@ void clients_describe_floods(const struct model *m, struct model_cause *out)
     if (all->flood_count > same) {
         text_add(out->symptoms, "; other clients flood %d more", all->flood_count - same);
     }
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *command =
         client_quota_command(&arena, worst->user, worst->client_id, worst->measure);
     text_add(out->remedy, ": press Q on it");
     if (is_safe_to_paste(command)) {
         text_add(out->remedy, ", or run: barnabas %sLIMIT", command);
     }
-    arena_free(&arena);
 }
 
 const char *client_quota_command(struct arena *arena, const char *user, const char *client_id,

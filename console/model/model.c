@@ -251,15 +251,13 @@ struct model_partition *model_share_state_partition(const struct model *m,
                                                     const struct model_partition *p)
 {
     char id[UUID_TEXT_BYTES];
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     if (p == NULL || !group_type_of(g)->has_share_state) {
         return NULL;
     }
     const char *key = arena_printf(&scratch, "%s:%s:%d", g->group, uuid_format(&p->topic->id, id),
                                    (int)p->partition);
-    struct model_partition *state = model_coordinator_partition(m, "__share_group_state", key);
-    arena_free(&scratch);
-    return state;
+    return model_coordinator_partition(m, "__share_group_state", key);
 }
 
 struct model_topic *model_find_topic(const struct model *m, const char *name)

@@ -79,7 +79,7 @@ static const char *advise_recovery(const struct outage *o, const struct model_pa
 void outage_plan_moves(struct outage_report *r, struct arena *arena)
 {
     const struct outage *o = &r->outage;
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     struct planning input = {0};
     struct outage with_quorum = *o;
     with_quorum.loses_quorum = false;
@@ -104,5 +104,4 @@ void outage_plan_moves(struct outage_report *r, struct arena *arena)
     if (input.partitions != NULL) {
         plan_moves(r, &input, arena, &scratch);
     }
-    arena_free(&scratch);
 }

@@ -25,4 +25,8 @@ static inline char *arena_strdup_or_null(struct arena *a, const char *s)
     return s == NULL ? NULL : arena_strdup(a, s);
 }
 
+/* These declare an empty arena or byte buffer that is freed at the end of the enclosing block. */
+#define LOCAL_ARENA(name) __attribute__((cleanup(arena_free))) struct arena name = {0}
+#define LOCAL_BYTES(name) __attribute__((cleanup(bytes_free))) struct bytes name = {0}
+
 #endif

@@ -193,7 +193,7 @@ bool security_parse_name(struct arena *arena, const char *name, struct security_
 bool security_join(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
                    struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *joined = "";
     bool empty = false;
     for (int i = 0; i < count; i++) {
@@ -202,7 +202,6 @@ bool security_join(const char *const words[], int count, char line[SECURITY_LINE
             arena_printf(&arena, "%s%s%s", joined, i == 0 ? "" : " ", escape(&arena, words[i], ""));
     }
     bool fits = snprintf(line, SECURITY_LINE_BYTES, "%s", joined) < SECURITY_LINE_BYTES;
-    arena_free(&arena);
     if (empty || !fits) {
         err_set(text, empty ? "an argument is empty" : "the command is too long; split it");
     }

@@ -90,9 +90,8 @@ static json_t *full_name_of(const char *name, const char *space)
 /* Like Avro for Java, this also looks for a simple name in the null namespace. */
 static const struct avro_type *find_named(struct parser *p, const char *name, const char *space)
 {
-    json_t *full_name = full_name_of(name, space);
+    json_auto_t *full_name = full_name_of(name, space);
     const json_t *index = json_object_get(p->indexes, json_string_value(full_name));
-    json_decref(full_name);
     index = index != NULL ? index : json_object_get(p->indexes, name);
     if (index == NULL) {
         return ERR_FAIL(p->error, NULL, "type %.200s is not defined", name);
@@ -138,16 +137,16 @@ static bool parse_named(struct parser *p, struct avro_type *type, const json_t *
     enum { MAX_NAME_BYTES = 1024 }; /* Each name in a namespace holds a copy of that namespace. */
     const char *name = string_member(json, "name");
     const char *own_space = string_member(json, "namespace");
-    json_t *full = name == NULL ? NULL : full_name_of(name, own_space != NULL ? own_space : space);
+    json_auto_t *full =
+        name == NULL ? NULL : full_name_of(name, own_space != NULL ? own_space : space);
     if (full == NULL || json_string_length(full) > MAX_NAME_BYTES) {
         err_set(p->error, "each %s needs a name of at most %d bytes", kind_names[type->kind],
                 MAX_NAME_BYTES);
-        json_decref(full);
         return false;
     }
     const char *full_name = json_string_value(full);
     const char *dot = strrchr(full_name, '.');
-    json_t *inner = json_stringn(full_name, dot == NULL ? 0 : (size_t)(dot - full_name));
+    json_auto_t *inner = json_stringn(full_name, dot == NULL ? 0 : (size_t)(dot - full_name));
     json_object_set_new(p->indexes, full_name, json_integer((json_int_t)p->named_count));
     *MEM_PUSH(p->named, p->named_count, p->named_capacity) = type;
     bool valid;
@@ -160,8 +159,6 @@ static bool parse_named(struct parser *p, struct avro_type *type, const json_t *
                               json_object_get(json, type->kind == AVRO_ENUM ? "symbols" : "fields"),
                               json_string_value(inner));
     }
-    json_decref(inner);
-    json_decref(full);
     return valid;
 }
 
@@ -219,11 +216,10 @@ static const struct avro_type *parse_text(struct parser *p, const char *text)
     /* The default of a decimal often has a zero byte, and that of a double can exceed 64 bits. */
     enum { FLAGS = JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL };
     json_error_t syntax;
-    struct bytes strict = {0};
+    LOCAL_BYTES(strict);
     json_text_quote_non_finite(&strict,
                                (struct wire_bytes){(const uint8_t *)text, (int32_t)strlen(text)});
     json_t *json = json_loadb((const char *)strict.data, strict.size, FLAGS, &syntax);
-    bytes_free(&strict);
     if (json == NULL) {
         return ERR_FAIL(p->error, NULL, "invalid JSON: %s", syntax.text);
     }

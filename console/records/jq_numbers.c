@@ -63,7 +63,7 @@ static int compare_numbers(const void *left, const void *right)
 static struct jq_number number_of(struct wire_str digits, bool is_negative)
 {
     static const double first_wide_integer = 9007199254740992.0;
-    struct bytes text = {0};
+    LOCAL_BYTES(text);
     bytes_printf(&text, "%.*s", (int)digits.size, digits.data);
     double value = fmin(strtod((char *)text.data, NULL), DBL_MAX);
     bool has_exponent = strpbrk((char *)text.data, "eE") != NULL;
@@ -76,7 +76,6 @@ static struct jq_number number_of(struct wire_str digits, bool is_negative)
                                     .is_negative = is_negative};
         number.is_wide = compare_numbers(&number, &printed) != 0;
     }
-    bytes_free(&text);
     return number;
 }
 

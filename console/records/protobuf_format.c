@@ -46,7 +46,7 @@ static bool is_descriptor(const char *text)
 /* Adds a file to a set. A second name field overrides the one that the file was registered with. */
 static bool add_descriptor(struct bytes *set, const char *name, const char *base64)
 {
-    struct bytes file = {0};
+    LOCAL_BYTES(file);
     size_t length = strlen(base64);
     int size = EVP_DecodeBlock(bytes_extend(&file, length), (const uint8_t *)base64, (int)length);
     if (size >= 0) {
@@ -54,7 +54,6 @@ static bool add_descriptor(struct bytes *set, const char *name, const char *base
         put_field_1(&file, name, strlen(name));
         put_field_1(set, file.data, file.size);
     }
-    bytes_free(&file);
     return size >= 0;
 }
 
@@ -63,11 +62,10 @@ static enum err finish(struct compiled *c, bool keeps_descriptors, int64_t now_m
                        struct err_text *error)
 {
     if (c->protoc != NULL) {
-        struct bytes output = {0};
+        LOCAL_BYTES(output);
         enum err e = protoc_poll(c->protoc, now_ms, &output, error);
         c->descriptors.size = e == ERR_NONE && !keeps_descriptors ? 0 : c->descriptors.size;
         bytes_append(&c->descriptors, output.data, output.size);
-        bytes_free(&output);
         if (e != ERR_NONE) {
             return e;
         }
@@ -185,10 +183,9 @@ enum err protobuf_format_compile_files(void **state, struct setting_list files,
                         "a message is named but no file defines it; use --proto-file FILE");
     }
     if (*state == NULL) {
-        struct arena arena = {0};
+        LOCAL_ARENA(arena);
         *state = mem_zalloc(sizeof(struct compiled));
         bool started = start_files(*state, files, directories, &arena, now_ms, error);
-        arena_free(&arena);
         if (!started) {
             return ERR_INVALID;
         }

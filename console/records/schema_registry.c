@@ -123,7 +123,7 @@ static const char *escape(struct arena *arena, const char *text)
 static void send_request(struct schema_registry *r, const struct document *document,
                          const char *query)
 {
-    struct bytes url = {0};
+    LOCAL_BYTES(url);
     bytes_printf(&url, "%s", r->urls.items[r->url_index]);
     url.size -= url.size > 0 && url.data[url.size - 1] == '/';
     bytes_printf(&url, "%s", document->path);
@@ -134,7 +134,6 @@ static void send_request(struct schema_registry *r, const struct document *docum
         bytes_printf(&url, "%c%s", document->optional_query != NULL ? '&' : '?', query);
     }
     http_request_set_url(r->request, (char *)url.data, r->socks5, false);
-    bytes_free(&url);
     r->response.size = 0;
     r->in_flight = true;
     curl_multi_add_handle(r->multi, r->request);
@@ -263,7 +262,7 @@ static enum err handle_response(struct schema_registry *r, const struct schema_r
     }
     long status = 0;
     curl_easy_getinfo(r->request, CURLINFO_RESPONSE_CODE, &status);
-    json_t *body = json_loadb((const char *)r->response.data, r->response.size, 0, NULL);
+    json_auto_t *body = json_loadb((const char *)r->response.data, r->response.size, 0, NULL);
     enum err e;
     if (status == 200 && json_is_string(json_object_get(body, "schema"))) {
         r->failed_urls = 0;
@@ -272,7 +271,6 @@ static enum err handle_response(struct schema_registry *r, const struct schema_r
         e = handle_refusal(r, request->guid[0] != '\0', status,
                            json_integer_value(json_object_get(body, "error_code")), now_ms, error);
     }
-    json_decref(body);
     return e;
 }
 

@@ -103,7 +103,7 @@ enum err restart_command_start(const char *command, const struct restart_node *n
     char option[] = "-c";
     char id[16];
     char host[MAX_HOST_BYTES + 1];
-    struct bytes script = {0};
+    LOCAL_BYTES(script);
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
     sigset_t signals;
@@ -123,7 +123,6 @@ enum err restart_command_start(const char *command, const struct restart_node *n
     int error = posix_spawn(pid, shell, &files, &attributes, arguments, environ);
     posix_spawnattr_destroy(&attributes);
     posix_spawn_file_actions_destroy(&files);
-    bytes_free(&script);
     if (error != 0) {
         err_set(text, "cannot run %s: %s", shell, strerror(error));
         return err_from_errno(error);

@@ -118,13 +118,12 @@ static bool apply_note(struct restart_plan *plan, const json_t *note)
 enum err restart_journal_read(const struct journal_entry *entry, struct restart_plan *plan,
                               struct err_text *text)
 {
-    json_t *notes = journal_read_notes(entry->id);
+    json_auto_t *notes = journal_read_notes(entry->id);
     bool is_valid = true;
     plan->cluster_id = arena_strdup(&plan->arena, entry->cluster_id);
     for (size_t i = 0; is_valid && i < json_array_size(notes); i++) {
         is_valid = apply_note(plan, json_array_get(notes, i));
     }
-    json_decref(notes);
     err_set(text,
             "the journal has no usable plan for restart %s; run `barnabas change forget %s` and "
             "start again",

@@ -41,11 +41,10 @@ void column_fill(const struct column *column, const struct model *m, const struc
                  struct cell *c)
 {
     if (column->field != NULL) {
-        struct arena arena = {0};
+        LOCAL_ARENA(arena);
         const void *item = column->item != NULL ? column->item(row) : row->item;
         struct field_source at = {m, row->owner, item, &arena};
         cell_value(c, column->field->unit, read_field(column, at));
-        arena_free(&arena);
     }
     if (column->value != NULL) {
         column->value(row, c);

@@ -126,7 +126,7 @@ static void add_capability(struct bytes *to, const char *capability)
 
 static void start_tty(struct screen *s)
 {
-    struct bytes off = {0};
+    LOCAL_BYTES(off);
     if (capability_of("kmous") != NULL) {
         bytes_printf(&off, "\033[?1006l\033[?1000l");
     }
@@ -136,7 +136,6 @@ static void start_tty(struct screen *s)
     add_capability(&off, "rmcup");
     bytes_append(&off, "", 1);
     tty_begin(s->tty, (const char *)off.data);
-    bytes_free(&off);
 }
 
 enum err screen_open(enum theme_palette palette, struct screen **out, struct err_text *notice,
@@ -474,7 +473,7 @@ static void put_base64(struct bytes *to, const char *text)
 
 bool screen_copy(struct screen *s, const char *text)
 {
-    struct bytes sequence = {0};
+    LOCAL_BYTES(sequence);
     if (s->tty == NULL || !tty_has_xterm_extensions()) {
         return s->tty == NULL;
     }
@@ -483,7 +482,6 @@ bool screen_copy(struct screen *s, const char *text)
     /* End the escape sequence. The length 3 includes the NUL that tty_put() needs. */
     bytes_append(&sequence, "\033\\", 3);
     tty_put(s->tty, (const char *)sequence.data);
-    bytes_free(&sequence);
     return true;
 }
 

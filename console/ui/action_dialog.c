@@ -283,7 +283,7 @@ static void prompt_delete(struct ui *ui)
         UI_INFORM(ui, "select the topic, group or stopped broker that you want to delete");
         return;
     }
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     if (security_is_view(v->id)) {
         size = snprintf(command, sizeof command, "%s", security_row_delete_command(&arena, v, row));
     } else if (v->ops->elects == VIEW_ELECTS_BROKER) {
@@ -292,7 +292,6 @@ static void prompt_delete(struct ui *ui)
         size = snprintf(command, sizeof command, "%s delete %s", v->ops->resets ? "group" : "topic",
                         command_quote(&arena, row->id.name));
     }
-    arena_free(&arena);
     if (size < (int)sizeof command) {
         command_open_prompt(ui, command);
     }
@@ -305,10 +304,9 @@ static void add_setting(char command[PROMPT_MAX_BYTES + 1], const struct model_s
     size_t used = strlen(command);
     const char *value = setting->value == NULL || setting->sensitive ? "" : setting->value;
     bool has_unit = config_value_format(setting->name, config_value_number(value), readable);
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     int size = snprintf(command + used, PROMPT_MAX_BYTES + 1 - used, " %s=%s", setting->name,
                         command_quote(&arena, has_unit ? readable : value));
-    arena_free(&arena);
     if (size < 0 || used + (size_t)size > PROMPT_MAX_BYTES) {
         /* A shortened value could be applied unnoticed. */
         snprintf(command + used, PROMPT_MAX_BYTES + 1 - used, " %s=", setting->name);
@@ -328,10 +326,9 @@ void action_dialog_edit_config(struct ui *ui)
             : view_find_settings(v);
     int count = 0;
     if (v->scope.group != NULL) {
-        struct arena arena = {0};
+        LOCAL_ARENA(arena);
         snprintf(command, sizeof command, "group alter-config %s",
                  command_quote(&arena, v->scope.group));
-        arena_free(&arena);
     } else if (v->scope.topic == NULL) {
         snprintf(command, sizeof command, "broker alter-config %d", (int)v->scope.broker);
     } else {
@@ -605,7 +602,7 @@ static void prompt_quota(struct ui *ui)
         UI_INFORM(ui, "select a client first; press W for the list of clients");
         return;
     }
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     enum { LIMIT_BYTES = 24 }; /* Room for what the user types. */
     const char *command = client_quota_command(&arena, c->user, c->client_id, quota.measure);
     if (c->kind == CLIENT_NODE) {
@@ -618,7 +615,6 @@ static void prompt_quota(struct ui *ui)
     } else {
         command_open_prompt(ui, command);
     }
-    arena_free(&arena);
 }
 
 void action_dialog_list_changes(struct ui *ui, const struct command_call *call)

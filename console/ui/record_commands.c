@@ -150,7 +150,7 @@ void record_commands_produce(struct ui *ui, const struct command_call *call)
     const char *line = call->text;
     static const char *const names[] = {"key", "header", NULL};
     char topic[ACTION_TOPIC_BYTES];
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct message m = {.key.raw = message_text_bytes(NULL),
                         .headers = arena_array(&arena, strlen(line) + 1, sizeof *m.headers)};
     const char *destination = arena_printf(&arena, "%.*s", (int)strcspn(line, " "), line);
@@ -170,7 +170,6 @@ void record_commands_produce(struct ui *ui, const struct command_call *call)
     } else if (record_commands_resolve_name(ui, destination, topic, &m.partition)) {
         preview(ui, topic, &m);
     }
-    arena_free(&arena);
 }
 
 static const struct message *require_record(struct ui *ui)
@@ -259,7 +258,7 @@ static void open_schema(struct ui *ui)
 
 static void copy_value(struct ui *ui, const struct message *m)
 {
-    struct bytes text = {0};
+    LOCAL_BYTES(text);
     record_format_line(message_shown_value(m), UI_MAX_COPY_BYTES + 1, RECORD_FORMAT_AUTO, &text);
     if (text.size > UI_MAX_COPY_BYTES) {
         UI_WARN(ui, "too large for the clipboard; press w to export to a .json file");
@@ -268,7 +267,6 @@ static void copy_value(struct ui *ui, const struct message *m)
         ui->copy = mem_strdup((char *)text.data);
         UI_INFORM(ui, "copied the record's value");
     }
-    bytes_free(&text);
 }
 
 static bool handle_list_key(struct ui *ui, struct view *v, enum input input)

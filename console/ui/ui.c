@@ -239,7 +239,7 @@ static void copy_names(struct ui *ui)
     const struct view *v = ui_view(ui);
     const struct table *t = &v->table;
     const struct row *selected = table_selected(t);
-    struct bytes names = {0};
+    LOCAL_BYTES(names);
     size_t count = row_selection_count(&t->marks);
     for (size_t i = 0; count > 0 && i < t->row_count; i++) {
         if (row_selection_has(&t->marks, t->rows[i].id.name, t->rows[i].id.number)) {
@@ -264,7 +264,6 @@ static void copy_names(struct ui *ui)
             UI_INFORM(ui, "copied %s names, one per line", TEXT_COUNT(count));
         }
     }
-    bytes_free(&names);
 }
 
 static void prompt_for_export(struct ui *ui)

@@ -113,7 +113,7 @@ void view_stack_open_what_if(struct ui *ui)
 {
     const struct table *t = &ui_view(ui)->table;
     const struct row *selected = table_selected(t);
-    struct bytes ids = {0};
+    LOCAL_BYTES(ids);
     if (!view_supports_key(ui_view(ui)->ops, INPUT_WHAT_IF) || selected == NULL) {
         UI_INFORM(
             ui,
@@ -129,7 +129,6 @@ void view_stack_open_what_if(struct ui *ui)
     }
     bytes_append(&ids, "", 1);
     view_stack_push(ui, &VIEW_TARGET(VIEW_WHAT_IF, .nodes = (const char *)ids.data));
-    bytes_free(&ids);
 }
 
 void view_stack_describe(struct ui *ui)

@@ -108,7 +108,7 @@ static int list_partitions(const struct action_plan *plan, enum action_phase pha
 
 static void add_reassignments(const struct action *a, enum action_phase phase, struct bytes *out)
 {
-    struct bytes moves = {0};
+    LOCAL_BYTES(moves);
     if (list_partitions(&a->plan, phase, &moves) > 0) {
         bool cancels = ARRAY_ANY(row, a->plan.rows, a->plan.row_count,
                                  row->skip_reason == NULL && row->to_replicas.count == 0);
@@ -126,7 +126,6 @@ static void add_reassignments(const struct action *a, enum action_phase phase, s
         }
         kafka_command_file(out, "--reassignment-json-file", (char *)moves.data);
     }
-    bytes_free(&moves);
 }
 
 /* --execute returns before the replicas are copied, and a broker cannot lead until it is in the
@@ -142,7 +141,7 @@ static void add_wait_for_copies(const struct action *a, struct bytes *out)
 void kafka_command_partitions(const struct action *a, struct bytes *out)
 {
     const struct action_plan *plan = &a->plan;
-    struct bytes elections = {0};
+    LOCAL_BYTES(elections);
     add_reassignments(a, ACTION_PHASE_REPLICAS, out);
     if (list_partitions(plan, ACTION_PHASE_LEADERS, &elections) > 0) {
         add_wait_for_copies(a, out);
@@ -156,7 +155,6 @@ void kafka_command_partitions(const struct action *a, struct bytes *out)
         }
     }
     add_reassignments(a, ACTION_PHASE_ORDER, out);
-    bytes_free(&elections);
 }
 
 char *action_kafka_command(const struct action *a)

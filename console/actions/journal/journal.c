@@ -379,11 +379,10 @@ enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, co
                                const char *result, struct err_text *text)
 {
     struct journal *l = journal_new();
-    json_t *change = describe_change("produce", cluster_id, bootstrap);
+    json_auto_t *change = describe_change("produce", cluster_id, bootstrap);
     enum err e = journal_root(l->root, text);
     e = e == ERR_NONE ? journal_create_dirs(l->root, text) : e;
     e = e == ERR_NONE ? audit_without_plan(l, change, what, result, text) : e;
-    json_decref(change);
     journal_free(l);
     return e;
 }

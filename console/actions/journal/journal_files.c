@@ -250,7 +250,7 @@ int64_t journal_file_bytes(const char *root, const char *id)
 
 int journal_list(const char *root, char ***ids)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     char **names = state_directory_list(&arena, arena_printf(&arena, "%s/plans", root), ".jsonl");
     int count = 0;
     for (char **name = names; *name != NULL; name++) {
@@ -262,7 +262,6 @@ int journal_list(const char *root, char ***ids)
     for (int i = 0; i < count; i++) {
         (*ids)[i] = mem_strdup(names[count - 1 - i]);
     }
-    arena_free(&arena);
     return count;
 }
 
@@ -485,11 +484,10 @@ json_t *journal_read_notes(const char *id)
     char *data = read_file(path, &size, NULL);
     for (char *line = data, *next; line != NULL && (next = strchr(line, '\n')) != NULL;
          line = next + 1) {
-        json_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
+        json_auto_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
         if (json_object_get(o, "note") != NULL) {
             json_array_append(notes, json_object_get(o, "note"));
         }
-        json_decref(o);
     }
     mem_free(data);
     return notes;

@@ -722,7 +722,7 @@ static struct resource_rows collect_resource(const struct action *a, int first, 
 static void kafka_command(const struct action *a, struct bytes *out)
 {
     enum config_resource type = resource_of(&a->spec);
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     for (struct resource_rows r = {0}; r.end < a->plan.row_count;) {
         r = collect_resource(a, r.end, &scratch);
         if (r.changes.count == 0) {
@@ -746,7 +746,6 @@ static void kafka_command(const struct action *a, struct bytes *out)
             config_list_add_options(&r.changes, out);
         }
     }
-    arena_free(&scratch);
 }
 
 static void send_request(struct admin_request *r, const struct action *a)

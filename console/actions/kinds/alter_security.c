@@ -413,7 +413,7 @@ static void add_acl(struct bytes *out, const struct action *a, const struct acti
 
 static void add_quotas(struct bytes *out, const struct action *a)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct config_list list = {arena_array(&arena, (size_t)a->plan.row_count, sizeof *list.items),
                                0};
     kafka_command_begin(out, a, "kafka-configs.sh");
@@ -433,7 +433,6 @@ static void add_quotas(struct bytes *out, const struct action *a)
         }
     }
     config_list_add_options(&list, out);
-    arena_free(&arena);
 }
 
 static bool differ_only_in_operation(const struct acl *a, const struct acl *b)

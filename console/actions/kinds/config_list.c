@@ -109,8 +109,8 @@ bool config_list_check_tiering(const struct config_list *list, const struct mode
 
 void config_list_add_options(const struct config_list *list, struct bytes *out)
 {
-    struct bytes added = {0};
-    struct bytes deleted = {0};
+    LOCAL_BYTES(added);
+    LOCAL_BYTES(deleted);
     for (const struct config_change *c = list->items; c < list->items + list->count; c++) {
         if (c->value == NULL) {
             bytes_printf(&deleted, ",%s", c->key);
@@ -125,6 +125,4 @@ void config_list_add_options(const struct config_list *list, struct bytes *out)
     if (deleted.size > 0) {
         kafka_command_option(out, "--delete-config", (const char *)deleted.data + 1);
     }
-    bytes_free(&added);
-    bytes_free(&deleted);
 }

@@ -48,7 +48,7 @@ static void add_row(struct action_plan *plan, const struct model *m, struct reba
 static struct placement add_rows(struct action_plan *plan, const struct model *m,
                                  struct rebalance_goal goal)
 {
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     struct planning input = planning_of(m, &scratch);
     input.cluster.threshold_percent =
         goal.is_delegated ? (int)MIN(m->healing->disk_threshold_percent, 100) : 0;
@@ -89,7 +89,6 @@ static struct placement add_rows(struct action_plan *plan, const struct model *m
             outcome++;
         }
     }
-    arena_free(&scratch);
     return placement;
 }
 

@@ -69,9 +69,8 @@ static bool plan_creation(struct action_plan *plan, const struct action_spec *sp
 
 static void append_principal(struct bytes *out, const char *option, const char *name)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     kafka_command_option(out, option, arena_printf(&arena, SECURITY_USER_PREFIX "%s", name));
-    arena_free(&arena);
 }
 
 static void kafka_command(const struct action *a, struct bytes *out)

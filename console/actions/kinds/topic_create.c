@@ -90,7 +90,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
 static void kafka_command(const struct action *a, struct bytes *out)
 {
     const struct resource_change *t = a->spec.data;
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     kafka_command_begin(out, a, "kafka-topics.sh");
     kafka_command_option(out, "--create --topic", a->spec.topic);
     if (t->partitions > 0) {
@@ -102,7 +102,6 @@ static void kafka_command(const struct action *a, struct bytes *out)
     FOR_EACH_ITEM(c, t->configs) {
         kafka_command_option(out, "--config", arena_printf(&scratch, "%s=%s", c->key, c->value));
     }
-    arena_free(&scratch);
 }
 
 static void send_request(struct admin_request *r, const struct action *a)

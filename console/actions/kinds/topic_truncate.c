@@ -235,13 +235,12 @@ static void kafka_file(const struct action_plan *plan, bool rollback, struct byt
 
 static void kafka_command(const struct action *a, struct bytes *out)
 {
-    struct bytes json = {0};
+    LOCAL_BYTES(json);
     if (a->plan.change_count > 0) {
         kafka_file(&a->plan, false, &json);
         kafka_command_begin(out, a, "kafka-delete-records.sh");
         kafka_command_file(out, "--offset-json-file", (const char *)json.data);
     }
-    bytes_free(&json);
 }
 
 static int32_t leader_of(const struct action_row *row)

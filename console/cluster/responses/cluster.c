@@ -541,7 +541,7 @@ void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t brok
                         const struct list_offsets_response *r, int64_t sent_ms, int64_t now_ms)
 {
     FOR_EACH_ITEM(t, r->topics) {
-        struct arena scratch = {0};
+        LOCAL_ARENA(scratch);
         const char *name = wire_str_dup(&scratch, t->name);
         FOR_EACH(from, t->partitions.items, name == NULL ? 0 : t->partitions.count) {
             struct model_partition *p = model_find_partition(draft, name, from->partition_index);
@@ -551,7 +551,6 @@ void apply_list_offsets(struct model *draft, enum offset_kind kind, int32_t brok
                             sent_ms, now_ms);
             }
         }
-        arena_free(&scratch);
     }
     apply_part_status(draft, MODEL_OFFSETS, "ListOffsets", KAFKA_NONE, now_ms);
 }

@@ -391,7 +391,7 @@ static void read_log_dir(struct model *draft, struct model_broker *b,
     b->total_bytes = model_sum(b->total_bytes, model_or_unknown(dir->total_bytes));
     b->usable_bytes = model_sum(b->usable_bytes, model_or_unknown(dir->usable_bytes));
     FOR_EACH_ITEM(t, dir->topics) {
-        struct arena scratch = {0};
+        LOCAL_ARENA(scratch);
         const char *name = wire_str_dup(&scratch, t->name);
         FOR_EACH(from, t->partitions.items, name == NULL ? 0 : t->partitions.count) {
             struct model_partition *p = model_find_partition(draft, name, from->partition_index);
@@ -406,7 +406,6 @@ static void read_log_dir(struct model *draft, struct model_broker *b,
                 }
             }
         }
-        arena_free(&scratch);
     }
 }
 

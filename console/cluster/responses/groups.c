@@ -93,11 +93,9 @@ void apply_group_listing(struct model *draft, struct group_listing *l,
 
 static struct model_group *group_named(const struct model *draft, struct wire_str name)
 {
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     const char *text = wire_str_dup(&scratch, name);
-    struct model_group *g = text == NULL ? NULL : model_find_group(draft, text);
-    arena_free(&scratch);
-    return g;
+    return text == NULL ? NULL : model_find_group(draft, text);
 }
 
 static void set_error(struct model *draft, struct model_group *g, const char *what,
@@ -275,7 +273,7 @@ static void read_members(struct model *draft, struct model_group *g,
     /* Other protocol types, such as Connect, have different assignment formats. */
     bool consumers = wire_str_is(from->protocol_type, "consumer");
     g->is_simple = from->protocol_type.size <= 0;
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     struct consumer_protocol_assignment *assignments =
         arena_array(&scratch, (size_t)count + 1, sizeof *assignments);
     size_t size = 0;
@@ -302,7 +300,6 @@ static void read_members(struct model *draft, struct model_group *g,
         }
         group_update_merge(draft, g);
     }
-    arena_free(&scratch);
 }
 
 struct model_group *group_update_begin(struct model *draft, const char *api, struct wire_str name,

@@ -99,7 +99,7 @@ bool apply_partition_statistics(struct model *draft, struct model_broker *broker
                                 const struct describe_statistics_response *r, int64_t now_ms)
 {
     const struct page page = {draft, broker, r->uptime_ms, now_ms};
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     bool complete = true;
     FOR_EACH_ITEM(from, r->topics) {
         const char *name = wire_str_dup(&scratch, from->name);
@@ -113,7 +113,6 @@ bool apply_partition_statistics(struct model *draft, struct model_broker *broker
             complete = read_partition(&page, model_partition_of(t, p->partition), p) && complete;
         }
     }
-    arena_free(&scratch);
     return complete;
 }
 

@@ -88,11 +88,10 @@ read_topology(struct model *draft, const struct streams_group_describe_response_
 /* Returns the subtopology's index, or -1. */
 static int find_subtopology(const struct model_topology *t, struct wire_str id)
 {
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     const struct subtopology key = {.id = id.size < 0 ? "" : wire_str_dup(&scratch, id)};
     const struct subtopology *s =
         bsearch(&key, t->subtopologies, (size_t)t->subtopology_count, sizeof key, by_id);
-    arena_free(&scratch);
     return s == NULL ? -1 : (int)(s - t->subtopologies);
 }
 
@@ -178,7 +177,7 @@ static struct model_member read_member(struct model *draft,
 
 static int count_processes(const struct model_group *g)
 {
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     const char **ids = arena_array(&scratch, (size_t)g->member_count + 1, sizeof *ids);
     int count = 0;
     for (int i = 0; i < g->member_count; i++) {
@@ -188,7 +187,6 @@ static int count_processes(const struct model_group *g)
     for (int i = 0; i < g->member_count; i++) {
         count += i == 0 || strcmp(ids[i], ids[i - 1]) != 0;
     }
-    arena_free(&scratch);
     return count;
 }
 

@@ -33,7 +33,7 @@ static void read_tiered_offset(struct partition_tiering *t, int64_t timestamp, i
 void apply_tiered_offsets(struct model *draft, int64_t timestamp,
                           const struct list_offsets_response *r)
 {
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     FOR_EACH_ITEM(from, r->topics) {
         const char *name = wire_str_dup(&scratch, from->name);
         const struct model_topic *t = name == NULL ? NULL : model_find_topic(draft, name);
@@ -45,7 +45,6 @@ void apply_tiered_offsets(struct model *draft, int64_t timestamp,
             }
         }
     }
-    arena_free(&scratch);
 }
 
 void apply_follower_setting(struct model *draft, int32_t broker,

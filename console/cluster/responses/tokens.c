@@ -14,7 +14,7 @@ int64_t tokens_bounded_time(int64_t at_ms)
 struct model_token tokens_read(struct arena *arena,
                                const struct describe_delegation_token_response_token *from)
 {
-    struct bytes renewers = {0};
+    LOCAL_BYTES(renewers);
     bytes_printf(&renewers, "%s", "");
     for (int32_t i = 0; i < from->renewers.count; i++) {
         struct wire_str type = from->renewers.items[i].principal_type;
@@ -33,7 +33,6 @@ struct model_token tokens_read(struct arena *arena,
         .issued_ms = tokens_bounded_time(from->issue_timestamp),
         .expires_ms = tokens_bounded_time(from->expiry_timestamp),
         .max_ms = tokens_bounded_time(from->max_timestamp)};
-    bytes_free(&renewers);
     return token;
 }
 

@@ -173,7 +173,7 @@ static void put_struct(struct codec *c, const struct field_table *t, void *objec
 void recording_encode(const struct model *m, struct bytes *out)
 {
     ASSERT(m->frozen);
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct model recorded = *m;
     struct codec c = {.out = out, .m = &recorded};
     recorded.clients =
@@ -193,7 +193,6 @@ void recording_encode(const struct model *m, struct bytes *out)
     }
     put_varint(&c, 0);
     put_struct(&c, &model_fields, &recorded);
-    arena_free(&arena);
 }
 
 /* Returns 0 if the input is malformed or the value exceeds `max`, and after any earlier failure. */

@@ -39,12 +39,11 @@ struct recording {
  * timestamp. */
 static void list_folder(struct recording *t, const char *folder)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     for (char **name = state_directory_list(&arena, folder, RECORDING_SUFFIX); *name; name++) {
         *MEM_PUSH(t->files, t->file_count, t->file_capacity) =
             mem_strdup(arena_printf(&arena, "%s/%s", folder, *name));
     }
-    arena_free(&arena);
 }
 
 static bool read_all(int fd, void *to, size_t size, int64_t at)
@@ -168,7 +167,7 @@ int recording_index_before(const struct recording *t, int64_t at_ms)
 static enum err decompress(struct recording *t, const struct index_entry *p,
                            const struct bytes *dictionary, struct bytes *plain)
 {
-    struct bytes compressed = {0};
+    LOCAL_BYTES(compressed);
     int fd = open(t->files[p->file], O_RDONLY | O_CLOEXEC);
     bool valid = fd >= 0 &&
                  read_all(fd, bytes_extend(&compressed, p->header.compressed_bytes),
@@ -186,7 +185,6 @@ static enum err decompress(struct recording *t, const struct index_entry *p,
     valid = valid &&
             ZSTD_decompressDCtx(t->decompressor, to, p->header.uncompressed_bytes, compressed.data,
                                 compressed.size) == p->header.uncompressed_bytes;
-    bytes_free(&compressed);
     return valid ? ERR_NONE : ERR_CORRUPT;
 }
 
@@ -249,7 +247,7 @@ enum err recording_load(struct recording *t, int index, const struct model **out
 
 void recording_find_newest(const char *folder, char *out, size_t size)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *newest = "";
     out[0] = '\0';
     for (char **cluster = state_directory_list(&arena, folder, ""); *cluster != NULL; cluster++) {
@@ -261,5 +259,4 @@ void recording_find_newest(const char *folder, char *out, size_t size)
             }
         }
     }
-    arena_free(&arena);
 }

@@ -23,7 +23,7 @@ static void redact_name(const struct redactor *r, const char *kind, const char *
 {
     uint8_t hash[EVP_MAX_MD_SIZE];
     unsigned size = 0;
-    struct bytes text = {0};
+    LOCAL_BYTES(text);
     if (*name == NULL || (*name)[0] == '\0') {
         return;
     }
@@ -31,7 +31,6 @@ static void redact_name(const struct redactor *r, const char *kind, const char *
     bytes_append(&text, *name, strlen(*name));
     int done = EVP_Digest(text.data, text.size, hash, &size, EVP_sha256(), NULL);
     ASSERT(done == 1 && size >= 6);
-    bytes_free(&text);
     *name = arena_printf(&r->m->arena, "%s-%02x%02x%02x%02x%02x%02x", kind, hash[0], hash[1],
                          hash[2], hash[3], hash[4], hash[5]);
 }

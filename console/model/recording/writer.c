@@ -126,7 +126,7 @@ static bool is_recorder_file_name(const char *name)
  * limit. Files that the user has renamed or added are neither deleted nor counted. */
 static void prune(const char *folder, int64_t now_ms)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     char **names = state_directory_list(&arena, folder, RECORDING_SUFFIX);
     int64_t total = RECORDING_FILE_BYTES; /* With all newer files. */
     size_t count = 0;
@@ -145,7 +145,6 @@ static void prune(const char *folder, int64_t now_ms)
             }
         }
     }
-    arena_free(&arena);
 }
 
 /* Returns the cluster's directory. Unsafe characters in the cluster id are replaced by '_'. */
@@ -226,7 +225,7 @@ static size_t compress_snapshot(struct recorder *r, const struct bytes *plain, b
 static enum err write_snapshot(struct recorder *r, const struct model *m, struct err_text *text)
 {
     struct bytes plain = {0};
-    struct bytes out = {0};
+    LOCAL_BYTES(out);
     enum err e = ERR_NONE;
     recording_encode(m, &plain);
     if (plain.size > RECORDING_MAX_SNAPSHOT_BYTES) {
@@ -252,7 +251,6 @@ static enum err write_snapshot(struct recorder *r, const struct model *m, struct
     memcpy(r->counted, m->counted, sizeof r->counted);
     bytes_free(&r->previous);
     r->previous = plain;
-    bytes_free(&out);
     return e;
 }
 

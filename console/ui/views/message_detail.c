@@ -31,7 +31,7 @@ static void add_field(struct message_lines *lines, const char *name,
                       const struct message_field *field, enum record_format format)
 {
     char title[TEXT_MAX] = "";
-    struct bytes body = {0};
+    LOCAL_BYTES(body);
     struct wire_bytes data =
         format == RECORD_FORMAT_HEX ? field->raw : message_field_content(field);
     int32_t max_bytes = (int32_t)lines->limit * BYTES_PER_LINE;
@@ -50,7 +50,6 @@ static void add_field(struct message_lines *lines, const char *name,
     add_text(lines, STYLE_TITLE, title);
     record_format_full(data, max_bytes, format, &body);
     add_text(lines, STYLE_NORMAL, (char *)body.data);
-    bytes_free(&body);
 }
 
 void message_lines_add(struct message_lines *lines, const struct message *m,
@@ -61,13 +60,12 @@ void message_lines_add(struct message_lines *lines, const struct message *m,
     }
     add_field(lines, "key", &m->key, format);
     for (int32_t i = 0; i < m->header_count && lines->count < lines->limit; i++) {
-        struct bytes name = {0};
+        LOCAL_BYTES(name);
         bytes_printf(&name, "header ");
         record_format_line(message_header_name(&m->headers[i]), TEXT_MAX, RECORD_FORMAT_TEXT,
                            &name);
         add_field(lines, (char *)name.data, &(struct message_field){.raw = m->headers[i].value},
                   format);
-        bytes_free(&name);
     }
     add_field(lines, "value", &m->value, format);
 }

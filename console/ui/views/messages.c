@@ -16,14 +16,13 @@ static void time_value(const struct row *row, struct cell *c)
 
 static void add_field(const struct view *v, const struct message_field *field, struct cell *c)
 {
-    struct bytes line = {0};
+    LOCAL_BYTES(line);
     struct wire_bytes data =
         v->format == RECORD_FORMAT_HEX ? field->raw : message_field_content(field);
     record_format_line(data, CELL_INPUT_BYTES, v->format, &line);
     text_add(c->text, "%s%s", data.size < 0 ? "null" : (char *)line.data,
              data.size > CELL_INPUT_BYTES ? glyph(GLYPH_ELLIPSIS) : "");
     c->style = data.size < 0 ? STYLE_DIM : STYLE_NORMAL;
-    bytes_free(&line);
 }
 
 static void key_value(const struct row *row, struct cell *c)
@@ -54,10 +53,9 @@ static void value_value(const struct row *row, struct cell *c)
 static void headers_value(const struct row *row, struct cell *c)
 {
     const struct view *v = row->owner;
-    struct bytes line = {0};
+    LOCAL_BYTES(line);
     record_format_headers(row->item, CELL_INPUT_BYTES, v->format, &line);
     text_add(c->text, "%s", (char *)line.data);
-    bytes_free(&line);
 }
 
 static void size_value(const struct row *row, struct cell *c)

@@ -8,12 +8,10 @@ bool security_is_view(enum view_id id)
 bool security_view_command(const char *const words[], int count, char line[SECURITY_LINE_BYTES],
                            struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct security_command c;
-    bool valid =
-        security_join(words, count, line, text) && security_parse_command(&arena, line, &c, text);
-    arena_free(&arena);
-    return valid;
+    return security_join(words, count, line, text) &&
+           security_parse_command(&arena, line, &c, text);
 }
 
 const char *security_row_delete_command(struct arena *arena, const struct view *v,
@@ -91,7 +89,7 @@ static void rules_value(const struct row *row, struct cell *c)
 
 static void resources_value(const struct row *row, struct cell *c)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct security_list list = entries_of(row, SECURITY_ACL, c);
     const char *last = "";
     for (int i = 0; i < list.count; i++) {
@@ -101,7 +99,6 @@ static void resources_value(const struct row *row, struct cell *c)
             last = word;
         }
     }
-    arena_free(&arena);
 }
 
 static const char *quota_alias(const struct security_entry *e)
@@ -235,7 +232,7 @@ static void load_users(struct view *v)
 
 static bool open_user(const struct view *v, const struct row *row, struct view_target *to)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *name = security_user_name(row->id.name);
     name = strcmp(name, "*") == 0 ? name : security_escape(&arena, name);
     bool is_user = security_user_name(row->id.name) != row->id.name;
@@ -244,7 +241,6 @@ static bool open_user(const struct view *v, const struct row *row, struct view_t
     bool valid = security_view_command(words, 3, v->extra, NULL);
     to->id = VIEW_ACLS;
     to->command = v->extra;
-    arena_free(&arena);
     return valid;
 }
 

@@ -30,7 +30,7 @@ static void draw_entries(const struct model *m, enum security_kind kind, const c
 {
     const struct view_ops *ops = kind == SECURITY_ACL ? &view_acls : &view_quotas;
     struct security_list list = m->security.entries[kind];
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct table table;
     char text[TEXT_MAX] = "";
     table_init(&table, ops->columns, ops->column_count);
@@ -58,7 +58,6 @@ static void draw_entries(const struct model *m, enum security_kind kind, const c
         panel_draw_text(s, inside, STYLE_DIM, security_unavailable(m, kind, text) ? text : "none");
     }
     table_free(&table);
-    arena_free(&arena);
 }
 
 void security_draw_details(const struct view *v, const struct row *row, struct screen *s,
