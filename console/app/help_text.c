@@ -130,13 +130,12 @@ static void print_noun_help(FILE *to, const struct command_noun *noun)
     fprintf(to, "Usage: barnabas %s VERB [ARGUMENTS] [OPTIONS]\n\n", noun->name);
     for (const struct command *c = command_table.commands; c->name != NULL; c++) {
         char usage[TEXT_MAX];
-        char help[TEXT_MAX] = "";
         if (command_verb(c, noun->name) != NULL && command_is_available(c, COMMAND_IN_SHELL)) {
             /* Only the first clause. A full stop without a space is part of a name. */
             const char *stop = strstr(c->help, ". ");
             size_t size = strcspn(c->help, ";");
             size = stop != NULL && stop < c->help + size ? (size_t)(stop - c->help) : size;
-            text_add(help, "%.*s", (int)size, c->help);
+            char *help = TEXT_FORMAT("%.*s", (int)size, c->help);
             command_append_aliases(&command_table, c, help);
             print_help_entry(to, command_usage(c, usage) + strlen(noun->name) + 1, help);
         }

@@ -297,14 +297,14 @@ static void on_clock(uv_timer_t *timer)
 /* Shows the cluster's health in the window title, and rings the bell if the UI requested it. */
 static void update_title_and_bell(struct app *app)
 {
-    char title[TEXT_MAX] = "";
     const struct model *m = app->ui.model;
     enum model_health health = m == NULL ? MODEL_HEALTH_UNKNOWN : model_evaluate_health(m);
     const char *cluster = app->ui.context != NULL              ? app->ui.context
                           : m == NULL || m->cluster_id == NULL ? app->bootstrap
                                                                : m->cluster_id;
     if (health != app->title_health || !app->title_set) {
-        text_add(title, "barnabas: %s, %s", model_health_name(health), TEXT_SAFE(cluster));
+        char *title =
+            TEXT_FORMAT("barnabas: %s, %s", model_health_name(health), TEXT_SAFE(cluster));
         screen_title(app->screen, title);
         app->title_health = health;
         app->title_set = true;

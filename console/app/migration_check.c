@@ -33,8 +33,7 @@ static void show_progress(const char *object)
 
 static void print_paragraph(const char *label, const char *text)
 {
-    char safe[TEXT_MAX];
-    text = text_sanitize(text, safe);
+    text = TEXT_SAFE(text);
     for (size_t size = 0; (size = text_line(text, COLUMNS - INDENT)) > 0; text += size) {
         printf("%-*s%.*s\n", INDENT, label, (int)size - (text[size - 1] == ' '), text);
         label = "";

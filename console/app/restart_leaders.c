@@ -70,8 +70,7 @@ static bool run_move(struct restart_run *run, struct restart_node *node, const s
 bool restart_leaders_evacuate(struct restart_run *run, struct restart_node *node,
                               const struct options *o)
 {
-    char id[16];
-    snprintf(id, sizeof id, "%d", (int)node->id);
+    char *id = TEXT_FORMAT("%d", (int)node->id);
     struct move move = {"broker evacuate", id, "move its leaders away",
                         .wait = restart_wait_until_safe};
     if (!run_move(run, node, o, &move)) {

@@ -408,9 +408,8 @@ static bool print_remainder(const struct copy *c)
 static void print_summary(const struct copy *c, const struct produce_result *r)
 {
     const struct options *o = c->options;
-    char what[TEXT_MAX] = "";
     int64_t count = o->dry_run ? c->selected : r->produced;
-    text_add(what, "%s record%s", TEXT_COUNT(count), count == 1 ? "" : "s");
+    char *what = TEXT_FORMAT("%s record%s", TEXT_COUNT(count), count == 1 ? "" : "s");
     if (count == c->selected) {
         text_add(what, " (%s)", TEXT_SIZE(c->selected_bytes));
     }

@@ -60,7 +60,6 @@ static bool build_query(const struct options *o, struct query *q, struct err_tex
 
 static json_t *schema_json(const struct record_schema *schema, const char *problem)
 {
-    char safe[TEXT_MAX];
     if (schema->format == NULL && problem == NULL) {
         return json_null();
     }
@@ -75,7 +74,7 @@ static json_t *schema_json(const struct record_schema *schema, const char *probl
         schema->guid[0] != '\0' ? schema->guid : NULL, "type",
         schema->format != NULL ? schema->format->type : NULL, "message", schema->message, "schema",
         schema->file_count > 0 ? schema->files[schema->file_count - 1].text : NULL, "references",
-        references, "error", problem != NULL ? json_string(text_sanitize(problem, safe)) : NULL);
+        references, "error", problem != NULL ? json_string(TEXT_SAFE(problem)) : NULL);
 }
 
 static int print_schemas(const struct options *o, const char *topic, const struct message *m)

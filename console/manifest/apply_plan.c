@@ -96,13 +96,11 @@ static void plan_creation(struct planner *pl, const struct manifest_topic *w)
     text_add(size, " (new)");
     complete_row(pl, (struct apply_row){.line = w->line, .wanted = w}, size);
     FOR_EACH(c, w->configs, w->config_count) {
-        char value[TEXT_MAX] = "";
         struct apply_row data = {.line = c->line, .wanted = w, .change = c->change};
         if (c->change.value != NULL) {
             action_resource_row(pl->plan, name_config(pl, w->name, c->change.key), NULL,
                                 c->change.value);
-            text_add(value, "%s", c->change.value);
-            complete_config(pl, data, w->replicas.value, value);
+            complete_config(pl, data, w->replicas.value, TEXT_FORMAT("%s", c->change.value));
         }
     }
 }

@@ -51,8 +51,7 @@ void advice_print(const char *text, const char *options, FILE *to)
     bool in_command = false;
     bool in_quotes = false;
     const char *due = "";
-    char safe[TEXT_MAX];
-    for (const char *c = text_sanitize(text, safe); *c != '\0'; fputc(*c++, to)) {
+    for (const char *c = TEXT_SAFE(text); *c != '\0'; fputc(*c++, to)) {
         if (!in_command) {
             in_command = starts_with(c, ": barnabas ") || starts_with(c, "`barnabas ");
             due = in_command ? options : "";

@@ -85,9 +85,8 @@ static void compare_slowness(struct comparison *c, const struct model_broker *b)
 {
     static const char *const labels[SLOWNESS_KINDS] = {
         [SLOW_DISK] = "disk", [SLOW_FOLLOWER] = "replication"};
-    char name[32];
     const struct model_broker *previous = model_find_broker(c->before, b->id);
-    snprintf(name, sizeof name, "broker %d", (int)b->id);
+    char *name = TEXT_FORMAT("broker %d", (int)b->id);
     for (enum broker_slowness kind = SLOW_DISK;
          previous != NULL && b->alive && kind < SLOWNESS_KINDS; kind++) {
         bool is_slow = broker_is_slow(b, kind);
@@ -101,9 +100,8 @@ static void compare_slowness(struct comparison *c, const struct model_broker *b)
 /* Most repairs end between two polls, so only the counters reveal them. */
 static void compare_damage(struct comparison *c, const struct model_broker *b)
 {
-    char name[32];
     const struct model_broker *previous = model_find_broker(c->before, b->id);
-    snprintf(name, sizeof name, "broker %d", (int)b->id);
+    char *name = TEXT_FORMAT("broker %d", (int)b->id);
     for (int i = 0; i < b->dir_count; i++) {
         const struct model_dir *dir = model_find_dir(previous, b->dirs[i].path);
         const struct dir_integrity *old = dir == NULL ? NULL : dir->integrity;

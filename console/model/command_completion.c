@@ -23,11 +23,9 @@ static void offer_topics(const struct completion *c, const struct model *m)
 
 static void offer_partitions(const struct completion *c, const struct model *m)
 {
-    char word[TEXT_MAX];
     for (int i = 0; i < m->topic_count; i++) {
         for (int p = 0; p < m->topics[i].partition_count; p++) {
-            snprintf(word, sizeof word, "%s-%d", m->topics[i].name, p);
-            completion_offer(c, word);
+            completion_offer(c, TEXT_FORMAT("%s-%d", m->topics[i].name, p));
         }
     }
 }
@@ -64,10 +62,8 @@ static void offer_dirs(const struct completion *c, const struct model *m)
 
 static void offer_brokers(const struct completion *c, const struct model *m)
 {
-    char word[16];
     for (int i = 0; i < m->broker_count; i++) {
-        snprintf(word, sizeof word, "%d", (int)m->brokers[i].id);
-        completion_offer(c, word);
+        completion_offer(c, TEXT_FORMAT("%d", (int)m->brokers[i].id));
     }
 }
 
@@ -80,11 +76,11 @@ static void offer_users(const struct completion *c, const struct model *m)
 
 static void offer_resources(const struct completion *c, const struct model *m)
 {
-    char word[TEXT_MAX];
     for (int i = 0; i < m->topic_count + m->group_count; i++) {
         bool is_topic = i < m->topic_count;
-        snprintf(word, sizeof word, is_topic ? "topic:%s" : "group:%s",
-                 is_topic ? m->topics[i].name : m->groups[i - m->topic_count].group);
+        char *word =
+            TEXT_FORMAT(is_topic ? "topic:%s" : "group:%s",
+                        is_topic ? m->topics[i].name : m->groups[i - m->topic_count].group);
         completion_offer(c, word);
     }
     completion_offer(c, "cluster");
@@ -126,10 +122,9 @@ static void offer_placeholder(const struct completion *c, const char *name)
 
 void completion_offer_argument(const struct completion *c, const char *synopsis)
 {
-    char choices[TEXT_MAX];
     char *rest = NULL;
     synopsis += strspn(synopsis, "[");
-    snprintf(choices, sizeof choices, "%.*s", (int)strcspn(synopsis, " []"), synopsis);
+    char *choices = TEXT_FORMAT("%.*s", (int)strcspn(synopsis, " []"), synopsis);
     for (char *w = strtok_r(choices, "|", &rest); w != NULL; w = strtok_r(NULL, "|", &rest)) {
         offer_placeholder(c, w);
     }

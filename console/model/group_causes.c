@@ -162,7 +162,6 @@ static void add_commands(const struct model_group *g, const struct model_offset 
 
 bool model_group_cause(const struct model_group *g, struct model_cause *out)
 {
-    char number[TEXT_MAX];
     int count;
     const struct model_offset *o = model_worst_offset(g, &count);
     const struct model_offset *suspect = g->may_be_stalled ? oldest_backlog(g) : NULL;
@@ -200,21 +199,21 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
     if (o->committed == MODEL_NONE) {
         text_add(out->symptoms, "has no commit");
     } else {
-        text_add(out->symptoms, "at offset %s", text_number(o->committed, number));
+        text_add(out->symptoms, "at offset %s", TEXT_NUMBER(o->committed));
     }
     if (g->progress == MODEL_BEYOND_END || o->committed == MODEL_NONE) {
-        text_add(out->symptoms, ", log end %s", text_number(o->end_offset, number));
+        text_add(out->symptoms, ", log end %s", TEXT_NUMBER(o->end_offset));
     } else if (g->progress == MODEL_BELOW_START) {
-        text_add(out->symptoms, ", log start %s", text_number(o->log_start_offset, number));
+        text_add(out->symptoms, ", log start %s", TEXT_NUMBER(o->log_start_offset));
     } else {
-        text_add(out->symptoms, ", lag %s", text_count(o->lag, number));
+        text_add(out->symptoms, ", lag %s", TEXT_COUNT(o->lag));
     }
     if (count > 1) {
         text_add(out->symptoms, ", and %s more partition%s", TEXT_COUNT(count - 1),
                  count == 2 ? "" : "s");
     }
     if (g->progress == MODEL_STALLED && g->waiting_ms > 0) {
-        text_add(out->symptoms, ", no progress for %s", text_age(g->waiting_ms, number));
+        text_add(out->symptoms, ", no progress for %s", TEXT_AGE(g->waiting_ms));
     }
     text_add(out->remedy, "%s",
              g->progress == MODEL_BLOCKED && model_backlog_of(o)->hanging

@@ -103,12 +103,11 @@ static int copy_cells(const char *s, int limit, char *out, size_t size, bool *wh
 /* Copies the start and the end of `s` with an ellipsis between them. Returns the width. */
 static int copy_ends(const char *s, int cells, char *out, size_t size)
 {
-    char safe[TEXT_MAX];
     bool whole = true;
     int taken = copy_cells(s, (cells - 1) / 2, out, size / 2, &whole);
     strcat(out, glyph(GLYPH_ELLIPSIS));
     size_t at = strlen(out);
-    const char *end = text_suffix(text_sanitize(s, safe), cells / 2);
+    const char *end = text_suffix(TEXT_SAFE(s), cells / 2);
     return taken + 1 + copy_cells(end, cells / 2, out + at, size - at, &whole);
 }
 

@@ -101,14 +101,13 @@ enum err restart_command_start(const char *command, const struct restart_node *n
                            "-- \"$1\" 9>&-); exit $?";
     char shell[] = "/bin/sh";
     char option[] = "-c";
-    char id[16];
     char host[MAX_HOST_BYTES + 1];
     LOCAL_BYTES(script);
     posix_spawn_file_actions_t files;
     posix_spawnattr_t attributes;
     sigset_t signals;
     build_script(command, &script);
-    snprintf(id, sizeof id, "%d", (int)node->id);
+    char *id = TEXT_FORMAT("%d", (int)node->id);
     snprintf(host, sizeof host, "%s", strstr(command, host_placeholder) == NULL ? "" : node->host);
     char *const arguments[] = {shell, option, parent, shell, (char *)script.data, host, id, NULL};
     posix_spawn_file_actions_init(&files);

@@ -58,7 +58,6 @@ void column_fill(const struct column *column, const struct model *m, const struc
 /* Shows a list as "1,2", and a map as "cleanup.policy=compact, retention.ms=3600000". */
 static void show_entries(struct cell *c, bool is_map, struct field_value value)
 {
-    char number[TEXT_MAX];
     if (!model_known(value.number) || (value.number == 0 && !is_map)) {
         cell_styled(c, STYLE_DIM, value.number == 0 ? glyph(GLYPH_NONE) : NULL);
         return;
@@ -66,7 +65,7 @@ static void show_entries(struct cell *c, bool is_map, struct field_value value)
     for (int64_t i = 0; i < value.number; i++) {
         const struct field_entry *e = &value.entries[i];
         const char *text = e->text != NULL          ? e->text
-                           : model_known(e->number) ? text_number(e->number, number)
+                           : model_known(e->number) ? TEXT_NUMBER(e->number)
                                                     : "";
         if (is_map) {
             text_add(c->text, "%s%s=%s", i == 0 ? "" : ", ", e->name, text);

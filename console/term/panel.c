@@ -76,10 +76,9 @@ struct area panel_draw(struct screen *s, struct area area, struct panel_frame fr
 
 int panel_draw_text(struct screen *s, struct area area, enum style style, const char *text)
 {
-    char safe[TEXT_MAX];
     char line[TEXT_MAX];
     int rows = 0;
-    text = text_sanitize(text, safe);
+    text = TEXT_SAFE(text);
     for (size_t size = 0; rows < area.rows && (size = text_line(text, area.columns)) > 0; rows++) {
         if (rows == area.rows - 1 && text[size] != '\0') {
             text_fit(text, area.columns, TEXT_LEFT, line);

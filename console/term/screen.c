@@ -367,10 +367,8 @@ void screen_begin(struct screen *s)
 static void restyle_symbol(struct screen *s, int row, int column, const char *text,
                            const char *symbol, enum style style)
 {
-    char before[TEXT_MAX];
     for (const char *at = NULL; (at = strstr(text, symbol)) != NULL; text = at + strlen(symbol)) {
-        snprintf(before, sizeof before, "%.*s", (int)(at - text), text);
-        column += text_cells(before);
+        column += text_cells(TEXT_FORMAT("%.*s", (int)(at - text), text));
         screen_restyle(s, row, column++, 1, style);
     }
 }

@@ -583,10 +583,8 @@ static void list_or_skip_damage(struct ui *ui)
         UI_INFORM(ui, "select one damaged range to skip");
     } else {
         const struct damaged_range *r = row->item;
-        char partition[16];
-        char offset[24];
-        snprintf(partition, sizeof partition, "%d", (int)r->partition);
-        snprintf(offset, sizeof offset, "%lld", (long long)r->first_offset);
+        char *partition = TEXT_FORMAT("%d", (int)r->partition);
+        char *offset = TEXT_FORMAT("%lld", (long long)r->first_offset);
         start_named(ui, "partition skip-damage", (const char *const[]){r->topic, partition, offset},
                     3);
     }

@@ -87,13 +87,12 @@ static struct changes measure_changes(const struct action *a, int from, int to)
 static char *fit_change(const struct changes *all, const char *text, int cells, char out[TEXT_MAX])
 {
     enum { MIN_NAME_CELLS = 16 };
-    char name[TEXT_MAX];
     const char *rest = strstr(text, "  ");
     if (rest == NULL) {
         return text_fit(text, cells, TEXT_LEFT, out);
     }
     int available = MAX(cells - all->rest_cells, MIN_NAME_CELLS);
-    snprintf(name, sizeof name, "%.*s", (int)(rest - text), text);
+    char *name = TEXT_FORMAT("%.*s", (int)(rest - text), text);
     if (all->name_cells > available) {
         char *suffix = TEXT_FORMAT("%s", partition_suffix(name));
         *partition_suffix(name) = '\0';

@@ -257,9 +257,9 @@ static bool is_waiting(const struct ui *ui)
 /* Shows the load that the console puts on the cluster, which the refresh interval determines. */
 static void draw_request_rate(const struct ui *ui, struct screen *s, int row)
 {
-    char text[TEXT_MAX] = "";
     if (ui->model != NULL && model_known(ui->model->request_rate_milli)) {
-        text_add(text, "console sends %s requests/s", TEXT_RATE(ui->model->request_rate_milli));
+        char *text =
+            TEXT_FORMAT("console sends %s requests/s", TEXT_RATE(ui->model->request_rate_milli));
         screen_put(s, row, screen_columns(s) - text_cells(text), STYLE_DIM, text);
     }
 }
@@ -413,15 +413,14 @@ static void draw_hints(const struct ui *ui, struct screen *s, int row)
 
 static void draw_waiting(const struct ui *ui, struct screen *s, int top, int bottom)
 {
-    char safe[TEXT_MAX];
-    char *text = TEXT_FORMAT("connecting to %s", text_sanitize(ui->bootstrap, safe));
+    char *text = TEXT_FORMAT("connecting to %s", TEXT_SAFE(ui->bootstrap));
     screen_put(s, top + 1, 2, STYLE_NORMAL, text);
     if (ui->poll_error[0] == '\0') {
         return;
     }
-    const char *const named[] = {"Retrying. These clusters are defined in console.ini:",
-                                 text_sanitize(ui->context_names, safe),
-                                 "Type :contexts to see their health or switch to one."};
+    const char *const named[] = {
+        "Retrying. These clusters are defined in console.ini:", TEXT_SAFE(ui->context_names),
+        "Type :contexts to see their health or switch to one."};
     static const char *const others[] = {
         "Retrying. To use another cluster, connect through",
         "a proxy (ssh -D 1080), or start a local broker, run:", "barnabas -b kafka-1:9092",

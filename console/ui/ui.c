@@ -220,8 +220,7 @@ static bool handle_time_key(struct ui *ui, enum input input)
 /* Appends a row's name on a new line: "orders", "orders-3" or a broker id. */
 static void add_name(struct bytes *to, const struct view *v, const struct row *row)
 {
-    char safe[TEXT_MAX];
-    const char *name = text_sanitize(row->id.name, safe);
+    const char *name = TEXT_SAFE(row->id.name);
     const char *line = to->size == 0 ? "" : "\n";
     if (name[0] == '\0') {
         bytes_printf(to, "%s%lld", line, (long long)row->id.number);

@@ -400,11 +400,9 @@ static void finish_aborted(struct action *a, const char *why)
 
 static void end_throttle_update(struct action *a, const char *error, int64_t now_ms)
 {
-    char why[TEXT_MAX] = "";
     throttle_end_update(a, error, now_ms);
     if (error != NULL && a->state == ACTION_READY) {
-        text_add(why, "cannot throttle the replicas (%s)", error);
-        finish_aborted(a, why);
+        finish_aborted(a, TEXT_FORMAT("cannot throttle the replicas (%s)", error));
         throttle_reconcile(a, a->throttle.snapshot);
     }
 }
@@ -423,7 +421,6 @@ void action_abort(struct action *a, const char *why)
 
 void action_on_response(struct action *a, const struct action_response *response, int64_t now_ms)
 {
-    char advice[TEXT_MAX] = "";
     ASSERT(a->state == ACTION_IN_FLIGHT);
     if (a->throttle.updating) {
         end_throttle_update(a,
@@ -443,7 +440,7 @@ void action_on_response(struct action *a, const struct action_response *response
         batch_abort(a, false);
         finish_stopped(a, response->why);
     } else if (response->error == ERR_UNSUPPORTED) {
-        text_add(advice, "The broker does not support %s.", action_ops_of(a)->api);
+        char *advice = TEXT_FORMAT("The broker does not support %s.", action_ops_of(a)->api);
         finish_not_sent(a, response->why, advice);
     } else if (response->error == ERR_ACCESS) {
         finish_not_sent(a, response->why, "Access was denied. Nothing was changed.");
@@ -482,12 +479,12 @@ static void revalidate(struct action *a, const struct model *m, const struct act
  * the operator from starting another action. */
 static void check_progress_timeout(struct action *a, const char *why, int64_t now_ms)
 {
-    char message[TEXT_MAX] = "";
     a->unreadable_since_ms = a->unreadable_since_ms == 0 ? now_ms : a->unreadable_since_ms;
     int timeout_ms = a->intent.is_stored ? INTENT_SILENCE_MS : ACTION_VERIFY_TIMEOUT_MS;
     if (now_ms - a->unreadable_since_ms > timeout_ms) {
-        text_add(message, "timed out after %d s waiting for %s to report progress%s%s",
-                 timeout_ms / 1000, action_awaited_node(a), why[0] == '\0' ? "" : ": ", why);
+        char *message =
+            TEXT_FORMAT("timed out after %d s waiting for %s to report progress%s%s",
+                        timeout_ms / 1000, action_awaited_node(a), why[0] == '\0' ? "" : ": ", why);
         finish_unknown(a, message, 0);
     }
 }

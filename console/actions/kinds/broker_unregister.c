@@ -5,13 +5,12 @@
 static bool plan_unregister(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)
 {
-    char id[16];
     const struct model_broker *b = action_find_broker(spec, m, text);
     if (b == NULL) {
         return false;
     }
     action_resource_begin(plan, 1);
-    snprintf(id, sizeof id, "%d", (int)spec->broker);
+    char *id = TEXT_FORMAT("%d", (int)spec->broker);
     action_resource_row(plan, id, "registered", NULL);
     text_add(plan->title, "Unregister broker %d", (int)spec->broker);
     action_broker_text(m, spec->broker, action_add_detail(plan, "broker"));

@@ -13,7 +13,6 @@ static bool has_internal_topics(const struct model_topology *t)
 static bool plan_deletion(struct action_plan *plan, const struct action_spec *spec,
                           const struct model *m, struct err_text *text)
 {
-    char before[64];
     const struct model_group *g = model_find_group(m, spec->group);
     if (g == NULL) {
         action_set_missing_group_error(m, spec->group, text);
@@ -21,8 +20,8 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     }
     const struct group_type *type = plan->data = group_type_of(g);
     action_resource_begin(plan, 1);
-    snprintf(before, sizeof before, "%d %s%s", g->offset_count, type->offset_name,
-             action_plural(g->offset_count));
+    char *before =
+        TEXT_FORMAT("%d %s%s", g->offset_count, type->offset_name, action_plural(g->offset_count));
     action_resource_row(plan, g->group, before, NULL);
     text_add(plan->title, "Delete group %s", TEXT_SAFE(spec->group));
     text_add(action_add_detail(plan, "state"), "%s, %d member%s",

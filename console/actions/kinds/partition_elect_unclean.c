@@ -259,12 +259,11 @@ static void add_rows(struct action_plan *plan, const struct action_spec *spec,
 static bool plan_unclean(struct action_plan *plan, const struct action_spec *spec,
                          const struct model *m, struct err_text *text)
 {
-    char name[TEXT_MAX];
     const struct survey *survey = spec->queried;
     if (spec->topic[0] != '\0' && action_find_topic(plan, spec, m, text) == NULL) {
         return false;
     }
-    text_sanitize(spec->topic, name);
+    char *name = TEXT_SAFE(spec->topic);
     if (spec->partition >= 0) {
         text_add(name, "-%d", (int)spec->partition);
     }

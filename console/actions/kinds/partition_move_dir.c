@@ -257,10 +257,8 @@ static bool verify_moves(const struct action *a, const struct model *m, char now
 
 static void format_row(const struct action_row *row, char out[TEXT_MAX])
 {
-    char from[TEXT_MAX];
-    char to[TEXT_MAX];
-    text_sanitize(row->from_text, from);
-    text_sanitize(row->to_text, to);
+    char *from = TEXT_SAFE(row->from_text);
+    char *to = TEXT_SAFE(row->to_text);
     if (row->skip_reason != NULL) {
         text_add(out, "to %s, skipped: %s", to, row->skip_reason);
     } else if (row->copies_to_dir) {

@@ -11,17 +11,15 @@ static enum err set_total(struct action_spec *spec, const char *word, struct err
 static bool plan_partitions(struct action_plan *plan, const struct action_spec *spec,
                             const struct model *m, struct err_text *text)
 {
-    char before[64];
-    char after[64];
     int32_t total = *(const int32_t *)spec->data;
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
     if (t == NULL) {
         return false;
     }
     action_resource_begin(plan, 1);
-    snprintf(before, sizeof before, "%d partition%s", t->partition_count,
-             action_plural(t->partition_count));
-    snprintf(after, sizeof after, "%d partition%s", (int)total, action_plural(total));
+    char *before =
+        TEXT_FORMAT("%d partition%s", t->partition_count, action_plural(t->partition_count));
+    char *after = TEXT_FORMAT("%d partition%s", (int)total, action_plural(total));
     action_resource_row(plan, t->name, before, after)->topic_id = t->id;
     text_add(plan->title, "Add partitions to topic %s", TEXT_SAFE(spec->topic));
     text_add(action_add_detail(plan, "from"), "%s", before);

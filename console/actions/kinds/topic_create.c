@@ -51,7 +51,6 @@ static int count_live_brokers(const struct model *m)
 static bool plan_create(struct action_plan *plan, const struct action_spec *spec,
                         const struct model *m, struct err_text *text)
 {
-    char after[64];
     const struct resource_change *t = spec->data;
     (void)text;
     action_resource_begin(plan, 1);
@@ -64,8 +63,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     } else {
         text_add(replicas, "the cluster's default.replication.factor");
     }
-    snprintf(after, sizeof after, "%d partition%s", (int)t->partitions,
-             action_plural(t->partitions));
+    char *after = TEXT_FORMAT("%d partition%s", (int)t->partitions, action_plural(t->partitions));
     action_resource_row(plan, spec->topic, NULL, t->partitions > 0 ? after : "default partitions");
     char *list = t->configs.count > 0 ? action_add_detail(plan, "configs") : NULL;
     for (int i = 0; i < t->configs.count; i++) {

@@ -79,13 +79,12 @@ static int32_t current_level(const struct model *m, const char *name)
 static void add_feature(struct action_plan *plan, const struct model *m, bool upgrades,
                         const struct feature_level *to)
 {
-    char name[TEXT_MAX];
     const struct model_feature *f = model_find_feature(m, to->name);
     int32_t level = current_level(m, to->name);
     struct action_row *row =
         action_resource_row(plan, to->name, arena_printf(&plan->arena, "%d", (int)level),
                             arena_printf(&plan->arena, "%d", (int)to->level));
-    text_sanitize(to->name, name);
+    char *name = TEXT_SAFE(to->name);
     if (f == NULL) {
         text_add(action_add_notice(plan),
                  "Cannot change %s: the brokers do not have this feature; see `barnabas cluster "
@@ -126,7 +125,6 @@ static void add_warnings(struct action_plan *plan, bool upgrades)
 static bool plan_update(struct action_plan *plan, const struct action_spec *spec,
                         const struct model *m, struct err_text *text)
 {
-    char level[TEXT_MAX];
     const struct feature_update *u = spec->data;
     (void)text;
     text_add(plan->title, "%s features", u->upgrades ? "Upgrade" : "Downgrade");
@@ -137,9 +135,8 @@ static bool plan_update(struct action_plan *plan, const struct action_spec *spec
     }
     action_resource_begin(plan, u->count + 1);
     for (int i = 0; i < u->count; i++) {
-        if (!spec->undo ||
-            undo_restores_text(plan, &spec->entry->rows[i],
-                               text_number(current_level(m, u->items[i].name), level))) {
+        if (!spec->undo || undo_restores_text(plan, &spec->entry->rows[i],
+                                              TEXT_NUMBER(current_level(m, u->items[i].name)))) {
             add_feature(plan, m, u->upgrades, &u->items[i]);
         }
     }

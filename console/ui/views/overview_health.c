@@ -43,12 +43,11 @@ static struct area text_area(struct area entry)
 /* Formats a cause, with separators in its lag. Other numbers may be ids or offsets. */
 static char *cause_text(const struct model_cause *c, char out[TEXT_MAX])
 {
-    char lag[TEXT_MAX] = "";
     char *at = strstr(model_cause_text(c, out), ", lag ");
     if (at != NULL) {
         at += strlen(", lag ");
         char *rest = at + strspn(at, "0123456789");
-        text_add(lag, "%.*s", (int)(rest - at), at);
+        char *lag = TEXT_FORMAT("%.*s", (int)(rest - at), at);
         text_add(text_group_digits(lag), "%s", rest);
         *at = '\0';
         text_add(out, "%s", lag);
