@@ -109,7 +109,7 @@ void executor_advance(struct executor *executor)
 bool executor_validate(struct executor *executor, admin_request_done_fn *done)
 {
     const struct action_plan *plan = &executor->action->plan;
-    if (action_ops_of(executor->action)->can_validate ||
+    if (executor->action->spec.ops->can_validate ||
         (plan->is_intent && plan->healing->next == NULL)) {
         admin_request_start(&executor->request, executor->client, executor->action, true, done,
                             executor->ctx);

@@ -176,10 +176,10 @@ static bool open_action(struct runner *p, const struct model *m)
         return false;
     }
     p->start_error.text[0] = '\0';
-    if (action_ops_of(p->action)->extra_timeout_ms > spec->ops->extra_timeout_ms) {
+    if (p->action->spec.ops->extra_timeout_ms > spec->ops->extra_timeout_ms) {
         /* Opening the action has changed it to a kind that takes longer to plan. */
         session_set_deadline(&p->session,
-                             p->options->timeout_ms + action_ops_of(p->action)->extra_timeout_ms);
+                             p->options->timeout_ms + p->action->spec.ops->extra_timeout_ms);
     }
     p->action->command_config = p->options->target.command_config;
     p->action->protected_name = target.is_protected ? target.context : NULL;
@@ -235,7 +235,7 @@ static void on_snapshot(void *ctx, const struct model *m)
 {
     struct runner *p = ctx;
     bool is_reading = p->validating || (p->action->running_query != NULL && !p->action->query);
-    if (is_reading && action_ops_of(p->action)->reads_store && m->unreachable_ms == 0) {
+    if (is_reading && p->action->spec.ops->reads_store && m->unreachable_ms == 0) {
         session_set_deadline(&p->session, p->timeout_ms);
     }
     if (p->finished || p->validating) {

@@ -143,16 +143,16 @@ static int finish_complete_run(const struct restart_run *run, const struct optio
         unrestored += run->plan.nodes[i].unrestored;
     }
     char *message = TEXT_FORMAT("Restarted %d node%s.", run->plan.node_count,
-                                action_plural(run->plan.node_count));
+                                text_plural(run->plan.node_count));
     if (unverified > 0) {
         text_add(message, " The restart of %d controller%s could not be verified.", unverified,
-                 action_plural(unverified));
+                 text_plural(unverified));
     }
     if (unrestored > 0) {
         text_add(message,
                  " The leadership of %s partition%s was not restored; see `barnabas cluster "
                  "balance-leaders`.",
-                 TEXT_COUNT(unrestored), action_plural(unrestored));
+                 TEXT_COUNT(unrestored), text_plural(unrestored));
     }
     return finish(run, o, unrestored > 0 ? RUN_ACTION_FAILED : RUN_ACTION_DONE, message);
 }
@@ -254,7 +254,7 @@ static int execute(struct restart_run *run, const struct options *o, const struc
     struct err_text text;
     apply_options(plan, o);
     char *title = TEXT_FORMAT("Rolling restart of %d node%s", plan->node_count,
-                              action_plural(plan->node_count));
+                              text_plural(plan->node_count));
     if (o->format == FORMAT_TABLE) {
         print_restart_plan(run, title);
     }

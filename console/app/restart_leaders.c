@@ -77,12 +77,12 @@ bool restart_leaders_evacuate(struct restart_run *run, struct restart_node *node
         return false;
     }
     restart_report(run, node, "moved the leadership of %s partition%s away",
-                   TEXT_COUNT(move.changed), action_plural(move.changed));
+                   TEXT_COUNT(move.changed), text_plural(move.changed));
     if (move.skipped > 0) {
         restart_report(
             run, node,
             "%s partition%s cannot move, for lack of another replica or because of a reassignment",
-            TEXT_COUNT(move.skipped), action_plural(move.skipped));
+            TEXT_COUNT(move.skipped), text_plural(move.skipped));
     }
     return true;
 }
@@ -105,10 +105,10 @@ bool restart_leaders_restore(struct restart_run *run, struct restart_node *node,
             restart_report(
                 run, node,
                 "%s partition%s could not be restored; see `barnabas change undo %s --dry-run`",
-                TEXT_COUNT(move.left_out), action_plural(move.left_out), id);
+                TEXT_COUNT(move.left_out), text_plural(move.left_out), id);
         }
     }
     restart_report(run, node, "restored the leadership of %s partition%s", TEXT_COUNT(move.changed),
-                   action_plural(move.changed));
+                   text_plural(move.changed));
     return true;
 }

@@ -260,17 +260,6 @@ static void request_from_coordinator(struct poll *p, int32_t broker, const uint8
     send_batch(p, broker, &batch);
 }
 
-static void request_groups(struct poll *p)
-{
-    uint8_t *selected = select_groups(p);
-    for (int i = 0; i < p->draft->broker_count; i++) {
-        if (poll_can_call(p, p->draft->brokers[i].id)) {
-            request_from_coordinator(p, p->draft->brokers[i].id, selected);
-        }
-    }
-    mem_free(selected);
-}
-
 void poll_request_groups(struct poll *p)
 {
     if (poll_part_in_scope(p, MODEL_GROUPS) && p->listed_count > 0) {
@@ -280,6 +269,12 @@ void poll_request_groups(struct poll *p)
         check_listing_complete(p);
     }
     if (poll_part_in_scope(p, MODEL_MEMBERS)) {
-        request_groups(p);
+        uint8_t *selected = select_groups(p);
+        for (int i = 0; i < p->draft->broker_count; i++) {
+            if (poll_can_call(p, p->draft->brokers[i].id)) {
+                request_from_coordinator(p, p->draft->brokers[i].id, selected);
+            }
+        }
+        mem_free(selected);
     }
 }

@@ -216,7 +216,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     struct action_plan rest = {0};
     apply_plan(&rest, &a->spec, m, NULL);
     if (rest.possible) {
-        text_add(now, "%d difference%s left", rest.row_count, action_plural(rest.row_count));
+        text_add(now, "%d difference%s left", rest.row_count, text_plural(rest.row_count));
     } else if (!rest.already_applied) {
         text_add(now, "the cluster cannot be compared with the plan");
     } else {

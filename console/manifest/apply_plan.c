@@ -61,7 +61,7 @@ static const char *name_config(struct planner *pl, const char *topic, const char
 static const char *format_count(struct planner *pl, int count, const char *noun)
 {
     return count < 0 ? arena_printf(&pl->plan->arena, "default %ss", noun)
-                     : arena_printf(&pl->plan->arena, "%d %s%s", count, noun, action_plural(count));
+                     : arena_printf(&pl->plan->arena, "%d %s%s", count, noun, text_plural(count));
 }
 
 /* By convention a leading underscore marks the state of a service, as in _schemas. */

@@ -282,11 +282,6 @@ static void summarize_unlisted(struct comparison *c)
     }
 }
 
-static bool differ(const char *a, const char *b)
-{
-    return a != NULL && b != NULL && strcmp(a, b) != 0;
-}
-
 static void compare_groups(struct comparison *c)
 {
     char name[320];
@@ -299,7 +294,7 @@ static void compare_groups(struct comparison *c)
             }
             continue;
         }
-        if (differ(previous->state, g->state)) {
+        if (previous->state != NULL && g->state != NULL && strcmp(previous->state, g->state) != 0) {
             add_event(c, MODEL_HEALTH_OK, name, "%s -> %s", previous->state, g->state);
         }
         if (previous->members_state == MODEL_READ && g->members_state == MODEL_READ &&

@@ -87,11 +87,6 @@ static void add_note(struct outage_report *r, const char *note)
     r->notes[r->note_count++] = note;
 }
 
-static const char *plural(int64_t count)
-{
-    return count == 1 ? "" : "s";
-}
-
 static void list_partitions(struct outage_report *r, struct arena *arena)
 {
     const struct model *m = r->outage.model;
@@ -124,12 +119,12 @@ static void note_unlisted_partitions(struct outage_report *r, struct arena *aren
             arena_printf(
                 arena,
                 "Not counted, because they are offline or under min ISR already: %s partition%s.",
-                TEXT_COUNT(r->faulty_count), plural(r->faulty_count)));
+                TEXT_COUNT(r->faulty_count), text_plural(r->faulty_count)));
     }
     if (later > 0) {
         add_note(r, arena_printf(arena,
                                  "A reassignment in progress will put %s more partition%s at risk.",
-                                 TEXT_COUNT(later), plural(later)));
+                                 TEXT_COUNT(later), text_plural(later)));
     }
 }
 
@@ -302,7 +297,8 @@ static void add_quorum(const struct outage_report *r, char out[TEXT_MAX])
         text_add(out, "Quorum: %s", model_quorum_is_lost(m) ? "lost already" : "unknown");
         return;
     }
-    text_add(out, "Quorum: %d of %d voter%s left", r->outage.voters_left, voters, plural(voters));
+    text_add(out, "Quorum: %d of %d voter%s left", r->outage.voters_left, voters,
+             text_plural(voters));
     if (r->outage.loses_quorum) {
         text_add(out, ", which is not a majority, so no leader can be elected");
     } else if (outage_includes(&r->outage, m->quorum.leader)) {
@@ -325,8 +321,8 @@ bool outage_report_line(const struct outage_report *r, int index, char out[TEXT_
         add_quorum(r, out);
     } else if (index == CLIENTS) {
         text_add(out, "Affected: %s group%s, %s transactional id%s", TEXT_COUNT(r->group_count),
-                 plural(r->group_count), TEXT_COUNT(r->transaction_count),
-                 plural(r->transaction_count));
+                 text_plural(r->group_count), TEXT_COUNT(r->transaction_count),
+                 text_plural(r->transaction_count));
     }
     return index < OUTAGE_SUMMARY_LINES;
 }
@@ -343,7 +339,7 @@ static void add_client_text(const struct outage_client_risk *risk, const char *c
     }
     if (risk->partition_count > 0) {
         text_add(out, "%s%s %s affected partition%s", risk->coordinator == OUTAGE_NONE ? "" : "; ",
-                 use, TEXT_COUNT(risk->partition_count), plural(risk->partition_count));
+                 use, TEXT_COUNT(risk->partition_count), text_plural(risk->partition_count));
     }
 }
 

@@ -334,3 +334,8 @@ char *text_format(char out[TEXT_MAX], const char *fmt, ...)
     va_end(args);
     return out;
 }
+
+const char *text_plural(int64_t count)
+{
+    return count == 1 ? "" : "s";
+}

@@ -69,6 +69,9 @@ char *text_age(int64_t age_ms, char out[TEXT_MAX]);
  * 1000. */
 char *text_rate(int64_t rate_milli, char out[TEXT_MAX]);
 
+/* Returns the plural suffix for `count`: "s", or "" for 1. */
+const char *text_plural(int64_t count);
+
 /* Parses "orders-3", "orders:3" or "orders/3". Returns false if it is malformed or the topic does
  * not fit in `size` bytes. */
 bool text_parse_partition(const char *word, char *topic, size_t size, int32_t *partition);

@@ -107,7 +107,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         err_set(text, "action %s was run on another cluster (%s)", entry->id, entry->cluster_id);
         return false;
     }
-    if (entry != NULL && !action_ops_of(a)->checks_topic_ids &&
+    if (entry != NULL && !a->spec.ops->checks_topic_ids &&
         journal_entry_has_recreated_topic(entry, m)) {
         err_set(text, "action %s changed a topic that has since been deleted and recreated",
                 entry->id);
@@ -120,7 +120,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     if (entry != NULL) {
         text_add(plan->title, "%s: ", a->spec.undo ? "Undo" : "Resume");
     }
-    if (action_ops_of(a)->query != NULL && a->query == NULL) {
+    if (a->spec.ops->query != NULL && a->query == NULL) {
         plan->pending = true;
         text_add(plan->title, "Preparing the change");
         text_add(plan->notice, "Waiting for the cluster's current state.");
@@ -131,7 +131,7 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
         return false;
     }
     plan->previewed = previewed;
-    bool exists = action_ops_of(a)->plan(plan, &a->spec, m, text);
+    bool exists = a->spec.ops->plan(plan, &a->spec, m, text);
     plan->previewed = NULL;
     undo_review_plan(plan, &a->spec);
     if (exists && plan->already_applied && a->spec.group[0] == '\0' && !has_active_controller(m)) {
@@ -186,7 +186,7 @@ enum err action_open(struct action *a, const struct model *m, const char *where,
         action_free(&next);
         return ERR_BUSY;
     }
-    const struct action_ops *ops = action_ops_of(&next);
+    const struct action_ops *ops = next.spec.ops;
     enum err e = ops->resolve == NULL ? ERR_NONE : ops->resolve(&next.spec, m, text);
     if (e != ERR_NONE) {
         action_free(&next);
@@ -284,9 +284,13 @@ static bool is_first_request(const struct action *a)
 
 static void finish_done(struct action *a)
 {
-    const struct action_ops *ops = action_ops_of(a);
+    const struct action_ops *ops = a->spec.ops;
     set_outcome(a, ACTION_DONE);
-    (ops->done != NULL ? ops->done : action_resource_done)(a, a->headline);
+    if (ops->done != NULL) {
+        ops->done(a, a->headline);
+    } else {
+        text_add(a->headline, "Done: %s.", a->plan.title);
+    }
     undo_review_outcome(a);
     if (a->plan.is_intent && !a->plan.needs_verification) {
         intent_advice(a, a->advice);
@@ -307,7 +311,7 @@ static void finish_stopped(struct action *a, const char *why)
     struct action_progress t = action_progress(a);
     set_outcome(a, a->touched ? ACTION_PARTIAL : ACTION_REJECTED);
     if (a->intent.is_stored) {
-        text_add(a->headline, "Partly done, after %d move%s: %s.", t.done, action_plural(t.done),
+        text_add(a->headline, "Partly done, after %d move%s: %s.", t.done, text_plural(t.done),
                  TEXT_SAFE(why));
         text_add(a->advice, "%s", a->intent.is_cancelled ? "" : intent_advice(a, TEXT_BUFFER));
         return;
@@ -327,13 +331,12 @@ static void finish_unknown(struct action *a, const char *why, int done)
     set_outcome(a, ACTION_UNKNOWN);
     text_add(a->headline, "Unknown outcome: %s", TEXT_SAFE(why));
     if (done > 0) {
-        text_add(a->headline, "; %d other change%s succeeded", done, action_plural(done));
+        text_add(a->headline, "; %d other change%s succeeded", done, text_plural(done));
     }
     if (t.done > 0) {
-        text_add(a->headline, "; %d earlier change%s succeeded", t.done, action_plural(t.done));
+        text_add(a->headline, "; %d earlier change%s succeeded", t.done, text_plural(t.done));
     }
-    const char *advice =
-        a->intent.is_stored ? intent_advice(a, TEXT_BUFFER) : action_ops_of(a)->unknown;
+    const char *advice = a->intent.is_stored ? intent_advice(a, TEXT_BUFFER) : a->spec.ops->unknown;
     text_add(a->advice, "%s", advice != NULL ? advice : action_resource_unknown);
 }
 
@@ -372,8 +375,8 @@ static void handle_error_code(struct action *a, const struct action_response *re
                  a->entry_id);
     } else {
         set_outcome(a, ACTION_REJECTED);
-        text_add(a->headline, "%s: %s", action_ops_of(a)->failed, why);
-        const struct action_ops *ops = action_ops_of(a);
+        text_add(a->headline, "%s: %s", a->spec.ops->failed, why);
+        const struct action_ops *ops = a->spec.ops;
         text_add(a->advice, "%s",
                  (ops->advice != NULL && a->batch.phase != ACTION_PHASE_HEALING
                       ? ops->advice
@@ -440,7 +443,7 @@ void action_on_response(struct action *a, const struct action_response *response
         batch_abort(a, false);
         finish_stopped(a, response->why);
     } else if (response->error == ERR_UNSUPPORTED) {
-        char *advice = TEXT_FORMAT("The broker does not support %s.", action_ops_of(a)->api);
+        char *advice = TEXT_FORMAT("The broker does not support %s.", a->spec.ops->api);
         finish_not_sent(a, response->why, advice);
     } else if (response->error == ERR_ACCESS) {
         finish_not_sent(a, response->why, "Access was denied. Nothing was changed.");
@@ -493,7 +496,7 @@ static void check_progress_timeout(struct action *a, const char *why, int64_t no
 static bool is_fresh(const struct action *a, const struct model *m, int64_t since_ms,
                      char why[TEXT_MAX])
 {
-    const struct action_ops *ops = action_ops_of(a);
+    const struct action_ops *ops = a->spec.ops;
     if (ops->query != NULL && (a->query == NULL || a->query->started_ms < since_ms)) {
         return false;
     }
@@ -518,7 +521,7 @@ static void verify_batch(struct action *a, const struct model *m)
     }
     a->unreadable_since_ms = 0;
     why[0] = '\0';
-    const struct action_ops *ops = action_ops_of(a);
+    const struct action_ops *ops = a->spec.ops;
     switch (a->batch.phase == ACTION_PHASE_HEALING ? intent_advance(a, m, why)
             : ops->advance != NULL                 ? ops->advance(a, m, why)
                                                    : batch_advance(a, m, why)) {
@@ -532,7 +535,7 @@ static void verify_batch(struct action *a, const struct model *m)
         break;
     case BATCH_STEP_END:
         finish_done(a);
-        a->verified = action_ops_of(a)->verify(a, m, a->observed);
+        a->verified = a->spec.ops->verify(a, m, a->observed);
         break;
     }
 }
@@ -560,7 +563,7 @@ static void refresh_plan(struct action *a, const struct model *m)
     if (a->state == ACTION_OUTCOME) {
         if (is_fresh(a, m, a->response_ms, why)) {
             a->observed[0] = '\0';
-            a->verified = action_ops_of(a)->verify(a, m, a->observed);
+            a->verified = a->spec.ops->verify(a, m, a->observed);
         }
         return;
     }

@@ -488,8 +488,6 @@ void action_sent(struct action *a);
 /* Ends the action with error `why` instead of sending its next admin request. The state must be
  * ACTION_READY. */
 void action_abort(struct action *a, const char *why);
-/* Returns the action's type as written to the journal, such as "elect" or "evacuate". */
-const char *action_name(const struct action *a);
 /* Returns true if a broker copies the rows between its own log directories. */
 bool action_copies_locally(const struct action *a);
 /* Returns true if the action can be undone. */
@@ -508,8 +506,6 @@ void action_on_response(struct action *a, const struct action_response *response
 
 /* Returns the length of the preview's list: the rows, if the kind lists them, and the omissions. */
 int action_listed_count(const struct action *a);
-/* Returns the plural suffix for `count`: "s", or "" for 1. */
-const char *action_plural(int64_t count);
 /* Formats entry `row` of that list, such as "orders-3  leader 1 -> 2", and returns
  * `out`. */
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX]);

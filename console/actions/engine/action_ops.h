@@ -164,7 +164,6 @@ bool action_verify_partition_count(const struct model *m, const char *topic, int
  * marked and journaled partitions. */
 void action_poll_group(const struct action_spec *spec, struct poll_scope *scope);
 
-const struct action_ops *action_ops_of(const struct action *a);
 /* Returns the name to display for the node that the action is waiting on, such as "the active
  * controller". */
 const char *action_awaited_node(const struct action *a);
@@ -223,8 +222,7 @@ void action_resource_begin(struct action_plan *plan, int rows);
  * it is being created. `to` is the new value, or NULL if it is being deleted. */
 struct action_row *action_resource_row(struct action_plan *plan, const char *name, const char *from,
                                        const char *to);
-/* The success, unknown-outcome and error messages of topic, group, broker and config actions. */
-void action_resource_done(const struct action *a, char headline[TEXT_MAX]);
+/* The unknown-outcome and error messages of topic, group, broker and config actions. */
 extern const char action_resource_unknown[];
 const char *action_resource_advice(int16_t code);
 /* Returns the remedy for an AlterPartitionReassignments error. */

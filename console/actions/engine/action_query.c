@@ -62,7 +62,7 @@ void action_query_send(struct action_query *q, struct cluster_target to, int16_t
     struct query_call call = {q, read, item, api_key};
     struct client_request request = client_request_of(
         api_key, body,
-        action_ops_of(q->action)->reads_store ? RECOVERY_TIMEOUT_MS : ADMIN_CLIENT_TIMEOUT_MS,
+        q->action->spec.ops->reads_store ? RECOVERY_TIMEOUT_MS : ADMIN_CLIENT_TIMEOUT_MS,
         on_response, arena_dup(&q->arena, &call, sizeof call));
     request.max_version = max_version;
     q->pending++;
@@ -80,7 +80,7 @@ void action_query_advance(struct action_query **slot, struct action *a, struct a
     *q = (struct action_query){
         .action = a, .client = client, .started_ms = now_ms, .pending = 1, .slot = slot};
     *slot = a->running_query = q;
-    action_ops_of(a)->query(q, &a->spec, a->snapshot);
+    a->spec.ops->query(q, &a->spec, a->snapshot);
     model_unref(a->snapshot);
     a->snapshot = NULL;
     release(q);

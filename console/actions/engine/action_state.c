@@ -2,19 +2,9 @@
 #include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
 
-const struct action_ops *action_ops_of(const struct action *a)
-{
-    return a->spec.ops;
-}
-
-const char *action_name(const struct action *a)
-{
-    return action_ops_of(a)->name;
-}
-
 bool action_reversible(const struct action *a)
 {
-    return action_ops_of(a)->undo != NULL && a->plan.irreversible == NULL;
+    return a->spec.ops->undo != NULL && a->plan.irreversible == NULL;
 }
 
 bool action_copies_locally(const struct action *a)
@@ -49,7 +39,7 @@ bool action_wants_snapshot(const struct action *a, int64_t now_ms)
                 a->result == ACTION_UNKNOWN);
     }
     return a->state == ACTION_CHECKING || a->state == ACTION_VERIFYING ||
-           (a->state == ACTION_PREVIEW && a->plan.pending && action_ops_of(a)->query != NULL);
+           (a->state == ACTION_PREVIEW && a->plan.pending && a->spec.ops->query != NULL);
 }
 
 const char *action_required_name(const struct action *a)
@@ -67,7 +57,7 @@ const char *action_required_name(const struct action *a)
 
 const char *action_awaited_node(const struct action *a)
 {
-    const struct action_ops *kind = action_ops_of(a);
+    const struct action_ops *kind = a->spec.ops;
     return kind->awaited_node != NULL                     ? kind->awaited_node
            : kind->is_fresh == action_reassignments_fresh ? "the active controller"
            : kind->is_fresh == action_group_fresh         ? "the group coordinator"
@@ -83,7 +73,7 @@ static bool lists_all_rows(const struct action *a)
 int action_listed_count(const struct action *a)
 {
     int rows = lists_all_rows(a) ? a->plan.row_count : a->plan.change_count;
-    return (action_ops_of(a)->row != NULL ? rows : 0) + a->plan.omission_count;
+    return (a->spec.ops->row != NULL ? rows : 0) + a->plan.omission_count;
 }
 
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
@@ -104,7 +94,7 @@ char *action_row_text(const struct action *a, int row, char out[TEXT_MAX])
         text_add(out, "-%d", (int)r->partition);
     }
     text_add(out, "  ");
-    action_ops_of(a)->row(r, out);
+    a->spec.ops->row(r, out);
     return out;
 }
 

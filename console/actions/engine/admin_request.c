@@ -114,7 +114,7 @@ static void on_response(void *ctx, const struct client_result *from)
         r->result_count != r->partition_count) {
         r->result.code = KAFKA_UNKNOWN_SERVER_ERROR;
         err_set(&r->message, "the broker returned results for %d of %d requested change%s",
-                r->result_count, r->partition_count, action_plural(r->partition_count));
+                r->result_count, r->partition_count, text_plural(r->partition_count));
     }
     admin_request_complete(r);
 }

@@ -53,5 +53,5 @@ char *journal_entry_format_progress(const struct journal_entry *r, const struct 
                      : action_has_target_replicas(p, row->to_replicas));
     }
     return text_format(out, "%s of %s partition%s", TEXT_COUNT(done), TEXT_COUNT(total),
-                       action_plural(total));
+                       text_plural(total));
 }

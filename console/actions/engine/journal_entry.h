@@ -11,7 +11,7 @@
 struct journal_entry {
     struct arena arena; /* Owns the memory of the entry's strings and planned changes. */
     char id[ACTION_ENTRY_ID_BYTES];
-    const char *kind; /* The action's type, from action_name(). */
+    const char *kind; /* The action's type, from action_ops.name. */
     const char *title;
     const char *cluster_id; /* Empty if the cluster had no id. */
     const char *user;

@@ -70,7 +70,7 @@ static void format_partitions(const struct action_plan *plan, bool rollback, str
 
 char *action_kafka_file(const struct action *a, bool rollback)
 {
-    const struct action_ops *ops = action_ops_of(a);
+    const struct action_ops *ops = a->spec.ops;
     struct bytes out = {0};
     if (ops->kafka_file != NULL || ops->send == NULL) {
         (ops->kafka_file != NULL ? ops->kafka_file : format_partitions)(&a->plan, rollback, &out);
@@ -159,7 +159,7 @@ void kafka_command_partitions(const struct action *a, struct bytes *out)
 
 char *action_kafka_command(const struct action *a)
 {
-    const struct action_ops *ops = action_ops_of(a);
+    const struct action_ops *ops = a->spec.ops;
     struct bytes out = {0};
     if (ops->kafka_command != NULL) {
         ops->kafka_command(a, &out);

@@ -99,7 +99,7 @@ void admin_request_start(struct admin_request *r, struct admin_client *client,
                          const struct action *a, bool validate_only, admin_request_done_fn *done,
                          void *ctx)
 {
-    const struct action_ops *ops = action_ops_of(a);
+    const struct action_ops *ops = a->spec.ops;
     bool is_healing =
         a->batch.phase == ACTION_PHASE_HEALING || (validate_only && a->plan.healing != NULL);
     struct action_batch whole = {ACTION_PHASE_RESOURCE, 0, a->plan.row_count};

@@ -156,11 +156,6 @@ struct action_brokers action_reordered(struct action_plan *plan, const struct mo
     return (struct action_brokers){ids, count};
 }
 
-const char *action_plural(int64_t count)
-{
-    return count == 1 ? "" : "s";
-}
-
 const struct model_topic *action_find_topic(struct action_plan *plan,
                                             const struct action_spec *spec, const struct model *m,
                                             struct err_text *text)
@@ -374,11 +369,6 @@ void action_resource_begin(struct action_plan *plan, int rows)
     plan->rows = arena_array(&plan->arena, (size_t)rows, sizeof *plan->rows);
 }
 
-void action_resource_done(const struct action *a, char headline[TEXT_MAX])
-{
-    text_add(headline, "Done: %s.", a->plan.title);
-}
-
 const char *action_resource_advice(int16_t code)
 {
     switch (code) {
@@ -452,7 +442,7 @@ bool action_verify_partition_count(const struct model *m, const char *topic, int
     if (t == NULL) {
         text_add(now, "the topic does not exist");
     } else {
-        text_add(now, "%d partition%s", t->partition_count, action_plural(t->partition_count));
+        text_add(now, "%d partition%s", t->partition_count, text_plural(t->partition_count));
     }
     return t != NULL && (count < 0 || t->partition_count == count);
 }

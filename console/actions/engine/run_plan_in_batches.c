@@ -348,13 +348,13 @@ static enum model_health compare_health(const struct action *a, const struct mod
     if (has_increased(now.offline, a->health.offline)) {
         text_add(why, "%lld more partition%s went offline",
                  (long long)(now.offline - a->health.offline),
-                 action_plural(now.offline - a->health.offline));
+                 text_plural(now.offline - a->health.offline));
         return MODEL_HEALTH_CRITICAL;
     }
     if (has_increased(now.under_min_isr, a->health.under_min_isr)) {
         text_add(why, "%lld more partition%s fell under min ISR",
                  (long long)(now.under_min_isr - a->health.under_min_isr),
-                 action_plural(now.under_min_isr - a->health.under_min_isr));
+                 text_plural(now.under_min_isr - a->health.under_min_isr));
         return MODEL_HEALTH_CRITICAL;
     }
     if (status > a->health_status) {
@@ -491,7 +491,7 @@ enum batch_step batch_advance(struct action *a, const struct model *m, char why[
     if (applied && phase == ACTION_PHASE_COUNT && count_reverted(a) > 0) {
         batch_mark_rows(a, ACTION_ROW_DONE);
         text_add(why, "cancelled %d move%s to a broker that is down", count_reverted(a),
-                 action_plural(count_reverted(a)));
+                 text_plural(count_reverted(a)));
         return BATCH_STEP_STOP;
     }
     if (applied && batch_is_last_request(a)) {

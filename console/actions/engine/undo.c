@@ -76,11 +76,11 @@ void undo_review_plan(struct action_plan *plan, const struct action_spec *spec)
     if (plan->already_applied) {
         plan->already_applied = false;
         text_format(plan->notice, "Cannot %s %d object%s; see the reason%s above.",
-                    spec->undo ? "restore" : "change", count, action_plural(count),
-                    action_plural(count));
+                    spec->undo ? "restore" : "change", count, text_plural(count),
+                    text_plural(count));
     } else if (plan->possible) {
         text_add(action_add_notice(plan), "%d object%s will be left out; see the reason%s above.",
-                 count, action_plural(count), action_plural(count));
+                 count, text_plural(count), text_plural(count));
     }
 }
 
@@ -108,7 +108,7 @@ void undo_review_outcome(struct action *a)
         text_add(a->advice,
                  "Skipped: %d partition%s. The preview and `barnabas change describe %s` list the "
                  "reasons.",
-                 skipped, action_plural(skipped), a->entry_id);
+                 skipped, text_plural(skipped), a->entry_id);
     }
     if (left_out == 0) {
         return;
@@ -129,7 +129,7 @@ void undo_review_outcome(struct action *a)
 
 const char *action_irreversible_reason(const struct action *a)
 {
-    const struct action_ops *ops = action_ops_of(a);
+    const struct action_ops *ops = a->spec.ops;
     return a->plan.irreversible != NULL ? a->plan.irreversible
            : ops->undo == NULL          ? ops->irreversible
                                         : NULL;

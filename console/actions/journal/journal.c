@@ -125,7 +125,7 @@ static json_t *head_of(const struct journal *l, const struct action *a)
                                   json_string(journal_phase_name((enum action_phase)phase)));
         }
     }
-    json_object_update_new(o, describe_change(action_name(a), a->cluster_id, a->bootstrap));
+    json_object_update_new(o, describe_change(a->spec.ops->name, a->cluster_id, a->bootstrap));
     journal_set(o, "title", json_text_encode(a->plan.title));
     journal_set(o, "phases", changes);
     journal_set(o, "reversible", json_boolean(action_reversible(a)));
@@ -302,7 +302,7 @@ static json_t *audit_line(const struct journal *l, const struct action *a, const
     snprintf(inverse, sizeof inverse, "barnabas change undo %s", l->id);
     json_t *o = new_event_line("id", l->id);
     journal_set(o, "event", json_text_encode(event));
-    json_object_update_new(o, describe_change(action_name(a), a->cluster_id, a->bootstrap));
+    json_object_update_new(o, describe_change(a->spec.ops->name, a->cluster_id, a->bootstrap));
     journal_set(o, "title", json_text_encode(a->plan.title));
     journal_set(o, "group",
                 a->spec.group[0] == '\0' ? json_null() : json_text_encode(a->spec.group));

@@ -275,7 +275,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
             "Fenced the producer. Its transaction is aborted, unless it committed just before.");
     } else {
         text_add(headline, "Aborted: %swrote %d abort marker%s.",
-                 fenced ? "fenced the producer and " : "", markers, action_plural(markers));
+                 fenced ? "fenced the producer and " : "", markers, text_plural(markers));
     }
 }
 

@@ -650,7 +650,7 @@ static bool verify_config(const struct action *a, const struct model *m, char no
     }
     if (has_pattern(&a->spec)) {
         text_add(now, "%d of %d config%s as planned", matching, a->plan.row_count,
-                 action_plural(a->plan.row_count));
+                 text_plural(a->plan.row_count));
     }
     return matching == a->plan.row_count;
 }

@@ -690,7 +690,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
         text_add(now, "a password can be verified only by logging in");
     } else {
         text_add(now, "%d of %d %s%s as planned", matching, a->plan.row_count,
-                 security_kinds[kind_of(&a->spec)].noun, action_plural(a->plan.row_count));
+                 security_kinds[kind_of(&a->spec)].noun, text_plural(a->plan.row_count));
     }
     return matching == a->plan.row_count;
 }

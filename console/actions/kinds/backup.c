@@ -123,7 +123,7 @@ static char *describe_partition(const struct catalog_partition *p, enum restore_
     }
     if (p->is.open_transaction_count > 0) {
         text_add(out, "; aborts %d open transaction%s", (int)p->is.open_transaction_count,
-                 action_plural(p->is.open_transaction_count));
+                 text_plural(p->is.open_transaction_count));
     }
     return out;
 }
@@ -214,7 +214,7 @@ static bool plan_restore(struct action_plan *plan, const struct action_spec *spe
                         "the backup has no intact description of its cluster; create the ACLs and "
                         "quotas yourself, and omit --acls and --quotas");
     }
-    text_add(plan->title, "Restore %d topic%s", topics, action_plural(topics));
+    text_add(plan->title, "Restore %d topic%s", topics, text_plural(topics));
     text_add(action_add_detail(plan, "source"), "key prefix '%s', %s", TEXT_SAFE(c->key_prefix),
              catalog_format_cluster(c->source, TEXT_BUFFER));
     text_add(action_add_detail(plan, "groups"), "%s",
@@ -406,7 +406,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
         aborted = model_sum(aborted, r == NULL ? 0 : r->aborted_count);
     }
     text_add(now, "%s borrowed segment%s, %s aborted transaction%s", TEXT_COUNT(borrowed),
-             action_plural(borrowed), TEXT_COUNT(aborted), action_plural(aborted));
+             text_plural(borrowed), TEXT_COUNT(aborted), text_plural(aborted));
     return true;
 }
 

@@ -113,7 +113,7 @@ static void add_shares(struct action_plan *plan, const struct model *m)
                               row->before != row->after && row->after == m->brokers[i].id);
         if (count > 0) {
             text_add(text, "%sbroker %d gets %d leader%s", named++ == 0 ? "" : ", ",
-                     (int)m->brokers[i].id, count, action_plural(count));
+                     (int)m->brokers[i].id, count, text_plural(count));
         }
     }
     text_add(text, "%s", named == 0 ? "no leader changes" : "");
@@ -159,7 +159,7 @@ static bool plan_evacuation(struct action_plan *plan, const struct action_spec *
     } else if (plan->change_count < plan->row_count) {
         text_add(plan->notice, "%d partition%s cannot be evacuated; see the reasons above.",
                  plan->row_count - plan->change_count,
-                 action_plural(plan->row_count - plan->change_count));
+                 text_plural(plan->row_count - plan->change_count));
     }
     intent_set_maintenance(plan, m, spec->broker, true);
     action_warn_hidden_topics(plan, m);
@@ -170,7 +170,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline,
              "Evacuated: %d partition%s. When broker %d is back, run: barnabas broker restore %d",
-             action_progress(a).done, action_plural(action_progress(a).done), (int)a->spec.broker,
+             action_progress(a).done, text_plural(action_progress(a).done), (int)a->spec.broker,
              (int)a->spec.broker);
 }
 
@@ -179,7 +179,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     const struct model_broker *b = model_find_broker(m, a->spec.broker);
     int64_t leads = b == NULL ? 0 : b->leaders;
     text_add(now, "broker %d leads %" PRId64 " partition%s", (int)a->spec.broker, leads,
-             action_plural(leads));
+             text_plural(leads));
     return leads == a->plan.row_count - a->plan.change_count;
 }
 

@@ -90,7 +90,7 @@ static bool plan_throttle(struct action_plan *plan, const struct action_spec *sp
     if (!off && throttled > 0) {
         text_add(action_add_detail(plan, "note"),
                  "the rate also applies to the replicas already listed as throttled in %d topic%s",
-                 throttled, action_plural(throttled));
+                 throttled, text_plural(throttled));
     }
     plan->possible = read && plan->change_count > 0;
     plan->already_applied = read && plan->change_count == 0;
@@ -151,7 +151,7 @@ static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "%s: updated %d broker or topic resource%s.",
              rate_of(&a->spec) == 0 ? "Throttles removed" : "Throttle set", a->plan.change_count,
-             action_plural(a->plan.change_count));
+             text_plural(a->plan.change_count));
 }
 
 static const char *error_advice(int16_t code)
@@ -179,8 +179,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
         applied = applied && (!m->brokers[i].alive ||
                               throttle_has_rate(m, m->brokers[i].id, rate_of(&a->spec)));
     }
-    text_add(now, "%d broker%s and %d topic%s are throttled", brokers, action_plural(brokers),
-             topics, action_plural(topics));
+    text_add(now, "%d broker%s and %d topic%s are throttled", brokers, text_plural(brokers), topics,
+             text_plural(topics));
     return applied && (rate_of(&a->spec) > 0 || topics == 0);
 }
 

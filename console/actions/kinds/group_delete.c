@@ -21,12 +21,12 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     const struct group_type *type = plan->data = group_type_of(g);
     action_resource_begin(plan, 1);
     char *before =
-        TEXT_FORMAT("%d %s%s", g->offset_count, type->offset_name, action_plural(g->offset_count));
+        TEXT_FORMAT("%d %s%s", g->offset_count, type->offset_name, text_plural(g->offset_count));
     action_resource_row(plan, g->group, before, NULL);
     text_add(plan->title, "Delete group %s", TEXT_SAFE(spec->group));
     text_add(action_add_detail(plan, "state"), "%s, %d member%s",
              g->state == NULL ? "unknown" : TEXT_SAFE(g->state), g->member_count,
-             action_plural(g->member_count));
+             text_plural(g->member_count));
     text_add(action_add_detail(plan, "with"), "%s", before);
     if (g->members_state == MODEL_UNREAD) {
         plan->pending = true;

@@ -114,7 +114,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 {
     const struct model_group *g = model_find_group(m, a->spec.group);
     int count = g == NULL ? 0 : g->member_count;
-    text_add(now, "%d member%s", count, action_plural(count));
+    text_add(now, "%d member%s", count, text_plural(count));
     return a->result == ACTION_DONE;
 }
 

@@ -122,17 +122,6 @@ static bool is_selected(const struct action_spec *spec, const struct model_parti
            is_marked(spec, p);
 }
 
-static void add_rows(struct action_plan *plan, const struct action_spec *spec,
-                     const struct model *m)
-{
-    action_reserve_rows(plan, m);
-    FOR_EACH_PARTITION(p, m) {
-        if (is_selected(spec, p)) {
-            add_row(plan, m, p);
-        }
-    }
-}
-
 /* Adds a preview line that names the first few topics, partitions or brokers that the operator
  * selected. The rest of the preview lists only the partitions that need an election. */
 static void describe_marks(struct action_plan *plan, const struct action_spec *spec)
@@ -176,7 +165,12 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
         text_add(plan->title, "Elect the preferred leaders");
     }
     plan->phases = 1u << ACTION_PHASE_LEADERS;
-    add_rows(plan, spec, m);
+    action_reserve_rows(plan, m);
+    FOR_EACH_PARTITION(p, m) {
+        if (is_selected(spec, p)) {
+            add_row(plan, m, p);
+        }
+    }
     text_add(action_add_detail(plan, "partitions"),
              "%d not on the preferred leader, %d eligible for election", plan->row_count,
              plan->change_count);
@@ -193,7 +187,7 @@ static bool plan_elections(struct action_plan *plan, const struct action_spec *s
 static void format_count(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "Elected: %d leader%s.", a->plan.change_count,
-             action_plural(a->plan.change_count));
+             text_plural(a->plan.change_count));
 }
 
 static bool verify_all(const struct action *a, const struct model *m, char now[TEXT_MAX])
@@ -204,7 +198,7 @@ static bool verify_all(const struct action *a, const struct model *m, char now[T
         matching += row->skip_reason == NULL && p != NULL && p->leader == row->after;
     }
     text_add(now, "%d of %d partition%s on the preferred leader", matching, a->plan.change_count,
-             action_plural(a->plan.change_count));
+             text_plural(a->plan.change_count));
     return matching == a->plan.change_count;
 }
 

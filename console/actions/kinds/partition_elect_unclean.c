@@ -217,7 +217,7 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
         }
     }
     text_add(out, "%s%s record%s on live replicas", discarded > 0 ? "at least " : "",
-             TEXT_COUNT(discarded), action_plural(discarded));
+             TEXT_COUNT(discarded), text_plural(discarded));
     if (unread.count > 0) {
         text_add(out, ", and any ");
         if (plan->row_count == 1 && end_offset >= 0) {
@@ -225,7 +225,7 @@ static void describe_loss(const struct action_plan *plan, char out[TEXT_MAX])
         } else {
             text_add(out, "later ones ");
         }
-        text_add(out, "on unavailable broker%s ", action_plural(unread.count));
+        text_add(out, "on unavailable broker%s ", text_plural(unread.count));
         action_brokers_list(out, unread);
     }
 }

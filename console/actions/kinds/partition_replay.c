@@ -231,7 +231,7 @@ static void validate(struct action_plan *plan, int total)
         text_add(plan->notice,
                  "%d partition%s will not be led by the preferred replica. Automatic leader "
                  "rebalancing, if enabled, changes that later.",
-                 reordered, action_plural(reordered));
+                 reordered, text_plural(reordered));
     }
 }
 
@@ -324,7 +324,7 @@ static bool plan_replay(struct action_plan *plan, const struct action_spec *spec
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "%s: %d partition%s.", a->spec.undo ? "Undone" : "Completed",
-             action_progress(a).done, action_plural(action_progress(a).done));
+             action_progress(a).done, text_plural(action_progress(a).done));
 }
 
 static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])

@@ -120,11 +120,11 @@ static bool plan_execution(struct action_plan *plan, const struct action_spec *s
     rebalance_review(plan, m, false);
     if (resized > 0) {
         text_add(action_add_notice(plan), "The replication factor of %d partition%s changes.",
-                 resized, action_plural(resized));
+                 resized, text_plural(resized));
     }
     if (replaced > 0) {
         text_add(action_add_notice(plan), "%d reassignment%s in progress will be cancelled first.",
-                 replaced, action_plural(replaced));
+                 replaced, text_plural(replaced));
     }
     return true;
 }

@@ -115,16 +115,15 @@ static void describe_changes(struct action_plan *plan)
     if (deletes.replicas > 0) {
         text_add(action_add_detail(plan, "deletes"),
                  "%d replica%s, %s%s in total, once the remaining replicas are in sync",
-                 deletes.replicas, action_plural(deletes.replicas), bound,
-                 TEXT_SIZE(deletes.bytes));
+                 deletes.replicas, text_plural(deletes.replicas), bound, TEXT_SIZE(deletes.bytes));
     }
     char *text = action_add_detail(plan, "copies");
     if (copies.replicas == 0) {
         text_add(text, "%s",
                  sets_dirs ? "only between log directories" : "none; no data is copied");
     } else {
-        text_add(text, "%d replica%s, %s%s in total", copies.replicas,
-                 action_plural(copies.replicas), bound, TEXT_SIZE(copies.bytes));
+        text_add(text, "%d replica%s, %s%s in total", copies.replicas, text_plural(copies.replicas),
+                 bound, TEXT_SIZE(copies.bytes));
         if (plan->batch_rows > 0) {
             text_add(text, ", %d partitions per batch", plan->batch_rows);
         }
@@ -148,7 +147,7 @@ static void warn_blocked(struct action_plan *plan, const struct model *m)
         text_add(action_add_notice(plan),
                  "%d partition%s will reject acks=all writes until the new replicas catch up, "
                  "because min.insync.replicas exceeds the current replica count.",
-                 blocked, action_plural(blocked));
+                 blocked, text_plural(blocked));
     }
 }
 
@@ -191,7 +190,7 @@ static void validate(struct action_plan *plan, const struct model *m)
         text_add(plan->notice, "Cannot reassign any partition; see the reasons above.");
     } else if (skipped > 0) {
         text_add(plan->notice, "%d partition%s will be skipped; see the reasons above.", skipped,
-                 action_plural(skipped));
+                 text_plural(skipped));
     }
     warn_blocked(plan, m);
 }
@@ -297,7 +296,7 @@ void rebalance_plan(struct action_plan *plan, const struct model *m, struct reba
         text_add(action_add_notice(plan),
                  "%d partition%s will span fewer racks, because no unused rack has an available "
                  "broker.",
-                 placement.fewer_racks, action_plural(placement.fewer_racks));
+                 placement.fewer_racks, text_plural(placement.fewer_racks));
     }
 }
 
@@ -401,8 +400,8 @@ void rebalance_done(const struct action *a, char headline[TEXT_MAX])
              a->plan.is_intent || (a->plan.needs_verification && a->plan.irreversible == NULL)
                  ? "Done: %d partition%s reassigned."
                  : "The cluster accepted the request for %d partition%s.",
-             action_progress(a).done, action_plural(action_progress(a).done));
-    if (action_ops_of(a)->empties_broker) {
+             action_progress(a).done, text_plural(action_progress(a).done));
+    if (a->spec.ops->empties_broker) {
         text_add(headline,
                  " The broker can be switched off. To remove it once it has stopped, run: barnabas "
                  "broker unregister %d --confirm %d",
@@ -422,6 +421,6 @@ bool rebalance_verify(const struct action *a, const struct model *m, char now[TE
         awaited += p != NULL && (only_starts ? !action_has_target_replicas(p, row->to_replicas)
                                              : model_is_reassigning(p));
     }
-    text_add(now, "%d reassignment%s in progress", moving, action_plural(moving));
+    text_add(now, "%d reassignment%s in progress", moving, text_plural(moving));
     return awaited == 0;
 }

@@ -201,7 +201,7 @@ static void target_text(const struct action_spec *spec, const char *offset_name,
         break;
     case TO_SHIFT:
         text_add(out, "%" PRId64 " record%s %s", reset->value < 0 ? -reset->value : reset->value,
-                 action_plural(reset->value < 0 ? -reset->value : reset->value),
+                 text_plural(reset->value < 0 ? -reset->value : reset->value),
                  reset->value < 0 ? "back" : "forward");
         break;
     }
@@ -432,7 +432,7 @@ static void validate(const struct planner *pl)
     } else if (g->member_count > 0) {
         text_add(notice,
                  "Cannot reset: the group has %d active member%s. Stop its consumers first.",
-                 g->member_count, action_plural(g->member_count));
+                 g->member_count, text_plural(g->member_count));
         if (pl->type->accepts_leave_group && g->group[0] != '-') {
             advice_add(notice,
                        " If they were killed, wait, or run: barnabas group remove-member %s all "
@@ -496,7 +496,7 @@ static void warn_uncommitted(const struct planner *pl)
         text_add(action_add_notice(plan),
                  "Not reset: %d partition%s without a %s. Name a topic to reset all "
                  "its partitions: %s.",
-                 missing, action_plural(missing), pl->type->offset_name, TEXT_SAFE(topics));
+                 missing, text_plural(missing), pl->type->offset_name, TEXT_SAFE(topics));
     }
 }
 
@@ -742,7 +742,7 @@ static void send_request(struct admin_request *r, const struct action *a)
 static void format_success(const struct action *a, char headline[TEXT_MAX])
 {
     text_add(headline, "Reset: %d offset%s of group %s.", a->plan.change_count,
-             action_plural(a->plan.change_count), TEXT_SAFE(a->spec.group));
+             text_plural(a->plan.change_count), TEXT_SAFE(a->spec.group));
 }
 
 static const char unknown_advice[] =
@@ -780,7 +780,7 @@ bool reset_offsets_verify(const struct action *a, const struct model *m, char no
         matching += committed_offset(g, row->topic, row->partition) == row->after;
     }
     text_add(now, "%d of %d partition%s at the target offset", matching, a->plan.row_count,
-             action_plural(a->plan.row_count));
+             text_plural(a->plan.row_count));
     return matching == a->plan.row_count;
 }
 

@@ -178,7 +178,7 @@ static void plan_range(struct action_plan *plan, const struct model *m,
     char offsets[TEXT_MAX];
     int64_t records = range->next_offset - range->first_offset;
     text_add(action_add_detail(plan, "range"), "%s: at most %lld record%s in %s",
-             damage_offsets_text(range, offsets), (long long)records, action_plural(records),
+             damage_offsets_text(range, offsets), (long long)records, text_plural(records),
              TEXT_SIZE(range->size_bytes));
     struct replica_survey survey = describe_replicas(plan, m, p, range);
     if (survey.repairing != MODEL_NO_BROKER) {

@@ -18,8 +18,8 @@ static bool plan_partitions(struct action_plan *plan, const struct action_spec *
     }
     action_resource_begin(plan, 1);
     char *before =
-        TEXT_FORMAT("%d partition%s", t->partition_count, action_plural(t->partition_count));
-    char *after = TEXT_FORMAT("%d partition%s", (int)total, action_plural(total));
+        TEXT_FORMAT("%d partition%s", t->partition_count, text_plural(t->partition_count));
+    char *after = TEXT_FORMAT("%d partition%s", (int)total, text_plural(total));
     action_resource_row(plan, t->name, before, after)->topic_id = t->id;
     text_add(plan->title, "Add partitions to topic %s", TEXT_SAFE(spec->topic));
     text_add(action_add_detail(plan, "from"), "%s", before);

@@ -63,7 +63,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     } else {
         text_add(replicas, "the cluster's default.replication.factor");
     }
-    char *after = TEXT_FORMAT("%d partition%s", (int)t->partitions, action_plural(t->partitions));
+    char *after = TEXT_FORMAT("%d partition%s", (int)t->partitions, text_plural(t->partitions));
     action_resource_row(plan, spec->topic, NULL, t->partitions > 0 ? after : "default partitions");
     char *list = t->configs.count > 0 ? action_add_detail(plan, "configs") : NULL;
     for (int i = 0; i < t->configs.count; i++) {
@@ -77,7 +77,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
     } else if (t->replicas > count_live_brokers(m)) {
         text_add(plan->notice,
                  "Cannot create the topic: the replication factor exceeds the %d live broker%s.",
-                 count_live_brokers(m), action_plural(count_live_brokers(m)));
+                 count_live_brokers(m), text_plural(count_live_brokers(m)));
     } else if (config_list_check_tiering(&t->configs, m, plan)) {
         plan->possible = true;
         config_list_warn_min_isr(&t->configs, t->replicas, plan->notice);

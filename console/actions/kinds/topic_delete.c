@@ -60,7 +60,7 @@ static bool plan_deletion(struct action_plan *plan, const struct action_spec *sp
     }
     action_resource_begin(plan, 1);
     snprintf(before, sizeof before, "%d partition%s", t->partition_count,
-             action_plural(t->partition_count));
+             text_plural(t->partition_count));
     action_resource_row(plan, t->name, before, NULL)->topic_id = t->id;
     text_add(plan->title, "Delete topic %s", TEXT_SAFE(spec->topic));
     text_add(action_add_detail(plan, "with"), "%s and all records%s", before,
@@ -185,7 +185,7 @@ static bool plan_held(struct action_plan *plan, const struct action_spec *spec,
         const char *state =
             TEXT_FORMAT("id %s, deleted %s, %d partition%s, %d lost", id,
                         time_format_local(t->deleted_ms, TEXT_BUFFER), (int)t->partition_count,
-                        action_plural(t->partition_count), (int)t->lost_partition_count);
+                        text_plural(t->partition_count), (int)t->lost_partition_count);
         action_resource_row(plan, wire_str_dup(&plan->arena, t->name), state,
                             purges ? NULL : "undeleted")
             ->topic_id = t->topic_id;

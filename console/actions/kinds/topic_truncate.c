@@ -292,7 +292,7 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
         matching += p != NULL && p->log_start_offset >= row->after;
     }
     text_add(now, "%d of %d partition%s at the planned log start offset", matching,
-             a->plan.row_count, action_plural(a->plan.row_count));
+             a->plan.row_count, text_plural(a->plan.row_count));
     return matching == a->plan.row_count;
 }
 
