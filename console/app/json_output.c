@@ -182,13 +182,6 @@ static json_t *rows_of(const struct model *m, struct view_target to)
     return document;
 }
 
-/* Prints the document and releases it. */
-static void print(json_t *document, FILE *to)
-{
-    json_text_print(document, to);
-    json_decref(document);
-}
-
 json_t *json_document(const struct model *m, const struct view_target *target)
 {
     switch (target->id) {
@@ -242,7 +235,7 @@ void json_print(const struct model *m, const struct view_target *target, const s
     for (size_t i = 0; i < json_array_size(document); i++) {
         json_add_gaps(json_array_get(document, i), gaps);
     }
-    print(document, to);
+    json_text_print_new(document, to);
 }
 
 json_t *json_of_contexts(const struct view_contexts *c)
@@ -264,7 +257,7 @@ json_t *json_of_contexts(const struct view_contexts *c)
 
 void json_print_contexts(const struct view_contexts *c, FILE *to)
 {
-    print(json_of_contexts(c), to);
+    json_text_print_new(json_of_contexts(c), to);
 }
 
 void json_print_check(const struct model *m, enum model_health health, const char *summary,
@@ -279,7 +272,7 @@ void json_print_check(const struct model *m, enum model_health health, const cha
     journal_set(o, "causes", encode_field(field_find(&model_fields, "causes"), &at));
     journal_set(o, "reasons", encode_field(field_find(&model_fields, "reasons"), &at));
     journal_set(o, "taken_ms", encode_field(field_find(&model_fields, "taken_ms"), &at));
-    print(o, to);
+    json_text_print_new(o, to);
 }
 
 /* Returns the JSON for a planned change to a config, topic, group or broker. */
@@ -383,5 +376,5 @@ void json_print_action(const struct action *a, int status, const char *ending, F
     journal_set(o, "failed", json_integer(t.failed));
     journal_set(o, "not_attempted", json_integer(t.left));
     journal_set(o, "id", json_text_encode(a->entry_id[0] == '\0' ? NULL : a->entry_id));
-    print(o, to);
+    json_text_print_new(o, to);
 }

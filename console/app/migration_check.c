@@ -82,9 +82,9 @@ int migration_check_run(const struct options *o)
         }
     }
     if (findings != NULL) {
-        json_auto_t *document =
-            json_pack("{s:s, s:o}", "status", severities[report.worst].name, "findings", findings);
-        json_text_print(document, stdout);
+        json_text_print_new(
+            json_pack("{s:s, s:o}", "status", severities[report.worst].name, "findings", findings),
+            stdout);
     } else {
         puts(severities[report.worst].conclusion);
         puts("Kafka does not reveal its files and secrets. Check them on each node with:\n"

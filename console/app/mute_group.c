@@ -50,9 +50,8 @@ static int run(const struct options *o, bool muted)
     if (status != SAVED) {
         PRINT_ERROR("%s", TEXT_SAFE(message));
     } else if (o->format == FORMAT_JSON) {
-        json_auto_t *result =
-            json_pack("{s:o,s:b}", "group", json_text_encode(o->words[0]), "muted", muted);
-        json_text_print(result, stdout);
+        json_text_print_new(
+            json_pack("{s:o,s:b}", "group", json_text_encode(o->words[0]), "muted", muted), stdout);
     } else {
         printf("%s\n", TEXT_SAFE(message));
     }

@@ -61,8 +61,7 @@ static void on_names(void *ctx, const struct client_result *result)
     }
     struct describe_configs_request *body = &l->describe;
     body->resources.count = response->config_resources.count;
-    body->resources.items =
-        arena_array(&l->arena, (size_t)body->resources.count, sizeof *body->resources.items);
+    ITEMS_RESERVE(&l->arena, body->resources, body->resources.count);
     for (int32_t i = 0; i < body->resources.count; i++) {
         body->resources.items[i] = (struct describe_configs_request_resource){
             CONFIG_RESOURCE_SUBSCRIPTION,

@@ -35,8 +35,7 @@ static void on_response(void *ctx, const struct client_result *result)
 static void print_login(const struct options *o, const char *id, const char *password)
 {
     if (o->format == FORMAT_JSON) {
-        json_auto_t *document = json_pack("{ss ss}", "id", id, "password", password);
-        json_text_print(document, stdout);
+        json_text_print_new(json_pack("{ss ss}", "id", id, "password", password), stdout);
         return;
     }
     const enum sasl_mechanism mechanism = SASL_SCRAM_SHA_512;

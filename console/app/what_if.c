@@ -214,8 +214,7 @@ static int report(const struct options *o, const struct model *m, struct arena *
     struct outage_report r = outage_report_of(&outage, arena);
     const char *options = print_connection_options(&o->target, arena);
     if (o->format == FORMAT_JSON) {
-        json_auto_t *document = json_report(&r, options, arena);
-        json_text_print(document, stdout);
+        json_text_print_new(json_report(&r, options, arena), stdout);
     } else if (o->prints_commands) {
         print_commands(&r, options, arena);
     } else {

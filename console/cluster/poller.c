@@ -381,16 +381,10 @@ static void next_stage(struct poll *p)
 
 static bool same_settings(const struct poll_scope *a, const struct poll_scope *b)
 {
-    if (a->setting_count != b->setting_count || a->broker_settings != b->broker_settings) {
-        return false;
-    }
-    for (int i = 0; i < a->setting_count; i++) {
-        if (a->settings[i].number != b->settings[i].number ||
-            strcmp(a->settings[i].name, b->settings[i].name) != 0) {
-            return false;
-        }
-    }
-    return true;
+    return a->setting_count == b->setting_count && a->broker_settings == b->broker_settings &&
+           FIND_INDEX(i, a->setting_count,
+                      a->settings[i].number != b->settings[i].number ||
+                          strcmp(a->settings[i].name, b->settings[i].name) != 0) < 0;
 }
 
 int64_t poll_partition_count(const struct poll *p)

@@ -134,21 +134,16 @@ const struct client_partition *client_find_partition(const struct model_client *
                       p->partition == partition && strcmp(p->topic, topic) == 0);
 }
 
-static int count_live_brokers(const struct model *m)
-{
-    return ARRAY_SUM(int, broker, m->brokers, m->broker_count, broker->alive);
-}
-
 struct field_value clients_total(const struct model *m, int64_t sum)
 {
     int reporting = clients_of(m)->brokers;
-    return value_sum(sum, reporting == 0 || reporting >= count_live_brokers(m));
+    return value_sum(sum, reporting == 0 || reporting >= model_live_broker_count(m));
 }
 
 bool clients_describe_gap(const struct model *m, char out[TEXT_MAX])
 {
     const struct model_clients *all = clients_of(m);
-    int alive = count_live_brokers(m);
+    int alive = model_live_broker_count(m);
     if (all->brokers == 0) {
         text_add(out, "%s; these are the members of consumer groups",
                  all->denied ? "Listing clients needs Describe on the cluster"

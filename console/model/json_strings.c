@@ -51,3 +51,9 @@ void json_text_print(const json_t *document, FILE *to)
     json_dump_callback(document, write_escaped, to, JSON_INDENT(2));
     fputc('\n', to);
 }
+
+void json_text_print_new(json_t *document, FILE *to)
+{
+    json_text_print(document, to);
+    json_decref(document);
+}

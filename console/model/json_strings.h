@@ -19,6 +19,7 @@ const char *json_text_decode(struct arena *arena, const json_t *value);
 /* Prints an indented document and a newline. Characters that could control a terminal are escaped.
  */
 void json_text_print(const json_t *document, FILE *to);
+void json_text_print_new(json_t *document, FILE *to); /* Also releases the document. */
 
 /* Evaluates to a new array with the new JSON value `value` for each `item`, as in FOR_EACH. */
 #define JSON_ARRAY_OF(item, items, count, value)                                                   \

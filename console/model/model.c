@@ -378,3 +378,8 @@ const struct model_setting *model_broker_setting(const struct model *m, int32_t 
     const struct model_settings *all = model_find_settings(m, NULL, id);
     return all == NULL ? NULL : model_find_setting(all, name);
 }
+
+int model_live_broker_count(const struct model *m)
+{
+    return ARRAY_SUM(int, broker, m->brokers, m->broker_count, broker->alive);
+}

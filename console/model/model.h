@@ -878,6 +878,7 @@ const char *model_severity_name(enum model_health severity);
 
 /* Returns true if the broker exists and is alive. */
 bool model_broker_is_alive(const struct model *m, int32_t id);
+int model_live_broker_count(const struct model *m);
 /* Returns one of a broker's configs, or NULL if it is not listed or has not been read. */
 const struct model_setting *model_broker_setting(const struct model *m, int32_t id,
                                                  const char *name);

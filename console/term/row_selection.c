@@ -60,18 +60,10 @@ void row_selection_set(struct marks *m, const char *name, int64_t number, bool m
     }
 }
 
-static void drop_unseen(struct marks *m, unsigned round)
-{
-    HASH_FOREACH(mark, m->set) {
-        if (mark->seen != round) {
-            drop(m, mark);
-        }
-    }
-}
-
 void row_selection_clear(struct marks *m)
 {
-    drop_unseen(m, ++m->round);
+    row_selection_begin(m);
+    row_selection_end(m);
 }
 
 void row_selection_begin(struct marks *m)
@@ -89,5 +81,9 @@ void row_selection_keep(struct marks *m, const char *name, int64_t number)
 
 void row_selection_end(struct marks *m)
 {
-    drop_unseen(m, m->round);
+    HASH_FOREACH(mark, m->set) {
+        if (mark->seen != m->round) {
+            drop(m, mark);
+        }
+    }
 }

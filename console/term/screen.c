@@ -5,6 +5,7 @@
  * Failure modes: no terminal (the error suggests a command); unknown TERM (a fallback is used); the
  * terminal disconnects (SCREEN_GONE); the terminal stops reading (frames are skipped). */
 #include "console/term/screen.h"
+#include "common/sasl/scram.h"
 
 #include <curses.h>
 #include <errno.h>
@@ -453,22 +454,6 @@ void screen_title(struct screen *s, const char *text)
     }
 }
 
-static void put_base64(struct bytes *to, const char *text)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    for (size_t left = strlen(text); left > 0;) {
-        unsigned char three[3] = {0};
-        size_t size = MIN(left, 3);
-        memcpy(three, text, size);
-        char four[4] = {digits[three[0] >> 2], digits[(three[0] & 3) << 4 | three[1] >> 4],
-                        size < 2 ? '=' : digits[(three[1] & 15) << 2 | three[2] >> 6],
-                        size < 3 ? '=' : digits[three[2] & 63]};
-        bytes_append(to, four, sizeof four);
-        text += size;
-        left -= size;
-    }
-}
-
 bool screen_copy(struct screen *s, const char *text)
 {
     LOCAL_BYTES(sequence);
@@ -476,7 +461,7 @@ bool screen_copy(struct screen *s, const char *text)
         return s->tty == NULL;
     }
     bytes_printf(&sequence, "\033]52;c;");
-    put_base64(&sequence, text);
+    scram_append_base64(&sequence, (const uint8_t *)text, strlen(text));
     /* End the escape sequence. The length 3 includes the NUL that tty_put() needs. */
     bytes_append(&sequence, "\033\\", 3);
     tty_put(s->tty, (const char *)sequence.data);

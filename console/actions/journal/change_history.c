@@ -47,12 +47,13 @@ static enum err read_change(struct change_history *old, const char *root, const 
 void change_history_update(struct change_history *h, const char *cluster_id, const char *id)
 {
     char root[JOURNAL_PATH_BYTES];
+    LOCAL_ARENA(arena);
     char **ids = NULL;
     struct change_history old = *h;
     *h = (struct change_history){0};
     int count = journal_root(root, &h->error) != ERR_NONE ? 0
                 : id != NULL                              ? 1
-                                                          : journal_list(root, &ids);
+                                                          : journal_list(root, &arena, &ids);
     h->changes = mem_array((size_t)count + 1, sizeof *h->changes);
     for (int i = 0, listed = 0; i < count; i++) {
         struct change *c = &h->changes[h->count];
@@ -73,10 +74,6 @@ void change_history_update(struct change_history *h, const char *cluster_id, con
             h->error = text;
         }
     }
-    for (int i = 0; ids != NULL && i < count; i++) {
-        mem_free(ids[i]);
-    }
-    mem_free(ids);
     change_history_free(&old);
 }
 

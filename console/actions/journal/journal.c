@@ -616,9 +616,10 @@ static struct journal_entry *find_newest(struct journal *l, const struct journal
                                                          const struct journal_entry *wanted))
 {
     struct journal_entry *found = NULL;
+    LOCAL_ARENA(arena);
     char **ids = NULL;
     struct err_text text;
-    int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &ids) : 0;
+    int count = journal_root(l->root, &text) == ERR_NONE ? journal_list(l->root, &arena, &ids) : 0;
     for (int i = 0, scanned = 0; i < count; i++) {
         struct journal_entry *r = NULL;
         if (found == NULL && scanned < MAX_SCANNED_ENTRIES &&
@@ -631,9 +632,7 @@ static struct journal_entry *find_newest(struct journal *l, const struct journal
                 journal_entry_free(r);
             }
         }
-        mem_free(ids[i]);
     }
-    mem_free(ids);
     return found;
 }
 
@@ -670,9 +669,10 @@ struct journal_entry *journal_find_unfinished_procedure(struct journal *l, const
 bool journal_previous_step(struct journal *l, const char *procedure, const char *kind,
                            int32_t broker, char id[ACTION_ENTRY_ID_BYTES])
 {
+    LOCAL_ARENA(arena);
     char **ids = NULL;
     bool found = false;
-    int count = journal_list(l->root, &ids);
+    int count = journal_list(l->root, &arena, &ids);
     for (int i = 0; i < count; i++) {
         struct journal_entry *r = NULL;
         if (!found && strcmp(ids[i], procedure) > 0 && (id[0] == '\0' || strcmp(ids[i], id) < 0) &&
@@ -682,9 +682,7 @@ bool journal_previous_step(struct journal *l, const char *procedure, const char 
             snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", r->id);
             journal_entry_free(r);
         }
-        mem_free(ids[i]);
     }
-    mem_free(ids);
     return found;
 }
 
@@ -710,9 +708,10 @@ static bool has_no_status(const struct journal_entry *r)
 static void find_last(const struct journal *l, bool (*matches)(const struct journal_entry *r),
                       char id[ACTION_ENTRY_ID_BYTES])
 {
+    LOCAL_ARENA(arena);
     char **ids = NULL;
     bool found = false;
-    int count = journal_list(l->root, &ids);
+    int count = journal_list(l->root, &arena, &ids);
     for (int i = 0; i < count; i++) {
         struct journal_entry *r = NULL;
         if (!found && journal_read(l->root, ids[i], &r, NULL) == ERR_NONE) {
@@ -720,9 +719,7 @@ static void find_last(const struct journal *l, bool (*matches)(const struct jour
             snprintf(id, ACTION_ENTRY_ID_BYTES, "%s", found ? r->id : "last");
             journal_entry_free(r);
         }
-        mem_free(ids[i]);
     }
-    mem_free(ids);
 }
 
 const char *journal_resolve_unfinished(struct journal *l, const char *id,

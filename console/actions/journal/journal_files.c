@@ -153,9 +153,7 @@ static void prune(const char *root, char **ids, int count)
             plan_path(root, ids[i], path);
             unlink(path);
         }
-        mem_free(ids[i]);
     }
-    mem_free(ids);
 }
 
 static enum err sync_folder(const char *root, struct err_text *text)
@@ -175,8 +173,9 @@ enum err journal_create(const char *root, char id[ACTION_ENTRY_ID_BYTES], int *f
                         struct err_text *text)
 {
     char path[JOURNAL_PATH_BYTES];
+    LOCAL_ARENA(arena);
     char **ids = NULL;
-    int count = journal_list(root, &ids);
+    int count = journal_list(root, &arena, &ids);
     time_t seconds = next_time(count == 0 ? "" : ids[0]);
     struct tm utc;
     gmtime_r(&seconds, &utc);
@@ -248,19 +247,18 @@ int64_t journal_file_bytes(const char *root, const char *id)
     return stat(path, &st) == 0 ? st.st_size : -1;
 }
 
-int journal_list(const char *root, char ***ids)
+int journal_list(const char *root, struct arena *arena, char ***ids)
 {
-    LOCAL_ARENA(arena);
-    char **names = state_directory_list(&arena, arena_printf(&arena, "%s/plans", root), ".jsonl");
+    char **names = state_directory_list(arena, arena_printf(arena, "%s/plans", root), ".jsonl");
     int count = 0;
     for (char **name = names; *name != NULL; name++) {
         *strrchr(*name, '.') = '\0';
         names[count] = *name;
         count += strlen(*name) < ACTION_ENTRY_ID_BYTES;
     }
-    *ids = mem_array((size_t)count + 1, sizeof **ids);
+    *ids = arena_array(arena, (size_t)count + 1, sizeof **ids);
     for (int i = 0; i < count; i++) {
-        (*ids)[i] = mem_strdup(names[count - 1 - i]);
+        (*ids)[i] = names[count - 1 - i];
     }
     return count;
 }

@@ -26,9 +26,8 @@ enum err journal_reopen(const char *root, const char *id, int *fd, struct err_te
 bool journal_is_locked(const char *root, const char *id);
 /* Returns the size of a plan file, or -1 if it does not exist. */
 int64_t journal_file_bytes(const char *root, const char *id);
-/* Lists all plan ids, newest first, and returns their count. The caller releases each id and the
- * array with mem_free(). */
-int journal_list(const char *root, char ***ids);
+/* Lists all plan ids, newest first, and returns their count. */
+int journal_list(const char *root, struct arena *arena, char ***ids);
 /* Parses a plan file. Returns ERR_NOT_FOUND, or ERR_CORRUPT if the plan is incomplete. */
 enum err journal_read(const char *root, const char *id, struct journal_entry **out,
                       struct err_text *text);

@@ -43,11 +43,6 @@ static bool is_legal(const char *topic)
            strcmp(topic, "..") != 0;
 }
 
-static int count_live_brokers(const struct model *m)
-{
-    return ARRAY_SUM(int, broker, m->brokers, m->broker_count, broker->alive);
-}
-
 static bool plan_create(struct action_plan *plan, const struct action_spec *spec,
                         const struct model *m, struct err_text *text)
 {
@@ -74,10 +69,10 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
         text_add(plan->notice, "Invalid topic name: use only letters, digits, '.', '_' and '-'.");
     } else if (model_find_topic(m, spec->topic) != NULL) {
         text_add(plan->notice, "Cannot create the topic: it already exists.");
-    } else if (t->replicas > count_live_brokers(m)) {
+    } else if (t->replicas > model_live_broker_count(m)) {
         text_add(plan->notice,
                  "Cannot create the topic: the replication factor exceeds the %d live broker%s.",
-                 count_live_brokers(m), text_plural(count_live_brokers(m)));
+                 model_live_broker_count(m), text_plural(model_live_broker_count(m)));
     } else if (config_list_check_tiering(&t->configs, m, plan)) {
         plan->possible = true;
         config_list_warn_min_isr(&t->configs, t->replicas, plan->notice);
