@@ -9,12 +9,8 @@
 #define SUFFIX ".json"
 enum { MAX_FILES = 1000 };
 
-static int compare_positions(const void *left, const void *right)
-{
-    const struct record_position *a = left;
-    const struct record_position *b = right;
-    return a->index != b->index ? COMPARE(a->index, b->index) : COMPARE(a->offset, b->offset);
-}
+DEFINE_ORDER(compare_positions, struct record_position, COMPARE(a->index, b->index),
+             COMPARE(a->offset, b->offset));
 
 bool copy_checkpoint_contains(const struct copy_checkpoint *c, struct record_position position)
 {

@@ -108,14 +108,8 @@ static void on_quotas(struct call *c, const void *response)
     security_sort(&m->security.entries[SECURITY_QUOTA]);
 }
 
-static int by_owner_and_age(const void *left, const void *right)
-{
-    const struct model_token *a = left;
-    const struct model_token *b = right;
-    int order = strcmp(a->owner, b->owner);
-    order = order != 0 ? order : (a->issued_ms > b->issued_ms) - (a->issued_ms < b->issued_ms);
-    return order != 0 ? order : strcmp(a->id, b->id);
-}
+DEFINE_ORDER(by_owner_and_age, struct model_token, strcmp(a->owner, b->owner),
+             COMPARE(a->issued_ms, b->issued_ms), strcmp(a->id, b->id));
 
 static void on_tokens(struct call *c, const void *response)
 {

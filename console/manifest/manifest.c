@@ -21,11 +21,7 @@ static int compare_topics(const void *left, const void *right)
     }
 }
 
-static int compare_entries(const void *left, const void *right)
-{
-    return strcmp(((const struct manifest_entry *)left)->entry.name,
-                  ((const struct manifest_entry *)right)->entry.name);
-}
+DEFINE_ORDER(compare_entries, struct manifest_entry, strcmp(a->entry.name, b->entry.name));
 
 static struct manifest_count read_count(struct yaml_reader *r, struct yaml_member m, int32_t max)
 {

@@ -51,14 +51,9 @@ static void add_partitions(struct arena *arena, const struct model_group *g,
     }
 }
 
-static int by_records_out(const void *a, const void *b)
-{
-    const struct model_client *x = a;
-    const struct model_client *y = b;
-    int64_t left = x->rates.milli[CLIENT_RECORDS_OUT];
-    int64_t right = y->rates.milli[CLIENT_RECORDS_OUT];
-    return left != right ? (left < right) - (left > right) : strcmp(x->key, y->key);
-}
+DEFINE_ORDER(by_records_out, struct model_client,
+             COMPARE(b->rates.milli[CLIENT_RECORDS_OUT], a->rates.milli[CLIENT_RECORDS_OUT]),
+             strcmp(a->key, b->key));
 
 const struct model_clients *clients_or_members(struct arena *arena, const struct model *m)
 {

@@ -40,12 +40,7 @@ int64_t client_load(const struct client_rates *rates)
                              positive(rates->milli[CLIENT_REQUESTS]) * REQUEST_LOAD_BYTES);
 }
 
-static int by_descending_load(const void *a, const void *b)
-{
-    int64_t x = *(const int64_t *)a;
-    int64_t y = *(const int64_t *)b;
-    return (x < y) - (x > y);
-}
+DEFINE_ORDER(by_descending_load, int64_t, COMPARE(*b, *a));
 
 /* Returns the load of the lightest partition that fits, or -1 if all of them do. */
 static int64_t lightest_load(const struct model_client *clients, int count, int max_partitions)

@@ -1,12 +1,7 @@
 #include "console/model/dir_contents.h"
 
-static int by_name(const void *a, const void *b)
-{
-    const struct model_dir_replica *x = a;
-    const struct model_dir_replica *y = b;
-    int order = strcmp(x->topic, y->topic);
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+DEFINE_ORDER(by_name, struct model_dir_replica, strcmp(a->topic, b->topic),
+             COMPARE(a->partition, b->partition));
 
 bool dir_contents_known(const struct model_broker *b)
 {

@@ -138,51 +138,14 @@ struct model *model_copy(const struct model *from)
     return to;
 }
 
-static int by_topic(const void *a, const void *b)
-{
-    const struct model_topic *x = a;
-    const struct model_topic *y = b;
-    return x->internal != y->internal ? (x->internal ? 1 : -1) : strcmp(x->name, y->name);
-}
-
-static int by_broker(const void *a, const void *b)
-{
-    const struct model_broker *x = a;
-    const struct model_broker *y = b;
-    return COMPARE(x->id, y->id);
-}
-
-static int by_partition(const void *a, const void *b)
-{
-    const struct model_partition *x = a;
-    const struct model_partition *y = b;
-    return COMPARE(x->partition, y->partition);
-}
-
-static int by_group(const void *a, const void *b)
-{
-    const struct model_group *x = a;
-    const struct model_group *y = b;
-    return strcmp(x->group, y->group);
-}
-
-static int by_node(const void *a, const void *b)
-{
-    const struct model_voter *x = a;
-    const struct model_voter *y = b;
-    if (x->voter != y->voter) {
-        return x->voter ? -1 : 1;
-    }
-    return COMPARE(x->node, y->node);
-}
-
-static int by_offset(const void *a, const void *b)
-{
-    const struct model_offset *x = a;
-    const struct model_offset *y = b;
-    int names = strcmp(x->topic, y->topic);
-    return names != 0 ? names : COMPARE(x->partition, y->partition);
-}
+DEFINE_ORDER(by_topic, struct model_topic, COMPARE(a->internal, b->internal),
+             strcmp(a->name, b->name));
+DEFINE_ORDER(by_broker, struct model_broker, COMPARE(a->id, b->id));
+DEFINE_ORDER(by_partition, struct model_partition, COMPARE(a->partition, b->partition));
+DEFINE_ORDER(by_group, struct model_group, strcmp(a->group, b->group));
+DEFINE_ORDER(by_node, struct model_voter, COMPARE(b->voter, a->voter), COMPARE(a->node, b->node));
+DEFINE_ORDER(by_offset, struct model_offset, strcmp(a->topic, b->topic),
+             COMPARE(a->partition, b->partition));
 
 static void sort(void *items, int count, size_t item_bytes,
                  int (*compare)(const void *, const void *))
@@ -340,12 +303,7 @@ const struct model_feature *model_find_feature(const struct model *m, const char
     return ARRAY_FIND(feature, m->features, m->feature_count, strcmp(feature->name, name) == 0);
 }
 
-static int by_setting(const void *a, const void *b)
-{
-    const struct model_setting *x = a;
-    const struct model_setting *y = b;
-    return strcmp(x->name, y->name);
-}
+DEFINE_ORDER(by_setting, struct model_setting, strcmp(a->name, b->name));
 
 void model_sort_settings(struct model_settings *s)
 {

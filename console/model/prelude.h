@@ -29,4 +29,17 @@ static inline char *arena_strdup_or_null(struct arena *a, const char *s)
 #define LOCAL_ARENA(name) __attribute__((cleanup(arena_free))) struct arena name = {0}
 #define LOCAL_BYTES(name) __attribute__((cleanup(bytes_free))) struct bytes name = {0}
 
+/* Defines a static comparison function for qsort() and bsearch() from up to three comparisons of
+ * the pointers `a` and `b`. The first that is not 0 decides. */
+#define DEFINE_ORDER(name, type, ...) DEFINE_ORDER_3(name, type, __VA_ARGS__, 0, 0, 0)
+#define DEFINE_ORDER_3(name, type, first, second, third, ...)                                      \
+    static int name(const void *left, const void *right)                                           \
+    {                                                                                              \
+        const __typeof__(type) *a = left;                                                          \
+        const __typeof__(type) *b = right;                                                         \
+        int order = (first);                                                                       \
+        order = order != 0 ? order : (second);                                                     \
+        return order != 0 ? order : (third);                                                       \
+    }
+
 #endif

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/mem.h"
+#include "console/model/prelude.h"
 
 enum { MAX_HEADERS = 100000, MAX_CONTROL_BATCH_BYTES = 4096 };
 
@@ -14,15 +15,8 @@ struct transaction_event {
     enum message_status outcome;
 };
 
-static int compare_events(const void *left, const void *right)
-{
-    const struct transaction_event *a = left;
-    const struct transaction_event *b = right;
-    if (a->producer_id != b->producer_id) {
-        return a->producer_id < b->producer_id ? -1 : 1;
-    }
-    return a->offset != b->offset ? (a->offset < b->offset ? -1 : 1) : a->is_marker - b->is_marker;
-}
+DEFINE_ORDER(compare_events, struct transaction_event, COMPARE(a->producer_id, b->producer_id),
+             COMPARE(a->offset, b->offset), COMPARE(a->is_marker, b->is_marker));
 
 static void sort_events(struct transaction_event *events, size_t count)
 {

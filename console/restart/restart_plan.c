@@ -35,13 +35,7 @@ static int compare_racks(const struct restart_node *a, const struct restart_node
                : strcmp(a->rack == NULL ? "" : a->rack, b->rack == NULL ? "" : b->rack);
 }
 
-static int by_rack(const void *first, const void *second)
-{
-    const struct restart_node *a = first;
-    const struct restart_node *b = second;
-    int order = compare_racks(a, b);
-    return order != 0 ? order : COMPARE(a->id, b->id);
-}
+DEFINE_ORDER(by_rack, struct restart_node, compare_racks(a, b), COMPARE(a->id, b->id));
 
 static void move_to_end(struct restart_plan *plan, int index)
 {

@@ -121,15 +121,8 @@ static const char *read_entry(struct json_file *f, struct json_file_entry *e, co
     return type == JSON_FILE_REASSIGNMENT ? read_replicas(f, e, object, arena) : NULL;
 }
 
-static int compare_entries(const void *a, const void *b)
-{
-    const struct json_file_entry *x = a;
-    const struct json_file_entry *y = b;
-    int order = strcmp(x->topic, y->topic);
-    return order != 0                     ? order
-           : x->partition != y->partition ? x->partition - y->partition
-                                          : x->line - y->line;
-}
+DEFINE_ORDER(compare_entries, struct json_file_entry, strcmp(a->topic, b->topic),
+             COMPARE(a->partition, b->partition), COMPARE(a->line, b->line));
 
 static bool read_entries(struct json_file *f, const json_t *list, enum json_file_type type,
                          struct arena *arena, struct err_text *text)

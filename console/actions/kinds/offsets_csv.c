@@ -13,13 +13,8 @@ static int compare_partitions(const struct partition_offset *x, const struct par
     return order != 0 ? order : COMPARE(x->partition, y->partition);
 }
 
-static int compare_entries(const void *a, const void *b)
-{
-    const struct partition_offset *x = a;
-    const struct partition_offset *y = b;
-    int order = compare_partitions(x, y);
-    return order != 0 ? order : x->line - y->line;
-}
+DEFINE_ORDER(compare_entries, struct partition_offset, compare_partitions(a, b),
+             COMPARE(a->line, b->line));
 
 void offset_list_sort(struct offset_list *list)
 {

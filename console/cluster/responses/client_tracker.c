@@ -341,27 +341,11 @@ static int compare_loads(const struct client_rates *x, const struct client_rates
     return (client_load(x) < client_load(y)) - (client_load(x) > client_load(y));
 }
 
-static int by_load(const void *a, const void *b)
-{
-    int order = compare_loads(&((const struct model_client *)a)->rates,
-                              &((const struct model_client *)b)->rates);
-    return order != 0 ? order : by_identity(a, b);
-}
-
-static int by_partition_name(const void *a, const void *b)
-{
-    const struct client_partition *x = a;
-    const struct client_partition *y = b;
-    int order = strcmp(x->topic, y->topic);
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
-
-static int by_partition_load(const void *a, const void *b)
-{
-    int order = compare_loads(&((const struct client_partition *)a)->rates,
-                              &((const struct client_partition *)b)->rates);
-    return order != 0 ? order : by_partition_name(a, b);
-}
+DEFINE_ORDER(by_load, struct model_client, compare_loads(&a->rates, &b->rates), by_identity(a, b));
+DEFINE_ORDER(by_partition_name, struct client_partition, strcmp(a->topic, b->topic),
+             COMPARE(a->partition, b->partition));
+DEFINE_ORDER(by_partition_load, struct client_partition, compare_loads(&a->rates, &b->rates),
+             by_partition_name(a, b));
 
 /* The clients of a snapshot while they are merged. Their strings belong to the tracker. */
 struct merge {

@@ -231,12 +231,7 @@ static void read_topic(struct model *draft, struct model_topic *t, const struct 
     }
 }
 
-static int by_id(const void *a, const void *b)
-{
-    const int32_t *x = a;
-    const int32_t *y = b;
-    return (*x > *y) - (*x < *y);
-}
+DEFINE_ORDER(by_id, int32_t, COMPARE(*a, *b));
 
 struct ids {
     int32_t *items;
@@ -632,10 +627,7 @@ static void read_endpoints(struct model *draft, const struct describe_quorum_res
     }
 }
 
-static int compare_features(const void *a, const void *b)
-{
-    return strcmp(((const struct model_feature *)a)->name, ((const struct model_feature *)b)->name);
-}
+DEFINE_ORDER(compare_features, struct model_feature, strcmp(a->name, b->name));
 
 void apply_features(struct model *draft, const struct api_versions_response *r, int64_t sent_ms)
 {

@@ -47,13 +47,8 @@ void group_listing_free(struct group_listing *l)
     memset(l, 0, sizeof *l);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    const struct listed_group *x = a;
-    const struct listed_group *y = b;
-    int names = strcmp(x->group, y->group);
-    return names != 0 ? names : x->carried_over - y->carried_over;
-}
+DEFINE_ORDER(by_name, struct listed_group, strcmp(a->group, b->group),
+             COMPARE(a->carried_over, b->carried_over));
 
 void apply_group_listing(struct model *draft, struct group_listing *l,
                          bool (*responded)(void *ctx, int32_t broker), void *ctx, int64_t now_ms)
@@ -501,12 +496,7 @@ static struct model_member share_member_of(struct model *draft,
     return to;
 }
 
-static int by_topic(const void *a, const void *b)
-{
-    const struct model_subscription *x = a;
-    const struct model_subscription *y = b;
-    return strcmp(x->topic, y->topic);
-}
+DEFINE_ORDER(by_topic, struct model_subscription, strcmp(a->topic, b->topic));
 
 /* Lists each topic that any member subscribes to once. */
 static void read_subscriptions(struct model *draft, struct model_group *g,

@@ -62,13 +62,8 @@ read_subtopology(struct model *draft,
 }
 
 /* Shorter ids come first, which puts "2" before "10". */
-static int by_id(const void *a, const void *b)
-{
-    const struct subtopology *x = a;
-    const struct subtopology *y = b;
-    int order = COMPARE(strlen(x->id), strlen(y->id));
-    return order != 0 ? order : strcmp(x->id, y->id);
-}
+DEFINE_ORDER(by_id, struct subtopology, COMPARE(strlen(a->id), strlen(b->id)),
+             strcmp(a->id, b->id));
 
 static struct model_topology *
 read_topology(struct model *draft, const struct streams_group_describe_response_topology *from)
@@ -95,23 +90,10 @@ static int find_subtopology(const struct model_topology *t, struct wire_str id)
     return s == NULL ? -1 : (int)(s - t->subtopologies);
 }
 
-static int by_task(const void *a, const void *b)
-{
-    const struct model_task *x = a;
-    const struct model_task *y = b;
-    return x->subtopology != y->subtopology ? COMPARE(x->subtopology, y->subtopology)
-                                            : COMPARE(x->partition, y->partition);
-}
-
-static int by_task_and_role(const void *a, const void *b)
-{
-    const struct model_task *x = a;
-    const struct model_task *y = b;
-    int order = by_task(a, b);
-    return order != 0           ? order
-           : x->role != y->role ? COMPARE(x->role, y->role)
-                                : COMPARE(x->member, y->member);
-}
+DEFINE_ORDER(by_task, struct model_task, COMPARE(a->subtopology, b->subtopology),
+             COMPARE(a->partition, b->partition));
+DEFINE_ORDER(by_task_and_role, struct model_task, by_task(a, b), COMPARE(a->role, b->role),
+             COMPARE(a->member, b->member));
 
 /* Searches t->tasks from `first` on, which are sorted. */
 static struct model_task *find_task(const struct model_topology *t, int first,

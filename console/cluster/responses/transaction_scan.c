@@ -233,22 +233,13 @@ static enum transaction_status evaluate(struct transaction_scan *s, const struct
                                                             : TRANSACTION_SUSPECT;
 }
 
-static int by_partition(const void *a, const void *b)
-{
-    const struct transaction_partition *x = a;
-    const struct transaction_partition *y = b;
-    int topics = strcmp(x->topic, y->topic);
-    return topics != 0 ? topics : COMPARE(x->partition, y->partition);
-}
+DEFINE_ORDER(by_partition, struct transaction_partition, strcmp(a->topic, b->topic),
+             COMPARE(a->partition, b->partition));
 
 /* Open and idle transactions share one order, so that rows do not move with every commit. */
-static int by_urgency(const void *a, const void *b)
-{
-    const struct model_transaction *x = a;
-    const struct model_transaction *y = b;
-    int problems = (y->status > TRANSACTION_OWNED) - (x->status > TRANSACTION_OWNED);
-    return problems != 0 ? problems : strcmp(x->name, y->name);
-}
+DEFINE_ORDER(by_urgency, struct model_transaction,
+             COMPARE(b->status > TRANSACTION_OWNED, a->status > TRANSACTION_OWNED),
+             strcmp(a->name, b->name));
 
 static void finish_producer(struct transaction_scan *s, const struct model *m,
                             struct scanned_producer *producer)

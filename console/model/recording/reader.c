@@ -86,15 +86,8 @@ static void read_headers(struct recording *t, int file)
     }
 }
 
-static int by_time(const void *a, const void *b)
-{
-    const struct index_entry *x = a;
-    const struct index_entry *y = b;
-    if (x->header.taken_ms != y->header.taken_ms) {
-        return x->header.taken_ms < y->header.taken_ms ? -1 : 1;
-    }
-    return x->file != y->file ? COMPARE(x->file, y->file) : COMPARE(x->at, y->at);
-}
+DEFINE_ORDER(by_time, struct index_entry, COMPARE(a->header.taken_ms, b->header.taken_ms),
+             COMPARE(a->file, b->file), COMPARE(a->at, b->at));
 
 enum err recording_open(const char *path, struct recording **out, struct err_text *text)
 {

@@ -253,22 +253,10 @@ static int compare_traffic(const struct client_partition *x, const struct client
     return (left < right) - (left > right);
 }
 
-static int by_topic(const void *a, const void *b)
-{
-    const struct client_partition *x = a;
-    const struct client_partition *y = b;
-    int order = strcmp(x->topic, y->topic);
-    order = order != 0 ? order : compare_traffic(x, y);
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
-
-static int by_total(const void *a, const void *b)
-{
-    const struct topic_traffic *x = a;
-    const struct topic_traffic *y = b;
-    int order = compare_traffic(&x->total, &y->total);
-    return order != 0 ? order : strcmp(x->total.topic, y->total.topic);
-}
+DEFINE_ORDER(by_topic, struct client_partition, strcmp(a->topic, b->topic), compare_traffic(a, b),
+             COMPARE(a->partition, b->partition));
+DEFINE_ORDER(by_total, struct topic_traffic, compare_traffic(&a->total, &b->total),
+             strcmp(a->total.topic, b->total.topic));
 
 static void add_partition_row(struct view *v, const struct client_partition *p)
 {

@@ -160,18 +160,8 @@ static void add_producers(struct view *v, const struct model_partition *p, struc
     }
 }
 
-static int by_traffic(const void *a, const void *b)
-{
-    const struct participant *x = a;
-    const struct participant *y = b;
-    if (x->writes != y->writes) {
-        return y->writes - x->writes;
-    }
-    if (x->records_milli != y->records_milli) {
-        return x->records_milli < y->records_milli ? 1 : -1;
-    }
-    return strcmp(x->name, y->name);
-}
+DEFINE_ORDER(by_traffic, struct participant, COMPARE(b->writes, a->writes),
+             COMPARE(b->records_milli, a->records_milli), strcmp(a->name, b->name));
 
 static void load(struct view *v)
 {
