@@ -139,9 +139,8 @@ bool command_check_count(const struct command *c, int count, struct err_text *te
 
 bool command_parse_broker(const char *word, int32_t *out, struct err_text *text)
 {
-    char *end = NULL;
-    long long id = strtoll(word, &end, 10);
-    if (word[0] < '0' || word[0] > '9' || *end != '\0' || id > INT32_MAX) {
+    int64_t id = 0;
+    if (!str_parse_unsigned(word, INT32_MAX, &id)) {
         return ERR_FAIL(text, false, "%.300s: expected a broker id", word);
     }
     *out = (int32_t)id;

@@ -373,15 +373,9 @@ enum model_fault model_worst_fault(const struct model_topic *t, int *faulty)
 
 const char *model_fault_name(enum model_fault fault)
 {
-    switch (fault) {
-    case MODEL_UNDER_REPLICATED:
-        return "under-replicated";
-    case MODEL_UNDER_MIN_ISR:
-        return "under-min-isr";
-    case MODEL_OFFLINE:
-        return "offline";
-    case MODEL_HEALTHY:
-        break;
-    }
-    return "ok";
+    static const char *const names[] = {[MODEL_HEALTHY] = "ok",
+                                        [MODEL_UNDER_REPLICATED] = "under-replicated",
+                                        [MODEL_UNDER_MIN_ISR] = "under-min-isr",
+                                        [MODEL_OFFLINE] = "offline"};
+    return names[fault];
 }

@@ -133,12 +133,8 @@ static bool was_read(const struct model *m, enum model_part_id part)
  * reassigned. Such partitions skip the individual health checks. */
 static bool is_healthy(const struct model_partition *p)
 {
-    FOR_EACH(r, p->replicas, p->replica_count) {
-        if (!r->in_sync || r->adding || r->removing) {
-            return false;
-        }
-    }
-    return p->leader != MODEL_NO_BROKER && model_leader_is_preferred(p);
+    return ARRAY_ALL(r, p->replicas, p->replica_count, r->in_sync && !r->adding && !r->removing) &&
+           p->leader != MODEL_NO_BROKER && model_leader_is_preferred(p);
 }
 
 static void count_partitions(const struct model *m, int64_t counts[MODEL_REASON_COUNT])

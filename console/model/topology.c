@@ -66,12 +66,8 @@ static int32_t count_tasks(const struct model *m, const struct subtopology *s)
 
 static bool has_input(const struct subtopology *s, const char *topic)
 {
-    for (int i = topology_input_count(s) - 1; i >= 0; i--) {
-        if (strcmp(s->topics[i].name, topic) == 0) {
-            return true;
-        }
-    }
-    return false;
+    int count = topology_input_count(s);
+    return ARRAY_ANY(t, s->topics, count, strcmp(t->name, topic) == 0);
 }
 
 /* Sets writers[i] to the number of tasks that write to m->topics[i]. The coordinator sizes a sink

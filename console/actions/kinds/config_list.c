@@ -65,12 +65,10 @@ void config_list_warn_min_isr(const struct config_list *list, int replicas, char
 
 static bool enables_tiering(const struct config_list *list)
 {
-    FOR_EACH(c, list->items, list->count) {
-        if (c->value != NULL && strcmp(c->key, "remote.storage.enable") == 0) {
-            return strcasecmp(c->value, "true") == 0;
-        }
-    }
-    return false;
+    const struct config_change *change =
+        ARRAY_FIND(c, list->items, list->count,
+                   c->value != NULL && strcmp(c->key, "remote.storage.enable") == 0);
+    return change != NULL && strcasecmp(change->value, "true") == 0;
 }
 
 void config_list_poll_scope(const struct config_list *list, struct poll_scope *scope)

@@ -288,9 +288,9 @@ static void read_response(struct admin_request *r, const void *body)
 {
     const struct alter_replica_log_dirs_response *response = body;
     FOR_EACH_ITEM(t, response->results) {
-        for (int32_t k = 0; k < t->partitions.count; k++) {
-            admin_request_add_result(r, t->topic_name, t->partitions.items[k].partition_index,
-                                     t->partitions.items[k].error_code, WIRE_STR_NULL);
+        FOR_EACH_ITEM(p, t->partitions) {
+            admin_request_add_result(r, t->topic_name, p->partition_index, p->error_code,
+                                     WIRE_STR_NULL);
         }
     }
 }

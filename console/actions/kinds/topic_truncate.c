@@ -277,9 +277,8 @@ static void read_response(struct admin_request *r, const void *body)
 {
     const struct delete_records_response *response = body;
     FOR_EACH_ITEM(t, response->topics) {
-        for (int32_t j = 0; j < t->partitions.count; j++) {
-            admin_request_add_result(r, t->name, t->partitions.items[j].partition_index,
-                                     t->partitions.items[j].error_code, wire_str(""));
+        FOR_EACH_ITEM(p, t->partitions) {
+            admin_request_add_result(r, t->name, p->partition_index, p->error_code, wire_str(""));
         }
     }
 }

@@ -135,12 +135,9 @@ static void keep_samples(struct model_partition *p, const struct model_partition
 static bool same_replicas(const struct model_partition *p,
                           const struct metadata_response_partition *from)
 {
-    for (int i = 0; i < p->replica_count && i < from->replica_nodes.count; i++) {
-        if (p->replicas[i].broker != from->replica_nodes.items[i]) {
-            return false;
-        }
-    }
-    return p->replica_count == from->replica_nodes.count;
+    return p->replica_count == from->replica_nodes.count &&
+           FIND_INDEX(i, p->replica_count, p->replicas[i].broker != from->replica_nodes.items[i]) <
+               0;
 }
 
 static void read_partition(struct model *draft, struct model_partition *p,
