@@ -72,7 +72,8 @@ static void on_interrupt(void *ctx, int number)
 
 static int64_t poll_timeout_ms(const struct runner *p)
 {
-    return MAX(p->timeout_ms, p->action->intent.is_stored ? INTENT_SILENCE_MS : 0);
+    bool runs_in_cluster = p->action->intent.is_stored || p->action->spec.ops->reads_store;
+    return MAX(p->timeout_ms, runs_in_cluster ? INTENT_SILENCE_MS : 0);
 }
 
 static void on_response(void *ctx, const struct action_response *response)

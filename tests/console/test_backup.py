@@ -168,7 +168,7 @@ class Backup(unittest.TestCase):
         damaged.write_bytes(intact[:-3] + b'bad')
         self.assertIn('Started', new.run('backup restore plain --source old/ --no-wait'))
         self.wait_for_check(new, 'the restore of plain is failing')
-        self.assertIn(damaged.stem, new.run('backup status'))
+        self.assertRegex(new.run('backup status'), '(?s)partitions done.*' + damaged.stem)
         damaged.write_bytes(intact)
         new.run('backup restore plain --source old/')
         self.assertEqual(len(new.read('plain')), 10)

@@ -11,6 +11,7 @@ static const struct column columns[] = {
     {FIELD(backup, "target_ms"), 6, 0, TEXT_RIGHT, 0},
     {FIELD(backup, "restore.restored_bytes"), 9, 0, TEXT_RIGHT, 2},
     {FIELD(backup, "restore.total_bytes"), 9, 0, TEXT_RIGHT, 3},
+    {FIELD_AS("partitions done", backup, "restore.partitions_done"), 15, 0, TEXT_RIGHT, 2},
     {FIELD(backup, "restore.borrowed_segments"), 8, 0, TEXT_RIGHT, 1},
 };
 
