@@ -612,6 +612,18 @@ static void many_partitions_keep_the_download_slots_busy(void **state)
     assert_int_equal(status->state, RESTORE_DONE);
 }
 
+static void leaders_do_not_list_the_segments_again(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    struct uuid id = send_restore(KAFKA_NONE)->topic_id;
+    sim_store_set_fault(f.cluster->sim, (struct sim_store_fault){.op_mask = 1U << SIM_STORE_LIST,
+                                                                 .key_part = "old/t-",
+                                                                 .error = ERR_IO});
+    await_done(id);
+}
+
 static void a_source_cannot_leave_the_store(void **state)
 {
     (void)state;
@@ -645,6 +657,7 @@ int main(void)
         RESTORE_TEST(a_held_topic_keeps_its_rows_until_the_purge),
         RESTORE_TEST(many_partitions_keep_the_download_slots_busy),
         RESTORE_TEST(a_source_cannot_leave_the_store),
+        RESTORE_TEST(leaders_do_not_list_the_segments_again),
         RESTORE_TEST(a_mixed_cluster_refuses),
         RESTORE_TEST(a_claim_raises_the_generation),
     };

@@ -283,7 +283,8 @@ static enum err summarize_partition(struct catalog_page *page,
     struct describe_backup_response_partition *out = entry.at;
     struct backup_extent extent;
     enum err e =
-        backup_check_segments(page->call, &page->location, description, page->request->verify,
+        backup_check_segments(page->call, &page->location, description,
+                              page->request->verify ? BACKUP_CHECK_MANIFESTS : BACKUP_CHECK_LISTING,
                               &extent, &page->problems, &page->entry_arena, &page->text);
     wire_value_copy(entry, wire_value_view(&wire_backup_partition, 0, description), page->arena);
     out->segment_count = description->segments.count;

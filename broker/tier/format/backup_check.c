@@ -61,15 +61,17 @@ static enum err find_size(struct chain_check *check, int64_t *size)
 }
 
 static enum err check_segment(struct chain_check *check, const struct remote_location *location,
-                              int32_t size_bytes, bool verify)
+                              int32_t size_bytes, enum backup_depth depth)
 {
     const struct remote_call *call = &check->call;
+    bool lists = depth >= BACKUP_CHECK_LISTING;
+    bool verify = depth == BACKUP_CHECK_MANIFESTS;
     int64_t sizes[REMOTE_OBJECT_MANIFEST + 1] = {0};
     enum err e = ERR_NONE;
     for (enum remote_object i = 0; e == ERR_NONE && i <= REMOTE_OBJECT_MANIFEST; i++) {
         e = remote_objects_key(call->config, location, i, check->key, &check->text);
-        e = e == ERR_NONE ? find_size(check, &sizes[i]) : ERR_UNSUPPORTED;
-        verify |= sizes[i] < (i == REMOTE_OBJECT_LOG ? size_bytes : 1);
+        e = e != ERR_NONE ? ERR_UNSUPPORTED : lists ? find_size(check, &sizes[i]) : ERR_NONE;
+        verify |= lists && sizes[i] < (i == REMOTE_OBJECT_LOG ? size_bytes : 1);
     }
     if (e != ERR_NONE || !verify) {
         return e;
@@ -111,7 +113,7 @@ static int64_t skip_gap(struct chain_check *check, const char *folder, int64_t s
 
 enum err backup_check_segments(const struct remote_call *call,
                                const struct backup_location *location,
-                               const struct backup_partition *description, bool verify,
+                               const struct backup_partition *description, enum backup_depth depth,
                                struct backup_extent *extent, struct backup_problems *problems,
                                struct arena *arena, struct err_text *text)
 {
@@ -135,7 +137,7 @@ enum err backup_check_segments(const struct remote_call *call,
         struct remote_location objects = backup_locate_segment(location, topic, segment);
         int8_t kind = 0;
         check.key[0] = '\0';
-        e = check_segment(&check, &objects, segment->size_bytes, verify);
+        e = check_segment(&check, &objects, segment->size_bytes, depth);
         extent->borrowed_segment_count += strstr(check.key, topic_id) == NULL;
         if (backup_classify_error(e, &kind)) {
             report_range(&check, kind, check.key, next, segment->valid_end);

@@ -93,13 +93,16 @@ struct backup_extent {
     int32_t borrowed_segment_count;
 };
 
-/* Adds the gaps and the missing or truncated objects of a partition to `problems`, by offset. It
- * lists the segments' folders, with one request for 333 segments. With `verify` it also checks
- * every manifest and size. An error means that the store failed. The call's key prefix is unused.
- */
+enum backup_depth {
+    BACKUP_CHECK_KEYS,     /* Takes no request, and finds only gaps and invalid keys. */
+    BACKUP_CHECK_LISTING,  /* Finds missing and truncated objects: one request for 333 segments. */
+    BACKUP_CHECK_MANIFESTS /* Also checks every manifest and size. */
+};
+
+/* Adds the problems by offset. Fails only if the store does. The call's key prefix is unused. */
 enum err backup_check_segments(const struct remote_call *call,
                                const struct backup_location *location,
-                               const struct backup_partition *description, bool verify,
+                               const struct backup_partition *description, enum backup_depth depth,
                                struct backup_extent *extent, struct backup_problems *problems,
                                struct arena *arena, struct err_text *text);
 

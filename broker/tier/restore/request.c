@@ -75,8 +75,12 @@ enum err restore_plan_partition(const struct remote_call *call, const restored_t
     plan->source = locate_source(topic, topic->source_topic_id, partition, arena);
     enum err e = backup_read(&call->objects, &plan->source, found, &problems, arena, text);
     if (e == ERR_NONE) {
-        e = backup_check_segments(call, &plan->source, found, false, &extent, &problems, arena,
-                                  text);
+        /* Listings take most of a restore's time. Such a topic was created only after they passed.
+         */
+        bool is_checked = !uuid_is_zero(&topic->topic_id) && topic->on_gap == RESTORE_GAP_FAIL;
+        e = backup_check_segments(call, &plan->source, found,
+                                  is_checked ? BACKUP_CHECK_KEYS : BACKUP_CHECK_LISTING, &extent,
+                                  &problems, arena, text);
     } else if (e == ERR_NOT_FOUND || e == ERR_CORRUPT) {
         *found = (struct backup_partition){.max_producer_id = -1};
         problem = arena_strdup(arena, text->text);

@@ -255,9 +255,9 @@ static void gaps_are_reported(void **state)
     upload_segments();
     partition.segments.items[1].valid_end = 15;
     memory_store.request_count = 0;
-    assert_int_equal(
-        backup_check_segments(&CALL, &orders, &partition, false, &extent, &problems, &arena, &text),
-        ERR_NONE);
+    assert_int_equal(backup_check_segments(&CALL, &orders, &partition, BACKUP_CHECK_LISTING,
+                                           &extent, &problems, &arena, &text),
+                     ERR_NONE);
     assert_int_equal(memory_store.request_count, 1);
     assert_true(extent.prefix_end == 15 && extent.suffix_start == 20);
 
