@@ -519,14 +519,17 @@ static void check_bad_upload(struct simulation *run, struct known_segment *segme
     }
 }
 
-static bool can_copy_again(const struct known_segment *segment, const struct replica *replica,
-                           int64_t offset)
+/* A broker cannot know that a replacement was silently damaged in turn. */
+static bool can_copy_again(struct simulation *run, const struct known_segment *segment,
+                           const struct replica *replica, int64_t offset)
 {
     const struct log *log = replica_log(replica);
     return offset >= log_local_start(log) && offset < matching_end(segment, log) &&
            log_damage_count(log) == 0 && !log_lacks_first_snapshot(log) &&
            !log_configuration(log)->remote_copy_disabled &&
-           (segment->damage == OBJECT_DAMAGED || reports_offset(replica, offset));
+           ((segment->damage == OBJECT_DAMAGED &&
+             first_exposed_offset(run, segment, replica, SKIPS_EVIDENT_DAMAGE) >= 0) ||
+            reports_offset(replica, offset));
 }
 
 enum remote_loss remote_history_loss(struct simulation *run, const char *key)
@@ -550,7 +553,7 @@ enum remote_loss remote_history_loss(struct simulation *run, const char *key)
     bool is_reported = reports_offset(leader, offset);
     for (int i = 0; i < run->broker_count; i++) {
         const struct replica *replica = replica_of(segment, &run->servers[i]);
-        if (replica != NULL && can_copy_again(segment, replica, offset)) {
+        if (replica != NULL && can_copy_again(run, segment, replica, offset)) {
             return LOSS_REPAIRABLE;
         }
         /* Only the replica that reads a flipped bit is sure to know of it. */
