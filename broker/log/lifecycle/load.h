@@ -19,6 +19,7 @@ struct load {
     bool needs_topic_id;
     bool verify; /* check the CRC of every batch in the log */
     bool compacted;
+    bool is_only_compacted; /* cleanup.policy lacks "delete". */
     bool tiered;
     bool may_lack_start; /* Local retention may have deleted the first segments. */
     int32_t epoch_limit;

@@ -85,6 +85,10 @@ enum err load_replace_missing_start(struct load *load, struct env_fs *fs)
     if (load->base_count == 0 && (!has_epochs || load->index_count > 2)) {
         return ERR_NONE; /* The log does not open, and the replica is copied again. */
     }
+    /* In a copy of a compacted log, the first epoch begins at the first remaining batch. */
+    if (load->is_only_compacted && !load->may_lack_start && end - load->start_offset <= INT32_MAX) {
+        start = load->start_offset;
+    }
     insert_base(load, 0, start);
     return write_placeholder(load, fs, start);
 }

@@ -265,6 +265,7 @@ static struct load *load_new(struct log *log)
     static const struct task_ops task_ops = {load_run, load_finished, load_release};
     struct load *load = task_new(sizeof *load, log->dir, log, &task_ops);
     load->topic_id = log->topic_id;
+    load->is_only_compacted = log->config->compacted && !log->config->cleanup_delete;
     load->tiered = log->config->tiered;
     load->may_lack_start = log->config->tiered || log->config->remote_delete_on_disable;
     load->verify = log->config->verify;

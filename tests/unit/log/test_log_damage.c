@@ -891,6 +891,22 @@ static void test_first_segment_and_epochs_are_missing(void **state)
     fixture_free(fx);
 }
 
+/* A copy of a compacted log has no leader epoch for the offsets before its first batch. */
+static void test_compacted_copy_keeps_its_start(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = open_filled_log(20);
+    stop(fx, CRASH);
+    sim_disk_remove(fx->node, segment_of_batch(0).text);
+    sim_disk_remove(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint.tmp");
+    sim_disk_put(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint", "0\n1\n0 3\n", 8);
+    fx->config.compacted = true;
+    fx->config.cleanup_delete = false;
+    start(fx, CRASH);
+    assert_int_equal(log_start(fx->log), 0);
+    fixture_free(fx);
+}
+
 /* The log's descriptor is the last copy of a removed file. */
 static void test_open_segment_is_removed(void **state)
 {
@@ -1371,6 +1387,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_first_segment_and_epochs_are_missing),
+        cmocka_unit_test(test_compacted_copy_keeps_its_start),
         cmocka_unit_test(test_any_flip_hides_one_batch),
         cmocka_unit_test(test_base_offset_flip_after_damage),
         cmocka_unit_test(test_base_offset_flip_before_damage),
