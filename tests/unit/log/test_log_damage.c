@@ -11,6 +11,7 @@
 #include "broker/log/repair/damage.h"
 #include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
+#include "broker/log/write/txn_marker.h"
 #include "tests/unit/log/keyed_log_fixture.h"
 #include "tests/unit/log/txn_batches.h"
 
@@ -895,13 +896,25 @@ static void test_first_segment_and_epochs_are_missing(void **state)
 static void test_compacted_copy_keeps_its_start(void **state)
 {
     (void)state;
-    struct log_fixture *fx = open_filled_log(20);
+    struct log_fixture *fx = fixture_new(1);
+    fx->repairs_damage = fx->config.compacted = true;
+    fx->config.cleanup_delete = false;
+    assert_true(fixture_open(fx));
+    for (int64_t offset = 3; offset < 5; offset++) {
+        struct bytes batch = {0};
+        txn_marker_build(&(struct txn_marker){.producer_id = 7}, &batch);
+        batch_set_base_offset(batch.data, offset);
+        batch_set_leader_epoch(batch.data, 0);
+        struct buf *buf = buf_copy(batch.data, batch.size);
+        log_roll(fx->log);
+        assert_int_equal(log_append_as_follower(fx->log, buf, 0, batch.size, &(int64_t){0}, NULL),
+                         ERR_NONE);
+        assert_true(fixture_run(fx, CHECKPOINTS_MS));
+        buf_unref(buf);
+        bytes_free(&batch);
+    }
     stop(fx, CRASH);
     sim_disk_remove(fx->node, segment_of_batch(0).text);
-    sim_disk_remove(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint.tmp");
-    sim_disk_put(fx->node, "/data/logs/topic-3/leader-epoch-checkpoint", "0\n1\n0 3\n", 8);
-    fx->config.compacted = true;
-    fx->config.cleanup_delete = false;
     start(fx, CRASH);
     assert_int_equal(log_start(fx->log), 0);
     fixture_free(fx);
