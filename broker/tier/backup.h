@@ -71,7 +71,8 @@ const struct remote_segment *chain_segment(const struct remote_log *remote,
                                            const struct chain_link *link);
 /* Returns true if a description in the store may name the finished segment. */
 bool chain_protects(const struct tiered_partition *partition, const struct remote_segment *segment);
-/* Returns true if the log is mirrored, and has no local segment of which `segment` is a copy. */
+/* Returns true if the log is mirrored, `segment` is not the copy of a local segment, and other
+ * copies have replaced it. */
 bool chain_is_outdated_copy(const struct tiered_partition *partition,
                             const struct remote_segment *segment);
 

@@ -257,12 +257,20 @@ bool chain_protects(const struct tiered_partition *partition, const struct remot
 bool chain_is_outdated_copy(const struct tiered_partition *partition,
                             const struct remote_segment *segment)
 {
+    const struct description *description = description_of(partition);
+    if (!partition->mirrors_log || description == NULL) {
+        return false;
+    }
     struct log_segment_info local;
-    /* The followers of a tiered log may rely on a copy that the chain does not reach yet. */
-    return partition->mirrors_log && description_of(partition) != NULL &&
-           (!log_configuration(partition->log)->tiered ||
-            remote_segment_valid_end(segment, tier_lineage(partition)) <=
-                partition->description->stored.end_offset) &&
-           !(log_find_segment(partition->log, segment->end_offset, &local) &&
-             find_copy(partition->description, &local) == segment);
+    const struct remote_segment *current =
+        log_find_segment(partition->log, segment->end_offset, &local)
+            ? find_copy(description, &local)
+            : NULL;
+    /* Tiering may begin while the deletion is in transit, and local retention then relies on the
+     * copy. Others must therefore have its records first. */
+    bool is_replaced = remote_segment_valid_end(segment, tier_lineage(partition)) <=
+                           description->stored.end_offset ||
+                       (!log_configuration(partition->log)->tiered && current != NULL &&
+                        current->start_offset <= segment->start_offset);
+    return is_replaced && current != segment;
 }

@@ -788,6 +788,26 @@ static void exposure_includes_the_time_before_a_config_change(void **state)
     }
 }
 
+/* Otherwise the start of tiering could overtake the deletion, and leave no copy of the records. */
+static void test_undescribed_copy_is_kept_until_it_is_replaced(void **state)
+{
+    (void)state;
+    start_cluster(THREE_BROKERS);
+    create_untiered_topic("delete");
+    fail_puts(BACKUP_FOLDER);
+    brokers_produce(t, "t", 1);
+    brokers_run(t, 2 * TARGET_MS);
+    struct uuid undescribed = leader()->backup->remote->segments[0]->id;
+    brokers_kill(t, brokers_leader(t, "t"));
+    fail_puts(".log");
+    brokers_run(t, 30000);
+    const struct remote_segment *kept = remote_log_segment(leader()->backup->remote, &undescribed);
+    assert_true(kept != NULL && kept->state == REMOTE_COPY_FINISHED);
+    tiered_set_outage(t, false);
+    brokers_run(t, 60000);
+    assert_null(remote_log_segment(leader()->backup->remote, &undescribed));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -821,6 +841,7 @@ int main(void)
         cmocka_unit_test_teardown(a_formerly_compacted_topic_is_tiered_without_listing,
                                   end_cluster),
         cmocka_unit_test_teardown(exposure_includes_the_time_before_a_config_change, end_cluster),
+        cmocka_unit_test_teardown(test_undescribed_copy_is_kept_until_it_is_replaced, end_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
