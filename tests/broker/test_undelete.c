@@ -1,5 +1,5 @@
 /* Undoing the deletion of topic "t", on simulated brokers. */
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/healing/healing_internal.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/log/log_internal.h"
 #include "broker/metadata/held_topics.h"
@@ -600,6 +600,25 @@ static void test_authorization_and_audit(void **state)
     bytes_free(&lines);
 }
 
+static void test_slow_undelete_is_not_a_failed_directory(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    brokers_produce(t, "t", 1);
+    delete_topic();
+    int32_t active = brokers_active_controller(t);
+    int32_t slow = active % THREE_BROKERS + 1;
+    sim_disk_latency(brokers_get(t, slow)->node, SIM_RENAME,
+                     (struct sim_latency){.min_us = 4000000, .max_us = 4000000});
+    assert_int_equal(ALTER(id), KAFKA_NONE);
+    const struct controller *controller = brokers_get(t, active)->broker->controller;
+    const struct image_partition *partition =
+        image_topic_by_id(controller->image, &id)->partitions[0];
+    assert_true(held_directory_is_unconfirmed(
+        &partition->directories[ids_index_of(partition->replicas, slow)]));
+    assert_int_equal(healing_broker_of(controller->healing, slow)->lost_count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -627,6 +646,7 @@ int main(void)
         cmocka_unit_test_teardown(test_keeps_remote_segments_until_the_purge, stop),
         cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
+        cmocka_unit_test_teardown(test_slow_undelete_is_not_a_failed_directory, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,6 +5,7 @@
  * growing intervals. Brokers are asked for the sizes of their replicas only if a goal needs a plan,
  * and a cluster without goals or metadata changes is not planned at all. */
 #include "broker/controller/healing/healing_internal.h"
+#include "broker/metadata/held_topics.h"
 
 enum {
     INTERVAL_MIN_MS = 2000,
@@ -67,9 +68,11 @@ static struct counted_broker *broker_of(struct plan_job *job, int32_t id)
     return broker;
 }
 
+/* The replica of an undeleted topic has no directory until its broker has looked for the log. */
 static bool is_lost(const struct counted_broker *broker, const struct uuid *directory)
 {
-    return broker->registration != NULL && !image_has_directory(broker->registration, directory);
+    return broker->registration != NULL && !image_has_directory(broker->registration, directory) &&
+           !held_directory_is_unconfirmed(directory);
 }
 
 static struct placement_replica load_replica(struct plan_job *job,
