@@ -15,6 +15,7 @@
 #include <sys/param.h>
 
 #include "broker/log/cleaner/removal.h"
+#include "broker/metadata/restores.h"
 #include "broker/tier/backup.h"
 
 enum {
@@ -109,10 +110,26 @@ static const struct remote_segment *find_copy(const struct description *descript
     return NULL;
 }
 
+/* Like log_mapped_offset(), but includes the compactions in the source of a restore. */
+static int64_t mapped_offset_of(const struct tiered_partition *partition)
+{
+    const struct image *image = partition->tier->config.image;
+    const struct log *log = partition->log;
+    if (!log_configuration(log)->compacted || restores_state(image, &partition->key.topic_id) < 0) {
+        return log_mapped_offset(log);
+    }
+    struct arena arena = {0};
+    restored_partition row =
+        restores_get_partition(image, &partition->key.topic_id, partition->key.partition, &arena);
+    arena_free(&arena);
+    return row.is_done ? MAX(log_mapped_offset(log), MIN(row.end_offset, log_end(log))) : INT64_MAX;
+}
+
 /* Appends the copies of the next local segments. Returns true if a closed one lacks a copy. */
 static bool extend_chain(const struct description *description, struct chain *chain)
 {
     const struct log *log = description->partition->log;
+    int64_t mapped_offset = mapped_offset_of(description->partition);
     struct log_segment_info local;
     while (log_find_segment(log, chain->end_offset, &local) && local.is_closed) {
         const struct remote_segment *segment = find_copy(description, &local);
@@ -123,7 +140,7 @@ static bool extend_chain(const struct description *description, struct chain *ch
             chain->start_offset = MAX(chain->start_offset, segment->start_offset);
         }
         add_link(chain, segment, local.end_offset);
-        chain->mapped_offset = MAX(chain->mapped_offset, log_mapped_offset(log));
+        chain->mapped_offset = MAX(chain->mapped_offset, mapped_offset);
     }
     return false;
 }
@@ -219,7 +236,7 @@ static bool plan_mirror(struct description *description, struct chain *chain)
     }
     /* The next compaction would outdate the copies before they form a chain. */
     bool is_copying = description->copy_offset >= 0 &&
-                      description->copy_offset < log_mapped_offset(log) &&
+                      description->copy_offset < mapped_offset_of(description->partition) &&
                       ownership_permits(description->partition->tier);
     log_delay_compaction(log, is_copying ? COMPACTION_DELAY_MAX_MS : 0);
     return chain->end_offset >= MAX(chain->mapped_offset, description->min_end_offset);

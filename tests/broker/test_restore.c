@@ -2,8 +2,9 @@
 #include <fnmatch.h>
 
 #include "broker/metadata/restores.h"
+#include "broker/replica/replica_internal.h"
 #include "broker/server/server_internal.h"
-#include "broker/tier/tier_internal.h"
+#include "broker/tier/backup.h"
 #include "tests/broker/tiered_fixture.h"
 #include "tests/broker/transaction_fixture.h"
 
@@ -634,6 +635,36 @@ static void a_source_cannot_leave_the_store(void **state)
     }
 }
 
+/* The source's compaction may have removed values whose keys recur in later segments. */
+static void a_restored_compacted_log_is_described_whole(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", END + 1);
+    replace_cluster(ONE_BROKER);
+    static const char *const configs[][2] = {{"remote.storage.enable", NULL},
+                                             {"cleanup.policy", "compact"},
+                                             {"min.compaction.lag.ms", "9000000000000"},
+                                             {"remote.backup.target.ms", "60000"}};
+    ITEMS_NEW(&f.arena, request.configs, 4);
+    for (int i = 0; i < 4; i++) {
+        request.configs.items[i].name = wire_str(configs[i][0]);
+        request.configs.items[i].value = wire_str(configs[i][1]);
+    }
+    sim_store_set_fault(
+        f.cluster->sim,
+        (struct sim_store_fault){.op_mask = 1U << SIM_STORE_PUT,
+                                 .key_part = arena_printf(&f.arena, "/%020d-", 2 * SEGMENT),
+                                 .error = ERR_UNREACHABLE});
+    (void)restore();
+    brokers_run(f.cluster, 5000);
+    const struct tiered_partition *backup = brokers_replica(f.cluster, 1, "t")->backup;
+    assert_in_range(backup->summary.end_offset, 1, END - 1);
+    assert_int_equal(backup->description->stored.end_offset, 0);
+    tiered_set_outage(f.cluster, false);
+    brokers_run(f.cluster, 60000);
+    assert_true(backup->description->stored.end_offset >= END);
+}
+
 #define RESTORE_TEST(test) cmocka_unit_test_setup_teardown(test, start_source, free_cluster)
 
 int main(void)
@@ -657,6 +688,7 @@ int main(void)
         RESTORE_TEST(a_held_topic_keeps_its_rows_until_the_purge),
         RESTORE_TEST(many_partitions_keep_the_download_slots_busy),
         RESTORE_TEST(a_source_cannot_leave_the_store),
+        RESTORE_TEST(a_restored_compacted_log_is_described_whole),
         RESTORE_TEST(leaders_do_not_list_the_segments_again),
         RESTORE_TEST(a_mixed_cluster_refuses),
         RESTORE_TEST(a_claim_raises_the_generation),
