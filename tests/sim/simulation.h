@@ -199,7 +199,7 @@ struct broken_path {
     struct sim_path original; /* The latency and bandwidth to restore after the slowdown. */
 };
 
-enum { FLIPS_MAX = 12, FLIP_CONTEXT_MIN_BYTES = 16, FLIP_CONTEXT_MAX_BYTES = 64 };
+enum { FLIPS_MAX = 12, FLIP_CONTEXT_MAX_BYTES = 64 };
 
 /* Damage to committed batches of one replica, which has not been repaired yet. */
 struct flipped_bytes {
@@ -209,7 +209,8 @@ struct flipped_bytes {
     int64_t next_offset;
     bool is_lost; /* The file was cut or removed, which may affect other offsets too. */
     char path[256];
-    int64_t at;                         /* The file position of the first damaged byte. */
+    int64_t at;        /* The file position of the first damaged byte. */
+    int64_t stored_at; /* The same, or the end of the batch's CRC if that is later. */
     int stored[FLIP_CONTEXT_MAX_BYTES]; /* That byte and the ones before it, after the damage. */
     int stored_count;
 };

@@ -152,6 +152,8 @@ static void lose_segment(struct simulation *run, const struct batch_choice *choi
                                   : "");
 }
 
+enum { CRC_LAST_BYTE = 20 };
+
 static void damage(struct simulation *run, const struct batch_choice *choice)
 {
     struct flipped_bytes flip = choice->flip;
@@ -175,12 +177,14 @@ static void damage(struct simulation *run, const struct batch_choice *choice)
         return;
     }
     /* For a byte of the header this includes the CRC, because a zeroed record count makes the rest
-     * look like the empty batch that compaction may put there. */
-    int64_t count = flip.at - choice->batch_at + 1;
-    count = count > FLIP_CONTEXT_MIN_BYTES ? count : FLIP_CONTEXT_MIN_BYTES;
+     * look like the empty batch that compaction may put there, and a wrong base offset can be that
+     * of a later batch. */
+    flip.stored_at =
+        flip.at > choice->batch_at + CRC_LAST_BYTE ? flip.at : choice->batch_at + CRC_LAST_BYTE;
+    int64_t count = flip.stored_at - choice->batch_at + 1;
     flip.stored_count = count < FLIP_CONTEXT_MAX_BYTES ? (int)count : FLIP_CONTEXT_MAX_BYTES;
     for (int i = 0; i < flip.stored_count; i++) {
-        flip.stored[i] = sim_disk_stored_byte(node, flip.path, flip.at - i);
+        flip.stored[i] = sim_disk_stored_byte(node, flip.path, flip.stored_at - i);
     }
     run->flips[run->flip_count++] = flip;
     count_fault(run, FAULT_FLIP);
@@ -334,7 +338,8 @@ static bool has_same_bytes(const struct flipped_bytes *flip)
         return lacks_bytes(flip, false);
     }
     for (int i = 0; i < flip->stored_count; i++) {
-        if (sim_disk_stored_byte(flip->server->node, flip->path, flip->at - i) != flip->stored[i]) {
+        if (sim_disk_stored_byte(flip->server->node, flip->path, flip->stored_at - i) !=
+            flip->stored[i]) {
             return false;
         }
     }
