@@ -12,17 +12,12 @@ static const struct {
     const char *broker_id;
     size_t rows_max;
 } tables[STORED_TABLE_COUNT] = {
-    [STORED_CLUSTER] = {"-1000", 64},
-    [STORED_MOVES] = {"-1001", 4096},
-    [STORED_DRAINS] = {"-1002", 4096},
-    [STORED_INTENTS] = {"-1003", 4096},
-    [STORED_MAINTENANCE] = {"-1004", 4096},
-    [STORED_CANCELLED_MOVES] = {"-1006", 16384},
-    [STORED_HELD_TOPICS] = {"-1020", 8192},
-    [STORED_HELD_PARTS] = {"-1021", 32768},
-    [STORED_UNDELETED] = {"-1022", 65536},
-    [STORED_RESTORES] = {"-1010", 16384},
-    [STORED_RESTORED_PARTITIONS] = {"-1011", 200000},
+    [STORED_CLUSTER] = {"-1000", 64},       [STORED_MOVES] = {"-1001", 4096},
+    [STORED_DRAINS] = {"-1002", 4096},      [STORED_INTENTS] = {"-1003", 4096},
+    [STORED_MAINTENANCE] = {"-1004", 4096}, [STORED_CANCELLED_MOVES] = {"-1006", 16384},
+    [STORED_POLICIES] = {"-1030", 8192},    [STORED_HELD_TOPICS] = {"-1020", 8192},
+    [STORED_HELD_PARTS] = {"-1021", 32768}, [STORED_UNDELETED] = {"-1022", 65536},
+    [STORED_RESTORES] = {"-1010", 16384},   [STORED_RESTORED_PARTITIONS] = {"-1011", 200000},
 };
 
 struct row_node {

@@ -20,6 +20,7 @@ enum stored_table {
     STORED_INTENTS,
     STORED_MAINTENANCE,
     STORED_CANCELLED_MOVES,
+    STORED_POLICIES,    /* see controller/policies.h */
     STORED_HELD_TOPICS, /* see held_topics.h for these three */
     STORED_HELD_PARTS,
     STORED_UNDELETED,
