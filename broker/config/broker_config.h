@@ -72,6 +72,8 @@ struct broker_settings {
     char *restart_settings;
     /* The remaining fields are private to the config module. */
     struct arena paths;
+    const char **cordoned_dirs; /* The cordoned entries of log_dirs, sorted. */
+    size_t cordoned_count;
     struct settings_table *broker_table;
     struct settings_table *group_table;
     struct settings_table *subscription_table; /* Of client metrics subscriptions. */

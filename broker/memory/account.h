@@ -11,7 +11,7 @@
  *     ...
  *     memory_charge_release(&group->charge);
  *
- * Loaded and replicated data is charged to memory_unowned() until a client next changes it.
+ * Loaded data that names no owner is charged to memory_unowned() until a client next changes it.
  *
  * Every function accepts a NULL account, which admits everything and counts nothing, so a test
  * without a broker needs no setup. budget.h has the limits, and sets them up. */
@@ -60,6 +60,11 @@ struct memory_account *memory_unowned(const struct env *env);
  * NULL if `env` has no budget. This is a hash lookup; requests and calls carry their account. */
 struct memory_account *memory_account_of(const struct env *env, const char *principal,
                                          const char *host);
+/* Returns the number that names a principal's account on every node and in stored records. It is 0
+ * for memory_unowned() and for User:ANONYMOUS, whose addresses do not last. */
+int64_t memory_owner_id(const struct memory_account *account);
+/* Like memory_account_of(), for such a number. Returns NULL for 0. */
+struct memory_account *memory_account_of_owner(const struct env *env, int64_t owner_id);
 struct memory_account *memory_account_ref(struct memory_account *account);
 void memory_account_unref(struct memory_account *account);
 /* Returns the bytes that are charged to the account for one use. */

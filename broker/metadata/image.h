@@ -184,6 +184,8 @@ int32_t image_replica_count_bound(const struct image *image);
 size_t image_configs_count(const struct image *image); /* The resources that have configs. */
 /* Returns an estimate of the memory that the configs of all groups occupy. */
 size_t image_group_config_bytes(const struct image *image);
+/* Returns what one config of a group adds to that, or 0 if `value` is NULL. */
+size_t image_group_config_cost(const char *group, const char *value);
 size_t image_broker_count(const struct image *image);
 
 /* In all iterators, `each` returns false to stop. It must not modify or free the image. */

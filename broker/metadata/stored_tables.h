@@ -26,6 +26,7 @@ enum stored_table {
     STORED_UNDELETED,
     STORED_RESTORES, /* see restores.h for these two */
     STORED_RESTORED_PARTITIONS,
+    STORED_GROUP_CONFIG_RESERVE, /* see controller/group_config_limit.h */
     STORED_TABLE_COUNT
 };
 

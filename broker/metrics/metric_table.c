@@ -173,6 +173,9 @@ const struct metric_def metric_table[METRICS] = {
                                  "The memory of the ten largest principals. The label is empty for "
                                  "data without a known owner.",
                                  NULL},
+    [METRIC_LIMIT_REACHED] =
+        {"barnabas_shared_limit_reached_total", "counter", "limit",
+         "How often a principal found no room in a limit that all principals share.", NULL},
 
     [METRIC_MESSAGES_IN] = {"kafka_server_brokertopicmetrics_messagesin_total", "counter", "topic",
                             "Records appended as leader.", "Traffic"},

@@ -154,7 +154,8 @@ struct coordinator_batch {
     struct batch_builder builder;
     /* Set this if the state already reflects the records, so that they are not replayed. */
     bool already_applied;
-    /* Pays for the state that the records create (charge.h). NULL leaves it without an owner. */
+    /* Pays for the state that the records create (charge.h). NULL leaves it without an owner. Set
+     * it before adding records, because each one names its owner. */
     struct memory_account *account;
     bool encoding_failed;
     struct wire_out scratch;

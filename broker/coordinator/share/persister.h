@@ -51,6 +51,7 @@ struct share_state {
     int32_t leader_epoch; /* A read stores it, which fences earlier leaders. */
     int64_t start_offset; /* -1 if it is not chosen yet. A write never lowers it. */
     bool is_reset;        /* The initialization is an administrator's, and replaces any progress. */
+    int64_t owner_id;     /* For a write: the memory_owner_id() that pays for the batches, or 0. */
     /* The number of acknowledged or archived records from start_offset on. -1 if unknown. */
     int32_t delivery_complete_count;
     /* A read gives them in ascending order, without overlaps, and from start_offset on. */

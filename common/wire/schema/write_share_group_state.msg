@@ -13,6 +13,7 @@ request write_share_group_state_request versions 0-1 flexible 0- key 85
         last_offset int64 0-
         delivery_state int8 0-
         delivery_count int16 0-
+      owner_id int64 0- tag 10000 0-  # the principal whose memory pays for the batches
 response write_share_group_state_response versions 0-1 flexible 0- key 85
   results []result 0-
     topic_id uuid 0-
