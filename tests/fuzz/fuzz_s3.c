@@ -42,6 +42,17 @@ static enum err respond(struct env_fs *fs, const struct http_request *request,
     return ERR_NONE;
 }
 
+/* The search for credentials also reads the profile files. */
+static enum err open_no_file(struct env_fs *fs, const char *path, int flags, struct env_file **out,
+                             struct err_text *text)
+{
+    (void)fs;
+    (void)flags;
+    (void)out;
+    err_set(text, "%s does not exist", path);
+    return ERR_NOT_FOUND;
+}
+
 static int64_t get_time(struct env_fs *fs)
 {
     (void)fs;
@@ -58,7 +69,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct env_http_ops http = {
         .send = respond, .wall_ms = get_time, .sleep = skip_pause};
-    static const struct env_fs_ops ops = {.http = &http};
+    static const struct env_fs_ops ops = {.open = open_no_file, .http = &http};
     static const struct s3_config config = {.bucket = "b",
                                             .region = "r",
                                             .credential_source = S3_CREDENTIALS_INSTANCE,
