@@ -394,6 +394,9 @@ static void poll_topic(struct simulation *run, struct known_topic *topic)
     topic->id = current->id;
     topic->partition_count = current->partition_count;
     for (int32_t i = 0; i < topic->partition_count; i++) {
+        if (may_be_discarded(run, topic)) {
+            topic->partitions[i].reported_end = 0; /* The operator has deleted that backup. */
+        }
         FOR_EACH(server, run->servers, run->broker_count) {
             const struct replica *replica = find_replica(server, topic, i);
             if (replica == NULL) {
