@@ -1,9 +1,5 @@
 #include "broker/configuration.h"
 
-#include <limits.h>
-#include <stdio.h>
-#include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "broker/config/config_loader.h"

@@ -1,6 +1,5 @@
 /* Connects the configuration loader to this process: its arguments, environment, files and log. */
-#ifndef BROKER_CONFIGURATION_H
-#define BROKER_CONFIGURATION_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "broker/options.h"
@@ -18,5 +17,3 @@ struct broker_settings *configuration_load_initial(struct os *os, const struct o
 /* Applies logger.level and logger.format. --verbose overrides the level. */
 void configuration_apply_logging(const struct broker_settings *settings,
                                  const struct options *options, struct logger *logger);
-
-#endif

@@ -1,10 +1,6 @@
 /* The entry point of barnabasd: parses the arguments, loads the settings and runs the node. */
-#include <errno.h>
 #include <malloc.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "broker/env/audit.h"
 #include "broker/server/broker.h"
@@ -17,7 +13,6 @@
 #include "broker/config/config_loader.h"
 #include "broker/configuration.h"
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
 #include "common/secrets/secrets.h"

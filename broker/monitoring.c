@@ -1,8 +1,5 @@
 #include "broker/monitoring.h"
 
-#include <string.h>
-#include <strings.h>
-
 #include "broker/config/metrics_config.h"
 #include "broker/config/sasl_config.h"
 #include "broker/os/metrics_endpoint.h"
@@ -11,7 +8,6 @@
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/status.h"
 #include "common/base/logger_limit.h"
-#include "common/base/mem.h"
 #include "common/sasl/scram.h"
 
 enum { STALL_LIMIT_MS = 10000, WARNING_INTERVAL_MS = 10000 };

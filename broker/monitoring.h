@@ -1,7 +1,6 @@
 /* Connects a node to the HTTP endpoint that metrics.listener configures, and authenticates the
  * requests for its metrics. */
-#ifndef BROKER_MONITORING_H
-#define BROKER_MONITORING_H
+#pragma once
 
 #include "broker/os/os.h"
 #include "broker/server/broker.h"
@@ -14,5 +13,3 @@ bool monitoring_start(struct os *os, const struct broker_settings *settings, str
                       struct monitoring **out, struct err_text *text);
 /* Call this after broker_free(). Accepts NULL. */
 void monitoring_stop(struct monitoring *monitoring);
-
-#endif

@@ -1,13 +1,7 @@
 #include "broker/options.h"
 
 #include <getopt.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
 
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
 #include "common/base/manpage_generator.h"
 #include "common/base/version.h"
 

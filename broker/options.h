@@ -1,15 +1,10 @@
 /* The command line of barnabasd. Each command has a table of options, which drives parsing, its
  * --help and the manual page. */
-#ifndef BROKER_OPTIONS_H
-#define BROKER_OPTIONS_H
-
-#include <stdbool.h>
+#pragma once
 
 #include "broker/inspect/inspect.h"
 #include "broker/server/broker.h"
 #include "broker/server/quorum_recovery.h"
-#include "common/base/buf.h"
-#include "common/base/err.h"
 
 enum { OPTIONS_SETS_MAX = 64, OPTIONS_SCRAM_MAX = 64, OPTIONS_FEATURES_MAX = 16 };
 
@@ -54,5 +49,3 @@ enum err options_parse(int argc, char **argv, struct options *out, struct err_te
 void options_help(const struct command_row *command);
 /* Appends the barnabasd(8) manual page, except for the list of settings, to `to`. */
 void options_man(struct bytes *to);
-
-#endif

@@ -1,10 +1,5 @@
 #include "broker/reload.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 /* Returns NULL if the setting has its default value implicitly. That differs from setting the
  * default explicitly, which takes precedence over synonyms and over unprefixed settings. */
 static const char *configured_text(const struct settings *values, const char *name)

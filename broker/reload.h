@@ -1,6 +1,5 @@
 /* Reads the configuration again while the node runs (SIGHUP). */
-#ifndef BROKER_RELOAD_H
-#define BROKER_RELOAD_H
+#pragma once
 
 #include "broker/configuration.h"
 
@@ -9,5 +8,3 @@
  * reads files. Returns NULL if the node now matches its configuration, or else a static message. */
 const char *reload_configuration(struct os *os, const struct options *options,
                                  struct broker_settings *running, struct logger *logger);
-
-#endif

@@ -1,12 +1,8 @@
 #include "broker/service.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/os/os.h"
 #include "broker/os/log_output.h"
 #include "broker/server/status.h"
-#include "common/base/mem.h"
 
 enum { STATUS_INTERVAL_MS = 1000, PROGRESS_LOG_INTERVAL_MS = 5000, STALL_LOG_INTERVAL_MS = 60000 };
 

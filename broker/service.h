@@ -6,8 +6,7 @@
  *
  * Failure modes: a startup or shutdown that makes no progress reaches the unit's timeout. Only the
  * event loop feeds the watchdog, so systemd restarts a node whose loop is blocked. */
-#ifndef BROKER_SERVICE_H
-#define BROKER_SERVICE_H
+#pragma once
 
 struct broker;
 struct os;
@@ -24,5 +23,3 @@ void service_notify_reloaded(struct service *service, const char *problem);
 void service_notify_stopping(struct service *service);
 /* Sends the final status, which is `why` unless that is "". */
 void service_notify_stopped(struct service *service, const char *why);
-
-#endif

@@ -5,7 +5,6 @@
 #include "broker/api/handlers.h"
 #include "broker/controller/controller.h"
 #include "broker/env/audit.h"
-#include "common/base/assert.h"
 #include "common/wire/acl_operations.h"
 
 /* The outcome of request_authorize(), which is applied to the response. */

@@ -1,8 +1,7 @@
 /* Authorization of requests. Each row of api_table.c lists its checks, which run in order before
  * the handler. A check names fields of the API's schema (common/wire/schema), and is skipped in
  * versions that lack its field. Without an authorizer, everything is allowed. */
-#ifndef BROKER_API_ACCESS_H
-#define BROKER_API_ACCESS_H
+#pragma once
 
 #include "common/acl/acl.h"
 
@@ -71,5 +70,3 @@ int32_t api_authorized_operations(const struct request *request, bool requested,
                                   enum acl_resource_type type, struct wire_str name);
 /* Returns "PRINCIPAL at ADDRESS" in the request's arena, for log messages. */
 const char *api_requester(struct request *request);
-
-#endif

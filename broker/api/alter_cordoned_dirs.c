@@ -1,8 +1,6 @@
 /* Validates changes of cordoned.log.dirs (KIP-1066) before they reach the controller, which knows
  * log directories only by ID. A broker accepts only its own paths. A controller accepts from a
  * client only the paths that are cordoned already. One invalid value rejects the whole request. */
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/config/cordoned_dirs.h"
 

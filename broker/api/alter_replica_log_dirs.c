@@ -6,8 +6,6 @@
  * (replica/dir_move.c). The response waits until a restart would continue the move. After
  * REQUEST_TIMED_OUT, the move still goes on.
  */
-#include <limits.h>
-
 #include "broker/api/handlers.h"
 #include "broker/config/cordoned_dirs.h"
 #include "broker/env/audit.h"

@@ -5,11 +5,7 @@
  * from a later callback. A connection's requests start in order (enum api_order). If the
  * connection closes first, the server calls `cancel` and frees the request; the handler must then
  * stop waiting and must not respond. */
-#ifndef BROKER_API_API_H
-#define BROKER_API_API_H
-
-#include <stdbool.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/api/access.h"
 #include "broker/api/fetch_session.h"
@@ -25,7 +21,6 @@
 #include "broker/security/authorizer.h"
 #include "broker/security/principal.h"
 #include "broker/config/broker_config.h"
-#include "common/base/arena.h"
 #include "common/wire/request_response.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
@@ -293,5 +288,3 @@ bool api_topic_name_valid(struct wire_str name);
  * unknown. */
 const struct image_topic *api_topic(const struct image *image, struct wire_str name,
                                     const struct uuid *id);
-
-#endif

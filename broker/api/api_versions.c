@@ -4,13 +4,9 @@
  * supported range, so that a newer client can retry with a lower version. Features with a minimum
  * level of 0 are omitted before version 4, because older clients reject them (KAFKA-17011).
  * Private APIs are listed only for our own client library, so that other tools see Kafka's. */
-#include <ctype.h>
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/telemetry/subscription.h"
-#include "common/base/assert.h"
 
 /* Clients send telemetry requests for as long as they are advertised, even without a subscription.
  * Kafka advertises them only if it has a plug-in that receives the metrics. */

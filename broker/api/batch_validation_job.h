@@ -1,7 +1,6 @@
 /* Validates produced batches on a worker thread. Private to the api module; event-loop thread only.
  * A job holds its own reference to the request's frame, so it may outlive the request. */
-#ifndef BROKER_API_BATCH_VALIDATION_JOB_H
-#define BROKER_API_BATCH_VALIDATION_JOB_H
+#pragma once
 
 #include "broker/api/api.h"
 #include "broker/log/write/batch_validator.h"
@@ -27,5 +26,3 @@ void validation_job_cancel(struct validation_job *job);
 /* Frees the validation jobs that are still pending. This is needed when a test simulates a broker
  * crash, because the jobs then never complete. */
 void validation_jobs_free(struct api_context *api);
-
-#endif

@@ -1,13 +1,9 @@
 /* The delegation token APIs (KIP-48, KIP-373). This file authorizes their requests, and lists
  * tokens. The controller makes the changes. As in Kafka, a broker checks a change before forwarding
  * it, and the controller checks it again. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/config/sasl_config.h"
 #include "broker/metadata/security_entries.h"
-#include "common/base/str.h"
 #include "common/sasl/delegation_token.h"
 #include "common/wire/principal_text.h"
 

@@ -7,7 +7,6 @@
  * the deletion continues. A leader change during the wait returns NOT_LEADER_OR_FOLLOWER. */
 #include "broker/api/handlers.h"
 #include "broker/env/audit.h"
-#include "common/base/assert.h"
 
 enum { NO_LOW_WATERMARK = -1 };
 /* Kafka waits for no checkpoint, so with one replica it succeeds whatever the timeout is. */

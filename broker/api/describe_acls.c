@@ -1,7 +1,4 @@
 /* DescribeAcls (KIP-140) lists the committed ACLs that match a filter, by resource pattern. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/metadata/security_entries.h"
 

@@ -1,7 +1,5 @@
 /* DescribeCluster (KIP-700, KIP-919, KIP-1073) lists the brokers on a broker listener, and the
  * controllers on a controller listener. */
-#include <strings.h>
-
 #include "broker/api/handlers.h"
 
 enum { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2, CONTROLLERS_MAX = 64 };

@@ -1,9 +1,6 @@
 /* DescribeConfigs (KIP-133, KIP-226, KIP-569) returns config values, sources and documentation. */
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/config/resource_config.h"
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 
 enum { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, SOURCE_LOGGER = 6 };

@@ -1,8 +1,6 @@
 /* DescribeLogDirs (KIP-113, KIP-827, KIP-1066) returns the replicas, future replicas and disk usage
  * of each log directory. A private tagged field adds the damaged ranges and the scrubber's progress
  * for a client that asks for them. */
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/config/cordoned_dirs.h"
 #include "broker/log/repair/damage.h"

@@ -1,11 +1,7 @@
 /* DescribeTopicPartitions (KIP-966) lists topics in name order, one page of partitions per
  * response, with a cursor to the next page. It is the only API that reports eligible leader
  * replicas. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/api/handlers.h"
-#include "common/base/assert.h"
 
 typedef struct describe_topic_partitions_response_topic response_topic;
 typedef struct describe_topic_partitions_response_partition response_partition;

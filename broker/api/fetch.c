@@ -19,8 +19,6 @@
 #include "broker/log/cleaner/removal.h"
 #include "broker/memory/budget.h"
 #include "broker/replica/read.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 /* Sending records with zero-copy keeps their segment file open and takes several system calls.
  * Small reads are therefore copied instead: up to COPY_MAX_BYTES per read and COPIED_MAX_BYTES per

@@ -8,10 +8,7 @@
  * fetch_partitions.c manages sets and fetch_session.c manages sessions. fetch_consumer.c and
  * fetch_follower.c decide which offsets a consumer or a follower may read.
  * fetch_response.c builds the response. */
-#ifndef BROKER_API_FETCH_H
-#define BROKER_API_FETCH_H
-
-#include "common/base/hash.h"
+#pragma once
 
 #include "broker/api/handlers.h"
 
@@ -151,5 +148,3 @@ int16_t fetch_session_resolve(struct request *request, struct fetch_set **set);
 void fetch_session_end(struct fetch_sessions *cache, struct fetch_session *session);
 void fetch_sessions_count_check(struct fetch_sessions *all);
 int32_t fetch_session_id(const struct fetch_session *session);
-
-#endif

@@ -1,9 +1,5 @@
 /* The set of partitions of a Fetch request or fetch session. */
-#include <string.h>
-
 #include "broker/api/fetch.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 void fetch_part_queue(struct fetch_part *part)
 {

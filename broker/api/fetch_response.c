@@ -4,7 +4,6 @@
 #include "broker/api/request_metrics.h"
 #include "broker/metrics/counters.h"
 #include "broker/replica/statistics.h"
-#include "common/base/assert.h"
 
 /* Appends pointers to the partitions of the response to `chosen`. */
 static void select_partitions(struct fetch_set *set, struct list *checked, struct bytes *chosen)

@@ -1,8 +1,5 @@
 /* The broker's fetch session cache (KIP-227). The server owns it, and api_fetch() uses it. */
-#ifndef BROKER_API_FETCH_SESSION_H
-#define BROKER_API_FETCH_SESSION_H
-
-#include <stdint.h>
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -17,5 +14,3 @@ int fetch_sessions_count(const struct fetch_sessions *cache);
 /* Returns how many times Fetch requests have examined a partition in total, which measures how much
  * work they cause. */
 uint64_t fetch_sessions_check_count(const struct fetch_sessions *cache);
-
-#endif

@@ -3,7 +3,6 @@
 #include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
 #include "broker/controller/controller.h"
-#include "common/base/assert.h"
 
 enum { LARGE_ARENA_BYTES = 64 << 10 };
 

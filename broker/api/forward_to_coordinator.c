@@ -1,6 +1,5 @@
 /* Passes requests to a coordinator, and relays the response. */
 #include <fnmatch.h>
-#include <string.h>
 
 #include "broker/api/handlers.h"
 #include "broker/coordinator/share/share_coordinator.h"

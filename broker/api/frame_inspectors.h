@@ -1,8 +1,7 @@
 /* Checks the record batches in a frame on a network thread (broker/env/offload.h), and attaches the
  * results to the frame (broker/log/write/frame_summary.h). Both functions accept any bytes, and
  * leave the reporting of errors to the event loop. */
-#ifndef BROKER_API_FRAME_INSPECTORS_H
-#define BROKER_API_FRAME_INSPECTORS_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -11,5 +10,3 @@
 void inspect_produce_request(const struct env *env, struct buf *frame, int unused);
 /* Verifies the checksums of the batches in a Fetch response of the given version. */
 void inspect_fetch_response(const struct env *env, struct buf *frame, int version);
-
-#endif

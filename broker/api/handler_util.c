@@ -1,11 +1,7 @@
 /* Helpers shared by the request handlers. */
-#include <stdio.h>
-
 #include "broker/rpc/topic_creator.h"
-#include "common/base/hash.h"
 
 #include "broker/api/handlers.h"
-#include "common/base/assert.h"
 
 void *api_response(struct request *request)
 {

@@ -1,6 +1,5 @@
 /* Private to the api module: shared helpers, and the handlers that api_table.c lists. */
-#ifndef BROKER_API_HANDLERS_H
-#define BROKER_API_HANDLERS_H
+#pragma once
 
 #include "broker/api/api.h"
 #include "broker/api/large_request.h"
@@ -161,5 +160,3 @@ void api_quorum_call(struct request *request);
 void api_envelope(struct request *request);
 /* Completes a forwarded request with an error for the Envelope, and no embedded response. */
 void api_reject_envelope(struct request *request, int16_t error);
-
-#endif

@@ -1,12 +1,9 @@
 #include "broker/api/large_request.h"
 
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
 #include "broker/metrics/counters.h"
-#include "common/base/assert.h"
 
 /* This many items take a fraction of a turn. */
 enum { ITEMS_ON_LOOP_MAX = 200 };

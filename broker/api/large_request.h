@@ -4,8 +4,7 @@
  * A request is marked as large when it needs a second turn. From then on it sees a fixed metadata
  * image, and its response is encoded on a worker. The response of such a handler may therefore
  * refer only to the request, its arena, request_image() and static data. */
-#ifndef BROKER_API_LARGE_REQUEST_H
-#define BROKER_API_LARGE_REQUEST_H
+#pragma once
 
 #include "broker/api/api.h"
 
@@ -64,5 +63,3 @@ const char *request_encode_frame(const struct request *request, const void *resp
                                  struct wire_out *out);
 /* Does the part of request_free() that must wait while a worker reads the request. */
 void request_free_memory(struct request *request);
-
-#endif

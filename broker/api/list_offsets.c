@@ -8,8 +8,6 @@
 #include "broker/api/batch_validation_job.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/read.h"
-#include "common/base/hash.h"
-#include "common/base/mem.h"
 
 enum {
     TIME_LATEST = -1,

@@ -1,11 +1,5 @@
 #include "broker/api/local_request.h"
 
-#include <stdio.h>
-
-#include "broker/rpc/rpc.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 struct local_request {
     struct env *env;
     struct rpc_call *call; /* NULL once the call has ended or has been cancelled. */

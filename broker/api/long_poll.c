@@ -1,7 +1,5 @@
 #include "broker/api/long_poll.h"
 
-#include "common/base/assert.h"
-
 void long_poll_resume(struct long_poll *poll)
 {
     scheduler_request_turn(poll->request->api->env, poll->request->client, &poll->turn);

@@ -3,8 +3,7 @@
  * The handler examines its partitions in passes. A pass may take several turns, and may pause for a
  * read. It ends when the handler responds or calls long_poll_wait(). Another pass begins, in a turn
  * of the client, after each long_poll_wake() and when the wait expires. */
-#ifndef BROKER_API_LONG_POLL_H
-#define BROKER_API_LONG_POLL_H
+#pragma once
 
 #include "broker/api/api.h"
 
@@ -61,5 +60,3 @@ static inline bool long_poll_yields(struct long_poll *poll, int checks)
     long_poll_resume(poll);
     return true;
 }
-
-#endif

@@ -2,8 +2,6 @@
 #include "broker/api/throttling.h"
 #include "broker/api/handlers.h"
 #include "broker/api/request_metrics.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 /* A larger response would occupy the connection that a broker's forwarded requests share. */
 enum { EMBEDDED_RESPONSE_MAX_BYTES = 99 << 20 };

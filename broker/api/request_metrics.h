@@ -1,7 +1,6 @@
 /* Counts requests for the metrics endpoint. These functions do nothing if it is disabled.
  * Source: Kafka's RequestMetrics and BrokerTopicMetrics. */
-#ifndef BROKER_API_REQUEST_METRICS_H
-#define BROKER_API_REQUEST_METRICS_H
+#pragma once
 
 #include "broker/api/api.h"
 
@@ -20,5 +19,3 @@ void request_metrics_produced(const struct request *request, const struct uuid *
                               int16_t error);
 void request_metrics_fetched(const struct request *request, const struct uuid *topic_id,
                              int16_t error, int64_t bytes);
-
-#endif

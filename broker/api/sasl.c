@@ -1,11 +1,7 @@
 /* The SASL exchange, and DescribeUserScramCredentials (KIP-554), which never returns salts or keys.
  */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/metadata/security_entries.h"
-#include "common/base/str.h"
 #include "common/sasl/mechanism.h"
 
 void api_authenticate(struct request *request)

@@ -10,16 +10,12 @@
  * Failure modes: a new partition error ends the wait, but a repeated one does not, so that a client
  * with outdated metadata does not spin. If the client disconnects, its acknowledgements are still
  * stored. A client that is over its quota acquires nothing. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/api/long_poll.h"
 #include "broker/metrics/counters.h"
 #include "broker/api/throttling.h"
 #include "broker/replica/statistics.h"
 #include "broker/share/share.h"
-#include "common/base/assert.h"
 #include "common/base/utf8.h"
 
 enum { MEMBER_ID_MAX_LENGTH = 36, ACQUIRE_BATCH_OPTIMIZED = 0, ACQUIRE_RECORD_LIMIT = 1 };

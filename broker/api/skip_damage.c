@@ -6,12 +6,9 @@
  * Failure modes: nothing is changed unless the log lists exactly the requested range
  * (OFFSET_OUT_OF_RANGE) and its repair has failed (OPERATION_NOT_ATTEMPTED). After
  * REQUEST_TIMED_OUT, the range may still be skipped. */
-#include <string.h>
-
 #include "broker/api/handlers.h"
 #include "broker/env/audit.h"
 #include "broker/log/repair/damage.h"
-#include "common/base/mem.h"
 
 enum { SKIP_TIMEOUT_MS = 10000 };
 

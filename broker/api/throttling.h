@@ -2,8 +2,7 @@
  * sent at once and states the throttle time. The broker also stops reading from the connection for
  * that long, in case the client ignores it. Unlike in Kafka, a request also waits for the
  * debt of the other connections that share its quota. Traffic between nodes is exempt. */
-#ifndef BROKER_API_THROTTLING_H
-#define BROKER_API_THROTTLING_H
+#pragma once
 
 #include "broker/api/api.h"
 #include "broker/security/client_quotas.h"
@@ -25,5 +24,3 @@ int32_t throttling_fetch_allowance(struct request *request);
 bool throttling_admit_mutation(struct request *request, int32_t partitions);
 /* Returns `response`, or a copy in the request's arena that states the throttle time. */
 const void *throttling_finish(struct request *request, const void *response);
-
-#endif

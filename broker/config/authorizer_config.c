@@ -1,8 +1,5 @@
 /* Reads and checks the settings of the authorizer. */
-#include <strings.h>
-
 #include "broker/config/config_internal.h"
-#include "common/base/arrays.h"
 
 #define STANDARD_AUTHORIZER "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
 

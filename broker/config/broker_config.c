@@ -1,13 +1,7 @@
 #include "broker/config/broker_config.h"
 
-#include <stdio.h>
-#include <strings.h>
-
 #include "broker/config/config_internal.h"
 #include "broker/config/settings_tables.h"
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 static const struct setting_def *const BROKER_PARTS[] = {
     table_cluster, table_group,    table_log,          table_object_store,

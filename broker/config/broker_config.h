@@ -6,17 +6,9 @@
  * After broker_settings_new, call broker_settings_load (config_loader.h), or broker_settings_set
  * and broker_settings_check. Read values that have no parsed field with the getters of
  * common/base/config.h. */
-#ifndef BROKER_CONFIG_BROKER_CONFIG_H
-#define BROKER_CONFIG_BROKER_CONFIG_H
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/config/endpoints.h"
-#include "common/base/arena.h"
-#include "common/base/err.h"
-#include "common/base/buf.h"
 #include "common/base/config.h"
 
 /* Maximum lengths of `listeners`, and of the voter and bootstrap server lists. */
@@ -267,5 +259,3 @@ enum err topic_settings_check(const struct topic_settings *settings, struct err_
  * default. The string is valid until the next broker_settings_check() or
  * broker_settings_refresh(). */
 const char *topic_setting_default(const struct broker_settings *bs, const char *name);
-
-#endif

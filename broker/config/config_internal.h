@@ -1,12 +1,8 @@
 /* Declarations private to the config module. */
-#ifndef BROKER_CONFIG_CONFIG_INTERNAL_H
-#define BROKER_CONFIG_CONFIG_INTERNAL_H
-
-#include <string.h>
+#pragma once
 
 #include "broker/config/config_loader.h"
 #include "broker/config/group_config.h"
-#include "common/base/str.h"
 #include "common/sasl/mechanism.h"
 
 #define JAAS_FILE_SETTING "java.security.auth.login.config"
@@ -75,5 +71,3 @@ const struct topic_synonym *topic_synonyms(const char *name);
  * setting. */
 const struct topic_synonym *broker_synonyms(const char *name);
 void topic_defaults_free(struct broker_settings *bs);
-
-#endif

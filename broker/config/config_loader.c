@@ -1,14 +1,9 @@
 #include "broker/config/config_loader.h"
 
-#include <stdio.h>
-#include <string.h>
-#include <strings.h>
-
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
 #include "broker/config/sasl_config.h"
 #include "common/base/ini.h"
-#include "common/base/mem.h"
 #include "common/base/properties.h"
 #include "common/jvm/jvm_options.h"
 #include "common/providers/config_providers.h"

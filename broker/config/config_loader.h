@@ -4,8 +4,7 @@
  * entry replaces an earlier one -> resolve ${...} variables -> parse the values -> read the JAAS
  * file -> check the constraints between settings.
  * Failure modes: loading continues after a mistake, so that one run reports all of them. */
-#ifndef BROKER_CONFIG_CONFIG_LOADER_H
-#define BROKER_CONFIG_CONFIG_LOADER_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 
@@ -67,5 +66,3 @@ bool broker_settings_load(struct broker_settings *bs, const struct config_source
 /* Appends a "NAME=VALUE  # SOURCE" line for each static setting of the checked `bs`, with passwords
  * hidden. The settings that have their default value come last. */
 void broker_settings_print(const struct broker_settings *bs, struct bytes *out);
-
-#endif

@@ -1,10 +1,5 @@
 /* Collects the errors and warnings of a configuration. */
-#include <stdarg.h>
-#include <stdio.h>
-
 #include "broker/config/config_internal.h"
-#include "common/base/arrays.h"
-#include "common/base/mem.h"
 
 void config_report_add(struct config_report *report, enum config_severity severity, const char *fmt,
                        ...)

@@ -1,12 +1,6 @@
 /* Matches cordoned.log.dirs against the log directories. */
 #include "broker/config/cordoned_dirs.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/arrays.h"
-#include "common/base/mem.h"
-
 static size_t length_without_slashes(const char *path)
 {
     size_t length = strlen(path);

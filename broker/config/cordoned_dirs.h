@@ -1,6 +1,5 @@
 /* cordoned.log.dirs (KIP-1066) lists the log directories that receive no new replicas. */
-#ifndef BROKER_CONFIG_CORDONED_DIRS_H
-#define BROKER_CONFIG_CORDONED_DIRS_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 
@@ -10,5 +9,3 @@ bool cordoned_dirs_contain(const struct broker_settings *bs, const char *path);
 /* Returns ERR_INVALID unless `cordoned` is "*" alone or has only entries of `log_dirs`. */
 enum err cordoned_dirs_check(struct setting_list cordoned, struct setting_list log_dirs,
                              struct err_text *text);
-
-#endif

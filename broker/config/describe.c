@@ -1,9 +1,6 @@
 /* Values, sources and synonyms of settings for DescribeConfigs and CreateTopics (KIP-226). */
-#include "broker/config/broker_config.h"
-
 #include "broker/config/config_internal.h"
 #include "broker/config/subscription_config.h"
-#include "common/base/assert.h"
 
 static int8_t kafka_type(enum setting_type type)
 {

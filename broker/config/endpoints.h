@@ -1,13 +1,7 @@
 /* Parsers for listeners (NAME://HOST:PORT), voters (ID@HOST:PORT) and the security protocol map
  * (NAME:PROTOCOL). IPv6 hosts are written in brackets. Host names are not resolved. */
-#ifndef BROKER_CONFIG_ENDPOINTS_H
-#define BROKER_CONFIG_ENDPOINTS_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/err.h"
 #include "common/base/config.h"
 
 /* Kafka's ids of SecurityProtocol. */
@@ -88,5 +82,3 @@ enum err address_limit_find(const char *limits, const char *address, int32_t *ou
 
 /* Splits "HOST:PORT" or "[HOST]:PORT"; false if malformed. An empty host is allowed. */
 bool host_port_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t *port);
-
-#endif

@@ -1,13 +1,10 @@
 /* Reads settings from environment variables, by the conventions of the apache/kafka container image
  * (KIP-975). Bitnami's prefix KAFKA_CFG_ is accepted too.
  * Source: the image's `configure` script, and KafkaDockerWrapper in Apache Kafka 4.4.0. */
-#include <ctype.h>
 #include <fnmatch.h>
-#include <string.h>
 
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
-#include "common/base/arrays.h"
 #include "common/base/properties.h"
 #include "common/jvm/jvm_options.h"
 #include "common/sasl/jaas_variables.h"

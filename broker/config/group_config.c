@@ -1,11 +1,6 @@
 #include "broker/config/group_config.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "broker/config/config_internal.h"
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
 #include "common/base/iso_duration.h"
 
 #define BROKER_PREFIX "group."

@@ -4,8 +4,7 @@
  * "group.". An override outside this broker's group.*.min.* and group.*.max.* limits takes effect
  * as the nearest limit, and one that cannot be parsed is ignored. Every function takes a NULL
  * `override_of` to mean no overrides. */
-#ifndef BROKER_CONFIG_GROUP_CONFIG_H
-#define BROKER_CONFIG_GROUP_CONFIG_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 
@@ -76,5 +75,3 @@ void group_configs_describe(const struct broker_settings *bs, config_override_of
 /* Returns the static short name of a built-in assignor of `protocol`, given its short name or its
  * Java class. Returns NULL for any other name. */
 const char *group_assignor_name(enum heartbeat_protocol protocol, const char *configured);
-
-#endif

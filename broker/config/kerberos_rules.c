@@ -1,9 +1,6 @@
 #include "broker/config/kerberos_rules.h"
 
-#include <stdlib.h>
-
 #include "broker/config/config_internal.h"
-#include "common/base/mem.h"
 #include "common/regex/java_regex.h"
 
 #define DIGITS "0123456789"

@@ -9,8 +9,7 @@
  * FORMAT makes a name from $0, the realm, and the components $1 and $2. If PATTERN matches all of
  * that name, the substitution is made, and L or U changes the case. The first rule that applies
  * decides, and fails if its result contains "/" or "@". Any thread may call these functions. */
-#ifndef BROKER_CONFIG_KERBEROS_RULES_H
-#define BROKER_CONFIG_KERBEROS_RULES_H
+#pragma once
 
 #include "common/base/config.h"
 
@@ -21,5 +20,3 @@ enum err kerberos_rules_check(struct setting_list rules, struct err_text *text);
 /* Returns the user name, which the caller frees, or NULL with the cause in `text`. */
 char *kerberos_rules_apply(struct setting_list rules, const char *default_realm,
                            const char *principal, struct err_text *text);
-
-#endif

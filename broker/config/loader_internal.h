@@ -1,6 +1,5 @@
 /* The state that the stages of broker_settings_load() share. */
-#ifndef BROKER_CONFIG_LOADER_INTERNAL_H
-#define BROKER_CONFIG_LOADER_INTERNAL_H
+#pragma once
 
 #include "broker/config/config_loader.h"
 
@@ -57,5 +56,3 @@ const char *leniency_adjust(struct config_loader *loader, const struct config_en
 void loader_report_unknown(struct config_loader *loader, const struct config_entry *entry);
 /* Checks that the files which the rsm.config.* settings name can be read. */
 void loader_check_remote_storage_files(struct config_loader *loader);
-
-#endif

@@ -1,8 +1,5 @@
 #include "broker/config/metrics_config.h"
 
-#include <string.h>
-#include <strings.h>
-
 #include "broker/config/sasl_config.h"
 
 #define USERS_SETTING "listener.name.metrics.plain.sasl.jaas.config"

@@ -1,7 +1,6 @@
 /* The security settings of the metrics endpoint. Once metrics.security.protocol secures it, it
  * reads them like a listener with the name METRICS_LISTENER. */
-#ifndef BROKER_CONFIG_METRICS_CONFIG_H
-#define BROKER_CONFIG_METRICS_CONFIG_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 
@@ -14,5 +13,3 @@ bool metrics_config_is_listener(const struct broker_settings *bs, const char *li
 /* Returns ERR_INVALID if the endpoint has no users, or would not use those that it has. The
  * listeners must have been parsed. */
 enum err metrics_config_check(const struct broker_settings *bs, struct err_text *text);
-
-#endif

@@ -1,9 +1,6 @@
 /* Normalizes the text of a config value to the form that Kafka reports in DescribeConfigs, for
  * example "TRUE" to "true". */
-#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #include "broker/config/config_internal.h"
 

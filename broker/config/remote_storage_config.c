@@ -1,8 +1,5 @@
 #include "broker/config/remote_storage_config.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
 

@@ -1,8 +1,7 @@
 /* The rsm.config.* settings, which select and configure the object store of tiered storage.
  *
  * Source: the settings of Aiven's tiered-storage-for-apache-kafka 1.1. */
-#ifndef BROKER_CONFIG_REMOTE_STORAGE_CONFIG_H
-#define BROKER_CONFIG_REMOTE_STORAGE_CONFIG_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "broker/env/object_store.h"
@@ -28,5 +27,3 @@ struct remote_storage_config {
 /* Returns the parsed settings. Requires remote.log.storage.system.enable=true on a broker, and a
  * successful broker_settings_check(). */
 struct remote_storage_config remote_storage_config_get(const struct broker_settings *bs);
-
-#endif

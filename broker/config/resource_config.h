@@ -1,6 +1,5 @@
 /* The kinds of resource, other than brokers, whose configs are stored in the metadata log. */
-#ifndef BROKER_CONFIG_RESOURCE_CONFIG_H
-#define BROKER_CONFIG_RESOURCE_CONFIG_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 
@@ -22,5 +21,3 @@ struct resource_config {
 /* `type` is Kafka's ConfigResource.Type code. Returns NULL for brokers, loggers and unknown codes.
  */
 const struct resource_config *resource_config_of(int type);
-
-#endif

@@ -1,12 +1,7 @@
 #include "broker/config/sasl_config.h"
 
-#include <ctype.h>
-#include <stdio.h>
-#include <strings.h>
-
 #include "broker/config/config_internal.h"
 #include "broker/config/kerberos_rules.h"
-#include "common/base/arrays.h"
 
 static const char jaas_setting[] = "sasl.jaas.config";
 static const char mechanisms_setting[] = "sasl.enabled.mechanisms";

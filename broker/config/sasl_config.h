@@ -1,6 +1,5 @@
 /* Reads and validates the SASL settings of listeners and of connections to other nodes. */
-#ifndef BROKER_CONFIG_SASL_CONFIG_H
-#define BROKER_CONFIG_SASL_CONFIG_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "common/sasl/kerberos_login.h"
@@ -59,5 +58,3 @@ struct oauth_config sasl_oauth_config(const struct broker_settings *bs, const ch
  * value of a setting that has no rule here. */
 enum err sasl_check_value(const struct setting_def *def, const char *name,
                           const struct setting_value *value, bool dynamic, struct err_text *text);
-
-#endif

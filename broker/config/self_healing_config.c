@@ -1,7 +1,5 @@
 #include "broker/config/self_healing_config.h"
 
-#include <string.h>
-
 #include "broker/config/settings_table_macros.h"
 #include "broker/config/settings_tables.h"
 

@@ -1,6 +1,5 @@
 /* The self.healing.* settings. */
-#ifndef BROKER_CONFIG_SELF_HEALING_CONFIG_H
-#define BROKER_CONFIG_SELF_HEALING_CONFIG_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "common/wire/self_healing.h"
@@ -19,5 +18,3 @@ struct self_healing_config {
  * the row STORED_KEY_NEW_CLUSTER, which decides the default of rebuild_mode. */
 struct self_healing_config self_healing_config_resolve(const struct broker_settings *bs,
                                                        bool is_new_cluster);
-
-#endif

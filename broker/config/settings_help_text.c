@@ -1,9 +1,6 @@
 /* Generates --help=settings and the settings sections of the manual page from the tables. */
 #include "broker/config/broker_config.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "common/base/manpage_generator.h"
 
 enum { HELP_INDENT = 4 };

@@ -8,8 +8,7 @@
  *                        Reclassify a feature's settings when implementing the feature.
  *   UNSUPPORTED(reason)  A value other than the default asks for security, a policy, a limit or a
  *                        data guarantee that the broker would not provide, and is rejected. */
-#ifndef BROKER_CONFIG_SETTINGS_TABLE_MACROS_H
-#define BROKER_CONFIG_SETTINGS_TABLE_MACROS_H
+#pragma once
 
 #include "common/base/config.h"
 
@@ -56,5 +55,3 @@ enum {
     {                                                                                              \
         .name = NULL                                                                               \
     }
-
-#endif

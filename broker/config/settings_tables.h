@@ -1,6 +1,5 @@
 /* The tables of setting definitions. Each ends with a row whose name is NULL. */
-#ifndef BROKER_CONFIG_SETTINGS_TABLES_H
-#define BROKER_CONFIG_SETTINGS_TABLES_H
+#pragma once
 
 #include "common/base/config.h"
 
@@ -15,5 +14,3 @@ extern const struct setting_def table_self_healing[];
 extern const struct setting_def table_server[];
 extern const struct setting_def table_subscription[];
 extern const struct setting_def table_topic[];
-
-#endif

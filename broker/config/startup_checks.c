@@ -3,20 +3,10 @@
  * Happy path: single values -> node id and roles -> listeners -> voters -> advertised listeners ->
  * directories -> timeouts -> topic defaults. Each step uses the fields of the earlier ones.
  * Failure modes: after an error the settings may only be freed, or changed and checked again. */
-#include "broker/config/broker_config.h"
-
-#include <inttypes.h>
-#include <stdio.h>
-#include <strings.h>
-
 #include "broker/config/config_internal.h"
 #include "broker/config/metrics_config.h"
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/tiered_topic_config.h"
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/buf.h"
-#include "common/base/mem.h"
 
 /* Prefixes the error message with the place where the setting was set (such as file and line) and
  * the setting's name. Always returns ERR_INVALID. */

@@ -1,7 +1,6 @@
 /* The settings of client metrics subscriptions (KIP-714; Kafka's ClientMetricsConfigs). These
  * functions read only constant data, so they may run on any thread. */
-#ifndef BROKER_CONFIG_SUBSCRIPTION_CONFIG_H
-#define BROKER_CONFIG_SUBSCRIPTION_CONFIG_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 
@@ -38,5 +37,3 @@ enum err subscription_setting_check(const struct broker_settings *bs, const char
                                     const char *value, struct err_text *text);
 void subscription_configs_describe(const struct broker_settings *bs, config_override_of override_of,
                                    void *ctx, const struct config_visitor *visitor);
-
-#endif

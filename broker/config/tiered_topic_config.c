@@ -1,7 +1,5 @@
 #include "broker/config/tiered_topic_config.h"
 
-#include <inttypes.h>
-
 enum { NO_LIMIT = -1, SAME_AS_TOTAL = -2 };
 
 /* The limits of a topic in one unit, which is also the end of their settings' names. */

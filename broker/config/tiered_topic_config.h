@@ -1,8 +1,7 @@
 /* The constraints between the settings of a tiered topic (KIP-405, KIP-950).
  *
  * Source: Kafka's LogConfig.validateTopicLogConfigValues. */
-#ifndef BROKER_CONFIG_TIERED_TOPIC_CONFIG_H
-#define BROKER_CONFIG_TIERED_TOPIC_CONFIG_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 
@@ -19,5 +18,3 @@ enum err tiered_topic_config_check_change(const struct topic_settings *before,
 /* Checks the local retention in the broker's defaults, if tiered storage is enabled. */
 enum err tiered_topic_config_check_defaults(const struct broker_settings *bs,
                                             struct err_text *text);
-
-#endif

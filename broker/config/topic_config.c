@@ -1,13 +1,6 @@
 /* Resolves a topic's effective settings. A topic-level override takes precedence over the
  * corresponding broker setting, which takes precedence over the built-in default. */
-#include "broker/config/broker_config.h"
-
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "broker/config/config_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { MS_PER_MINUTE = 60 * 1000, MS_PER_HOUR = 60 * MS_PER_MINUTE };
 

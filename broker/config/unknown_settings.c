@@ -1,7 +1,6 @@
 /* Reports unknown names in the sources where Kafka tolerates them. */
 #include "broker/config/config_internal.h"
 #include "broker/config/loader_internal.h"
-#include "common/base/arrays.h"
 
 enum { TYPO_EDITS_MAX = 2 };
 

@@ -2,15 +2,9 @@
  *
  * tests/lint/checks_settings.py skips this file when it looks for the code that implements each
  * setting. */
-#include "broker/config/broker_config.h"
-
-#include <stdlib.h>
-
 #include "broker/config/config_internal.h"
 #include "broker/config/sasl_config.h"
 #include "broker/config/subscription_config.h"
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
 #include "common/base/utf8.h"
 #include "common/sasl/secret_text.h"
 #include "common/providers/config_providers.h"

@@ -9,12 +9,8 @@
  */
 #include "broker/connections/client_authentication.h"
 
-#include <string.h>
-
 #include "broker/security/jwks_cache.h"
 #include "broker/security/sasl_server.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum {
     AUTHENTICATION_TIMEOUT_MS = 30000,

@@ -1,8 +1,7 @@
 /* SASL authentication of an accepted connection (KIP-43, KIP-152 and KIP-368). It corresponds to
  * Kafka's SaslServerAuthenticator. On a listener without SASL, these functions permit everything.
  */
-#ifndef BROKER_CONNECTIONS_CLIENT_AUTHENTICATION_H
-#define BROKER_CONNECTIONS_CLIENT_AUTHENTICATION_H
+#pragma once
 
 #include "broker/connections/client_connection.h"
 
@@ -28,5 +27,3 @@ bool authentication_has_failed(const struct conn *conn);
 bool authentication_is_incomplete(const struct conn *conn);
 /* Returns the monotonic time at which the connection's session expires, or INT64_MAX. */
 int64_t authentication_session_end_ms(const struct conn *conn);
-
-#endif

@@ -2,9 +2,6 @@
  * measured every second, and at once if an account seems to be at its limit. */
 #include "broker/connections/client_backlog.h"
 
-#include <stdlib.h>
-#include <sys/param.h>
-
 #include "broker/api/fetch.h"
 #include "broker/memory/budget.h"
 #include "broker/connections/client_connection.h"

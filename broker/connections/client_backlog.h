@@ -8,8 +8,7 @@
  *
  * Before that point, an account that uses half of its share is slowed down, so that a busy client
  * which does read its responses keeps its connections. */
-#ifndef BROKER_CONNECTIONS_CLIENT_BACKLOG_H
-#define BROKER_CONNECTIONS_CLIENT_BACKLOG_H
+#pragma once
 
 #include "broker/api/api.h"
 
@@ -52,5 +51,3 @@ void client_backlog_set_input(struct conn *conn, int64_t bytes);
 /* Call these when `request` has its response, and just before that enters the send queue. */
 void client_backlog_on_response(struct conn *conn, const struct request *request);
 void client_backlog_on_send(struct conn *conn, const struct request *request);
-
-#endif

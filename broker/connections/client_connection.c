@@ -8,8 +8,6 @@
  * connection. Only ApiVersions responds to an unknown version (KIP-511). Reading pauses while a
  * request waits for its turn, or while a connection has CONN_REQUESTS_MAX pending requests,
  * CONN_INPUT_MAX bytes of them, or more than CONN_OUTPUT_MAX bytes of unsent responses. */
-#include <string.h>
-
 #include "broker/api/fetch.h"
 #include "broker/api/frame_inspectors.h"
 #include "broker/api/request_metrics.h"
@@ -18,8 +16,6 @@
 #include "broker/connections/network_offload.h"
 #include "broker/connections/client_connection.h"
 #include "broker/share/share.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum {
     /* This many requests of an acks=0 producer, which has no limit of its own, can share a sync. */

@@ -1,6 +1,5 @@
 /* An accepted connection. This header is private to broker/connections. */
-#ifndef BROKER_CONNECTIONS_CLIENT_CONNECTION_H
-#define BROKER_CONNECTIONS_CLIENT_CONNECTION_H
+#pragma once
 
 #include "broker/connections/connection_limits.h"
 #include "broker/connections/connection_metrics.h"
@@ -66,5 +65,3 @@ void conn_discard(struct conn *conn);
 void conn_mark_used(struct conn *conn);
 /* Replaces the connection's principal and account. Takes over the reference to `principal`. */
 void conn_set_principal(struct conn *conn, struct principal *principal);
-
-#endif

@@ -1,10 +1,7 @@
 #include "broker/connections/connection_limits.h"
 
-#include <string.h>
-
 #include "broker/connections/client_connection.h"
 #include "broker/connections/host_limits.h"
-#include "common/base/assert.h"
 #include "common/base/hash.h"
 
 enum {

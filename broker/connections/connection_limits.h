@@ -1,7 +1,6 @@
 /* Limits the number of connections per node, listener and address (KIP-402; Kafka's
  * ConnectionQuotas). As in Kafka, broker and controller listeners are counted separately. */
-#ifndef BROKER_CONNECTIONS_CONNECTION_LIMITS_H
-#define BROKER_CONNECTIONS_CONNECTION_LIMITS_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -43,5 +42,3 @@ int64_t connection_limits_bytes(const struct node_listener *listener);
 /* Returns false, and logs why, if a connection that has just authenticated must be closed because
  * its principal's connections use too much memory. */
 bool connection_limits_admit_principal(const struct conn *conn);
-
-#endif

@@ -1,7 +1,5 @@
 #include "broker/connections/connection_metrics.h"
 
-#include <string.h>
-
 #include "broker/connections/client_connection.h"
 
 void connection_metrics_enqueue(struct conn *conn)

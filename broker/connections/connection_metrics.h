@@ -1,6 +1,5 @@
 /* Keeps the queue sizes of struct socket_server and the software counts of struct node_listener. */
-#ifndef BROKER_CONNECTIONS_CONNECTION_METRICS_H
-#define BROKER_CONNECTIONS_CONNECTION_METRICS_H
+#pragma once
 
 #include "broker/api/api.h"
 
@@ -22,5 +21,3 @@ void connection_metrics_set_response_queued(struct conn *conn, struct request *r
 /* Counts the connection under the software in conn->counted_as. */
 void connection_metrics_update_software(struct conn *conn);
 void connection_metrics_detach(struct conn *conn);
-
-#endif

@@ -1,8 +1,6 @@
 /* Limits the rate of new client connections (KIP-612; Kafka's ConnectionQuotas). Over the rate of
  * the listener or the broker, they wait to be accepted. Over the quota of its address, a connection
  * waits for up to a second, and is closed if it would have to wait longer. */
-#include <string.h>
-
 #include "broker/connections/client_connection.h"
 
 enum { MAX_DELAY_MS = 1000, WINDOW_MS = 1000 };

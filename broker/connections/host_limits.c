@@ -4,11 +4,8 @@
  * the limit of every other address. */
 #include "broker/connections/host_limits.h"
 
-#include <string.h>
-
 #include "broker/config/endpoints.h"
 #include "broker/env/http.h"
-#include "common/base/mem.h"
 
 enum { ACCEPT_WAIT_MS = 2000, RETRY_MS = 30000, ADDRESSES_MAX = 16 };
 

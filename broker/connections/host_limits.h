@@ -1,7 +1,6 @@
 /* Resolves the host names in max.connections.per.ip.overrides. As in Kafka's ConnectionQuotas, a
  * name is resolved once for each value of the setting. Event-loop thread only. */
-#ifndef BROKER_CONNECTIONS_HOST_LIMITS_H
-#define BROKER_CONNECTIONS_HOST_LIMITS_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -19,5 +18,3 @@ const char *host_limits_resolved(const struct host_limits *limits);
 bool host_limits_stop(struct host_limits *limits, void (*stopped)(void *ctx), void *ctx);
 /* This function and the previous one accept NULL. */
 void host_limits_free(struct host_limits *limits);
-
-#endif

@@ -1,7 +1,6 @@
 /* Applies the TLS settings to the node's listeners, and identifies clients by their certificates.
  */
-#ifndef BROKER_CONNECTIONS_LISTENER_TLS_H
-#define BROKER_CONNECTIONS_LISTENER_TLS_H
+#pragma once
 
 #include "broker/env/tls.h"
 
@@ -24,5 +23,3 @@ void listener_tls_free(struct node_listener *listener);
 bool listener_tls_authenticate(struct conn *conn);
 /* Logs a rate-limited warning about a failed handshake. */
 void listener_tls_log_failure(const struct conn *conn, const char *why);
-
-#endif

@@ -1,7 +1,5 @@
 #include "broker/connections/network_offload.h"
 
-#include <string.h>
-
 #include "broker/api/frame_inspectors.h"
 #include "broker/memory/budget.h"
 #include "broker/connections/client_connection.h"

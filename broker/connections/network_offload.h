@@ -1,6 +1,5 @@
 /* Applies num.network.threads: decides which connections may use network threads. */
-#ifndef BROKER_CONNECTIONS_NETWORK_OFFLOAD_H
-#define BROKER_CONNECTIONS_NETWORK_OFFLOAD_H
+#pragma once
 
 #include "broker/env/offload.h"
 
@@ -13,5 +12,3 @@ void network_offload_configure(const struct socket_server *server);
 void network_offload_accepted(const struct node_listener *listener, env_conn conn);
 /* Does the same for a follower's connection to a leader. `ctx` is the socket server. */
 void network_offload_fetcher(void *ctx, env_conn conn, int16_t fetch_version);
-
-#endif

@@ -12,8 +12,7 @@
  *
  * Other requests must not wait for memory that is held for a time of the client's choosing, so that
  * memory is charged as a backlog instead (client_backlog.h). */
-#ifndef BROKER_CONNECTIONS_REQUEST_MEMORY_H
-#define BROKER_CONNECTIONS_REQUEST_MEMORY_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/memory/account.h"
@@ -67,5 +66,3 @@ int64_t request_memory_measure_backlog(struct conn *conn);
 bool request_memory_is_waiting(const struct conn *conn);
 /* Returns true if an incomplete request holds memory that other requests may need. */
 bool request_memory_is_reserved(const struct conn *conn);
-
-#endif

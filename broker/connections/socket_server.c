@@ -1,8 +1,5 @@
 #include "broker/connections/socket_server.h"
 
-#include <stdio.h>
-#include <strings.h>
-
 #include "broker/connections/client_connection.h"
 #include "broker/connections/host_limits.h"
 #include "broker/connections/network_offload.h"

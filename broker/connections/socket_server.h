@@ -1,7 +1,6 @@
 /* The node's listeners and accepted connections. Event-loop thread only. Source: Kafka's
  * SocketServer. */
-#ifndef BROKER_CONNECTIONS_SOCKET_SERVER_H
-#define BROKER_CONNECTIONS_SOCKET_SERVER_H
+#pragma once
 
 #include "broker/api/api.h"
 #include "broker/connections/client_backlog.h"
@@ -92,5 +91,3 @@ void socket_server_serve(struct socket_server *server);
 void socket_server_close(struct socket_server *server);
 /* Frees the connections and cancels their requests, without closing any socket. */
 void socket_server_free(struct socket_server *server);
-
-#endif

@@ -3,12 +3,9 @@
  * Creating an ACL that exists succeeds without a record. An invalid ACL or filter fails only its
  * own element. Every filter reports all of its matches, even if an earlier filter matched them too.
  */
-#include <string.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "common/acl/acl_index.h"
-#include "common/wire/messages.h"
 
 #define NO_AUTHORIZER                                                                              \
     "the active controller has no authorizer; set authorizer.class.name on every node"

@@ -1,9 +1,6 @@
 /* IncrementalAlterConfigs (KIP-339), and AlterConfigs, which replaces all settings of a resource.
  * Each resource succeeds or fails as a whole. Errors take precedence as in Kafka: a malformed
  * request, then an invalid value, then a missing topic. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/controller/broker_failover.h"
 #include "common/wire/messages.h"
 #include "common/wire/string_codec.h"

@@ -16,8 +16,6 @@
  * A leader whose disk is full hands over leadership by proposing an ISR without itself; the first
  * member becomes the leader. Apache Kafka rejects such a request. A leader that its followers
  * cannot reach lets the controller choose (reachability.c). */
-#include <inttypes.h>
-
 #include "broker/controller/broker_failover.h"
 #include "common/wire/messages.h"
 

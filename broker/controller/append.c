@@ -1,9 +1,6 @@
 /* Applies metadata records to the controller's image and appends them to the metadata log. */
-#include <inttypes.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/metrics/counters.h"
-#include "common/wire/messages.h"
 
 const struct logger *controller_logger(const struct controller *controller)
 {

@@ -9,11 +9,8 @@
  * (INVALID_REQUEST). It fails with KAFKA_STORAGE_ERROR if the sender was the last in-sync replica
  * and has lost the original directory, because it would become leader with an empty log. Kafka's
  * controller accepts that assignment. */
-#include <inttypes.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/held_topics.h"
-#include "common/wire/messages.h"
 
 typedef __typeof__(((struct assign_replicas_to_dirs_request *)0)
                        ->directories.items[0]) requested_directory;

@@ -1,10 +1,7 @@
 /* Writes the feature levels and users of a new cluster, in one metadata transaction (KIP-868). */
-#include <string.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
-#include "common/wire/messages.h"
 
 static void abort_open_transaction(const struct controller *controller, struct record_list *records)
 {

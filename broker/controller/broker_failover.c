@@ -15,8 +15,6 @@
  *
  * Failure modes: if the controller fails midway, each record is valid by itself, and the cause
  * remains. The next controller finds the expired session, or gets the request again. */
-#include <inttypes.h>
-
 #include "broker/controller/broker_failover.h"
 
 enum { ELECTION_BUSY_RETRY_MS = 10 };

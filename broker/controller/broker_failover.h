@@ -1,7 +1,6 @@
 /* Changes to all partitions of a broker, or to all leaderless partitions. Private to the controller
  * module; broker_failover.c explains the order of the records. */
-#ifndef BROKER_CONTROLLER_BROKER_FAILOVER_H
-#define BROKER_CONTROLLER_BROKER_FAILOVER_H
+#pragma once
 
 #include "broker/controller/controller_internal.h"
 
@@ -49,5 +48,3 @@ bool failover_elect_leaderless(struct controller *controller);
  * advance again, so its ELR members may no longer have all committed records. */
 void failover_clear_unsafe_elrs(struct controller *controller, const struct image *next_image,
                                 struct record_list *records);
-
-#endif

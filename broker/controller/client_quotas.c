@@ -4,11 +4,9 @@
  * twice is not changed, and gets a single INVALID_REQUEST result. */
 #include <arpa/inet.h>
 #include <math.h>
-#include <string.h>
 
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
-#include "common/wire/messages.h"
 
 struct alteration {
     const struct alter_client_quotas_request_entry *entry;

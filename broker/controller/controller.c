@@ -1,7 +1,5 @@
 #include "broker/controller/controller.h"
 
-#include <inttypes.h>
-
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/healing/healing.h"

@@ -10,17 +10,10 @@
  * quorum events arrive through controller_committed, controller_activate and controller_deactivate.
  * All functions run on the event-loop thread. A call's `done` callback is always deferred to a
  * later event-loop iteration. */
-#ifndef BROKER_CONTROLLER_CONTROLLER_H
-#define BROKER_CONTROLLER_CONTROLLER_H
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
-#include "common/base/arena.h"
-#include "common/base/err.h"
 #include "common/base/list.h"
 #include "common/wire/request_response.h"
 
@@ -214,5 +207,3 @@ bool controller_active(const struct controller *controller);
 /* Returns the latest image, which includes uncommitted records while the controller is active. It
  * is valid until the next call into the controller. */
 const struct image *controller_image(const struct controller *controller);
-
-#endif

@@ -7,8 +7,7 @@
  * 2. the handlers and the timers;
  * 3. broker_failover.c, then partition_change.c, then its rules, such as eligible_leaders.c;
  * 4. task.c, session.c and election.c, then append.c, evidence.c and image_queries.c. */
-#ifndef BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
-#define BROKER_CONTROLLER_CONTROLLER_INTERNAL_H
+#pragma once
 
 #include "broker/controller/controller.h"
 #include "broker/controller/disk_usage.h"
@@ -19,8 +18,6 @@
 #include "broker/metadata/copy_on_write_map.h"
 #include "broker/metadata/image_slices.h"
 #include "broker/metadata/record_serde.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/wire.h"
 
@@ -584,5 +581,3 @@ HANDLERS(list_partition_reassignments);
  * THROTTLING_QUOTA_EXCEEDED with a message in `text`. */
 int16_t mutation_quota_charge(const struct api_call *call, int32_t partitions,
                               struct err_text *text);
-
-#endif

@@ -1,9 +1,6 @@
 #include "broker/controller/cordons.h"
 
-#include <string.h>
-
 #include "broker/controller/controller_internal.h"
-#include "common/wire/messages.h"
 
 static bool all_dirs_cordoned(const struct image_broker *broker)
 {

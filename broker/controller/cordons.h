@@ -3,8 +3,7 @@
  *
  * A drain cordons all directories of its broker in the registration only. cordoned.log.dirs is
  * never written, so the operator's own cordons apply again when the drain's row is deleted. */
-#ifndef BROKER_CONTROLLER_CORDONS_H
-#define BROKER_CONTROLLER_CORDONS_H
+#pragma once
 
 #include "broker/controller/disk_usage.h"
 #include "broker/metadata/stored_tables.h"
@@ -19,5 +18,3 @@ int32_t cordons_update(const struct image *image, const struct image_broker *bro
  * the broker, they remain until its next heartbeat. */
 void cordons_lift_drain(const struct image *image, const struct disk_usage *usage,
                         int32_t broker_id, struct record_list *records);
-
-#endif

@@ -1,10 +1,7 @@
 /* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
-#include <inttypes.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/cordons.h"
 #include "broker/metadata/internal_topics.h"
-#include "common/wire/messages.h"
 
 bool manual_replicas_valid(const struct image *image, const struct image_partition *current,
                            const int32_t *replicas, int32_t count, int32_t replication_factor,

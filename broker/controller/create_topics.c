@@ -1,11 +1,7 @@
 /* CreateTopics. Each topic succeeds or fails independently, and all successful topics are written
  * in one batch. */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/topic_collisions.h"
-#include "common/wire/messages.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
 

@@ -6,13 +6,9 @@
  * it expires, and the next periodic check removes it.
  *
  * Failure modes: a rejected request changes nothing. No log line contains an HMAC. */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/token_index.h"
 #include "common/sasl/delegation_token.h"
-#include "common/wire/messages.h"
 #include "common/wire/principal_text.h"
 
 enum {

@@ -14,10 +14,6 @@
  * - The tables fill up. The principals that hold the most lose their oldest topics. */
 #include "broker/controller/deleted_topics.h"
 
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/config/broker_config.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/internal_topics.h"

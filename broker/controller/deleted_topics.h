@@ -1,6 +1,5 @@
 /* The controller's part of undoing a topic's deletion. The rows are in metadata/held_topics.h. */
-#ifndef BROKER_CONTROLLER_DELETED_TOPICS_H
-#define BROKER_CONTROLLER_DELETED_TOPICS_H
+#pragma once
 
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/held_topics.h"
@@ -33,5 +32,3 @@ void list_deleted_topics_reject(struct api_call *call, int16_t error, const char
 void alter_deleted_topic_handle(struct controller *controller, struct api_call *call,
                                 struct record_list *records);
 void alter_deleted_topic_reject(struct api_call *call, int16_t error, const char *message);
-
-#endif

@@ -2,10 +2,7 @@
  * heartbeat does no harm. A broker that restarts begins again. */
 #include "broker/controller/disk_usage.h"
 
-#include <string.h>
-
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 
 struct usage_entry {
     int32_t broker_id;

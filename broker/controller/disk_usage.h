@@ -6,8 +6,7 @@
  * moves. The sizes of all replicas are collected on demand, one slice per heartbeat.
  *
  * Event-loop thread only, except for the replica_sizes functions. */
-#ifndef BROKER_CONTROLLER_DISK_USAGE_H
-#define BROKER_CONTROLLER_DISK_USAGE_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "common/wire/messages.h"
@@ -77,5 +76,3 @@ int64_t replica_sizes_find(const struct replica_sizes *sizes, const struct uuid 
 int32_t replica_sizes_count(const struct replica_sizes *sizes, const struct uuid *topic_id,
                             int32_t partition);
 void replica_sizes_free(struct replica_sizes *sizes);
-
-#endif

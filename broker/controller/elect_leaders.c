@@ -1,11 +1,7 @@
 /* ElectLeaders (KIP-183, KIP-460). A preferred election moves leadership to the first replica. An
  * unclean election gives a leaderless partition its most complete live replica as the leader, and
  * may lose data. It first waits a few seconds for missing log positions (unclean_recovery.c). */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/controller/controller_internal.h"
-#include "common/wire/messages.h"
 
 /* The ElectionType values of the protocol. */
 enum { TYPE_PREFERRED = 0, TYPE_UNCLEAN = 1 };

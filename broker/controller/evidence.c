@@ -1,7 +1,6 @@
 #include "broker/controller/evidence.h"
 
 #include "broker/controller/controller.h"
-#include "common/base/mem.h"
 
 void evidence_add(struct evidence *evidence, struct fault_report report)
 {

@@ -1,8 +1,7 @@
 /* The active controller's evidence that a broker, one of its disks or one of its links has failed,
  * and the one function that judges it. The detectors only add and withdraw reports. Evidence is not
  * stored in the metadata log; a new controller has it after one round of heartbeats. */
-#ifndef BROKER_CONTROLLER_EVIDENCE_H
-#define BROKER_CONTROLLER_EVIDENCE_H
+#pragma once
 
 #include "broker/metadata/image.h"
 
@@ -59,5 +58,3 @@ bool evidence_withdraw(struct evidence *evidence, int32_t reporter);
  */
 unsigned evidence_judge(const struct evidence *evidence, const struct image_broker *broker,
                         const struct evidence_observer *observer, struct evidence_scope scope);
-
-#endif

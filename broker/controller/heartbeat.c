@@ -4,8 +4,6 @@
  * each broker a full timeout, unless the quorum has already found that node unresponsive
  * (controller_broker_unresponsive). This speeds up failover when the previous controller's node
  * hangs while it also leads partitions. */
-#include <inttypes.h>
-
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/cordons.h"
 #include "broker/controller/deleted_topics.h"

@@ -4,8 +4,6 @@
  * A preferred replica that is inactive, out of sync, unresponsive, on a hung disk or unreachable
  * for a follower is skipped until the next check. As in Kafka's KRaft controller, there is no
  * minimum imbalance threshold. */
-#include <inttypes.h>
-
 #include "broker/controller/controller_internal.h"
 
 enum { SLICES_PER_BATCH = 2, NEXT_BATCH_DELAY_MS = 10 };

@@ -1,9 +1,5 @@
 #include "broker/controller/mixed_cluster.h"
 
-#include <string.h>
-
-#include "common/base/arrays.h"
-
 struct search {
     int16_t level;
     int32_t found_id;

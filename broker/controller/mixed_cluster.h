@@ -3,8 +3,7 @@
  * A node lists a private feature in its registration. Every kind of controller stores that list, so
  * it is known for a dead node and after a failover. The feature is never finalized, because other
  * software could then not join the cluster. */
-#ifndef BROKER_CONTROLLER_MIXED_CLUSTER_H
-#define BROKER_CONTROLLER_MIXED_CLUSTER_H
+#pragma once
 
 #include "broker/controller/controller.h"
 
@@ -17,5 +16,3 @@ int32_t mixed_cluster_find_node(const struct image *image, const struct controll
                                 int32_t own_id, int16_t level);
 /* Returns true if that controller has registered without support for `level`. */
 bool mixed_cluster_is_older_controller(const struct image *image, int32_t id, int16_t level);
-
-#endif

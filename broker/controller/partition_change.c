@@ -20,12 +20,9 @@
  * A clean election requires that the broker still has the replica's log directory (KIP-858), so a
  * broker that returns with an empty disk does not lead. After an unclean election, a missing
  * directory of the new leader is replaced in the metadata. See also assign_directories.c. */
-#include <inttypes.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/min_isr.h"
 #include "common/base/config.h"
-#include "common/wire/messages.h"
 
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic)
 {

@@ -1,8 +1,5 @@
 /* AllocateProducerIds (KIP-730) gives brokers unique blocks of 1000 producer ids. */
-#include <inttypes.h>
-
 #include "broker/controller/controller_internal.h"
-#include "common/wire/messages.h"
 
 enum { PRODUCER_ID_BLOCK = 1000 };
 

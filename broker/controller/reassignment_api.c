@@ -9,11 +9,7 @@
  *   acknowledged records and the topic does not allow unclean elections.
  * - INVALID_REPLICATION_FACTOR: the replica count changes and the request does not allow that.
  * - NO_REASSIGNMENT_IN_PROGRESS: there is nothing to cancel. */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/controller/controller_internal.h"
-#include "common/wire/messages.h"
 
 typedef struct alter_partition_reassignments_request_topic requested_topic;
 typedef struct alter_partition_reassignments_request_partition requested_partition;

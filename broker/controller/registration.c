@@ -1,6 +1,4 @@
 /* BrokerRegistration, UnregisterBroker and ControllerRegistration (KIP-631, 858, 919). */
-#include <inttypes.h>
-
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/broker_failover.h"
 #include "common/wire/messages.h"

@@ -7,10 +7,6 @@
  *
  * The second replica rotates for each leader, so a failed broker's leadership is spread over all
  * the other brokers. */
-#include <inttypes.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/cordons.h"
 

@@ -6,9 +6,6 @@
  * Failure modes: a repeated creation finds its topic. Reports of replaced leaders are refused. */
 #include "broker/metadata/restores.h"
 
-#include <inttypes.h>
-#include <sys/param.h>
-
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/internal_topics.h"

@@ -2,9 +2,6 @@
  * user. Source: Kafka's ScramControlManager. */
 #include "broker/controller/scram_credentials.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "common/sasl/scram.h"

@@ -1,6 +1,5 @@
 /* Turns a SCRAM credential into a metadata record, for the controller and `barnabasd format`. */
-#ifndef BROKER_CONTROLLER_SCRAM_CREDENTIALS_H
-#define BROKER_CONTROLLER_SCRAM_CREDENTIALS_H
+#pragma once
 
 #include "broker/metadata/record_serde.h"
 #include "common/wire/messages.h"
@@ -13,5 +12,3 @@ scram_upsertion_problem(const struct alter_user_scram_credentials_request_upsert
  * keys, which are not sufficient to log in. */
 void scram_upsertion_record(const struct alter_user_scram_credentials_request_upsertion *user,
                             struct record_list *records);
-
-#endif

@@ -1,10 +1,6 @@
 #include "broker/controller/token_index.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 #include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
 

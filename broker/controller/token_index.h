@@ -2,8 +2,7 @@
  * of each requester. Only the active controller has an index. It follows the controller's image:
  * the owner reports each token that it is about to change, whether or not the change then happens.
  */
-#ifndef BROKER_CONTROLLER_TOKEN_INDEX_H
-#define BROKER_CONTROLLER_TOKEN_INDEX_H
+#pragma once
 
 #include "broker/metadata/security_entries.h"
 
@@ -26,5 +25,3 @@ const char *token_index_find(const struct token_index *index, struct wire_bytes 
 int64_t token_index_weight_of(const struct token_index *index, const char *requester);
 /* A token weighs 1, and 1 more for every 512 bytes that its principals occupy. */
 int64_t token_index_weigh(const struct image_token *token);
-
-#endif

@@ -1,7 +1,4 @@
 /* Topic name validation, and the name_set container. */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/controller/controller_internal.h"
 
 enum { TOPIC_NAME_BYTES_MAX = 249 };

@@ -11,9 +11,6 @@
  * - If most voters or most brokers are silent, the fault is probably near this controller. Every
  *   timeout then starts again when they are back.
  * - Time in which this node did not run is not counted, here or in the session. */
-#include <inttypes.h>
-#include <sys/param.h>
-
 #include "broker/controller/broker_failover.h"
 
 /* Twice the longest wait of an idle node's Fetch, in Kafka as in Barnabas. */

@@ -6,10 +6,6 @@
  * Failure modes, each of which rejects the whole request: a node does not support a level; the
  * upgrade type does not match the direction of the change; a metadata.version downgrade crosses a
  * record format change and could lose metadata; a level requires a newer metadata.version. */
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/controller/broker_failover.h"
 #include "common/wire/messages.h"
 

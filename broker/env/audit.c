@@ -1,9 +1,5 @@
 #include "broker/env/audit.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/base/printable.h"
 
 static const struct audit_output *process_output;

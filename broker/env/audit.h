@@ -7,10 +7,7 @@
  * shortened, and neither the log level nor the limit on repeats applies to them. A slow reader
  * causes no loss: callers refuse further changes while audit_is_backlogged(). Event-loop thread
  * only, except for audit_next_record() and audit_discard(). */
-#ifndef BROKER_ENV_AUDIT_H
-#define BROKER_ENV_AUDIT_H
-
-#include <stdarg.h>
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -50,5 +47,3 @@ bool audit_is_backlogged(bool is_administrator);
  * stored in `buffer`. Returns false after the last line. */
 bool audit_next_record(const struct audit_batch *batch, size_t *at, struct bytes *buffer,
                        struct logger_record *record);
-
-#endif

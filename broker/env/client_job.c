@@ -6,8 +6,6 @@
  * Failure modes: a cancelled job is released at once, unless a worker has it. Its CPU time is then
  * still charged to the client. */
 #include "broker/env/scheduler_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 static void release_job(struct client_job *job)
 {

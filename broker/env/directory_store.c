@@ -7,11 +7,7 @@
  * Failure modes: the root is never created, so that a missing volume is an error and does not look
  * like missing objects. A deletion, also by another broker, may remove an empty directory that a
  * put is about to use; the put then creates it again. */
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/env/object_store.h"
-#include "common/base/mem.h"
 
 enum { CREATE_ATTEMPTS = 5, SYNC_INTERVAL_BYTES = 16 * OBJECT_READ_MAX_BYTES };
 

@@ -4,8 +4,7 @@
  * count stands still is stalled in its latest call, however long the job as a whole has run. Ages
  * grow only by the sampling interval, so a pause of the whole process does not look like a stall.
  */
-#ifndef BROKER_ENV_DISK_STALL_H
-#define BROKER_ENV_DISK_STALL_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -51,5 +50,3 @@ struct running_job {
 
 /* Records that the job which owns `fs`, if any, begins an operation. */
 void disk_stall_note_operation(struct env_fs *fs, enum disk_operation operation);
-
-#endif

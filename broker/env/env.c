@@ -1,8 +1,5 @@
 #include "broker/env/env.h"
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 enum { LONGEST_WAIT_MS = 86400000 }; /* an idle loop wakes up once a day */
 
 int64_t env_now_ms(const struct env *env)

@@ -11,15 +11,10 @@
  * and reference-counted buffers, but no event-loop state. Its `done` callback applies the result on
  * the event loop. The simulator can crash a node between any two file operations of a job, in which
  * case `done` never runs. */
-#ifndef BROKER_ENV_ENV_H
-#define BROKER_ENV_ENV_H
+#pragma once
 
 #include <stdatomic.h>
-#include <stdbool.h>
-#include <stdint.h>
 
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "common/base/min_heap.h"
 #include "common/base/list.h"
 #include "common/base/logger.h"
@@ -492,5 +487,3 @@ struct env_file {
     /* Closes and frees the file when its last reference is released. */
     void (*close)(struct env_file *file);
 };
-
-#endif

@@ -1,11 +1,6 @@
 /* Blocking file operations: forwards to the env_fs implementation, and reads or replaces small
  * files. */
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/env/disk_stall.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum err env_fs_open(struct env_fs *fs, const char *path, int flags, struct env_file **out,
                      struct err_text *text)

@@ -3,9 +3,6 @@
  * offline. */
 #include "broker/env/fsync_error_tracker.h"
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 struct sync_failure {
     struct list node;
     struct sync_target target;

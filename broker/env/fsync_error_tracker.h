@@ -9,8 +9,7 @@
  * Calls still run in parallel, but a successful call waits for the overlapping calls on the same
  * target, and fails if any call on that target has failed. Different targets never wait for each
  * other, so partition logs cannot delay the metadata log. All functions are thread-safe. */
-#ifndef BROKER_ENV_FSYNC_ERROR_TRACKER_H
-#define BROKER_ENV_FSYNC_ERROR_TRACKER_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -77,5 +76,3 @@ enum err sync_tracker_end(struct sync_tracker *tracker, struct env_fs *fs, struc
  * same inode number. */
 void sync_tracker_forget(struct sync_tracker *tracker, struct env_fs *fs,
                          struct sync_target target);
-
-#endif

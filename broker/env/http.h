@@ -3,8 +3,7 @@
  *
  * Connections are reused, redirects are not followed, and http_request_set_url() picks the proxy.
  * The simulator has no HTTP. */
-#ifndef BROKER_ENV_HTTP_H
-#define BROKER_ENV_HTTP_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "common/tls_config/tls_config.h"
@@ -63,5 +62,3 @@ struct env_http_ops {
     int64_t (*wall_ms)(struct env_fs *fs); /* Returns Unix time. */
     void (*sleep)(struct env_fs *fs, int64_t duration_ms);
 };
-
-#endif

@@ -1,14 +1,7 @@
 /* The part of every object store that does not depend on its kind. */
 #include "broker/env/object_store.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/mem.h"
 #include "common/base/printable.h"
 
 struct object_store *object_store_open(struct env *env, const struct object_store_config *config)

@@ -19,11 +19,9 @@
  *   any other        The store is unreachable, slow, full or failing. Try again later.
  * `text` (if not NULL) receives the operation, the location, the key, the cause and the remedy, and
  * never a secret. A put or a deletion that failed may still take effect, even later. */
-#ifndef BROKER_ENV_OBJECT_STORE_H
-#define BROKER_ENV_OBJECT_STORE_H
+#pragma once
 
 #include "broker/env/env.h"
-#include "common/base/arena.h"
 
 enum { OBJECT_KEY_MAX_BYTES = 1024, OBJECT_NAME_MAX_BYTES = 255 };
 
@@ -203,5 +201,3 @@ enum err object_listing_add(struct object_listing *listing, const char *name, in
 /* Creates a store that keeps each object in the file ROOT/KEY, as the file system backend of
  * Aiven's plug-in does. It uses only env_fs. */
 struct object_store *directory_store_open(const char *root);
-
-#endif

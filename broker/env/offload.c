@@ -1,7 +1,5 @@
 #include "broker/env/offload.h"
 
-#include "common/base/assert.h"
-
 int env_usable_cores(const struct env *env)
 {
     return env->ops->offload != NULL ? env->ops->offload->usable_cores(env) : 0;

@@ -3,8 +3,7 @@
  *
  * A connection starts on the event loop, and behaves as env.h describes wherever it runs: its
  * callbacks stay on the event loop. A network thread reads a limited amount ahead of them. */
-#ifndef BROKER_ENV_OFFLOAD_H
-#define BROKER_ENV_OFFLOAD_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -43,5 +42,3 @@ struct env_offload_ops {
     void (*set_inspector)(struct env *env, env_conn conn, env_frame_inspector inspect,
                           int argument);
 };
-
-#endif

@@ -3,12 +3,7 @@
  *
  * A round is the turns between two polls for I/O. While nobody waits and the round has time left, a
  * request starts in the callback that delivers it, and no queue is touched. */
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/env/scheduler_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum {
     /* Longer rounds let more requests share a write and a sync. They apply once a single tenant has

@@ -12,8 +12,7 @@
  *
  * In the simulator, each turn and each call to scheduler_turn_is_over() counts as a fixed time, so
  * a slice ends after a few items. */
-#ifndef BROKER_ENV_SCHEDULER_H
-#define BROKER_ENV_SCHEDULER_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -135,5 +134,3 @@ bool scheduler_awaits_poll(const struct env *env);
 /* Returns the activity and tenant of the longest turn since the previous call, or NULL if none took
  * 10 ms. The text is valid until the next turn ends. */
 const char *scheduler_take_slow_turn(struct env *env);
-
-#endif

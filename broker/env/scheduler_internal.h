@@ -1,6 +1,5 @@
 /* The state that scheduler.c and client_job.c share. */
-#ifndef BROKER_ENV_SCHEDULER_INTERNAL_H
-#define BROKER_ENV_SCHEDULER_INTERNAL_H
+#pragma once
 
 #include "broker/env/scheduler.h"
 #include "common/base/hash.h"
@@ -74,5 +73,3 @@ struct scheduler {
 
 /* Forgets that any job waits for a worker or runs on one, and releases the cancelled jobs. */
 void client_jobs_abandon(struct scheduler *scheduler);
-
-#endif

@@ -3,8 +3,7 @@
  * A TLS context holds the certificates and options of one listener name. It serves both the
  * connections that this listener accepts and those that the node opens to the same listener of
  * other nodes. Encryption is invisible above env, and the simulator does not implement it. */
-#ifndef BROKER_ENV_TLS_H
-#define BROKER_ENV_TLS_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "common/tls_config/tls_config.h"
@@ -50,5 +49,3 @@ struct env_tls_ops {
     void (*start)(struct env *env, env_conn conn, const char *listener, const char *host);
     bool (*peer_subject)(struct env *env, env_conn conn, struct bytes *out);
 };
-
-#endif

@@ -1,6 +1,5 @@
 /* Limits the rate of one recurring warning. */
-#ifndef BROKER_ENV_WARNING_LIMIT_H
-#define BROKER_ENV_WARNING_LIMIT_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "common/base/logger_limit.h"
@@ -22,5 +21,3 @@ static inline enum logger_level warning_limit_level(const struct env *env,
     bool is_first = logger_limit_is_first(&limit->rate, env_now_ms(env), INTERVAL_MS);
     return is_first ? LOGGER_WARN : LOGGER_DEBUG;
 }
-
-#endif

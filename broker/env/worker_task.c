@@ -1,9 +1,6 @@
 /* Allocates tasks that run on worker threads, and frees them when they complete. */
 #include "broker/env/worker_task.h"
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 static void run_task(struct env_job *job, struct env_fs *fs)
 {
     struct env_task *task = CONTAINER_OF(job, struct env_task, job);

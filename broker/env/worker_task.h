@@ -2,8 +2,7 @@
  *
  * A task stays in its owner's list until it completes. The owner can therefore wait for the list
  * to drain before it closes, and can free unfinished tasks after a simulated crash. */
-#ifndef BROKER_ENV_WORKER_TASK_H
-#define BROKER_ENV_WORKER_TASK_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -29,5 +28,3 @@ struct env_task_ops {
 void *env_task_new(size_t size, struct list *tasks, const struct env_task_ops *ops);
 /* Frees all tasks in the list without calling `finished`. No worker may still run them. */
 void env_tasks_free(struct list *tasks);
-
-#endif

@@ -9,16 +9,10 @@
  * TOPIC_ALREADY_EXISTS. */
 #include "broker/forwarding/controller_client.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/controller/mixed_cluster.h"
 #include "broker/forwarding/envelope.h"
 #include "broker/rpc/node_client.h"
 #include "broker/forwarding/tls_config_check.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/reflection.h"
 
 enum {

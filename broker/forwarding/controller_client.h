@@ -1,7 +1,6 @@
 /* Sends requests to the active controller, which may be on this node or on another. Event-loop
  * thread only. Source: KIP-590; Kafka's NodeToControllerChannelManager and ForwardingManager. */
-#ifndef BROKER_FORWARDING_CONTROLLER_CLIENT_H
-#define BROKER_FORWARDING_CONTROLLER_CLIENT_H
+#pragma once
 
 #include "broker/controller/controller.h"
 #include "broker/quorum/quorum.h"
@@ -27,5 +26,3 @@ void controller_client_cancel(void *ctx, struct api_call *outer);
 struct rpc_handler controller_client_handler(struct controller_client *client);
 /* Closes the connections. No request may be in progress. */
 void controller_client_close(struct controller_client *client);
-
-#endif

@@ -4,10 +4,8 @@
 #include "broker/forwarding/envelope.h"
 
 #include <arpa/inet.h>
-#include <string.h>
 
 #include "broker/api/large_request.h"
-#include "common/base/assert.h"
 
 /* Returns the address as 4 or 16 bytes in network order, or zeros if `host` is not an IP
  * address. */

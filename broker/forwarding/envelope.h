@@ -1,6 +1,5 @@
 /* Wraps a client request in an Envelope request, to forward it to a remote controller (KIP-590). */
-#ifndef BROKER_FORWARDING_ENVELOPE_H
-#define BROKER_FORWARDING_ENVELOPE_H
+#pragma once
 
 #include "broker/api/api.h"
 
@@ -16,5 +15,3 @@ int16_t envelope_unwrap(const struct api_call *call, const struct envelope_respo
 struct client_job *envelope_unwrap_large(const struct api_call *call,
                                          const struct envelope_response *response,
                                          void (*done)(void *ctx, int16_t error), void *ctx);
-
-#endif

@@ -2,12 +2,7 @@
  * callback, so that the usual rules of precedence decide which stores each listener would get. */
 #include "broker/forwarding/tls_config_check.h"
 
-#include <string.h>
-#include <strings.h>
-
 #include "broker/security/tls_settings.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 

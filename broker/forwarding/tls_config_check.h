@@ -1,7 +1,6 @@
 /* Loads the TLS stores that an AlterConfigs or IncrementalAlterConfigs request proposes for this
  * node, before the controller stores the change (KIP-226). Only this node can read the files. */
-#ifndef BROKER_FORWARDING_TLS_CONFIG_CHECK_H
-#define BROKER_FORWARDING_TLS_CONFIG_CHECK_H
+#pragma once
 
 #include "broker/api/api.h"
 #include "broker/env/tls.h"
@@ -12,5 +11,3 @@ struct tls_config_check *tls_config_check_start(struct request *request, env_tls
                                                 void *ctx);
 /* Prevents the call to `done`. */
 void tls_config_check_cancel(struct tls_config_check *check);
-
-#endif

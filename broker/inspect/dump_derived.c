@@ -2,10 +2,6 @@
  *
  * The entries are printed as they are stored, even if the broker would reject the file. Each entry
  * of an offset or time index is also compared with the segment beside it. */
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/inspect/dump_internal.h"
 #include "broker/log/format/segment_checker.h"
 #include "broker/log/format/format.h"

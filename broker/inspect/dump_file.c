@@ -1,9 +1,4 @@
 /* Chooses how to print a file. */
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/config/broker_config.h"
 #include "broker/inspect/dump_internal.h"
 

@@ -1,6 +1,5 @@
 /* Private declarations of dump-log. */
-#ifndef BROKER_INSPECT_DUMP_INTERNAL_H
-#define BROKER_INSPECT_DUMP_INTERNAL_H
+#pragma once
 
 #include "broker/inspect/inspect.h"
 #include "common/wire/batch.h"
@@ -37,5 +36,3 @@ void dump_offset_index(struct dump *dump);
 void dump_time_index(struct dump *dump);
 void dump_txn_index(struct dump *dump);
 void dump_producer_snapshot(struct dump *dump);
-
-#endif

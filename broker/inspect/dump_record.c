@@ -2,10 +2,6 @@
  *
  * Failure modes: a record that cannot be decoded is replaced by a message. The metadata decoder
  * hides the secrets that Kafka's RecordRedactor hides, although Kafka's own tool prints them. */
-#include <ctype.h>
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/config/broker_config.h"
 #include "broker/inspect/dump_internal.h"
 #include "broker/metadata/record_serde.h"

@@ -3,15 +3,8 @@
  * Failure modes: a damaged batch whose header is readable is printed like any other, with
  * "isvalid: false" if it does not match its CRC. Other damage is reported by its size. In both
  * cases the output continues at the next intact batch, where Kafka's tool may stop. */
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/inspect/dump_internal.h"
 #include "broker/log/format/segment_checker.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { DECOMPRESSED_MAX_BYTES = 1 << 30, DAMAGED_BATCH_MAX_BYTES = 128 << 20 };
 

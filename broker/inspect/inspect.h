@@ -1,8 +1,7 @@
 /* The commands `barnabasd dump-log` and `barnabasd verify`. They read a node's files and change
  * nothing. Results go to standard output, and progress and errors to standard error. The functions
  * block. */
-#ifndef BROKER_INSPECT_INSPECT_H
-#define BROKER_INSPECT_INSPECT_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -49,5 +48,3 @@ enum inspect_status inspect_dump_file(struct env_fs *fs, const char *path,
  * remedy. A directory is locked while it is checked. */
 enum inspect_status inspect_verify_dirs(struct env *env, struct env_fs *fs, char *const *paths,
                                         int count);
-
-#endif

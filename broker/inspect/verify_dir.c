@@ -2,14 +2,10 @@
  *
  * Directories that end in -delete, -stray or -future are skipped, because the node serves nothing
  * from them. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/inspect/verify_internal.h"
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/format/journal_file.h"
 #include "broker/quorum/quorum.h"
-#include "common/base/str.h"
 
 /* The lock also keeps the node from starting during the check. A directory without the file has
  * never been opened, or is a partial copy. */

@@ -1,6 +1,5 @@
 /* Private declarations of verify. */
-#ifndef BROKER_INSPECT_VERIFY_INTERNAL_H
-#define BROKER_INSPECT_VERIFY_INTERNAL_H
+#pragma once
 
 #include "broker/inspect/inspect.h"
 #include "broker/log/format/checked_file.h"
@@ -98,5 +97,3 @@ int64_t verify_metadata_files(struct verify *v, const char *partition, const str
 /* verify_partition.c */
 
 void verify_partition(struct verify *v, const char *name);
-
-#endif

@@ -2,10 +2,6 @@
  *
  * Invalid bytes are classified as recovery classifies them (broker/log/lifecycle/recover.c). Above
  * the checkpointed offsets they are an incomplete write, unless a single bit explains them. */
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/inspect/verify_internal.h"
 #include "broker/log/cleaner/removal_state.h"
 #include "broker/log/format/derived_check.h"

@@ -1,8 +1,4 @@
 /* The output of verify. */
-#include <inttypes.h>
-#include <stdarg.h>
-#include <stdio.h>
-
 #include "broker/inspect/verify_internal.h"
 
 enum { PROGRESS_INTERVAL_US = 2000000 };

@@ -2,7 +2,6 @@
 #include "broker/log/format/txn_overlap.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/producers/producer_list.h"
-#include "common/base/assert.h"
 
 struct log_config log_config_default(void)
 {

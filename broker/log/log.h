@@ -17,16 +17,10 @@
  * has received an error; an idempotent producer's retry is then detected as a duplicate.
  *
  * Errors of type int16_t are Kafka error codes (common/wire/kafka_error.h). */
-#ifndef BROKER_LOG_LOG_H
-#define BROKER_LOG_LOG_H
-
-#include <stdbool.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/log/format/meta_properties.h"
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "common/base/uuid.h"
 #include "common/wire/compress.h"
 
@@ -464,5 +458,3 @@ void log_apply_retention(struct log *log, int64_t high_watermark);
 /* Removes the producers that have been idle for producer.id.expiration.ms. If there are many, the
  * work continues in the background. */
 void log_expire_producers(struct log *log);
-
-#endif

@@ -6,8 +6,7 @@
  *
  * Ordering: a log runs at most one write or truncation job at a time. All other conflicts
  * between jobs are decided by the arbiter (files/arbiter.h). */
-#ifndef BROKER_LOG_LOG_INTERNAL_H
-#define BROKER_LOG_LOG_INTERNAL_H
+#pragma once
 
 #include "broker/log/read/batch_position_cache.h"
 #include "broker/log/cleaner/removal_state.h"
@@ -409,5 +408,3 @@ void producer_expiry_cancel(struct log *log);
 /* Starts deleting the segments below the local log start offset, once the log start offset has been
  * checkpointed. */
 void retention_step(struct log *log);
-
-#endif

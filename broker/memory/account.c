@@ -1,11 +1,6 @@
 #include "broker/memory/budget.h"
 
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/env/env.h"
-#include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"
 

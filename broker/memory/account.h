@@ -15,12 +15,9 @@
  *
  * Every function accepts a NULL account, which admits everything and counts nothing, so a test
  * without a broker needs no setup. budget.h has the limits, and sets them up. */
-#ifndef BROKER_MEMORY_ACCOUNT_H
-#define BROKER_MEMORY_ACCOUNT_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct env;
 struct memory_account;
@@ -101,5 +98,3 @@ static inline int64_t memory_block_bytes(size_t size)
 
 /* What uthash allocates besides the items: for a table that is not empty, and for each item. */
 enum { MEMORY_HASH_TABLE_BYTES = 608, MEMORY_HASH_ITEM_BYTES = 16 };
-
-#endif

@@ -9,8 +9,7 @@
  * A principal's share is divided in the same proportions, but never exceeds half of a pool for
  * requests. An eighth of each pool is reserved for
  * accounts that use little of it, whatever the others and the unowned data hold. */
-#ifndef BROKER_MEMORY_BUDGET_H
-#define BROKER_MEMORY_BUDGET_H
+#pragma once
 
 #include "broker/memory/account.h"
 
@@ -52,5 +51,3 @@ struct memory_user {
 
 /* Stores the accounts that use the most, in descending order, and returns their number. */
 int memory_budget_largest(const struct env *env, struct memory_user *users, int capacity);
-
-#endif

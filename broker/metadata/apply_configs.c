@@ -1,7 +1,4 @@
 /* Applies config, feature level and producer id records. */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/metadata/image_internal.h"
 #include "common/wire/messages.h"
 

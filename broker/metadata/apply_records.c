@@ -1,10 +1,7 @@
 /* Parses metadata batches, buffers metadata transactions (KIP-868), and dispatches each record to
  * its handler. */
-#include <inttypes.h>
-
 #include "broker/metadata/image_slices.h"
 #include "broker/metadata/image_internal.h"
-#include "broker/metadata/record_serde.h"
 #include "common/base/crc32c.h"
 
 enum {

@@ -1,7 +1,5 @@
 /* Applies broker and controller registration records. Registrations are small and rarely change, so
  * every change makes a full copy. */
-#include <inttypes.h>
-
 #include "broker/metadata/image_internal.h"
 #include "common/wire/messages.h"
 

@@ -1,7 +1,4 @@
 /* Applies topic and partition records. */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/metadata/image_internal.h"
 #include "broker/metadata/topic_collisions.h"
 #include "common/wire/messages.h"

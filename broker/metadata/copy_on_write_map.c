@@ -4,11 +4,6 @@
  * a reference to its children, which marks them as shared in turn. */
 #include "broker/metadata/copy_on_write_map.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 struct pmap_node {
     uint32_t refs;
     int32_t height;

@@ -4,12 +4,9 @@
  * pmap_clone is O(1). A later change copies only the path from the root to the changed node.
  * Reference counts are not atomic, so all cloning and modification must happen on one thread.
  * Lookups and iteration do not touch the counts. */
-#ifndef BROKER_METADATA_COPY_ON_WRITE_MAP_H
-#define BROKER_METADATA_COPY_ON_WRITE_MAP_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 /* Every value embeds this header as its first member. */
 struct pmap_value {
@@ -56,5 +53,3 @@ bool pmap_remove(struct pmap *map, struct pmap_key key);
  * stop. */
 void pmap_each(const struct pmap *map, struct pmap_key from,
                bool (*each)(void *ctx, struct pmap_value *value), void *ctx);
-
-#endif

@@ -1,9 +1,4 @@
 #include "broker/metadata/held_topics.h"
-#include "common/base/mem.h"
-
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
 
 enum { PART_BYTES = 512, PART_KEY_BYTES = UUID_TEXT_BYTES + 12 };
 

@@ -3,8 +3,7 @@
  * STORED_HELD_TOPICS has a struct held_topic for each topic id, and STORED_HELD_PARTS has its
  * struct held_topic_state in rows "ID/NUMBER". Both are in hexadecimal. STORED_UNDELETED has the
  * first leader epoch of each live topic that was undeleted. Threading is as in image.h. */
-#ifndef BROKER_METADATA_HELD_TOPICS_H
-#define BROKER_METADATA_HELD_TOPICS_H
+#pragma once
 
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/messages.h"
@@ -39,5 +38,3 @@ void held_topic_remove(struct record_list *records, const struct held_topic *top
 
 /* Returns the leader epoch in which a live topic was last undeleted, or -1. */
 int32_t held_topic_undelete_epoch(const struct image *image, const struct uuid *id);
-
-#endif

@@ -1,7 +1,5 @@
 #include "broker/metadata/image.h"
 
-#include <string.h>
-
 #include "broker/metadata/image_slices.h"
 #include "broker/metadata/image_internal.h"
 

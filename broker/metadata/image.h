@@ -14,14 +14,8 @@
  * Lookups return NULL if the object does not exist. Iteration order is stable: topics by name,
  * brokers and controllers by id, configs by (type, name), and config keys in byte order. All
  * strings are NUL-terminated. */
-#ifndef BROKER_METADATA_IMAGE_H
-#define BROKER_METADATA_IMAGE_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/err.h"
 #include "common/base/uuid.h"
 
 struct image;
@@ -301,5 +295,3 @@ void image_replace(struct image *to, struct image *from);
  * metadata.version. PartitionChangeRecord has the same version as PartitionRecord. */
 int16_t image_broker_record_version(const struct image *image);
 int16_t image_partition_record_version(const struct image *image);
-
-#endif

@@ -1,11 +1,6 @@
 /* Creates, copies and frees the reference-counted objects in a metadata image: topics, partitions,
  * configs, registrations and features. */
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/metadata/image_internal.h"
-#include "common/base/str.h"
 
 struct id_key id_key_of(int32_t id)
 {

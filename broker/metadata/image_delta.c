@@ -1,6 +1,4 @@
 /* Accumulates an image_delta while records are applied. */
-#include <string.h>
-
 #include "common/base/hash.h"
 
 #include "broker/metadata/image_internal.h"

@@ -1,6 +1,4 @@
 /* Computes the delta between two independent images, as needed after loading a snapshot. */
-#include <string.h>
-
 #include "broker/metadata/image_internal.h"
 
 struct diff {

@@ -3,17 +3,12 @@
  * `topics` maps a topic id to its node and `names` maps a name to the id, so each topic is stored
  * once. Every node embeds its public struct as `pub` and owns the strings and arrays that it points
  * to. Partitions are immutable: a change replaces the entry in the topic's array. */
-#ifndef BROKER_METADATA_IMAGE_INTERNAL_H
-#define BROKER_METADATA_IMAGE_INTERNAL_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "broker/metadata/copy_on_write_map.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
-#include "common/base/arena.h"
-#include "common/base/assert.h"
-#include "common/base/buf.h"
-#include "common/base/mem.h"
 #include "common/wire/wire.h"
 
 struct topic_node {
@@ -184,5 +179,3 @@ enum err apply_remove_acl(struct apply_ctx *ctx, const void *msg);
 enum err apply_remove_scram(struct apply_ctx *ctx, const void *msg);
 enum err apply_token(struct apply_ctx *ctx, const void *msg);
 enum err apply_remove_token(struct apply_ctx *ctx, const void *msg);
-
-#endif

@@ -1,8 +1,7 @@
 /* Updates and frees images in slices, so that a large change does not hold the event
  * loop. A slice is measured in items, which take a few microseconds each: a small record, an
  * element of a request or a partition. Its size is the setting metadata.slice.max.items. */
-#ifndef BROKER_METADATA_IMAGE_SLICES_H
-#define BROKER_METADATA_IMAGE_SLICES_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "common/wire/wire.h"
@@ -55,5 +54,3 @@ bool image_scan_partitions(const struct image *image, enum image_partition_set s
 /* Frees the image, which may be NULL, in slices. Returns true once it is freed. Until then, it may
  * only be passed to this function or to image_free(). */
 bool image_free_slice(struct image *image, int64_t *items_left);
-
-#endif

@@ -2,10 +2,7 @@
  * controllers, each topic with its partitions, configs, quotas, producer ids, ACLs and SCRAM
  * credentials. metadata.version comes first because it determines how the other records are read.
  */
-#include <string.h>
-
 #include "broker/metadata/image_internal.h"
-#include "broker/metadata/record_serde.h"
 #include "common/wire/messages.h"
 
 /* The metadata.version levels that added fields to the records. */

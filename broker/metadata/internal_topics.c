@@ -1,8 +1,5 @@
 #include "broker/metadata/internal_topics.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/base/utf8.h"
 
 /* The configs are those with which Kafka 4.4.0 creates the topics. */

@@ -1,6 +1,5 @@
 /* The table of Kafka's internal topics, which hold the state of the coordinators. */
-#ifndef BROKER_METADATA_INTERNAL_TOPICS_H
-#define BROKER_METADATA_INTERNAL_TOPICS_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "common/wire/wire.h"
@@ -43,5 +42,3 @@ int32_t coordinator_partition_for(struct wire_str key, int32_t count);
 /* Returns the broker that coordinates a key, or -1 if the topic or the leader is missing. */
 int32_t internal_topic_coordinator(const struct internal_topic *topic, const struct image *image,
                                    struct wire_str key);
-
-#endif

@@ -1,8 +1,7 @@
 /* The rule that enough replicas must remain, for the controller and for partition leaders. */
-#ifndef BROKER_METADATA_MIN_ISR_H
-#define BROKER_METADATA_MIN_ISR_H
+#pragma once
 
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 /* Returns how many ISR members a partition needs to accept acks=all writes: min.insync.replicas,
  * capped at the number of replicas. A member that is only suspected of a failure may leave the ISR
@@ -11,5 +10,3 @@ static inline int32_t min_isr_required(int32_t min_insync_replicas, int32_t repl
 {
     return min_insync_replicas < replica_count ? min_insync_replicas : replica_count;
 }
-
-#endif

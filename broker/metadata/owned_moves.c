@@ -1,13 +1,5 @@
 #include "broker/metadata/owned_moves.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-
 struct owned_move_key owned_move_key(const struct uuid *topic_id, int32_t partition)
 {
     struct owned_move_key key;

@@ -4,8 +4,7 @@
  * The key is "TOPIC_ID:PARTITION", and the value reads like
  * "trigger=drain broker=4 rate=0 started=1767225600000 target=1,2,5". Further fields are ignored.
  */
-#ifndef BROKER_METADATA_OWNED_MOVES_H
-#define BROKER_METADATA_OWNED_MOVES_H
+#pragma once
 
 #include "broker/metadata/stored_tables.h"
 
@@ -37,5 +36,3 @@ bool owned_move_find(const struct image *image, const struct uuid *topic_id, int
 /* Returns true if `partition`, which may be NULL, is being reassigned to the move's target.
  * Otherwise the move has completed, or was cancelled or replaced by another reassignment. */
 bool owned_move_is_running(const struct owned_move *move, const struct image_partition *partition);
-
-#endif

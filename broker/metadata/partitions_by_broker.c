@@ -5,8 +5,6 @@
  * broker ids index other sets: -1 to -4 are the leaderless, reassigning, imbalanced and
  * non-empty-ELR partitions, and INT32_MIN + id are the partitions with that broker in the ELR.
  * Nodes are copy-on-write, like the rest of the image. */
-#include <string.h>
-
 #include "broker/metadata/image_internal.h"
 #include "broker/metadata/image_slices.h"
 

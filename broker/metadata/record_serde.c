@@ -1,9 +1,5 @@
 #include "broker/metadata/record_serde.h"
 
-#include <inttypes.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/messages.h"
 
 #define ROW(key, kafka_name, message) [key] = {key, kafka_name, &wire_##message}

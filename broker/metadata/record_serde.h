@@ -1,13 +1,7 @@
 /* Serialisation of metadata records. As in Kafka's MetadataRecordSerde, the body is preceded by a
  * frame of three unsigned varints: frame version (1), record type and record version. */
-#ifndef BROKER_METADATA_RECORD_SERDE_H
-#define BROKER_METADATA_RECORD_SERDE_H
+#pragma once
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "common/wire/wire.h"
 
 enum { RECORD_FRAME_VERSION = 1 };
@@ -80,5 +74,3 @@ void record_list_free(struct record_list *list);
  * message in `text`, for an unknown frame version, record type or record version. */
 enum err record_get_frame(struct wire_in *in, const struct record_type **type, int16_t *version,
                           struct err_text *text);
-
-#endif

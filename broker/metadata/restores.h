@@ -1,8 +1,7 @@
 /* The intent and the progress of restores. STORED_RESTORES has a row for each topic id, and
  * STORED_RESTORED_PARTITIONS has rows "ID:PARTITION". The rows of a deleted topic remain until it
  * is purged. Threading is as in image.h. */
-#ifndef BROKER_METADATA_RESTORES_H
-#define BROKER_METADATA_RESTORES_H
+#pragma once
 
 #include "broker/metadata/stored_tables.h"
 #include "common/wire/messages.h"
@@ -33,5 +32,3 @@ restored_topic *restores_get_topic(const struct image *image, const struct uuid 
 /* Without a valid row, the result shows no progress. */
 restored_partition restores_get_partition(const struct image *image, const struct uuid *id,
                                           int32_t partition, struct arena *arena);
-
-#endif

@@ -2,8 +2,6 @@
  * no code for the individual kinds. */
 #include "broker/metadata/security_entries.h"
 
-#include <string.h>
-
 #include "broker/metadata/image_internal.h"
 #include "common/wire/messages.h"
 

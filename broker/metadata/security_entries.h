@@ -4,8 +4,7 @@
  * Each entry is defined by exactly one metadata record and is immutable. It keeps its address until
  * a record replaces or removes it, or until a snapshot replaces the whole image. The rules of
  * image.h for threads, strings and iterators apply. */
-#ifndef BROKER_METADATA_SECURITY_ENTRIES_H
-#define BROKER_METADATA_SECURITY_ENTRIES_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "common/acl/acl.h"
@@ -123,5 +122,3 @@ void image_each_acl_from(const struct image *image, const struct uuid *from,
  * functions accept NULL, and may be called only on the event-loop thread. */
 const struct image_entry *image_entry_ref(const struct image_entry *entry);
 void image_entry_unref(const struct image_entry *entry);
-
-#endif

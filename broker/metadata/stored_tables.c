@@ -1,9 +1,5 @@
 #include "broker/metadata/stored_tables.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/metadata/image_internal.h"
 #include "common/wire/messages.h"
 

@@ -7,8 +7,7 @@
  *
  * Other software may have run the cluster since a row was written. A reader must check the row
  * against the image, and tolerate any text. Threading and lifetimes are as in image.h. */
-#ifndef BROKER_METADATA_STORED_TABLES_H
-#define BROKER_METADATA_STORED_TABLES_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "broker/metadata/record_serde.h"
@@ -56,5 +55,3 @@ void stored_table_put(struct record_list *records, enum stored_table table, cons
 bool stored_table_of_resource(int type, struct wire_str name, enum stored_table *table);
 /* Returns true if the broker has a row in STORED_DRAINS, whatever its value. */
 bool stored_table_has_drain(const struct image *image, int32_t broker_id);
-
-#endif

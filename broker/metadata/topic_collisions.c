@@ -2,8 +2,6 @@
  * key unique, because one request can create two topics that collide. */
 #include "broker/metadata/topic_collisions.h"
 
-#include <string.h>
-
 #include "broker/metadata/image_internal.h"
 
 struct collision_key {

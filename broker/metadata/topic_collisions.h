@@ -1,7 +1,6 @@
 /* Finds topics whose names differ only in '.' versus '_'. Kafka does not allow two such topics,
  * because their metrics would have the same names. Source: Kafka's Topic.hasCollision. */
-#ifndef BROKER_METADATA_TOPIC_COLLISIONS_H
-#define BROKER_METADATA_TOPIC_COLLISIONS_H
+#pragma once
 
 #include "broker/metadata/image.h"
 
@@ -12,5 +11,3 @@ const struct image_topic *topic_collisions_find(const struct image *image, const
 /* These maintain the index while records are applied. */
 void topic_collisions_add(struct image *image, const struct image_topic *topic);
 void topic_collisions_remove(struct image *image, const struct image_topic *topic);
-
-#endif

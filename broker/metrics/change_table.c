@@ -1,8 +1,5 @@
 #include "broker/metrics/change_table.h"
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 void change_table_init(struct change_table *table)
 {
     *table = (struct change_table){.clock = 1, .first_free = -1};

@@ -5,11 +5,9 @@
  *
  * A pass visits the slots in order and skips unchanged blocks of them. It therefore ends however
  * fast the objects change, and it visits every object that changed before it began. */
-#ifndef BROKER_METRICS_CHANGE_TABLE_H
-#define BROKER_METRICS_CHANGE_TABLE_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum {
     CHANGE_BLOCK_SLOTS = 64,
@@ -59,5 +57,3 @@ void change_table_invalidate(struct change_table *table, int64_t clock);
 bool change_table_begin(struct change_table *table, struct change_cursor *cursor);
 /* Returns the next changed object of the pass, or ends the pass and returns NULL. */
 void *change_table_next(const struct change_table *table, struct change_cursor *cursor);
-
-#endif

@@ -1,10 +1,6 @@
 #include "broker/metrics/client_table.h"
 
-#include <string.h>
-#include <sys/param.h>
-
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 
 /* A request weighs as much as this many bytes, so that a flood of small ones is heavy too. */

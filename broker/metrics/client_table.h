@@ -4,10 +4,7 @@
  * heaviest entries (heavy_hitters.h), with the tenant as the owner. A client without an entry
  * counts towards its tenant's shared entry, so a tenant that invents client ids is still named.
  * Traffic without even that, and that of replaced entries, remains in client_table_total(). */
-#ifndef BROKER_METRICS_CLIENT_TABLE_H
-#define BROKER_METRICS_CLIENT_TABLE_H
-
-#include <stdbool.h>
+#pragma once
 
 #include "broker/metrics/heavy_hitters.h"
 #include "common/wire/statistics.h"
@@ -130,5 +127,3 @@ void client_set_report(const struct client_ref *ref, const struct client_report 
 /* Another node's partitions are not listed, because it replicates all of them. */
 void client_count_transfer(const struct client_ref *ref, const struct uuid *topic_id,
                            int32_t partition, struct client_transfer transfer, int64_t now_ms);
-
-#endif

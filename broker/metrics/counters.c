@@ -1,9 +1,7 @@
 #include "broker/metrics/counters.h"
 
 #include "broker/metrics/quota_usage.h"
-#include "common/base/assert.h"
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 
 struct topic_counters {
     struct uuid id;

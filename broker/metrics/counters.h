@@ -3,8 +3,7 @@
  *
  * env.counters is NULL only in tests of a single module; the counters_add functions accept that. No
  * decision of the broker may depend on a counter. */
-#ifndef BROKER_METRICS_COUNTERS_H
-#define BROKER_METRICS_COUNTERS_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "broker/metrics/heavy_hitters.h"
@@ -134,5 +133,3 @@ const int64_t *counters_of_topic(const struct counters *counters, const struct u
 void counters_remove_deleted(struct counters *counters, const struct image_delta *delta);
 /* Returns the counters of a request type, which are created on first use. */
 struct request_counters *counters_of_request(struct counters *counters, int type);
-
-#endif

@@ -1,10 +1,5 @@
 #include "broker/metrics/heavy_hitters.h"
 
-#include <string.h>
-
-#include "common/base/arrays.h"
-#include "common/base/mem.h"
-
 struct heavy_hitter_set {
     uint64_t keys[HEAVY_HITTER_WAYS];
     struct heavy_hitter *entries[HEAVY_HITTER_WAYS];

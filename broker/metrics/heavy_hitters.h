@@ -6,11 +6,9 @@
  * counter, as in a majority vote, and the candidate replaces the lightest entry once it is heavier.
  * An entry is therefore lost only to a heavier key, however many light keys there are. The keys of
  * one owner take at most half of a set. Weights halve every HEAVY_HITTER_HALF_LIFE_MS. */
-#ifndef BROKER_METRICS_HEAVY_HITTERS_H
-#define BROKER_METRICS_HEAVY_HITTERS_H
+#pragma once
 
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum { HEAVY_HITTER_WAYS = 16, HEAVY_HITTER_HALF_LIFE_MS = 8192 };
 
@@ -48,5 +46,3 @@ void heavy_hitter_add(struct heavy_hitter *entry, int64_t weight, int64_t now_ms
 /* Iterates over the entries; *position starts at 0. Returns NULL after the last one. */
 const struct heavy_hitter *heavy_hitters_next(const struct heavy_hitters *table,
                                               uint32_t *position);
-
-#endif

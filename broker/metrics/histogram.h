@@ -1,9 +1,8 @@
 /* A histogram of durations, with eight buckets per decade from 10 microseconds to 100 seconds.
  * Zeroed structs are empty. The functions are not thread-safe. */
-#ifndef BROKER_METRICS_HISTOGRAM_H
-#define BROKER_METRICS_HISTOGRAM_H
+#pragma once
 
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum { HISTOGRAM_BOUNDS = 57, HISTOGRAM_BUCKETS_PER_DECADE = 8 };
 
@@ -33,5 +32,3 @@ struct histogram_window {
  * if the calls are more than a minute apart. */
 struct histogram histogram_recent(struct histogram_window *window, const struct histogram *current,
                                   int64_t now_ms);
-
-#endif

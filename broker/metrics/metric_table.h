@@ -2,8 +2,7 @@
  *
  * A name that begins with kafka_ must be one that Kafka's exporters produce; see
  * tests/integration/kafka_metric_names.txt. Our own names follow the Prometheus conventions. */
-#ifndef BROKER_METRICS_METRIC_TABLE_H
-#define BROKER_METRICS_METRIC_TABLE_H
+#pragma once
 
 /* The order matters: scrape_add_totals() takes ranges of adjacent metrics. */
 enum metric {
@@ -254,5 +253,3 @@ struct metric_def {
 };
 
 extern const struct metric_def metric_table[METRICS];
-
-#endif

@@ -1,7 +1,5 @@
 #include "broker/metrics/quota_usage.h"
 
-#include <string.h>
-
 #include "common/base/hash.h"
 
 /* Weights are integers, and a request often uses a small fraction of a token. */

@@ -1,8 +1,7 @@
 /* Counts how much of a quota each user and client id uses. Clients choose their ids, so only the
  * heaviest are kept (heavy_hitters.h), and one user can fill at most half of a table. Event loop
  * only. Source: the sensors of Kafka's ClientQuotaManager. */
-#ifndef BROKER_METRICS_QUOTA_USAGE_H
-#define BROKER_METRICS_QUOTA_USAGE_H
+#pragma once
 
 #include "broker/metrics/counters.h"
 #include "broker/metrics/samples.h"
@@ -34,5 +33,3 @@ struct quota_holder {
 /* Does nothing unless counters_are_detailed(). The names are copied. */
 void quota_usage_add(struct counters *counters, const struct quota_holder *holder,
                      struct quota_amounts amounts, int64_t now_ms);
-
-#endif

@@ -1,11 +1,6 @@
 #include "broker/metrics/samples.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/arrays.h"
 #include "common/base/crc32c.h"
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 
 enum { BLOCK_SAMPLES = 32, LABEL_BYTES_PER_WORK = 8, NO_PARTITION = -1 };

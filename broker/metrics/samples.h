@@ -2,15 +2,10 @@
  *
  * The event loop adds samples in any order, at 24 bytes each. They do not point into the broker's
  * state, so the HTTP thread can then take them over, format them and free them. */
-#ifndef BROKER_METRICS_SAMPLES_H
-#define BROKER_METRICS_SAMPLES_H
-
-#include <stdbool.h>
+#pragma once
 
 #include "broker/metrics/metric_table.h"
 #include "broker/metrics/timing.h"
-#include "common/base/arena.h"
-#include "common/base/buf.h"
 
 /* An immutable list of labels. NULL is the empty list. */
 struct labels {
@@ -64,5 +59,3 @@ struct samples_cursor {
 /* Appends whole lines until `out` holds at least `size` bytes or the text ends. */
 void samples_render(const struct samples *samples, struct samples_cursor *cursor, struct bytes *out,
                     size_t size);
-
-#endif

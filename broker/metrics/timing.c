@@ -1,7 +1,5 @@
 #include "broker/metrics/timing.h"
 
-#include <sys/param.h>
-
 void timing_record(struct timing *timing, int64_t duration_us)
 {
     timing->latest_us = MAX(duration_us, 0);

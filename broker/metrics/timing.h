@@ -1,7 +1,6 @@
 /* Durations since the start, and those of the last one to two minutes. A zeroed struct is empty.
  * The functions are not thread-safe. */
-#ifndef BROKER_METRICS_TIMING_H
-#define BROKER_METRICS_TIMING_H
+#pragma once
 
 #include "broker/metrics/histogram.h"
 
@@ -23,5 +22,3 @@ struct recent_timing {
 void timing_record(struct timing *timing, int64_t duration_us);
 /* Moves the window as histogram_recent() does. */
 struct recent_timing timing_recent(struct timing *timing, int64_t now_ms);
-
-#endif

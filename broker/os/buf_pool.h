@@ -3,14 +3,11 @@
  * The most recently freed buffer is reused first, because it is the most likely to be in the CPU's
  * cache. malloc would split it for small allocations, or keep it in another thread's arena.
  * Sizes are rounded up by at most an eighth. */
-#ifndef BROKER_OS_BUF_POOL_H
-#define BROKER_OS_BUF_POOL_H
+#pragma once
 
-#include "common/base/buf.h"
+#include "common/base/prelude.h"
 
 /* Sets the most bytes that the pool keeps, and frees the oldest buffers beyond it. The first call
  * installs the pool, and must precede the start of other threads. */
 void buf_pool_set_limit(size_t bytes);
 size_t buf_pool_bytes(void);
-
-#endif

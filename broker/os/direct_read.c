@@ -6,13 +6,10 @@
  *
  * If the file system rejects O_DIRECT, the read uses the page cache, and afterwards evicts the
  * range unless it was already cached. */
-#include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "broker/os/os_internal.h"
-#include "common/base/mem.h"
 
 enum { ALIGNMENT = 4096, REQUEST_BYTES = 128 << 10 };
 

@@ -8,7 +8,6 @@
  * Failure modes: if the check fails, the connection is closed, because the start of the response
  * has already been sent. */
 #include "broker/os/os_internal.h"
-#include "common/base/mem.h"
 
 /* The connection does not use a range while the range's job runs, except to release it. */
 struct os_file_range {

@@ -10,14 +10,9 @@
  * file, because freeing a segment's blocks is slow. It also closes a file that was written, because
  * XFS and NFS may then write to a disk that hangs. */
 #include <dirent.h>
-#include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
-#include <limits.h>
 #include <linux/magic.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/sendfile.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
@@ -26,9 +21,6 @@
 #include <unistd.h>
 
 #include "broker/os/os_internal.h"
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { IOVS = 256, OPEN_PAUSE_MS = 5, OPEN_TIMEOUT_MS = 10000, LIST_BYTES = 16384 };
 

@@ -1,13 +1,9 @@
 /* Contains all of the broker's calls to fdatasync, fsync and syncfs. Each call is registered with
  * env/fsync_error_tracker.h, so that no caller can miss a write error. */
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
 #include "broker/os/os_internal.h"
-#include "common/base/assert.h"
 
 static struct os_syncs *syncs_of(struct env_fs *fs)
 {

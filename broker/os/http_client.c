@@ -5,9 +5,6 @@
  */
 #include <curl/curl.h>
 #include <netdb.h>
-#include <stdio.h>
-#include <string.h>
-#include <strings.h>
 #include <time.h>
 
 #include "broker/env/http.h"

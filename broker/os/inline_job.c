@@ -8,14 +8,11 @@
  * Failure modes: if the disk stalls, the timer wakes the standby thread, which runs the event loop
  * until the job returns and then gives it back. Meanwhile all other jobs go to worker threads. If
  * the standby thread cannot be started, no job runs inline. */
-#include <errno.h>
 #include <poll.h>
-#include <string.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "broker/os/os_internal.h"
-#include "common/base/assert.h"
 
 /* The standby thread takes over after a job has run for a time in this range. The range lets
  * consecutive jobs share one system call to arm the timer. */

@@ -1,6 +1,5 @@
 #include "broker/os/log_format.h"
 
-#include <string.h>
 #include <syslog.h>
 
 int log_format_priority(enum logger_level level)

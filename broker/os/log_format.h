@@ -1,11 +1,9 @@
 /* Formats log records. Each function appends to `out`, and ends with a newline. `time` is the
  * wall-clock time of the record. A negative `node_id` is omitted. */
-#ifndef BROKER_OS_LOG_FORMAT_H
-#define BROKER_OS_LOG_FORMAT_H
+#pragma once
 
 #include <time.h>
 
-#include "common/base/buf.h"
 #include "common/base/logger.h"
 
 enum { LOG_JOURNAL_FIELDS_MAX = 7 };
@@ -19,5 +17,3 @@ void log_format_json(const struct logger_record *record, struct timespec time, i
 void log_format_journal(const struct logger_record *record, int32_t node_id, struct bytes *out);
 /* Returns the syslog priority of `level`. */
 int log_format_priority(enum logger_level level);
-
-#endif

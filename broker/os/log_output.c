@@ -12,11 +12,7 @@
 
 #define SD_JOURNAL_SUPPRESS_LOCATION
 
-#include <errno.h>
 #include <poll.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <systemd/sd-journal.h>
 #include <unistd.h>
@@ -25,7 +21,6 @@
 #include "broker/os/log_format.h"
 #include "broker/os/log_repeats.h"
 #include "broker/os/os_internal.h"
-#include "common/base/mem.h"
 
 enum {
     QUEUE_MAX_BYTES = 1 << 20,

@@ -1,10 +1,8 @@
 /* The destination of os_logger(): standard error or the systemd journal. The state is process-wide,
  * and all functions are thread-safe. */
-#ifndef BROKER_OS_LOG_OUTPUT_H
-#define BROKER_OS_LOG_OUTPUT_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum log_output_format {
     LOG_OUTPUT_AUTO, /* journal entries if standard error is the journal, and otherwise text */
@@ -37,5 +35,3 @@ void log_output_print(const char *text);
 /* Writes the queued messages and the pending counts of repeats. Gives up if the reader accepts
  * nothing for two seconds. Nothing may be logged afterwards. */
 void log_output_close(void);
-
-#endif

@@ -1,10 +1,5 @@
 #include "broker/os/log_repeats.h"
 
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/mem.h"
-
 struct log_window {
     struct logger_context statement;
     enum logger_level level;

@@ -2,11 +2,7 @@
  *
  * A statement's window opens with its first message. When the window ends, one summary reports the
  * number of suppressed messages and quotes the last of them. */
-#ifndef BROKER_OS_LOG_REPEATS_H
-#define BROKER_OS_LOG_REPEATS_H
-
-#include <stdbool.h>
-#include <stddef.h>
+#pragma once
 
 #include "common/base/logger.h"
 
@@ -33,5 +29,3 @@ bool log_repeats_admit(struct log_repeats *repeats, const struct logger_record *
 int64_t log_repeats_expire(struct log_repeats *repeats, int64_t now_ms);
 /* Closes all windows and frees the memory. */
 void log_repeats_close(struct log_repeats *repeats);
-
-#endif

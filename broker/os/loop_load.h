@@ -6,11 +6,9 @@
  * what it would need without them. That of the whole process is an upper bound, and the loop stays
  * busy until it falls below three quarters of the threshold. A steady load thus cannot oscillate.
  */
-#ifndef BROKER_OS_LOOP_LOAD_H
-#define BROKER_OS_LOOP_LOAD_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 /* The shortest periods over which the load is averaged, to enter and to leave the busy state. */
 enum { LOOP_LOAD_ENTER_US = 200 * 1000, LOOP_LOAD_LEAVE_US = 2000 * 1000 };
@@ -33,5 +31,3 @@ void loop_load_init(struct loop_load *load, int threshold_percent, struct loop_l
 bool loop_load_is_due(const struct loop_load *load, int64_t now_us);
 /* Updates `is_busy`, and starts the next period. */
 void loop_load_end_period(struct loop_load *load, struct loop_load_sample sample);
-
-#endif

@@ -1,12 +1,9 @@
 /* An eventfd is used instead of uv_async_t, whose receiver spins while a sender is preempted. */
 #include "broker/os/mailbox.h"
 
-#include <errno.h>
 #include <pthread.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
-
-#include "common/base/assert.h"
 
 struct mailbox {
     uv_poll_t poll;

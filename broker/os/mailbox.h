@@ -1,7 +1,6 @@
 /* A queue of messages from any thread to one libuv loop. Senders pass whole lists, and the loop is
  * woken only if the mailbox was empty, so a busy receiver costs its senders no system call. */
-#ifndef BROKER_OS_MAILBOX_H
-#define BROKER_OS_MAILBOX_H
+#pragma once
 
 #include <uv.h>
 
@@ -16,5 +15,3 @@ int mailbox_open(uv_loop_t *loop, void (*receive)(void *ctx, struct list *messag
 void mailbox_send(struct mailbox *mailbox, struct list *messages);
 /* The mailbox must be empty and have no senders left. The next iteration of its loop frees it. */
 void mailbox_close(struct mailbox *mailbox);
-
-#endif

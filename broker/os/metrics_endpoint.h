@@ -3,8 +3,7 @@
  * The HTTP server has its own thread, so it responds even if the event loop is stuck. A timer on
  * the event loop publishes the node's status, and starts a scrape if a client is waiting for one.
  * Clients therefore cannot wake the event loop. */
-#ifndef BROKER_OS_METRICS_ENDPOINT_H
-#define BROKER_OS_METRICS_ENDPOINT_H
+#pragma once
 
 #include "broker/metrics/samples.h"
 #include "broker/os/os.h"
@@ -44,5 +43,3 @@ struct metrics_endpoint *metrics_endpoint_open(struct os *os,
                                                struct err_text *text);
 /* Accepts NULL. Any scrape must have posted its `done` callback. */
 void metrics_endpoint_close(struct metrics_endpoint *endpoint);
-
-#endif

@@ -9,11 +9,8 @@
  * Neither silent nor slowly reading clients can keep a health check from being accepted. */
 #include "broker/os/metrics_http.h"
 
-#include <errno.h>
 #include <microhttpd.h>
 #include <poll.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 

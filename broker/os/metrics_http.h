@@ -1,6 +1,5 @@
 /* The HTTP thread of the metrics endpoint. These functions are for the event loop. */
-#ifndef BROKER_OS_METRICS_HTTP_H
-#define BROKER_OS_METRICS_HTTP_H
+#pragma once
 
 #include "broker/os/metrics_endpoint.h"
 
@@ -22,5 +21,3 @@ void metrics_http_refresh(struct metrics_http *http);
  * returns it with metrics_http_end_scrape(). */
 struct samples *metrics_http_begin_scrape(struct metrics_http *http);
 void metrics_http_end_scrape(struct metrics_http *http);
-
-#endif

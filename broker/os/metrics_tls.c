@@ -2,8 +2,6 @@
  * cover handshakes too. A relay outlives that socket only while the end of a response is unread. */
 #include "broker/os/metrics_tls.h"
 
-#include <errno.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "common/net/tls.h"

@@ -1,8 +1,7 @@
 /* TLS for the metrics endpoint. libmicrohttpd's own TLS is another library, which would not follow
  * the ssl.* settings. Each connection is therefore decrypted here, and relayed to the HTTP server
  * through a socket pair. Only the HTTP thread calls these functions. */
-#ifndef BROKER_OS_METRICS_TLS_H
-#define BROKER_OS_METRICS_TLS_H
+#pragma once
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -34,5 +33,3 @@ int metrics_tls_run(struct metrics_tls *tls, struct os_tls_context *context, int
                     struct pollfd fds[METRICS_TLS_POLL_FDS]);
 /* Returns true if the client of a plaintext socket has presented a trusted certificate. */
 bool metrics_tls_has_certificate(const struct metrics_tls *tls, int fd);
-
-#endif

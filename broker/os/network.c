@@ -2,12 +2,7 @@
  *
  * A connection handle is a table index plus a generation, which is incremented when the connection
  * closes. A call with a stale handle has no effect. */
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/os/os_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 _Static_assert((int)NET_QUEUE_HIGH == (int)ENV_QUEUE_HIGH,
                "net and env must use the same output queue threshold");

@@ -8,9 +8,6 @@
  * intervals, so that the owner can enforce its timeouts. */
 #include "broker/os/network_thread.h"
 
-#include <stdio.h>
-
-#include "common/base/assert.h"
 #include "common/wire/frame.h"
 
 enum {

@@ -12,8 +12,7 @@
  *
  * A connection leaves its thread by such a recall, or with COMMAND_CLOSE and then EVENT_RELEASED,
  * so neither side can receive a message about a connection that has been freed. */
-#ifndef BROKER_OS_NETWORK_THREAD_H
-#define BROKER_OS_NETWORK_THREAD_H
+#pragma once
 
 #include "broker/os/loop_load.h"
 #include "broker/os/mailbox.h"
@@ -153,5 +152,3 @@ struct network_event {
 int network_thread_start(struct network_threads *all, size_t index, struct network_thread **out);
 /* Waits for a thread that has been sent COMMAND_EXIT, and frees it. */
 void network_thread_join(struct network_thread *thread);
-
-#endif

@@ -9,7 +9,6 @@
 
 #include "broker/metrics/samples.h"
 #include "broker/os/network_thread.h"
-#include "common/base/assert.h"
 #include "common/wire/frame.h"
 
 /* A thread's descriptors are its mailbox and libuv's epoll instance, eventfd and signal pipe. */

@@ -10,8 +10,7 @@
  *     int code = os_run(os);      (returns after os_stop)
  *     ... free the broker ...
  *     os_free(os); */
-#ifndef BROKER_OS_OS_H
-#define BROKER_OS_OS_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -65,5 +64,3 @@ int64_t os_watchdog_timeout_ms(void);
 /* Joins the worker threads and frees `os`. If os_run() was never called, pending jobs complete
  * first. All files, listeners and job queues must already be closed. */
 void os_free(struct os *os);
-
-#endif

@@ -1,6 +1,5 @@
 /* Declarations private to the os module. */
-#ifndef BROKER_OS_OS_INTERNAL_H
-#define BROKER_OS_OS_INTERNAL_H
+#pragma once
 
 #include <pthread.h>
 #include <signal.h>
@@ -317,5 +316,3 @@ void os_process_add_samples(struct samples *out);
 extern const struct env_http_ops os_http_ops;
 /* Closes the connections that the calling thread has kept for reuse. */
 void os_http_close_connections(void);
-
-#endif

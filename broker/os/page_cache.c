@@ -10,8 +10,6 @@
 #include <unistd.h>
 
 #include "broker/os/os_internal.h"
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
 
 enum { MINCORE_PAGES = 1024, CACHESTAT = 451 };
 

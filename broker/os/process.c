@@ -1,10 +1,5 @@
 /* Process-level services: the host name, resource limits, signals and systemd notification. */
-#include <limits.h>
-#include <errno.h>
 #include <netdb.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/resource.h>
 #include <systemd/sd-daemon.h>
 #include <time.h>
@@ -12,7 +7,6 @@
 
 #include "broker/os/log_output.h"
 #include "broker/os/os_internal.h"
-#include "common/base/assert.h"
 
 const char *os_host_name(void)
 {

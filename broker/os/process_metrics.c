@@ -1,8 +1,5 @@
 /* The resource use of the process. A metric is omitted if /proc does not provide it. */
 #include <dirent.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/resource.h>
 
 #include "broker/metrics/samples.h"

@@ -1,4 +1,3 @@
-
 #include "broker/os/os_internal.h"
 
 enum { STACK_BYTES = 512 * 1024 };

@@ -8,15 +8,10 @@
  * is safe because a worker does not touch the queue after adding the job to the done list.
  *
  * Lock order: the pool's lock, then done_lock. */
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "broker/env/disk_stall.h"
 #include "broker/os/os_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum {
     MEAN_JOBS = 8, /* A queue's mean run time follows roughly this many recent jobs. */

@@ -4,13 +4,8 @@
  * queues for half of the threads, and one more for outbound connections. A flood on one listener
  * therefore leaves half of the CPUs free, and another listener's handshake does not wait behind it.
  */
-#include <string.h>
-#include <strings.h>
-
 #include "broker/metrics/samples.h"
 #include "broker/os/os_internal.h"
-#include "common/base/arena.h"
-#include "common/base/assert.h"
 #include "common/net/tls.h"
 
 enum { STORE_MAX_BYTES = 16 << 20, EXPIRY_WARNING_DAYS = 30, DAY_MS = 24 * 60 * 60 * 1000 };

@@ -1,8 +1,4 @@
 /* Finds out how many cores the process can keep busy, and how much memory it may use. */
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/resource.h>
 
 #include "broker/os/os_internal.h"

@@ -6,8 +6,6 @@
  *
  * At kraft.version 0 a voter sends UpdateRaftVoter once to each new leader, which needs it to
  * upgrade the version. The request is not retried if the leader does not support it. */
-#include <inttypes.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 static void send_update_voter(struct quorum *quorum, struct quorum_peer *leader)

@@ -1,8 +1,6 @@
 /* Writes the snapshot from which a quorum starts. The bootstrap snapshot ends at offset 0 and lists
  * a new cluster's initial voters (KIP-853, Kafka's Formatter). The first leader copies these voters
  * into the log. */
-#include <stdio.h>
-
 #include "broker/quorum/offline.h"
 #include "broker/quorum/snapshot.h"
 

@@ -1,8 +1,5 @@
 /* The prospective and candidate roles: requests and counts pre-votes and votes (KIP-595,
  * KIP-996). */
-#include <inttypes.h>
-#include <sys/param.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 void quorum_reset_ballots(struct quorum *quorum)

@@ -13,8 +13,6 @@
  *
  * Failure modes: a node with a gap and without peers fails. Otherwise it waits for an intact copy,
  * and logs the remedy periodically. */
-#include <inttypes.h>
-
 #include "broker/log/write/metadata_headers.h"
 #include "broker/quorum/snapshot.h"
 

@@ -6,9 +6,6 @@
  *
  * A diverging epoch in the response truncates the log. If that would remove committed records, the
  * node fails instead. */
-#include <inttypes.h>
-#include <sys/param.h>
-
 #include "broker/metrics/counters.h"
 #include "broker/quorum/quorum_internal.h"
 

@@ -12,8 +12,6 @@
  * waits for the snapshot that replaces them.
  *
  * A request that repairs damage (repair_fetch.c) is served in any role, and never waits. */
-#include <inttypes.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 int64_t quorum_leader_watermark(const struct quorum *quorum)

@@ -1,8 +1,4 @@
 /* Handles Vote, BeginQuorumEpoch and EndQuorumEpoch requests (KIP-595, KIP-853, KIP-996). */
-#include <inttypes.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 /* True if the request names __cluster_metadata-0 and no other partition. */

@@ -10,9 +10,6 @@
  * committed nothing in its epoch, the new voter is unreachable or lagging, a removal would leave no
  * live majority, or the record does not commit in time. NOT_LEADER_OR_FOLLOWER is returned if the
  * leader resigns. In the last two cases the change may still commit. */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 enum { CAUGHT_UP_MS = 3600000 };

@@ -1,7 +1,5 @@
 /* Upgrades kraft.version from 0 to 1 (KIP-853, Kafka's KRaftVersionUpgrade). The leader writes the
  * static voters to the log, with the directory IDs and listeners that they reported. */
-#include <inttypes.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 void quorum_upgrade_begin(struct quorum *quorum)

@@ -1,8 +1,5 @@
 /* The leader role: appends records, advances the high watermark, and sends BeginQuorumEpoch and
  * EndQuorumEpoch. */
-#include <inttypes.h>
-#include <stdlib.h>
-
 #include "broker/metrics/counters.h"
 #include "broker/quorum/quorum_internal.h"
 

@@ -4,8 +4,6 @@
  *
  * Committed record batches that this node appended as leader are delivered from an in-memory cache.
  * Other batches are read from the metadata log in chunks. */
-#include <inttypes.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 static bool is_running(const struct quorum *quorum)

@@ -4,8 +4,6 @@
  * The timeouts are never shorter than Kafka's. These rules keep them from expiring for a cause on
  * this node or on a follower's disk, and keep an unresponsive leader from delaying its own
  * replacement. */
-#include <string.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 void quorum_set_min_timeout(struct quorum *quorum, int32_t timeout_ms)

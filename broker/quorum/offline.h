@@ -1,6 +1,5 @@
 /* Access to the metadata log of a stopped node. These functions block. */
-#ifndef BROKER_QUORUM_OFFLINE_H
-#define BROKER_QUORUM_OFFLINE_H
+#pragma once
 
 #include "broker/quorum/quorum.h"
 
@@ -28,5 +27,3 @@ enum err quorum_inspect(struct env_fs *fs, const char *dir, quorum_inspect_fn *v
 enum err quorum_create_snapshot(struct env_fs *fs, const char *dir, struct quorum_log_position end,
                                 const struct quorum_voter_set *voters,
                                 const struct quorum_snapshot_source *source, struct err_text *text);
-
-#endif

@@ -1,7 +1,4 @@
 /* Sends requests, at most one in flight per peer, and dispatches their responses. */
-#include <inttypes.h>
-#include <sys/param.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 bool quorum_may_send(const struct quorum *quorum, const struct quorum_peer *peer)

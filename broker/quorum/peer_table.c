@@ -1,9 +1,5 @@
 /* The table of nodes that this node can send requests to. Entries never move, so a pointer to a
  * peer stays valid while the peer is in use. */
-#include <stdio.h>
-#include <string.h>
-#include <strings.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 int32_t quorum_next_voter(const struct quorum *quorum, int32_t after)

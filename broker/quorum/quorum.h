@@ -39,17 +39,10 @@
  * truncated. Each change adds or removes one voter, and only after the previous change has
  * committed, so consecutive majorities overlap. A voter is identified by node ID and directory
  * ID. */
-#ifndef BROKER_QUORUM_QUORUM_H
-#define BROKER_QUORUM_QUORUM_H
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/log/log.h"
-#include "common/base/arena.h"
-#include "common/base/err.h"
 #include "common/base/uuid.h"
 #include "common/wire/request_response.h"
 
@@ -360,5 +353,3 @@ const struct quorum_voter_set *quorum_voters(const struct quorum *quorum);
  * not the leader sets NOT_LEADER_OR_FOLLOWER and the current leader's ID. */
 void quorum_describe(struct quorum *quorum, int16_t version,
                      struct describe_quorum_response *response, struct arena *arena);
-
-#endif

@@ -5,8 +5,7 @@
  * handle_*.c, outbound_requests.c sends requests, and listener_callbacks.c notifies the server.
  * damage.c describes how damaged files are repaired. state_types.h defines the state of each part.
  */
-#ifndef BROKER_QUORUM_QUORUM_INTERNAL_H
-#define BROKER_QUORUM_QUORUM_INTERNAL_H
+#pragma once
 
 #include "broker/log/repair/damage.h"
 #include "broker/quorum/state_types.h"
@@ -392,5 +391,3 @@ void quorum_batch_add_voters(struct batch_builder *batch, int64_t timestamp_ms, 
                              const struct quorum_voter_set *voters);
 
 #include "broker/quorum/voter_set.h"
-
-#endif

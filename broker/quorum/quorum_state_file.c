@@ -10,11 +10,6 @@
  * Failure modes: a file that differs from the known state is written again. If startup cannot
  * recover the state, the node does not vote until it knows an epoch in which it cannot have voted
  * (quorum_recover_lost_vote). The file stays unchanged until then, for the next startup to find. */
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include <jansson.h>
 
 #include "broker/log/dir/held_logs.h"

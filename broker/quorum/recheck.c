@@ -1,7 +1,5 @@
 /* Rereads quorum-state and the metadata snapshots periodically, so that damage is repaired while
  * the node still has their content in memory. The log directory's scrubber rereads the log. */
-#include <inttypes.h>
-
 #include "broker/quorum/snapshot.h"
 
 /* Snapshots are read at 1 MiB per second. */

@@ -13,8 +13,6 @@
  * its pre-votes are rejected. A leader resigns if no majority fetches for 1.5 fetch timeouts; the
  * next leader either commits or truncates its uncommitted records. A higher epoch ends any role. If
  * the log or quorum-state fails, the node leaves the quorum and reports the error once. */
-#include <inttypes.h>
-
 #include "broker/metrics/counters.h"
 #include "broker/quorum/quorum_internal.h"
 

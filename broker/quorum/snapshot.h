@@ -1,10 +1,8 @@
 /* Reads and writes metadata snapshot files on worker threads. snapshot_file.c describes the
  * format. */
-#ifndef BROKER_QUORUM_SNAPSHOT_H
-#define BROKER_QUORUM_SNAPSHOT_H
+#pragma once
 
 #include "broker/quorum/quorum_internal.h"
-#include "common/wire/batch.h"
 
 enum {
     /* The size limits for a record batch in a snapshot. Batches are kept small, so that applying
@@ -53,5 +51,3 @@ struct snapshot_content {
 /* Writes and fsyncs a snapshot file, and outputs its size. An error can leave a partial file. */
 enum err snapshot_write(struct env_fs *fs, const char *path, const struct snapshot_content *content,
                         int64_t *size_bytes, struct err_text *text);
-
-#endif

@@ -8,8 +8,6 @@
  * Failure modes: if the snapshot is missing or corrupt, the next Fetch obtains a new ID. A role
  * change abandons the download. After a crash, startup deletes a ".part" file, or installs a
  * complete snapshot that is ahead of the log. */
-#include <inttypes.h>
-
 #include "broker/quorum/snapshot.h"
 
 enum { DROPPED_RETRY_MS = 1000, NOT_FOUND_RETRY_MS = 200 };

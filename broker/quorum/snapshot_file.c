@@ -4,10 +4,6 @@
  * offset, and EPOCH is the leader epoch of the last included record. The file contains record
  * batches with offsets from 0, starting with a SnapshotHeader and ending with a SnapshotFooter. An
  * incomplete file has the suffix ".part". */
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/quorum/snapshot.h"
 
 enum { HEADER_READ_BYTES = 1024 };

@@ -9,11 +9,6 @@
  * restarted at the snapshot's end offset. The log start offset is checkpointed lazily, so startup
  * may have to advance it again. If no intact snapshot covers the deleted log prefix, the node has a
  * gap (damage.c). */
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/quorum/snapshot.h"
 
 enum { RETENTION_CHECK_MS = 60000 };

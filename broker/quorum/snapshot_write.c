@@ -7,8 +7,6 @@
  * Failure modes: the server declines during a metadata transaction and is called again after the
  * next batch. A full disk is logged once and retried after a minute. Other I/O errors are fatal,
  * except during shutdown. Startup deletes a ".part" file left by a crash. */
-#include <inttypes.h>
-
 #include "broker/log/dir/held_logs.h"
 #include "broker/quorum/snapshot.h"
 

@@ -1,7 +1,5 @@
 /* Drives the state machine. After every request, response, fsync or timeout, quorum_poll() sends
  * the requests that the current role needs and re-arms the timer. */
-#include <inttypes.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 static void follower_timed_out(struct quorum *quorum)

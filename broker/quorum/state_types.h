@@ -1,7 +1,6 @@
 /* The state of each part of the quorum: roles, peers, inbound requests, snapshots and the
  * quorum-state file. struct quorum in quorum_internal.h combines them. */
-#ifndef BROKER_QUORUM_STATE_TYPES_H
-#define BROKER_QUORUM_STATE_TYPES_H
+#pragma once
 
 #include "broker/env/audit.h"
 #include "broker/env/worker_task.h"
@@ -382,5 +381,3 @@ struct quorum_recheck {
     int64_t at;          /* bytes of it that are checked; 0 between snapshots */
     int64_t next_offset; /* the base offset that the next batch must have */
 };
-
-#endif

@@ -6,9 +6,6 @@
  * Failure modes: truncating a record restores the previous set. Installing a snapshot replaces the
  * history. An unsupported record is fatal, because a node with the wrong voter set could count a
  * false majority. */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/quorum/quorum_internal.h"
 
 void quorum_history_clear(struct quorum_history *history)

@@ -1,8 +1,5 @@
 /* Voter set operations, and the encoding of KRaftVersionRecord and VotersRecord (KIP-853, Kafka's
  * VoterSet). */
-#include <string.h>
-#include <strings.h>
-
 #include "broker/quorum/quorum_internal.h"
 #include "common/base/utf8.h"
 

@@ -1,7 +1,6 @@
 /* Internal interface for voter sets, their history and the peer table. quorum_internal.h includes
  * this file. */
-#ifndef BROKER_QUORUM_VOTER_SET_H
-#define BROKER_QUORUM_VOTER_SET_H
+#pragma once
 
 #include "broker/quorum/quorum_internal.h"
 
@@ -121,5 +120,3 @@ void quorum_upgrade_end(struct quorum *quorum);
 
 /* Decodes a KRaftVersionRecord. Returns ERR_UNSUPPORTED for a level that this build lacks. */
 enum err quorum_parse_version(struct wire_bytes value, int16_t *level, struct err_text *text);
-
-#endif

@@ -24,8 +24,6 @@
 #include "broker/log/repair/damage.h"
 #include "broker/metadata/min_isr.h"
 #include "broker/replica/replica_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 /* In-sync replicas often compact a little later than the leader, which deserves no warning. */
 enum { WARN_AFTER_MS = 3600 * 1000, WARN_INTERVAL_MS = 10000 };

@@ -1,6 +1,5 @@
 /* The exchange of compaction progress between the replicas of a partition (see compaction.c). */
-#ifndef BROKER_REPLICA_COMPACTION_H
-#define BROKER_REPLICA_COMPACTION_H
+#pragma once
 
 #include "broker/log/cleaner/removal.h"
 #include "broker/replica/replica.h"
@@ -65,5 +64,3 @@ void compaction_on_log_opened(struct replica *replica);
 void compaction_on_replica_dropped(struct replica *replica);
 /* Frees the replica's record of its old directory, and leaves that directory on disk. */
 void compaction_forget_copy(struct replica *replica);
-
-#endif

@@ -1,8 +1,5 @@
 /* Applies topic configs to replicas and supplies the default replication configs. */
-#include <string.h>
-
 #include "broker/replica/replica_internal.h"
-#include "common/base/mem.h"
 
 void config_cache_free(struct config_cache *cache)
 {

@@ -13,14 +13,8 @@
  *   a later open verifies every batch, or restarts empty after an unclean election.
  * - A replica that may be in an offline directory is not recreated elsewhere, because the
  *   controller would mistake the empty log for the original. */
-#include <limits.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/log/move/log_move.h"
 #include "broker/replica/leader_recovery.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { PREFERENCES_MAX = 100000, PARTITION_SUFFIX_BYTES = sizeof "-2147483647" };
 

@@ -17,9 +17,6 @@
 
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-#include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/legacy_message.h"
 

@@ -1,6 +1,5 @@
 /* What follower.c and tiered_follower.c share. Private to the replica module. */
-#ifndef BROKER_REPLICA_FOLLOWER_H
-#define BROKER_REPLICA_FOLLOWER_H
+#pragma once
 
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/follower_state.h"
@@ -41,5 +40,3 @@ void follower_back_off(struct replica *replica, const char *reason);
  * Returns false if the response is to be handled as usual. */
 bool tiered_follower_intercept(struct replica *replica,
                                const struct fetch_response_partition *part);
-
-#endif

@@ -10,12 +10,8 @@
  * Under load a follower never reaches the log end offset. It counts as caught up at the time of its
  * previous fetch once it has all that the leader had then (Kafka's
  * Replica.updateFetchStateOrThrow). */
-#include <sys/param.h>
-
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 static const int64_t long_ago_ms = INT64_MIN / 2;

@@ -1,7 +1,5 @@
 #include "broker/replica/held_replicas.h"
 
-#include <stdio.h>
-
 #include "broker/replica/replica_internal.h"
 
 static bool has_replica_in(void *manager, const struct log_dir *dir, const struct uuid *topic_id,

@@ -1,6 +1,5 @@
 /* The replicas of deleted topics whose data is held (metadata/held_topics.h). */
-#ifndef BROKER_REPLICA_HELD_REPLICAS_H
-#define BROKER_REPLICA_HELD_REPLICAS_H
+#pragma once
 
 #include "broker/log/dir/held_logs.h"
 #include "broker/metadata/held_topics.h"
@@ -26,5 +25,3 @@ void held_replicas_prune(struct replica_manager *manager);
 /* Returns the online directory that holds the partition, or is about to, or else NULL. */
 struct log_dir *held_replicas_find_dir(const struct replica_manager *manager, const char *topic,
                                        const struct uuid *topic_id, int32_t partition);
-
-#endif

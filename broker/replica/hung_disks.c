@@ -1,11 +1,7 @@
 #include "broker/replica/hung_disks.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/replica/replica_internal.h"
-#include "common/base/mem.h"
 
 /* A batch stays queued after its request has timed out and released its memory charge, so the
  * producers' retries would otherwise accumulate for as long as the disk hangs. */

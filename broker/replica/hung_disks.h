@@ -1,7 +1,6 @@
 /* What the replicas contribute to the detection of a hung disk, and how they behave meanwhile. The
  * server decides which directories are hung (broker/server/hung_disks.c). Event loop only. */
-#ifndef BROKER_REPLICA_HUNG_DISKS_H
-#define BROKER_REPLICA_HUNG_DISKS_H
+#pragma once
 
 #include "broker/replica/replica.h"
 #include "common/wire/messages.h"
@@ -30,5 +29,3 @@ bool replicas_are_all_replaceable(const struct replica_manager *manager);
  * least as recent as the local metadata. */
 void replicas_resign_unlisted(struct replica_manager *manager,
                               const struct broker_heartbeat_response *response);
-
-#endif

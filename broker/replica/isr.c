@@ -13,12 +13,8 @@
  * Failure modes: if a member is ineligible, the leader returns to the committed ISR. If the
  * leader's epochs are stale, it waits for metadata. Other failures are retried, which is safe
  * because the partition epoch prevents a change from being applied twice. */
-#include <string.h>
-
 #include "broker/log/repair/damage.h"
 #include "broker/replica/replica_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 enum { ALTER_VERSION = 3 /* AlterPartition v3 adds broker epochs (KIP-903). */ };

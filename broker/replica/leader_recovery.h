@@ -1,7 +1,6 @@
 /* Private declarations for leader recovery, in which a restarted broker compares its log with the
  * other replicas before it leads. leader_recovery.c decides, and log_position_query.c asks. */
-#ifndef BROKER_REPLICA_LEADER_RECOVERY_H
-#define BROKER_REPLICA_LEADER_RECOVERY_H
+#pragma once
 
 #include "broker/replica/log_position.h"
 #include "broker/replica/replica_internal.h"
@@ -64,5 +63,3 @@ int32_t log_position_last_epoch(const struct log *log);
  * earlier request to that broker is in flight or has just ended. */
 void log_position_query_send(struct replica_manager *manager, int32_t id);
 void log_position_queries_stop(struct replica_manager *manager);
-
-#endif

@@ -1,6 +1,5 @@
 /* What a follower tells a recovering leader about its log (see leader_recovery.c). */
-#ifndef BROKER_REPLICA_LOG_POSITION_H
-#define BROKER_REPLICA_LOG_POSITION_H
+#pragma once
 
 #include "broker/replica/replica.h"
 
@@ -22,5 +21,3 @@ struct log_position {
  * is offline. It never returns NOT_LEADER_OR_FOLLOWER, which is Apache Kafka's answer. */
 int16_t replica_log_position(const struct replica *replica, int32_t current_leader_epoch,
                              int32_t last_epoch, struct log_position *position);
-
-#endif

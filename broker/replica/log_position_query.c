@@ -9,8 +9,6 @@
 #include "broker/log/lifecycle/load_progress.h"
 #include "broker/log/repair/damage.h"
 #include "broker/replica/leader_recovery.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 enum { QUERY_VERSION = 4 /* the first version with tagged fields */ };

@@ -3,10 +3,9 @@
  *
  * Each distinct rate has a token bucket. A move waits for the bucket of its own rate, and is
  * charged to the faster ones too, so all moves together stay within the highest of their rates. */
-#ifndef BROKER_REPLICA_MOVE_THROTTLE_H
-#define BROKER_REPLICA_MOVE_THROTTLE_H
+#pragma once
 
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct replica;
 
@@ -29,5 +28,3 @@ int32_t move_throttle_delay_ms(const struct move_throttle *throttle, int64_t rat
 /* Does nothing if `rate` is 0. */
 void move_throttle_charge(struct move_throttle *throttle, int64_t rate, int64_t now_ms,
                           int64_t bytes);
-
-#endif

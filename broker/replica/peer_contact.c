@@ -18,11 +18,7 @@
  *
  * Private tags mark a probe and its response. Nothing here applies to a broker that sends neither,
  * such as Apache Kafka. */
-#include <sys/param.h>
-
 #include "broker/replica/replica_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum {
     TICK_MS = 250,

@@ -1,7 +1,6 @@
 /* Detects broken replication links between this broker and the others (peer_contact.c). Private to
  * the replica module. */
-#ifndef BROKER_REPLICA_PEER_CONTACT_H
-#define BROKER_REPLICA_PEER_CONTACT_H
+#pragma once
 
 #include "broker/replica/replication.h"
 
@@ -26,5 +25,3 @@ bool peer_contact_is_moving_leader(const struct replica *replica);
  * last such change, so the broker's silence meanwhile is no sign of a broken link. */
 void peer_contact_note_removal(struct replica_manager *manager, int32_t id);
 void peer_contacts_stop(struct replica_manager *manager);
-
-#endif

@@ -9,7 +9,6 @@
 #include "broker/log/format/txn_overlap.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
-#include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
 /* The state of a lookup in a tiered replica. */

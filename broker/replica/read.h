@@ -2,8 +2,7 @@
  * Event-loop thread only. The replica must have a log (replica_check).
  *
  * Source: KIP-405; Kafka's ReplicaManager.readFromLog and UnifiedLog.fetchOffsetByTimestamp. */
-#ifndef BROKER_REPLICA_READ_H
-#define BROKER_REPLICA_READ_H
+#pragma once
 
 #include "broker/replica/replica.h"
 #include "broker/tier/reader/remote_reader.h"
@@ -62,5 +61,3 @@ int64_t replica_highest_remote_offset(const struct replica *replica);
 /* Returns the first offset that has not been copied to remote storage, or -1 if the replica is not
  * tiered or the offset is not known yet (KIP-1023). */
 int64_t replica_pending_upload_offset(const struct replica *replica);
-
-#endif

@@ -2,8 +2,6 @@
  * wait until the old directory is deleted. Thousands of partitions can wait at once, so they are
  * kept in a hash table. */
 #include "broker/replica/replica_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 struct name_wait {
     struct replica *replica;

@@ -12,16 +12,11 @@
  * shortest damage that one of them reported. What remains is marked as having no copy, or as having
  * no available source if a replica did not respond, and is tried again every few seconds. A log
  * that has missed a compaction cannot take single batches, and is copied again (compaction.c). */
-#include <string.h>
-
-#include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/trim/tiering.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 

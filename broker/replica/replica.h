@@ -15,11 +15,7 @@
  * returning.
  *
  * Source: Kafka's ReplicaManager and Partition. */
-#ifndef BROKER_REPLICA_REPLICA_H
-#define BROKER_REPLICA_REPLICA_H
-
-#include <stdbool.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/log/log.h"
@@ -424,5 +420,3 @@ struct replica_watch {
 void replica_watch(struct replica *replica, struct replica_watch *watch);
 /* Cancels a watch. If it was never registered, `node` must have been set up with list_init. */
 void replica_watch_cancel(struct replica_watch *watch);
-
-#endif

@@ -1,6 +1,5 @@
 /* Private declarations of the replica module. */
-#ifndef BROKER_REPLICA_REPLICA_INTERNAL_H
-#define BROKER_REPLICA_REPLICA_INTERNAL_H
+#pragma once
 
 #include "broker/replica/move_throttle.h"
 #include "common/base/hash.h"
@@ -423,5 +422,3 @@ bool replica_durable(const struct replica *replica);
 int64_t replicas_broker_epoch(const struct replica_manager *manager);
 /* Returns the fsynced end offset if flush.messages=1, and the log end offset otherwise. */
 int64_t replica_local_end(const struct replica *replica);
-
-#endif

@@ -8,13 +8,8 @@
  * partition deleted while its log is opening is removed once the open finishes. A recreated
  * partition waits until the old directory is deleted. A directory left by an older topic with the
  * same name is renamed to "-stray". */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/lifecycle/load_progress.h"
 #include "broker/replica/leader_recovery.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 /* The default and maximum interval of the maintenance timer. The timer applies retention, rolls old

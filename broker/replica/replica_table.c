@@ -3,7 +3,6 @@
 #include <utlist.h>
 
 #include "broker/replica/replica_internal.h"
-#include "common/base/assert.h"
 
 struct topic_replicas {
     struct uuid id;

@@ -3,15 +3,10 @@
  * On the leader, follower_tracking.c tracks each follower's progress and isr.c maintains the ISR.
  * On a follower, follower.c truncates and appends to one partition, and fetcher.c batches the
  * partitions of each leader into Fetch requests. */
-#ifndef BROKER_REPLICA_REPLICATION_H
-#define BROKER_REPLICA_REPLICATION_H
-
-#include <stdbool.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
-#include "common/base/arena.h"
 #include "common/base/list.h"
 #include "common/wire/messages.h"
 
@@ -308,5 +303,3 @@ struct fetch_activity fetchers_activity(const struct replica_manager *manager, i
 /* Resends, on new connections, the Fetch requests to `source` that were overdue at `at_ms`. */
 void fetchers_restart_overdue(struct replica_manager *manager, int32_t source, int64_t at_ms);
 void fetchers_stop(struct replica_manager *manager);
-
-#endif

@@ -7,8 +7,6 @@
  * and delayed fetches are re-evaluated. A log failure gives KAFKA_STORAGE_ERROR. */
 #include "broker/metadata/min_isr.h"
 #include "broker/replica/leader_recovery.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 bool replica_durable(const struct replica *replica)

@@ -1,6 +1,5 @@
 /* A scan follows the slots of the change table, which stay in place while replicas come and go. */
 #include "broker/replica/replica_internal.h"
-#include "common/base/assert.h"
 
 static void run_slice(struct env_post *post)
 {

@@ -1,6 +1,5 @@
 /* The state of a replica as the metrics endpoint and DescribeStatistics report it. */
-#ifndef BROKER_REPLICA_STATISTICS_H
-#define BROKER_REPLICA_STATISTICS_H
+#pragma once
 
 #include "broker/metrics/change_table.h"
 #include "broker/replica/replica.h"
@@ -69,5 +68,3 @@ extern const char replica_tiering_disabled_message[];
 bool replica_awaits_stopped_broker(const struct replica *replica);
 /* Returns about how many logs replicas_close() has yet to close, in constant time. */
 int32_t replicas_count_unclosed(const struct replica_manager *manager);
-
-#endif

@@ -5,12 +5,7 @@
  * quota. The average runs from the oldest non-empty sample, over at least one second (Kafka's
  * SimpleRate), so idle time does not allow a burst. In-sync replicas are counted but never paused,
  * because acks=all producers wait for them. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/replica/replica_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { SAMPLE_MS = 1000 };
 

@@ -1,10 +1,6 @@
 #include "broker/rpc/batch.h"
 
-#include <string.h>
-
 #include "broker/rpc/topic_creator.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { ENTRIES_PER_REQUEST_MAX = 256, REQUEST_TIMEOUT_MS = 10000 };
 enum { BACKOFF_MS = 25, BACKOFF_DOUBLINGS_MAX = 4 };

@@ -9,8 +9,7 @@
  * it has no destination, its request fails or `should_retry` returns true. A request also fails
  * when one of its entries gets another leader or coordinator. A request may therefore take effect
  * twice. Source: Kafka's InterBrokerSendThread. */
-#ifndef BROKER_RPC_BATCH_H
-#define BROKER_RPC_BATCH_H
+#pragma once
 
 #include "broker/metadata/internal_topics.h"
 #include "broker/rpc/rpc.h"
@@ -81,5 +80,3 @@ struct rpc_batcher *rpc_batcher_new(struct env *env, int32_t broker_id, const st
 void rpc_batcher_image_changed(struct rpc_batcher *batcher);
 /* Frees a batcher whose entries have all ended or been cancelled. Accepts NULL. */
 void rpc_batcher_free(struct rpc_batcher *batcher);
-
-#endif

@@ -6,12 +6,7 @@
  * behind one uses a new connection. */
 #include "broker/rpc/broker_client.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "broker/rpc/node_client.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/messages.h"
 
 /* A response that keeps arriving may take this many times the request's timeout. */

@@ -2,8 +2,7 @@
  *
  * There is one connection per broker and channel, opened on demand. The address is the broker's
  * inter.broker.listener.name endpoint in the current metadata image. */
-#ifndef BROKER_RPC_BROKER_CLIENT_H
-#define BROKER_RPC_BROKER_CLIENT_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "broker/metadata/image.h"
@@ -34,5 +33,3 @@ struct rpc *broker_client_new(struct env *env, const struct broker_client_config
  * Both functions accept NULL. */
 void broker_client_close(struct rpc *rpc);
 void broker_client_free(struct rpc *rpc);
-
-#endif

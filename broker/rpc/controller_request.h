@@ -3,8 +3,7 @@
  *
  * Each request follows the quorum's leader until its timeout. It then ends with a response whose
  * error is NOT_CONTROLLER, so `done` has no other failure to handle. */
-#ifndef BROKER_RPC_CONTROLLER_REQUEST_H
-#define BROKER_RPC_CONTROLLER_REQUEST_H
+#pragma once
 
 #include "broker/env/warning_limit.h"
 #include "broker/rpc/rpc.h"
@@ -39,5 +38,3 @@ void controller_request_back_off(struct controller_request *request, struct env 
 bool controller_request_is_idle(const struct controller_request *request);
 /* Cancels the request and the timer, and frees the arena. */
 void controller_request_cancel(struct controller_request *request, struct env *env);
-
-#endif

@@ -9,9 +9,7 @@
 #include "broker/env/tls.h"
 #include "broker/config/sasl_config.h"
 #include "broker/rpc/node_tokens.h"
-#include "common/base/assert.h"
 #include "common/base/logger_limit.h"
-#include "common/base/mem.h"
 #include "common/client/sasl_client.h"
 #include "common/secrets/read_file.h"
 

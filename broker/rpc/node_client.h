@@ -3,11 +3,7 @@
  *
  * If the connection fails, all queued and in-flight requests complete with an error. The next
  * request reconnects, after a backoff of NODE_CLIENT_BACKOFF_MS. */
-#ifndef BROKER_RPC_NODE_CLIENT_H
-#define BROKER_RPC_NODE_CLIENT_H
-
-#include <stdbool.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "broker/env/env.h"
@@ -37,5 +33,3 @@ env_conn node_client_conn(const struct node_client *client);
 uint32_t node_client_outstanding(const struct node_client *client);
 /* Returns when more of an incomplete response last arrived, or INT64_MIN if none is incomplete. */
 int64_t node_client_progress_ms(const struct node_client *client);
-
-#endif

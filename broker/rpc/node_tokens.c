@@ -1,11 +1,7 @@
 #include "broker/rpc/node_tokens.h"
 
-#include <string.h>
-#include <strings.h>
-
 #include "broker/config/sasl_config.h"
 #include "common/base/list.h"
-#include "common/base/mem.h"
 #include "common/client/oauth_login.h"
 #include "common/secrets/read_file.h"
 

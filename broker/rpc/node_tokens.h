@@ -1,7 +1,6 @@
 /* The OAuth tokens with which a node logs in to other nodes (KIP-768). All of a node's connections
  * to one listener share a token. Event-loop thread only. */
-#ifndef BROKER_RPC_NODE_TOKENS_H
-#define BROKER_RPC_NODE_TOKENS_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "common/sasl/jaas.h"
@@ -18,5 +17,3 @@ enum err node_tokens_get(const struct channel_config *channel, const struct jaas
 enum err node_tokens_check(const struct broker_settings *settings, struct err_text *text);
 /* Frees the tokens of the node that has these settings. May wait a second for a request to end. */
 void node_tokens_free(const struct broker_settings *settings);
-
-#endif

@@ -1,10 +1,7 @@
 #include "broker/rpc/query_all_voters.h"
 
-#include <stdio.h>
-
 #include "broker/rpc/node_client.h"
 #include "broker/quorum/quorum.h"
-#include "common/base/mem.h"
 
 enum { QUERY_TIMEOUT_MS = 5000 };
 

@@ -1,7 +1,6 @@
 /* Sends the same request to all other configured controllers. It is used during startup, before
  * this node has joined the metadata quorum. */
-#ifndef BROKER_RPC_QUERY_ALL_VOTERS_H
-#define BROKER_RPC_QUERY_ALL_VOTERS_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/config/broker_config.h"
@@ -27,5 +26,3 @@ struct voter_query *voter_query_new(struct env *env, const struct broker_setting
                                     const struct voter_query_events *events, void *ctx);
 /* Cancels the query if it is still running. Accepts NULL. Must not be called from `response`. */
 void voter_query_free(struct voter_query *query);
-
-#endif

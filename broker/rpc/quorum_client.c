@@ -3,14 +3,8 @@
  * voter cancels the previous request to that voter. */
 #include "broker/rpc/quorum_client.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/metrics/counters.h"
 #include "broker/rpc/node_client.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 

@@ -1,7 +1,6 @@
 /* Sends the quorum's requests to other nodes' controller listeners, over one connection per
  * node. */
-#ifndef BROKER_RPC_QUORUM_CLIENT_H
-#define BROKER_RPC_QUORUM_CLIENT_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "broker/quorum/quorum.h"
@@ -34,5 +33,3 @@ struct quorum_transport quorum_client_sender(struct quorum_client *peers);
 void quorum_client_attach(struct quorum_client *peers, struct quorum *quorum);
 /* Drops pending requests. Accepts NULL. Must not be called from within quorum_on_response(). */
 void quorum_client_free(struct quorum_client *peers);
-
-#endif

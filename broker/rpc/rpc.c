@@ -1,7 +1,5 @@
 #include "broker/rpc/rpc.h"
 
-#include "common/base/assert.h"
-
 void rpc_send(struct rpc *rpc, struct rpc_call *call)
 {
     ASSERT(!rpc_is_pending(call) && call->done != NULL);

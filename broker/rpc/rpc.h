@@ -7,8 +7,7 @@
  * Failure modes: a call fails, always asynchronously, if the broker has no address, its address
  * changes, the connection fails, the nodes share no version of the API (ERR_UNSUPPORTED) or the
  * call times out (ERR_TIMEOUT). */
-#ifndef BROKER_RPC_RPC_H
-#define BROKER_RPC_RPC_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "common/base/list.h"
@@ -84,5 +83,3 @@ static inline bool rpc_is_pending(const struct rpc_call *call)
 {
     return call->rpc != NULL;
 }
-
-#endif

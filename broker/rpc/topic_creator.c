@@ -1,13 +1,10 @@
 #include "broker/rpc/topic_creator.h"
 
-#include <string.h>
-
 #include "broker/config/broker_config.h"
 #include "broker/env/audit.h"
 #include "broker/env/warning_limit.h"
 #include "broker/metadata/internal_topics.h"
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 

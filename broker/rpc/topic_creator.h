@@ -2,8 +2,7 @@
  * topics. Event-loop thread only. A caller sees success in the metadata image.
  *
  * Source: Kafka's AutoTopicCreationManager. */
-#ifndef BROKER_RPC_TOPIC_CREATOR_H
-#define BROKER_RPC_TOPIC_CREATOR_H
+#pragma once
 
 #include "broker/rpc/rpc.h"
 
@@ -53,5 +52,3 @@ struct topic_creator *topic_creator_new(struct env *env, const struct topic_crea
 /* Cancels the creations in progress, and ignores later ones. Both functions accept NULL. */
 void topic_creator_stop(struct topic_creator *creator);
 void topic_creator_free(struct topic_creator *creator);
-
-#endif

@@ -1,12 +1,8 @@
 #include "broker/security/authorizer.h"
 
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/metadata/security_entries.h"
 #include "common/base/crc32c.h"
 #include "common/base/logger_limit.h"
-#include "common/base/mem.h"
 
 /* In each window, the log gets one warning per distinct denial. The limit per principal keeps one
  * client from hiding the denials of the others. */

@@ -1,7 +1,6 @@
 /* Decides whether a client may perform an action, from the committed ACLs and the settings
  * super.users and allow.everyone.if.no.acl.found. Source: Kafka's StandardAuthorizer (KIP-801). */
-#ifndef BROKER_SECURITY_AUTHORIZER_H
-#define BROKER_SECURITY_AUTHORIZER_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "broker/metadata/image.h"
@@ -28,5 +27,3 @@ bool authorizer_allows_any(struct authorizer *authorizer, const struct acl_actio
  * level, and counted in the next warning. `now_ms` is monotonic time. */
 void authorizer_log_denial(struct authorizer *authorizer, const struct acl_action *action,
                            const char *api_name, const struct logger *logger, int64_t now_ms);
-
-#endif

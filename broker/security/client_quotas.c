@@ -1,10 +1,7 @@
 #include "broker/security/client_quotas.h"
 
-#include <string.h>
-
 #include "common/base/hash.h"
 #include "common/base/list.h"
-#include "common/base/mem.h"
 
 /* Clients choose their own ids, so the least recently used buckets are dropped beyond this size. */
 enum { BUCKETS_MAX_BYTES = 16 << 20 };

@@ -4,8 +4,7 @@
  * Clients that share a quota share a token bucket. The bucket holds one quota window of usage and
  * can be overdrawn; its clients are then throttled until it is back at zero. Times are monotonic
  * milliseconds. Event-loop thread only. */
-#ifndef BROKER_SECURITY_CLIENT_QUOTAS_H
-#define BROKER_SECURITY_CLIENT_QUOTAS_H
+#pragma once
 
 #include "broker/metadata/security_entries.h"
 #include "common/base/config.h"
@@ -45,5 +44,3 @@ struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const st
                                           enum quota_kind kind,
                                           const char *const names[IMAGE_QUOTA_TYPES],
                                           int64_t now_ms);
-
-#endif

@@ -3,7 +3,6 @@
 #include "broker/env/http.h"
 #include "broker/security/tls_settings.h"
 #include "common/base/logger_limit.h"
-#include "common/base/mem.h"
 
 enum {
     DOCUMENT_MAX_BYTES = 1 << 20,

@@ -5,8 +5,7 @@
  *
  * Failure modes: a failed load is logged and retried with backoff. The previous keys stay in use.
  */
-#ifndef BROKER_SECURITY_JWKS_CACHE_H
-#define BROKER_SECURITY_JWKS_CACHE_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/security/jwt.h"
@@ -28,5 +27,3 @@ void jwks_cache_refresh(struct jwks_cache *cache, struct env_post *done);
 bool jwks_cache_stop(struct jwks_cache *cache, void (*stopped)(void *ctx), void *ctx);
 /* Frees the cache after it has stopped, or after a simulated crash. Accepts NULL. */
 void jwks_cache_free(struct jwks_cache *cache);
-
-#endif

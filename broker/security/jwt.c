@@ -2,13 +2,9 @@
  * configured key set, never from the token's header. */
 #include "broker/security/jwt.h"
 
-#include <string.h>
-
 #include <jose/jose.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
-
-#include "common/base/mem.h"
 
 #define BASE64URL "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 

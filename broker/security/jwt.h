@@ -1,8 +1,7 @@
 /* Validates signed JSON Web Tokens (RFC 7519) against a JSON Web Key Set (RFC 7517), as KIP-768
  * describes. libjose verifies RSA and ECDSA signatures, and OpenSSL those of EdDSA (RFC 8037).
  * Only public-key algorithms are accepted. */
-#ifndef BROKER_SECURITY_JWT_H
-#define BROKER_SECURITY_JWT_H
+#pragma once
 
 #include "broker/config/sasl_config.h"
 
@@ -25,5 +24,3 @@ struct jwt_identity {
  * `why` gives the cause and never contains the token. */
 enum err jwt_validate(const char *token, const struct jwks *keys, const struct oauth_config *config,
                       int64_t wall_ms, struct jwt_identity *out, struct err_text *why);
-
-#endif

@@ -1,9 +1,5 @@
 #include "broker/security/principal.h"
 
-#include <stdio.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 #include "common/wire/messages.h"
 

@@ -2,8 +2,7 @@
  *
  * A principal is immutable and reference-counted, because a delayed request must keep its principal
  * when its connection authenticates again. Use principals only on the event-loop thread. */
-#ifndef BROKER_SECURITY_PRINCIPAL_H
-#define BROKER_SECURITY_PRINCIPAL_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -28,5 +27,3 @@ void principal_unref(struct principal *principal);
 struct wire_bytes principal_serialize(const struct principal *principal, struct arena *arena);
 /* Returns the principal with one reference, or NULL if `bytes` is null or malformed. */
 struct principal *principal_deserialize(struct wire_bytes bytes);
-
-#endif

@@ -1,7 +1,6 @@
 /* The server side of GSSAPI. A worker processes each message, because the library reads krb5.conf
  * and the keytab. It never contacts a KDC, so clients with tickets can log in while that is down.
  */
-#include <stdio.h>
 #include <sys/mman.h>
 
 #include "broker/config/kerberos_rules.h"

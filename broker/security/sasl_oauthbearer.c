@@ -1,7 +1,4 @@
 /* The server side of OAUTHBEARER (RFC 7628), for signed JWTs (KIP-768). */
-#include <string.h>
-#include <strings.h>
-
 #include "broker/security/sasl_server_internal.h"
 
 /* Finds the token in ^A KEY=VALUE ^A ... ^A ^A. Extensions (KIP-342) have no effect. */

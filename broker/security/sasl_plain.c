@@ -2,12 +2,9 @@
  * listener's JAAS entry. */
 #include "broker/security/sasl_plain.h"
 
-#include <string.h>
-
 #include <openssl/crypto.h>
 
 #include "broker/security/sasl_server_internal.h"
-#include "common/base/mem.h"
 #include "common/sasl/scram.h"
 
 /* Comparing digests hides the length of the correct password as well as its content. */

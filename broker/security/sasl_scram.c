@@ -3,14 +3,10 @@
  * With the extension tokenauth=true, the name is the id of a delegation token, the password is its
  * HMAC in base64, and the client becomes the token's owner (KIP-48). Its keys are not stored, but
  * derived on a worker for each login. The id serves as the salt. */
-#include <string.h>
-#include <strings.h>
-
 #include <openssl/crypto.h>
 
 #include "broker/metadata/security_entries.h"
 #include "broker/security/sasl_server_internal.h"
-#include "common/base/mem.h"
 #include "common/sasl/delegation_token.h"
 #include "common/sasl/scram.h"
 

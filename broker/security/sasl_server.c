@@ -1,9 +1,6 @@
 #include "broker/security/sasl_server.h"
 
-#include <string.h>
-
 #include "broker/security/sasl_server_internal.h"
-#include "common/base/mem.h"
 
 static const struct sasl_server_ops *const mechanisms[SASL_MECHANISMS] = {
     [SASL_SCRAM_SHA_256] = &sasl_scram_ops, [SASL_SCRAM_SHA_512] = &sasl_scram_ops,

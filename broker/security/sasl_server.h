@@ -1,7 +1,6 @@
 /* The server side of the SASL mechanisms. Each is a row of the table in sasl_server.c, and no other
  * file tests which one is in use. The caller carries their messages and runs their slow work. */
-#ifndef BROKER_SECURITY_SASL_SERVER_H
-#define BROKER_SECURITY_SASL_SERVER_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "broker/security/jwt.h"
@@ -59,5 +58,3 @@ void sasl_exchange_clear(struct sasl_exchange *exchange);
 /* Checks that each keytab in the settings has the key of its principal. It reads the files, so it
  * is only for startup and --check-config. */
 enum err sasl_check_keytabs(const struct broker_settings *settings, struct err_text *text);
-
-#endif

@@ -1,6 +1,5 @@
 /* The interface that each SASL mechanism implements, and the helpers that they share. */
-#ifndef BROKER_SECURITY_SASL_SERVER_INTERNAL_H
-#define BROKER_SECURITY_SASL_SERVER_INTERNAL_H
+#pragma once
 
 #include "broker/security/sasl_server.h"
 
@@ -30,5 +29,3 @@ bool sasl_decode_name(char *name);
 /* Consumes a GS2 header (RFC 5801) and returns its authorization id, which may be empty. Returns
  * NULL if the header is malformed or requires channel binding. */
 const char *sasl_take_gs2_header(char **rest);
-
-#endif

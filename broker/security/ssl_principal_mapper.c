@@ -1,8 +1,5 @@
 #include "broker/security/ssl_principal_mapper.h"
 
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "common/regex/java_regex.h"
 
 #define BLANKS " \t\r\n"

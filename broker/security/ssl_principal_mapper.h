@@ -4,11 +4,9 @@
  * Rules are separated by commas. A rule is DEFAULT, which keeps the name, or
  * RULE:pattern/replacement/ with an optional L or U for lower or upper case. The first rule whose
  * pattern matches the whole name applies. A replacement refers to groups as $1 or ${name}. */
-#ifndef BROKER_SECURITY_SSL_PRINCIPAL_MAPPER_H
-#define BROKER_SECURITY_SSL_PRINCIPAL_MAPPER_H
+#pragma once
 
 #include "broker/security/principal.h"
-#include "common/base/err.h"
 
 struct ssl_principal_mapper;
 
@@ -19,5 +17,3 @@ void ssl_principal_mapper_free(struct ssl_principal_mapper *mapper); /* NULL is 
  * matches or a rule cannot be evaluated within a fixed amount of work. */
 struct principal *ssl_principal_mapper_apply(const struct ssl_principal_mapper *mapper,
                                              const char *distinguished_name, struct err_text *text);
-
-#endif

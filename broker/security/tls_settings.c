@@ -1,8 +1,5 @@
 #include "broker/security/tls_settings.h"
 
-#include <string.h>
-#include <strings.h>
-
 #include "broker/config/metrics_config.h"
 
 static const char *key_of(const struct channel_config *listener, const char *name)

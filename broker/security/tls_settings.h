@@ -1,7 +1,6 @@
 /* Reads Kafka's ssl.* settings for one listener (Kafka's SslFactory and DefaultSslEngineFactory).
  */
-#ifndef BROKER_SECURITY_TLS_SETTINGS_H
-#define BROKER_SECURITY_TLS_SETTINGS_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "broker/env/tls.h"
@@ -22,5 +21,3 @@ enum { TLS_LISTENERS_MAX = BROKER_LISTENERS_MAX + 2 };
  * returns their number. */
 size_t tls_settings_listeners(const struct broker_settings *bs,
                               struct channel_config out[TLS_LISTENERS_MAX]);
-
-#endif

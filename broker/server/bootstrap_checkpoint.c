@@ -1,10 +1,7 @@
 #include "broker/server/bootstrap_checkpoint.h"
 
-#include <string.h>
-
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
-#include "common/base/assert.h"
 
 enum { FILE_BYTES_MAX = 1 << 20 };
 

@@ -1,7 +1,6 @@
 /* The feature levels that `kafka-storage.sh format` chose for a new cluster. Kafka 4.4.0 writes
  * them to the metadata snapshot at offset 0; earlier releases write bootstrap.checkpoint. */
-#ifndef BROKER_SERVER_BOOTSTRAP_CHECKPOINT_H
-#define BROKER_SERVER_BOOTSTRAP_CHECKPOINT_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
@@ -27,5 +26,3 @@ void bootstrap_read(struct env_fs *fs, const char *dir, struct bootstrap_records
  * bootstrap records are then ignored. */
 bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *records,
                      bool superseded);
-
-#endif

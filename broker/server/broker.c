@@ -11,10 +11,8 @@
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/server_internal.h"
 #include "broker/rpc/quorum_client.h"
-#include "broker/rpc/broker_client.h"
 #include "broker/share/share.h"
 #include "broker/telemetry/telemetry.h"
-#include "common/base/mem.h"
 
 static void on_step(struct env_post *post)
 {

@@ -10,10 +10,7 @@
  *
  * Failure modes: a failed startup calls `stopped` with a message and a non-zero exit code. Empty
  * directories may have been formatted by then. */
-#ifndef BROKER_SERVER_BROKER_H
-#define BROKER_SERVER_BROKER_H
-
-#include <stdint.h>
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/config/broker_config.h"
@@ -90,5 +87,3 @@ const char *broker_cluster_id(const struct broker *broker); /* Returns "" until 
 uint16_t broker_port(const struct broker *broker);
 const char *broker_host(const struct broker *broker);
 const char *broker_data_dir(const struct broker *broker);
-
-#endif

@@ -23,7 +23,6 @@
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/status.h"
-#include "common/base/assert.h"
 
 enum { METADATA_VERSION_WITH_CORDONS = 30 };
 enum {

@@ -11,12 +11,9 @@
  * another cluster cannot make the node join that cluster. */
 #include "broker/server/cluster_id.h"
 
-#include <string.h>
-
 #include "broker/server/server_internal.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/rpc/query_all_voters.h"
-#include "common/base/mem.h"
 
 enum { RETRY_MIN_MS = 10, RETRY_MAX_MS = 320, ENDPOINT_CONTROLLERS = 2 };
 

@@ -1,8 +1,7 @@
 /* Determines the cluster id of a node that has empty directories and no cluster.id setting. */
-#ifndef BROKER_SERVER_CLUSTER_ID_H
-#define BROKER_SERVER_CLUSTER_ID_H
+#pragma once
 
-#include <stdbool.h>
+#include "common/base/prelude.h"
 
 struct broker;
 
@@ -18,5 +17,3 @@ void cluster_id_resolve(struct broker *broker, void (*then)(struct broker *broke
 /* Stops querying the voters for the cluster id. The callback passed to cluster_id_resolve() will
  * not run. */
 void cluster_id_cancel(struct broker *broker);
-
-#endif

@@ -6,12 +6,7 @@
  *
  * Failure modes: assignments that fail are retried with exponential backoff for as long as they
  * differ. Nothing is sent if the metadata.version predates directory assignments. */
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/server/server_internal.h"
-#include "common/base/assert.h"
 
 enum {
     ASSIGNMENTS_MAX = 2250, /* The limit per request, as in Kafka. */

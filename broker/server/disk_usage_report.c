@@ -1,7 +1,6 @@
 /* Reports free space and replica sizes in heartbeats (controller/disk_usage.h). The cursor of a
  * collection is a slot of the replicas' change table, which a replica keeps for its lifetime. */
 #include "broker/controller/disk_usage.h"
-#include "broker/metadata/internal_topics.h"
 #include "broker/metadata/owned_moves.h"
 #include "broker/replica/held_replicas.h"
 #include "broker/replica/statistics.h"

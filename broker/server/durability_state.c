@@ -10,7 +10,6 @@
  * If a topic is configured to sync less often, the markers are removed until the next restart. That
  * topic keeps syncing every write until the removal is durable. */
 #include "broker/server/server_internal.h"
-#include "common/base/assert.h"
 
 static void on_marker_removed(void *ctx, enum err error)
 {

@@ -5,14 +5,10 @@
  * Failure modes: the metadata log may contain invalid or unsupported configs that Apache Kafka or
  * another version wrote. They are logged and have no effect. The node keeps running, and
  * DescribeConfigs reports unsupported configs, so that an operator can delete them. */
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/config/resource_config.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/connections/network_offload.h"
 #include "broker/server/server_internal.h"
-#include "common/base/assert.h"
 
 static void warn_not_applied(const struct broker *broker, const struct image_configs *configs,
                              const char *key, const struct err_text *text)

@@ -4,8 +4,7 @@
  * to a closed port or to a different broker. The liveness probe therefore uses verified
  * endpoints only. Standby controllers verify too, because a broker that dies together with the
  * active controller cannot be verified afterwards. */
-#ifndef BROKER_SERVER_ENDPOINT_REACHABILITY_H
-#define BROKER_SERVER_ENDPOINT_REACHABILITY_H
+#pragma once
 
 #include "broker/metadata/image.h"
 
@@ -22,5 +21,3 @@ const struct image_endpoint *endpoint_reachability_lookup(const struct broker *b
 
 /* Closes all connections and discards all results. May be called more than once. */
 void endpoint_reachability_stop(struct broker *broker);
-
-#endif

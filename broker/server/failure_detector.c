@@ -11,8 +11,6 @@
  * controller to do the same, because overload would otherwise cause one failover after another. */
 #include "broker/server/failure_detector.h"
 
-#include <inttypes.h>
-
 #include "broker/api/handlers.h"
 #include "broker/rpc/node_client.h"
 #include "broker/server/server_internal.h"

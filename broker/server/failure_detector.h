@@ -1,10 +1,6 @@
 /* Detects a frozen or unreachable node sooner than Kafka's session timeout does, with the private
  * Ping API. All functions run on the event-loop thread. */
-#ifndef BROKER_SERVER_FAILURE_DETECTOR_H
-#define BROKER_SERVER_FAILURE_DETECTOR_H
-
-#include <stdbool.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/env/env.h"
 #include "common/wire/messages.h"
@@ -57,5 +53,3 @@ void failure_detector_on_heartbeat(struct broker *broker, int64_t sent_ms);
 void failure_detector_handle_ping(void *ctx, struct request *request);
 /* Stops the timer and closes the connection. May be called repeatedly. */
 void failure_detector_stop(struct broker *broker);
-
-#endif

@@ -2,12 +2,8 @@
  * voters go into a bootstrap snapshot in the metadata directory before meta.properties is written.
  * Without a voter option, the voters come from controller.quorum.voters or from the metadata
  * log. The feature levels and the users of --add-scram go into bootstrap.checkpoint (KIP-900). */
-#include <string.h>
-
 #include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 struct node_format {
     struct env_job job;

@@ -1,12 +1,8 @@
 /* Chooses the feature levels of a new cluster from --release-version and --feature, which have the
  * syntax of `kafka-storage format` (KIP-1022). Source: MetadataVersion and Feature in Kafka 4.4.0.
  */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/metadata/record_serde.h"
 #include "broker/server/server_internal.h"
-#include "common/base/assert.h"
 
 /* The names of the supported levels of metadata.version, starting with the lowest. */
 static const char *const RELEASES[] = {"3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0",

@@ -1,11 +1,7 @@
 /* Parses the --add-scram arguments of `barnabasd format`, which have the syntax of `kafka-storage
  * format` (KIP-900): MECHANISM=[name=NAME,password=PASSWORD]. Messages never quote a value. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/controller/scram_credentials.h"
 #include "broker/server/server_internal.h"
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 #include "common/sasl/scram.h"
 #include "common/sasl/secret_text.h"

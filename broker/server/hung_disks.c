@@ -15,13 +15,9 @@
  * - A shutdown stops waiting for a hung disk, and the next start recovers the logs. */
 #include "broker/server/hung_disks.h"
 
-#include <inttypes.h>
-#include <string.h>
-
 #include "broker/env/disk_stall.h"
 #include "broker/replica/hung_disks.h"
 #include "broker/server/server_internal.h"
-#include "common/base/mem.h"
 
 enum {
     SAMPLES_PER_TIMEOUT = 20,

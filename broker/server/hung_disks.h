@@ -1,9 +1,7 @@
 /* Detects log directories whose disk hangs, and reports them to the controller. Event loop only. */
-#ifndef BROKER_SERVER_HUNG_DISKS_H
-#define BROKER_SERVER_HUNG_DISKS_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct broker;
 struct broker_heartbeat_request;
@@ -25,5 +23,3 @@ void hung_disks_fill_heartbeat(struct broker *broker, struct broker_heartbeat_re
 /* Handles a response without an error. */
 void hung_disks_on_response(struct broker *broker, const struct broker_heartbeat_request *request,
                             const struct broker_heartbeat_response *response);
-
-#endif

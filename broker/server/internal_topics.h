@@ -1,6 +1,5 @@
 /* The replication of the internal topics. */
-#ifndef BROKER_SERVER_INTERNAL_TOPICS_H
-#define BROKER_SERVER_INTERNAL_TOPICS_H
+#pragma once
 
 #include "broker/metadata/image.h"
 
@@ -11,5 +10,3 @@ bool internal_topics_is_single_node(void *ctx);
 /* Logs a warning for each internal topic that has fewer replicas than it is configured to have and
  * the registered brokers could hold. The same finding is logged once. */
 void internal_topics_check_replication(struct broker *broker, const struct image_delta *delta);
-
-#endif

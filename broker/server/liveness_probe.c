@@ -10,12 +10,8 @@
  * out, or if the connection stays open for PROBE_ALIVE_MS. The kernel may still accept for a dying
  * process, so a connection that closes sooner is retried. A refusal is ignored if the broker has
  * sent a heartbeat or registered again since the probe began. */
-#include <inttypes.h>
-
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum {
     /* The probe only opens a connection and expects no data, so the limit is small. */

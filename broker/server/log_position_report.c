@@ -9,7 +9,6 @@
 #include "broker/log/repair/damage.h"
 #include "broker/replica/log_position.h"
 #include "broker/server/server_internal.h"
-#include "common/base/mem.h"
 
 enum { REPORT_DELAY_MS = 10, RETRY_DELAY_MS = 250 };
 

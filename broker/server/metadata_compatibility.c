@@ -1,7 +1,5 @@
 #include "broker/server/metadata_compatibility.h"
 
-#include <string.h>
-
 #include "broker/server/server_internal.h"
 
 /* An unknown feature is supported at level 0 only, which means disabled (KIP-584). */

@@ -1,8 +1,7 @@
 /* Checks whether this build supports a cluster's feature levels and metadata records. If it does
  * not, the node exits with code 3 and a message that explains what to do. The `source` parameters
  * say in that message where the metadata came from, for example "the cluster". */
-#ifndef BROKER_SERVER_METADATA_COMPATIBILITY_H
-#define BROKER_SERVER_METADATA_COMPATIBILITY_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "common/wire/wire.h"
@@ -20,5 +19,3 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
 /* Stops the node because of an unsupported metadata record. `cause` describes the record's type or
  * version. */
 void metadata_reject_record(struct broker *broker, const char *source, const char *cause);
-
-#endif

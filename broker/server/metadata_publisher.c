@@ -8,11 +8,8 @@
  * of them or none. As in Kafka, ACLs take effect one at a time in log order, and the replicas
  * follow the image. The controller responds only after the last step. */
 
-#include <string.h>
-
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/image_slices.h"
-#include "broker/metadata/security_entries.h"
 #include "broker/metrics/counters.h"
 #include "broker/rpc/batch.h"
 #include "broker/server/endpoint_reachability.h"
@@ -21,8 +18,6 @@
 #include "broker/rpc/quorum_client.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum source { FROM_LOG, FROM_SNAPSHOT, FROM_STARTUP };
 

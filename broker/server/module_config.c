@@ -1,9 +1,6 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
-#include <string.h>
-
 #include "broker/config/sasl_config.h"
 #include "broker/config/cordoned_dirs.h"
-#include "broker/config/group_config.h"
 #include "broker/config/resource_config.h"
 #include "broker/config/tiered_topic_config.h"
 #include "broker/log/scrub/scrubber.h"

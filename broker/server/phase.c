@@ -1,7 +1,5 @@
 /* Moves a node to its next stage of startup or shutdown. Any part of the server may call these
  * functions, which therefore call none of it: broker.c runs the stage from the event loop. */
-#include <stdarg.h>
-
 #include "broker/server/server_internal.h"
 
 void server_schedule_step(struct broker *broker, void (*step)(struct broker *broker))

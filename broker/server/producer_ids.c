@@ -2,7 +2,6 @@
  * (AllocateProducerIds, KIP-730). When a block runs out, requests wait for the next one. */
 #include "broker/server/server_internal.h"
 #include "broker/metadata/restores.h"
-#include "common/base/assert.h"
 
 enum { PRODUCER_IDS_RETRY_MS = 100 };
 

@@ -7,11 +7,6 @@
  * declared lost, and a damaged log is rejected because it would look older than it is. */
 #include "broker/server/quorum_recovery.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/dir/log_dir.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/record_serde.h"

@@ -1,7 +1,6 @@
 /* Implements `barnabasd recover-quorum`, which restarts a metadata quorum whose majority is
  * permanently lost. Apache Kafka has no equivalent. */
-#ifndef BROKER_SERVER_QUORUM_RECOVERY_H
-#define BROKER_SERVER_QUORUM_RECOVERY_H
+#pragma once
 
 #include "broker/config/broker_config.h"
 #include "broker/env/env.h"
@@ -24,5 +23,3 @@ struct quorum_recovery_options {
 enum err quorum_recover(struct env_fs *fs, const struct broker_settings *settings,
                         const struct quorum_recovery_options *options, int64_t wall_ms,
                         struct bytes *report, struct err_text *text);
-
-#endif

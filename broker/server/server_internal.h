@@ -1,8 +1,6 @@
 /* The state of a node, and the functions that the files of the server module share. */
-#ifndef BROKER_SERVER_SERVER_INTERNAL_H
-#define BROKER_SERVER_SERVER_INTERNAL_H
+#pragma once
 
-#include <stdio.h>
 #include "broker/connections/socket_server.h"
 #include "broker/coordinator/share/persister.h"
 #include "broker/coordinator/share/share_coordinator.h"
@@ -360,5 +358,3 @@ struct groups_config module_config_groups(struct broker *broker);
 struct transactions_config module_config_transactions(struct broker *broker);
 struct share_coordinator_config module_config_share_coordinator(const struct broker *broker);
 struct controller_config module_config_controller(struct broker *broker);
-
-#endif

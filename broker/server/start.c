@@ -1,7 +1,5 @@
 /* Startup: opens the log directories, determines the cluster id, binds the listeners and opens the
  * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
-#include <string.h>
-
 #include "broker/api/local_request.h"
 #include "broker/api/throttling.h"
 #include "broker/connections/network_offload.h"
@@ -19,7 +17,6 @@
 #include "broker/telemetry/telemetry.h"
 #include "common/base/version.h"
 #include "broker/rpc/quorum_client.h"
-#include "broker/rpc/broker_client.h"
 
 static bool listen_all(struct broker *broker);
 static void init_api(struct broker *broker);

@@ -15,7 +15,6 @@
 #include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/rpc/query_all_voters.h"
-#include "common/base/mem.h"
 #include "common/base/version.h"
 
 struct node_preflight {

@@ -1,8 +1,5 @@
 #include "broker/server/status.h"
 
-#include <inttypes.h>
-#include <stdarg.h>
-
 #include "broker/log/lifecycle/load_progress.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/hung_disks.h"

@@ -1,8 +1,7 @@
 /* Describes what a node is doing, for `systemctl status`, /readyz and the log. Event loop only. */
-#ifndef BROKER_SERVER_STATUS_H
-#define BROKER_SERVER_STATUS_H
+#pragma once
 
-#include <stdbool.h>
+#include "common/base/prelude.h"
 
 struct broker;
 
@@ -20,5 +19,3 @@ void broker_each_peer_host(const struct broker *broker, void (*visit)(void *ctx,
                            void *ctx);
 /* Logs the result of loading the partition logs at startup. */
 void status_log_load_summary(struct broker *broker);
-
-#endif

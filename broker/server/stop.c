@@ -7,10 +7,8 @@
 #include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
 #include "broker/rpc/quorum_client.h"
-#include "broker/rpc/broker_client.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/share/share.h"
-#include "common/base/assert.h"
 
 static void finish_shutdown(struct broker *broker);
 

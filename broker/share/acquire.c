@@ -3,12 +3,7 @@
  * ahead into memory, so that one disk job serves many fetches.
  *
  * Read-aheads have one limit for the whole broker, and are dropped when they are not used. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/share/share_internal.h"
-#include "common/base/assert.h"
-#include "common/wire/batch.h"
 
 enum {
     READ_MIN_BYTES = 64 << 10,

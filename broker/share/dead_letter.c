@@ -11,15 +11,9 @@
  * archived without dead letters, as in Kafka, which is logged and counted.
  *
  * Source: Kafka 4.4.0's ShareGroupDLQStateManager. */
-#include <stdio.h>
-#include <string.h>
-#include <strings.h>
-
 #include "broker/rpc/batch.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/share/share_internal.h"
-#include "common/base/assert.h"
-#include "common/wire/batch.h"
 
 enum {
     SLOT_COUNT = 16,

@@ -2,8 +2,6 @@
  * over the old ones in a single pass. It can therefore fail without having changed anything. */
 #include "broker/share/in_flight.h"
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 /* A batch is acquired whole even beyond the limit on record locks, but only by this many offsets.

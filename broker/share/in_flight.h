@@ -9,8 +9,7 @@
  * one. Changes are never undone.
  *
  * Source: KIP-932, KIP-1191, KIP-1206, KIP-1222; Kafka's SharePartition. */
-#ifndef BROKER_SHARE_IN_FLIGHT_H
-#define BROKER_SHARE_IN_FLIGHT_H
+#pragma once
 
 #include "broker/coordinator/share/persister.h"
 #include "common/wire/messages.h"
@@ -143,5 +142,3 @@ void in_flight_list_archiving(const struct in_flight *records, size_t max,
 /* Archives the offsets of such a list that lie below `end_offset`, and returns their number. */
 int64_t in_flight_archive(struct in_flight *records, const struct in_flight_ranges *listed,
                           int64_t end_offset);
-
-#endif

@@ -5,8 +5,6 @@
  * from any member, share the next write. */
 #include "broker/share/share_internal.h"
 
-#include "common/base/assert.h"
-
 enum { WARNING_INTERVAL_MS = 10000, TRUNCATION_WARNINGS_PER_INTERVAL = 100 };
 /* As in Kafka, a group that has only just started has no offset yet. */
 enum { STORE_START_DELAY_MS = 60000 };

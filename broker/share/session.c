@@ -1,10 +1,7 @@
 /* Share sessions. A session belongs to one member of a group and to the connection that opened it.
  * It lists the partitions that the member fetches from, and identifies the member's locks. */
-#include <string.h>
-
 #include "broker/memory/budget.h"
 #include "broker/share/share_internal.h"
-#include "common/base/assert.h"
 
 enum { DEAD_LETTER_SHARE_VERSION = 2, WARNING_INTERVAL_MS = 60000 };
 /* A session may list partitions that do not exist, and one response has a result for each. */

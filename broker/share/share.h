@@ -11,8 +11,7 @@
  * unavailable, changed records are not delivered and their write is repeated.
  *
  * Source: KIP-932; Kafka's SharePartitionManager and ShareSessionCache. */
-#ifndef BROKER_SHARE_SHARE_H
-#define BROKER_SHARE_SHARE_H
+#pragma once
 
 #include "broker/config/group_config.h"
 #include "broker/memory/account.h"
@@ -161,5 +160,3 @@ struct share_acknowledgement {
 bool share_acknowledge(struct share_session *session, const struct share_partition_key *key,
                        const struct share_fetch_request_acknowledgement_batch *batches,
                        int32_t batch_count, struct share_acknowledgement *acknowledgement);
-
-#endif

@@ -4,8 +4,7 @@
  * partition.c    loading and storing a share partition, its locks and its end
  * acquire.c      reading the log for acquisitions
  * dead_letter.c  writing dead letters */
-#ifndef BROKER_SHARE_SHARE_INTERNAL_H
-#define BROKER_SHARE_SHARE_INTERNAL_H
+#pragma once
 
 #include "broker/env/scheduler.h"
 #include "broker/replica/read.h"
@@ -164,5 +163,3 @@ void acquire_reset(struct share_partition *partition);
 /* Starts writing dead letters, unless that is in progress. */
 void dead_letter_start(struct share_partition *partition);
 void dead_letter_cancel(struct share_partition *partition);
-
-#endif

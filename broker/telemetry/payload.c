@@ -1,10 +1,6 @@
 #include "broker/telemetry/payload.h"
 
-#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #include "broker/telemetry/otlp.pb-c.h"
 

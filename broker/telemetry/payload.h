@@ -1,10 +1,8 @@
 /* Decodes the payload of PushTelemetry (KIP-714), an OTLP MetricsData message, with protobuf-c. The
  * functions may run on any thread. */
-#ifndef BROKER_TELEMETRY_PAYLOAD_H
-#define BROKER_TELEMETRY_PAYLOAD_H
+#pragma once
 
 #include "broker/metrics/client_table.h"
-#include "common/base/arena.h"
 #include "common/base/config.h"
 #include "common/wire/compress.h"
 
@@ -44,5 +42,3 @@ struct telemetry_payload {
 enum err telemetry_payload_decode(enum batch_codec codec, struct wire_bytes data,
                                   size_t limit_bytes, struct setting_list prefixes,
                                   struct telemetry_payload *out);
-
-#endif

@@ -1,11 +1,6 @@
 #include "broker/telemetry/subscription.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "common/base/crc32c.h"
-#include "common/base/mem.h"
-#include "common/base/str.h"
 
 static bool note_existence(void *ctx, const struct image_configs *configs)
 {

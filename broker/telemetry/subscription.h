@@ -1,8 +1,7 @@
 /* Combines the client metrics subscriptions that apply to one client (KIP-714; Kafka's
  * ClientMetricsManager). The result depends only on the image and the client, so every broker
  * computes the same one. The functions may run on a worker, with a clone of the image. */
-#ifndef BROKER_TELEMETRY_SUBSCRIPTION_H
-#define BROKER_TELEMETRY_SUBSCRIPTION_H
+#pragma once
 
 #include "broker/config/subscription_config.h"
 #include "broker/metadata/image.h"
@@ -19,5 +18,3 @@ struct telemetry_subscription telemetry_subscription_of(const struct image *imag
                                                         const struct uuid *instance_id,
                                                         const char *const client[CLIENT_SELECTORS],
                                                         struct arena *arena);
-
-#endif

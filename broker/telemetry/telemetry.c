@@ -1,12 +1,9 @@
 #include "broker/telemetry/telemetry.h"
 
 #include <math.h>
-#include <string.h>
 
-#include "common/base/assert.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 enum { MIN_RETENTION_MS = 60000, SWEEP_INTERVAL_MS = 15000, WARNING_INTERVAL_MS = 600000 };

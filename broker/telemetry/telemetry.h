@@ -6,8 +6,7 @@
  * Beyond the memory limits below, requests still succeed, but points are dropped and counted.
  *
  * Source: Kafka's ClientMetricsManager and ClientMetricsInstance. */
-#ifndef BROKER_TELEMETRY_TELEMETRY_H
-#define BROKER_TELEMETRY_TELEMETRY_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/memory/account.h"
@@ -70,5 +69,3 @@ struct telemetry_values {
  * is valid until the callback returns to the event loop, and is NULL at the end. */
 void telemetry_scan_begin(struct telemetry *telemetry);
 const struct telemetry_values *telemetry_scan_next(struct telemetry *telemetry);
-
-#endif

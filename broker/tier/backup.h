@@ -1,7 +1,6 @@
 /* Private declarations of the part of the tier module that keeps the store restorable. The objects
  * are described in format/backup_objects.h. */
-#ifndef BROKER_TIER_BACKUP_H
-#define BROKER_TIER_BACKUP_H
+#pragma once
 
 #include "broker/tier/format/backup_objects.h"
 #include "broker/tier/tier_internal.h"
@@ -126,5 +125,3 @@ static inline struct backup_location tier_locate_description(const struct tier *
     return (struct backup_location){tier->storage.key_prefix, tier->backup_id, key.topic_id,
                                     key.partition};
 }
-
-#endif

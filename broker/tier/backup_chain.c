@@ -12,8 +12,6 @@
  * - Reads of a tiered log use any copy. When a compacted log becomes tiered, its replicas therefore
  *   keep their local segments until the leader has replaced the chain and deleted the old copies.
  */
-#include <sys/param.h>
-
 #include "broker/log/cleaner/removal.h"
 #include "broker/metadata/restores.h"
 #include "broker/tier/backup.h"

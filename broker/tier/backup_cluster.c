@@ -8,9 +8,6 @@
  * Failure modes: a group keeps its saved offsets until its coordinator answers. Two clusters have
  * the same folder only if older software created both with one id. The second then writes nothing.
  */
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/metadata/held_topics.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/rpc/batch.h"

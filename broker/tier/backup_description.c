@@ -6,13 +6,9 @@
  *
  * Failure modes: a new leader downloads the producer state at the end of the chain. A failed put
  * may still take effect, so it is repeated before any segment that it names is deleted. */
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/tier/backup.h"
-#include "common/base/assert.h"
 
 /* The image may lack the newest producer ids, but a client can also invent any id. */
 enum { PRODUCER_ID_MARGIN = 1000000 };

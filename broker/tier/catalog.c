@@ -2,7 +2,6 @@
 
 #include "broker/tier/format/backup_objects.h"
 #include "broker/tier/tier_internal.h"
-#include "common/base/mem.h"
 #include "common/wire/reflection.h"
 
 enum { CATALOG_QUERIES_MAX = 2 }; /* They share their threads with the consumers' remote reads. */

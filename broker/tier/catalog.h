@@ -1,6 +1,5 @@
 /* Answers DescribeBackup requests in jobs. Event-loop thread only. */
-#ifndef BROKER_TIER_CATALOG_H
-#define BROKER_TIER_CATALOG_H
+#pragma once
 
 #include "broker/tier/tier.h"
 #include "common/wire/messages.h"
@@ -16,5 +15,3 @@ struct catalog_query *catalog_start(struct tier *tier,
                                     catalog_done *done, void *ctx);
 /* Stops a query whose `done` has not run, and never will. Call it before tier_free(). */
 void catalog_cancel(struct catalog_query *query);
-
-#endif

@@ -12,8 +12,6 @@
  * have forgotten the segment.
  *
  * Source: KIP-405, KIP-956, KIP-1241; Kafka's RLMCopyTask. */
-#include <sys/param.h>
-
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
 #include "broker/memory/account.h"

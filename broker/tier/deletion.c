@@ -9,8 +9,6 @@
  * first chooses the segments, and then checks the partition against an image that is newer.
  *
  * Source: KIP-405, KIP-950; Kafka's RemoteLogManager.deleteRemoteLogSegment. */
-#include <sys/param.h>
-
 #include "broker/tier/backup.h"
 
 enum deletion_step {

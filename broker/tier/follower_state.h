@@ -2,8 +2,7 @@
  * segment, in place of fetching the records before it. Event-loop thread only.
  *
  * Source: KIP-405, KIP-1023; Kafka's TierStateMachine. */
-#ifndef BROKER_TIER_FOLLOWER_STATE_H
-#define BROKER_TIER_FOLLOWER_STATE_H
+#pragma once
 
 #include "broker/log/trim/tiering.h"
 #include "broker/tier/tier.h"
@@ -27,5 +26,3 @@ void follower_state_cancel(struct follower_state_load *load); /* Accepts NULL. *
 
 /* Returns follower.fetch.last.tiered.offset.enable. */
 bool follower_state_skips_tiered(const struct tiered_partition *partition);
-
-#endif

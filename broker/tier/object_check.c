@@ -4,8 +4,6 @@
  * The small indexes are read too, because nothing else confirms the manifest's entries for them.
  *
  * Failure modes: a store that fails proves nothing about the segment. */
-#include <sys/param.h>
-
 #include "broker/tier/tier_internal.h"
 
 enum { BLOCK_BYTES = 4 << 20 };

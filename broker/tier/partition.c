@@ -7,13 +7,10 @@
  *
  * Failure modes: a review derives everything from the log and the replayed metadata, so work that
  * a failure, a crash or a leader change has interrupted is simply found again. */
-#include <string.h>
-
 #include "broker/log/cleaner/removal.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/tier/backup.h"
 #include "broker/metadata/restores.h"
-#include "common/base/assert.h"
 
 enum { BACKLOG_WARNING_MS = 600000 };
 

@@ -1,6 +1,5 @@
 /* Connects the remote reader to the settings and to tiered partitions. */
-#ifndef BROKER_TIER_READS_H
-#define BROKER_TIER_READS_H
+#pragma once
 
 #include "broker/tier/reader/remote_reader.h"
 
@@ -22,5 +21,3 @@ struct remote_range tiered_partition_range(const struct tiered_partition *partit
 /* For the rest of the module. These create the reader, and apply dynamic settings to it. */
 void tier_reads_start(struct tier *tier);
 void tier_reads_configure(struct tier *tier);
-
-#endif

@@ -7,7 +7,6 @@
  * read either, the replay fails, and their segment is recorded as damaged. */
 #include "broker/log/format/segment_file.h"
 #include "broker/tier/tier_internal.h"
-#include "common/base/assert.h"
 
 enum { SEGMENTS_MAX = 8 };
 

@@ -7,8 +7,6 @@
  * Failure modes: a segment whose check fails because of the store waits for the next pass. The
  * position is not saved. The first pass begins at a random segment, so that restarts starve none.
  */
-#include <sys/param.h>
-
 #include "broker/tier/tier_internal.h"
 
 enum { DAY_MS = 86400000, IDLE_MS = 1000, START_DELAY_MS = 60000, PARTITIONS_PER_STEP = 1000 };

@@ -5,9 +5,6 @@
  *
  * Failure modes: the object store is checked at startup and after any failed call, until a check
  * passes. The broker keeps running meanwhile, and reports the failure in its status. */
-#include <stdio.h>
-#include <sys/param.h>
-
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"

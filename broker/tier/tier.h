@@ -4,8 +4,7 @@
  * Event-loop thread only. No callback runs inside the call that causes it.
  *
  * Source: Kafka's RemoteLogManager. */
-#ifndef BROKER_TIER_TIER_H
-#define BROKER_TIER_TIER_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
@@ -146,5 +145,3 @@ struct backup_status tiered_partition_backup(const struct tiered_partition *part
  * LOG_DAMAGE_NO_COPY, which only the leader reports. `partition` may be NULL. */
 size_t tiered_partition_damage(const struct tiered_partition *partition,
                                const struct log_damage **ranges);
-
-#endif

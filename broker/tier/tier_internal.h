@@ -1,6 +1,5 @@
 /* Private declarations of the tier module. */
-#ifndef BROKER_TIER_TIER_INTERNAL_H
-#define BROKER_TIER_TIER_INTERNAL_H
+#pragma once
 
 #include "broker/env/worker_task.h"
 #include "broker/log/trim/tiering.h"
@@ -504,5 +503,3 @@ const char *take_over_update(struct tiered_partition *partition, bool is_request
 void image_sync_wait(struct tier *tier, struct image_wait *wait);
 /* Ends the waits that the image now satisfies. */
 void image_sync_advance(struct tier *tier);
-
-#endif

@@ -1,8 +1,6 @@
 #include "common/acl/acl.h"
 
 #include <arpa/inet.h>
-#include <stdlib.h>
-#include <string.h>
 
 const char *acl_resource_type_name(int code)
 {

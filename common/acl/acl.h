@@ -1,7 +1,6 @@
 /* Kafka's access control entries (KIP-11, KIP-290): their codes, names, validation and filters.
  * acl_index.h decides requests. The broker and the console share both. */
-#ifndef COMMON_ACL_ACL_H
-#define COMMON_ACL_ACL_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -100,5 +99,3 @@ struct acl_network {
 struct acl_network acl_network_parse(const char *text);
 /* Returns false if either argument is invalid or if their address families differ. */
 bool acl_network_contains(const struct acl_network *range, const struct acl_network *address);
-
-#endif

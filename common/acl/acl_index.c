@@ -2,10 +2,6 @@
  * principal. Unlike a hash table, a sorted array also finds the prefixes of a name. */
 #include "common/acl/acl_index.h"
 
-#include <string.h>
-
-#include "common/base/mem.h"
-
 struct slot {
     struct wire_str key; /* Points into the value. */
     void *value;

@@ -1,8 +1,7 @@
 /* A set of ACLs that decides requests as Kafka's StandardAuthorizer does (KIP-801): a Deny ACL that
  * applies takes precedence over any Allow ACL. A decision takes a few binary searches, and examines
  * only the ACLs that cover both the resource and the principal. */
-#ifndef COMMON_ACL_ACL_INDEX_H
-#define COMMON_ACL_ACL_INDEX_H
+#pragma once
 
 #include "common/acl/acl.h"
 
@@ -49,5 +48,3 @@ struct acl_decision acl_index_decide(const struct acl_index *index,
 /* Returns true if an ACL allows the operation on at least one resource of the type (KIP-679). The
  * resource name is ignored. The time is linear in the number of resource patterns. */
 bool acl_index_allows_any(const struct acl_index *index, const struct acl_action *action);
-
-#endif

@@ -1,14 +1,8 @@
 #include "common/base/arena.h"
 
 #include <stdalign.h>
-#include <stdarg.h>
-#include <stdbool.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
+#include "common/base/prelude.h"
 
 /* The smallest and largest sizes of the blocks that an arena allocates from. Within this range,
  * each new block is an eighth of the arena's current size, which limits the unused space. Large

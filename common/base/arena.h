@@ -1,7 +1,6 @@
 /* An arena allocator: all allocations, such as those of one request, are freed together. A zeroed
  * struct is an empty arena. Allocation never returns NULL. */
-#ifndef COMMON_BASE_ARENA_H
-#define COMMON_BASE_ARENA_H
+#pragma once
 
 #include <stddef.h>
 
@@ -21,4 +20,7 @@ char *arena_strdup(struct arena *a, const char *s);
 char *arena_printf(struct arena *a, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void arena_free(struct arena *a);
 
-#endif
+static inline char *arena_strdup_or_null(struct arena *a, const char *s)
+{
+    return s == NULL ? NULL : arena_strdup(a, s);
+}

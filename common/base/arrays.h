@@ -1,7 +1,6 @@
 /* Iterates over, builds, sorts and searches arrays. The macros evaluate their arguments more than
  * once. */
-#ifndef COMMON_BASE_ARRAYS_H
-#define COMMON_BASE_ARRAYS_H
+#pragma once
 
 #include <stdlib.h>
 
@@ -28,6 +27,19 @@
 
 /* A three-way comparison of numbers, for qsort(): -1 if a < b, 0 if equal, 1 if a > b. */
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
+
+/* Defines a static comparison function for qsort() and bsearch() from up to three comparisons of
+ * the pointers `a` and `b`. The first that is not 0 decides. */
+#define DEFINE_ORDER(name, type, ...) DEFINE_ORDER_3(name, type, __VA_ARGS__, 0, 0, 0)
+#define DEFINE_ORDER_3(name, type, first, second, third, ...)                                      \
+    static int name(const void *left, const void *right)                                           \
+    {                                                                                              \
+        const __typeof__(type) *a = left;                                                          \
+        const __typeof__(type) *b = right;                                                         \
+        int order = (first);                                                                       \
+        order = order != 0 ? order : (second);                                                     \
+        return order != 0 ? order : (third);                                                       \
+    }
 
 /* Like qsort() and bsearch(), but `items` may be NULL if `count` is not positive. */
 #define ARRAY_SORT(items, count, compare)                                                          \
@@ -88,5 +100,3 @@
         }                                                                                          \
         low_;                                                                                      \
     })
-
-#endif

@@ -1,11 +1,6 @@
 #include "common/base/buf.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
+#include "common/base/prelude.h"
 
 static struct buf *allocate_from_heap(size_t capacity)
 {

@@ -3,8 +3,7 @@
  * A buffer has one writer and becomes immutable once it is shared. A partition leader patches the
  * offset and epoch of a received batch before sharing it. References may be taken and released on
  * any thread; releasing the last one frees the buffer. */
-#ifndef COMMON_BASE_BUF_H
-#define COMMON_BASE_BUF_H
+#pragma once
 
 #include <stdatomic.h>
 #include <stddef.h>
@@ -62,5 +61,3 @@ enum { BUF_HEADER_BYTES = sizeof(struct buf) };
 struct bytes bytes_for_buf(size_t capacity);
 /* Converts such an array into a buffer of the bytes that were appended, and empties `b`. */
 struct buf *buf_from_bytes(struct bytes *b);
-
-#endif

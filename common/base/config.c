@@ -1,10 +1,5 @@
 #include "common/base/config.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 enum { SCOPED_MAX = 1024 }; /* limit on listener-prefixed settings, which are searched linearly */
 
 struct layer {

@@ -4,14 +4,9 @@
  * holds the configured values and their origins. Each value is parsed once, when it is set, by the
  * rules of ConfigDef.parseType: surrounding whitespace is ignored, booleans are case-insensitive,
  * and lists are split at commas into trimmed items. */
-#ifndef COMMON_BASE_CONFIG_H
-#define COMMON_BASE_CONFIG_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 /* Kafka's ConfigDef.Type. */
 enum setting_type {
@@ -174,5 +169,3 @@ size_t settings_count(const struct settings *s);
 struct setting_info settings_info(const struct settings *s, size_t index);
 /* Describes the setting `name` in *out. Returns false if there is no such setting. */
 bool settings_info_of(const struct settings *s, const char *name, struct setting_info *out);
-
-#endif

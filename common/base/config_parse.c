@@ -1,16 +1,8 @@
 #include "common/base/config.h"
 
-#include <errno.h>
 #include <float.h>
-#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <strings.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 
 const char *setting_type_name(enum setting_type type)

@@ -1,13 +1,6 @@
 #include "common/base/config.h"
 
 #include <fnmatch.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 struct settings_table {
     const struct setting_def **rows; /* the setting definitions, sorted by name */

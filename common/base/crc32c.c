@@ -1,7 +1,6 @@
 #include "common/base/crc32c.h"
 
 #include <isa-l/crc.h>
-#include <limits.h>
 
 uint32_t crc32c_extend(uint32_t crc, const void *data, size_t size)
 {

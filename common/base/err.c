@@ -1,9 +1,6 @@
 #include "common/base/err.h"
 
-#include <errno.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
+#include "common/base/prelude.h"
 
 const char *err_name(enum err e)
 {

@@ -5,8 +5,7 @@
  *
  * The code that detects an error sets the message, and each caller prepends its context: "open log
  * orders-3: read segment 00000000000000012000.log: Input/output error". */
-#ifndef COMMON_BASE_ERR_H
-#define COMMON_BASE_ERR_H
+#pragma once
 
 #define ERR_TABLE(X)                                                                               \
     X(ERR_NONE, "no error")                                                                        \
@@ -58,4 +57,11 @@ void err_wrap(struct err_text *t, const char *fmt, ...) __attribute__((format(pr
 /* Sets the message as err_set() does, and evaluates to `code`. */
 #define ERR_FAIL(t, code, ...) (err_set(t, __VA_ARGS__), (code))
 
-#endif
+/* Returns the result of `call` from the enclosing function unless it is ERR_NONE or KAFKA_NONE. */
+#define RETURN_IF_ERROR(call)                                                                      \
+    do {                                                                                           \
+        __auto_type error_ = (call);                                                               \
+        if (error_ != 0) {                                                                         \
+            return error_;                                                                         \
+        }                                                                                          \
+    } while (0)

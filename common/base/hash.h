@@ -1,7 +1,6 @@
 /* Includes uthash with a keyed hash (SipHash), so that a client cannot choose names or ids that
  * all fall into one bucket. uthash iterates in insertion order, so the key affects only speed. */
-#ifndef COMMON_BASE_HASH_H
-#define COMMON_BASE_HASH_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -28,5 +27,3 @@ uint64_t hash_bytes(const void *data, size_t size);
 #define HASH_FOREACH(item, table)                                                                  \
     for (__typeof__(*(table)) *item = (table), *item##_next = NULL;                                \
          item != NULL && (item##_next = item->hh.next, 1); item = item##_next)
-
-#endif

@@ -9,14 +9,7 @@
  * replaced by empty ones instead. */
 #include "common/base/ini.h"
 
-#include <ctype.h>
 #include <ini.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/buf.h"
 
 #define EXPECTED_SYNTAX "expected KEY = VALUE, [SECTION] or a comment that starts with #"
 

@@ -8,13 +8,9 @@
  * A value that is not a list continues on an indented line if the previous line ends with a
  * backslash; the lines are joined with a newline. A sasl.jaas.config value needs no backslash, and
  * may contain " ;". */
-#ifndef COMMON_BASE_INI_H
-#define COMMON_BASE_INI_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 /* A key and its complete value. The strings are valid only during the callback. */
 struct ini_entry {
@@ -40,5 +36,3 @@ struct ini_visitor {
  * the visitor's error, or ERR_INVALID with the message "FILE:LINE: problem: remedy". */
 enum err ini_read(const char *file, const char *data, size_t size,
                   const struct ini_visitor *visitor, struct err_text *text);
-
-#endif

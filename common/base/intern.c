@@ -1,10 +1,6 @@
 #include "common/base/intern.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 
 struct interned {
     UT_hash_handle hh;

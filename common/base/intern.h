@@ -1,8 +1,7 @@
 /* Stores equal immutable values once, with a reference count. Not thread-safe. */
-#ifndef COMMON_BASE_INTERN_H
-#define COMMON_BASE_INTERN_H
+#pragma once
 
-#include <stddef.h>
+#include "common/base/prelude.h"
 
 /* A zeroed table is empty. A table holds no memory once all of its values have been released. */
 struct intern_table {
@@ -18,5 +17,3 @@ void intern_release(struct intern_table *table, const void *value);
 /* Interns `data` and then releases `old`, which may be NULL or the same as `data`. */
 const void *intern_replace(struct intern_table *table, const void *old, const void *data,
                            size_t size);
-
-#endif

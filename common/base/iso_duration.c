@@ -1,10 +1,5 @@
 #include "common/base/iso_duration.h"
 
-#include <ctype.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 enum { FRACTION_DIGITS_MAX = 9 };
 
 static bool skip(const char **text, char upper)

@@ -1,12 +1,8 @@
 /* ISO 8601 durations, as Kafka's settings and tools accept them (java.time.Duration.parse). */
-#ifndef COMMON_BASE_ISO_DURATION_H
-#define COMMON_BASE_ISO_DURATION_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 /* Parses "PnDTnHnMn.nS", in either case, into whole milliseconds. The duration and each number may
  * have a sign. Returns false if `text` is malformed, negative or out of range. */
 bool iso_duration_parse(const char *text, int64_t *out_ms);
-
-#endif

@@ -1,11 +1,8 @@
 /* An intrusive, circular, doubly linked list with a sentinel head. An unlinked node points to
  * itself. */
-#ifndef COMMON_BASE_LIST_H
-#define COMMON_BASE_LIST_H
+#pragma once
 
-#include <stdbool.h>
-
-#include "common/base/mem.h"
+#include "common/base/prelude.h"
 
 struct list {
     struct list *next;
@@ -97,5 +94,3 @@ static inline void list_splice(struct list *to, struct list *from)
         }                                                                                          \
         item##_found;                                                                              \
     })
-
-#endif

@@ -1,8 +1,5 @@
 #include "common/base/logger.h"
 
-#include <stdarg.h>
-#include <stdio.h>
-
 #include "common/base/printable.h"
 
 void logger_write(const struct logger *t, enum logger_level level, struct logger_context context,

@@ -2,11 +2,9 @@
  *
  * A message names the affected object, what happened and why. It must never contain secrets or
  * record keys and values. Use the logger only on the event-loop thread. */
-#ifndef COMMON_BASE_LOGGER_H
-#define COMMON_BASE_LOGGER_H
+#pragma once
 
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum logger_level { LOGGER_ERROR, LOGGER_WARN, LOGGER_INFO, LOGGER_DEBUG };
 
@@ -53,5 +51,3 @@ const char *logger_level_name(enum logger_level level);
 #define logger_warn(t, ...)  logger_line((t), LOGGER_WARN, __VA_ARGS__)
 #define logger_info(t, ...)  logger_line((t), LOGGER_INFO, __VA_ARGS__)
 #define logger_debug(t, ...) logger_line((t), LOGGER_DEBUG, __VA_ARGS__)
-
-#endif

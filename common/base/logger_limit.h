@@ -1,9 +1,7 @@
 /* Limits the rate of a recurring log message by counting its occurrences in fixed windows. */
-#ifndef COMMON_BASE_LOGGER_LIMIT_H
-#define COMMON_BASE_LOGGER_LIMIT_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 /* Zero the struct to initialize or reset it. */
 struct logger_limit {
@@ -22,5 +20,3 @@ static inline bool logger_limit_is_first(struct logger_limit *limit, int64_t now
     limit->count++;
     return is_first;
 }
-
-#endif

@@ -1,9 +1,8 @@
 /* Writes manual pages in roff format. The programs generate their manual pages and --help from the
  * same tables, so the two always agree. */
-#ifndef COMMON_BASE_MANPAGE_GENERATOR_H
-#define COMMON_BASE_MANPAGE_GENERATOR_H
+#pragma once
 
-#include "common/base/buf.h"
+#include "common/base/prelude.h"
 
 /* Writes the title and the NAME section. `summary` is a one-line description of the program. */
 void man_begin(struct bytes *to, const char *name, int section, const char *version,
@@ -15,5 +14,3 @@ void man_text(struct bytes *to, const char *text);
 void man_term(struct bytes *to, const char *term, const char *text);
 /* Writes a command line in bold. */
 void man_command(struct bytes *to, const char *line);
-
-#endif

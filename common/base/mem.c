@@ -1,10 +1,6 @@
 #include "common/base/mem.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/assert.h"
+#include "common/base/prelude.h"
 
 _Noreturn void base_assert_failed(const char *what, const char *file, int line,
                                   const char *function)

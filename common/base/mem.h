@@ -2,8 +2,7 @@
  *
  * Callers bound all sizes that come from external input, so a failure means that the machine is out
  * of memory. */
-#ifndef COMMON_BASE_MEM_H
-#define COMMON_BASE_MEM_H
+#pragma once
 
 #include <stddef.h>
 #include <stdint.h>
@@ -17,6 +16,19 @@ char *mem_strdup(const char *s);
 void *mem_dup(const void *p, size_t size_bytes);
 void mem_free(void *p);
 
+/* Allocates a `type` from designated initializers. The other fields are zero. The value is built on
+ * the stack, so use mem_zalloc() for a large type. */
+#define MEM_NEW(type, ...) ((type *)mem_dup(&(type){__VA_ARGS__}, sizeof(type)))
+/* Frees `pointer`, which is evaluated twice, and sets it to NULL. */
+#define MEM_FREE_AND_NULL(pointer) (mem_free(pointer), (void)((pointer) = NULL))
+
+/* Marks a local pointer that is passed to mem_free() at the end of the enclosing block. */
+#define AUTO_FREE __attribute__((cleanup(mem_free_variable)))
+static inline void mem_free_variable(void *variable)
+{
+    mem_free(*(void **)variable);
+}
+
 /* Ensures capacity for `count + 1` items by doubling `*capacity`. The array may move. */
 void *mem_grow(void *items, size_t count, size_t *capacity, size_t item_bytes);
 
@@ -24,5 +36,3 @@ void *mem_grow(void *items, size_t count, size_t *capacity, size_t item_bytes);
     ((items) = mem_grow((items), (count), &(capacity), sizeof *(items)), &(items)[(count)++])
 
 #define CONTAINER_OF(ptr, type, member) ((type *)(void *)((char *)(ptr)-offsetof(type, member)))
-
-#endif

@@ -1,8 +1,5 @@
 #include "common/base/min_heap.h"
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 static bool before(const struct heap_node *a, const struct heap_node *b)
 {
     return a->key < b->key || (a->key == b->key && a->order < b->order);

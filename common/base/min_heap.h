@@ -1,11 +1,8 @@
 /* An intrusive binary min-heap with int64 keys. Nodes with equal keys keep their insertion
  * order. */
-#ifndef COMMON_BASE_MIN_HEAP_H
-#define COMMON_BASE_MIN_HEAP_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct heap_node {
     int64_t key;
@@ -33,5 +30,3 @@ struct heap_node *heap_first(const struct heap *h);
 void heap_remove(struct heap *h, struct heap_node *n);
 /* Frees the storage of an empty heap. The caller owns the nodes. */
 void heap_free(struct heap *h);
-
-#endif

@@ -1,7 +1,5 @@
 #include "common/base/printable.h"
 
-#include <string.h>
-
 #include "common/base/utf8.h"
 
 bool printable_allows(uint32_t code)

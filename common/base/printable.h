@@ -1,14 +1,10 @@
 /* Makes untrusted text safe to show in a log or on a terminal. */
-#ifndef COMMON_BASE_PRINTABLE_H
-#define COMMON_BASE_PRINTABLE_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 /* Returns false for a character that could start a new line, control a terminal or reverse the
  * text, and for UTF8_MALFORMED. */
 bool printable_allows(uint32_t code);
 /* Replaces each character that is not allowed with '?'. The text does not grow. */
 void printable_replace(char *text);
-
-#endif

@@ -2,12 +2,6 @@
  * ends at the first unescaped '=', ':' or whitespace. */
 #include "common/base/properties.h"
 
-#include <stdbool.h>
-#include <stdint.h>
-#include <string.h>
-
-#include "common/base/buf.h"
-
 struct reader {
     const char *at;
     const char *end;

@@ -1,10 +1,7 @@
 /* A parser for properties files, compatible with java.util.Properties. */
-#ifndef COMMON_BASE_PROPERTIES_H
-#define COMMON_BASE_PROPERTIES_H
+#pragma once
 
-#include <stddef.h>
-
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 /* Receives an entry in UTF-8, and the line on which it starts. The strings are valid only during
  * the call. An error stops the parser. */
@@ -19,5 +16,3 @@ enum err properties_read(const char *file, const char *data, size_t size, proper
 /* Like properties_read, for UTF-8 `data`. */
 enum err properties_read_utf8(const char *file, const char *data, size_t size,
                               properties_entry entry, void *ctx, struct err_text *text);
-
-#endif

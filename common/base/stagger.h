@@ -1,9 +1,7 @@
 /* The delay between concurrent attempts to connect to alternative addresses. */
-#ifndef COMMON_BASE_STAGGER_H
-#define COMMON_BASE_STAGGER_H
+#pragma once
 
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 /* Returns the Connection Attempt Delay of RFC 8305, section 5, between its recommended value and
  * its minimum. It shrinks for a long list, so that all attempts start within two seconds. */
@@ -13,5 +11,3 @@ static inline int64_t stagger_delay_ms(size_t address_count)
     int64_t share_ms = TOTAL_MS / ((int64_t)address_count + 1);
     return share_ms > RECOMMENDED_MS ? RECOMMENDED_MS : share_ms < MIN_MS ? MIN_MS : share_ms;
 }
-
-#endif

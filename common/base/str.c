@@ -1,9 +1,6 @@
 #include "common/base/str.h"
 
-#include <errno.h>
-#include <stdlib.h>
-
-#include "common/base/mem.h"
+#include "common/base/prelude.h"
 
 char *str_from_bytes(const char *data, size_t size)
 {

@@ -1,6 +1,5 @@
 /* Helpers for NUL-terminated strings. */
-#ifndef COMMON_BASE_STR_H
-#define COMMON_BASE_STR_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -34,5 +33,3 @@ char *str_from_bytes(const char *data, size_t size);
 /* Returns false unless `text`, which may be NULL, consists of decimal digits and is at most `max`.
  */
 bool str_parse_unsigned(const char *text, int64_t max, int64_t *out);
-
-#endif

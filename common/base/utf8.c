@@ -1,9 +1,5 @@
 #include "common/base/utf8.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-
 static bool is_continuation(char byte)
 {
     return ((uint8_t)byte & 0xC0) == 0x80;

@@ -6,12 +6,9 @@
  * another string. The protocol codec converts in both directions.
  *
  * Sizes are in bytes. Inputs need no terminator and outputs get none. */
-#ifndef COMMON_BASE_UTF8_H
-#define COMMON_BASE_UTF8_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 #define UTF8_INTERNAL_NUL "\xc0\x80"
 
@@ -43,5 +40,3 @@ int32_t utf8_java_hash_abs(const char *data, size_t size);
 /* Returns the length in bytes to which a string must be truncated to fit in `max_bytes` without
  * splitting a character. */
 size_t utf8_prefix_size(const char *data, size_t size, size_t max_bytes);
-
-#endif

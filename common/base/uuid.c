@@ -1,7 +1,5 @@
 #include "common/base/uuid.h"
 
-#include <string.h>
-
 static const char ALPHABET[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
 bool uuid_is_zero(const struct uuid *u)

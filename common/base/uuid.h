@@ -1,9 +1,7 @@
 /* Kafka's Uuid: 16 bytes, displayed as 22 characters of URL-safe base64 without padding. */
-#ifndef COMMON_BASE_UUID_H
-#define COMMON_BASE_UUID_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct uuid {
     uint8_t bytes[16];
@@ -26,5 +24,3 @@ struct uuid uuid_from_number(uint64_t low);
 const char *uuid_format(const struct uuid *u, char text[UUID_TEXT_BYTES]);
 /* Returns false unless `text` is exactly 22 characters of URL-safe base64. */
 bool uuid_parse(const char *text, struct uuid *out);
-
-#endif

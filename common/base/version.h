@@ -1,6 +1,5 @@
 /* The version of the running program. Both strings are static. */
-#ifndef COMMON_BASE_VERSION_H
-#define COMMON_BASE_VERSION_H
+#pragma once
 
 /* Returns the release, such as "0.9.0". It is a valid client software version (KIP-511). */
 const char *version_release(void);
@@ -8,5 +7,3 @@ const char *version_release(void);
 /* Returns the release and the commit that the program was built from, such as "0.9.0+1d3f678c".
  * If the commit is unknown, and in tests and the simulator, it is only the release. */
 const char *version_string(void);
-
-#endif

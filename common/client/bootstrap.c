@@ -1,11 +1,4 @@
 /* Parses HOST:PORT addresses and the list of bootstrap servers. */
-#include <stdio.h>
-#include <string.h>
-#include <strings.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-#include "common/base/str.h"
 #include "common/client/cluster_internal.h"
 
 enum { DEFAULT_PORT = 9092 };

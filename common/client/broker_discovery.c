@@ -5,11 +5,6 @@
  * may have changed. A group's coordinator is looked up on demand, and cached until its connection
  * closes or the caller discards it. A failed lookup fails the requests that wait for it, except
  * that a lookup that timed out is retried. */
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-#include "common/base/str.h"
 #include "common/client/cluster_internal.h"
 #include "common/wire/kafka_error.h"
 

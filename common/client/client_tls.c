@@ -1,7 +1,5 @@
 #include "common/client/client_tls.h"
 
-#include <string.h>
-
 #include "common/jvm/jvm_options.h"
 #include "common/secrets/read_file.h"
 

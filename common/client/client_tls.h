@@ -1,6 +1,5 @@
 /* Loads the TLS settings for brokers, the schema registry or the OAuth token endpoint. */
-#ifndef COMMON_CLIENT_CLIENT_TLS_H
-#define COMMON_CLIENT_CLIENT_TLS_H
+#pragma once
 
 #include <curl/curl.h>
 
@@ -14,5 +13,3 @@ enum err client_tls_open(tls_config_lookup lookup, const void *ctx, struct net_t
 /* Does the same for an HTTPS request, which gets copies of the stores. */
 enum err client_tls_apply(tls_config_lookup lookup, const void *ctx, CURL *request,
                           struct err_text *text);
-
-#endif

@@ -9,11 +9,6 @@
  * list is being iterated. Once a request is sent, its connection reports any failure. */
 #include "common/client/cluster.h"
 
-#include <inttypes.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/client/cluster_internal.h"
 
 struct cluster_options cluster_options_default(void)

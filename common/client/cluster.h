@@ -14,15 +14,8 @@
  *
  * `done` callbacks run only from cluster_tick and the three transport events. They may call
  * cluster_send and cluster_forget_coordinator, but must not free the cluster. */
-#ifndef COMMON_CLIENT_CLUSTER_H
-#define COMMON_CLIENT_CLUSTER_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "common/client/conn.h"
 
 struct cluster;
@@ -166,5 +159,3 @@ void cluster_link_closed(struct cluster_link *link, enum err reason, const char 
                          int64_t now_ms);
 /* Returns the transport_ctx that was passed to cluster_new. */
 void *cluster_link_ctx(const struct cluster_link *link);
-
-#endif

@@ -1,13 +1,7 @@
 /* Private declarations of the cluster client. */
-#ifndef COMMON_CLIENT_CLUSTER_INTERNAL_H
-#define COMMON_CLIENT_CLUSTER_INTERNAL_H
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#pragma once
 
 #include "common/base/hash.h"
-#include "common/base/err.h"
 #include "common/base/min_heap.h"
 #include "common/base/list.h"
 #include "common/client/cluster.h"
@@ -152,5 +146,3 @@ bool discovery_start(struct cluster *c, int64_t now_ms);
 void discovery_apply_response(struct cluster *c, int16_t api_key, const void *response);
 /* Discards the cached group coordinators that are on the disconnected broker. */
 void discovery_on_disconnect(struct cluster_link *link);
-
-#endif

@@ -9,11 +9,6 @@
  * discarded. */
 #include "common/client/conn.h"
 
-#include <inttypes.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/client/conn_internal.h"
 #include "common/client/cluster_internal.h"
 

@@ -12,14 +12,8 @@
  *
  * The `done` and `ready` callbacks run only from client_conn_frame, client_conn_tick and
  * client_conn_closed. They may send requests, but must not free the connection. */
-#ifndef COMMON_CLIENT_CONN_H
-#define COMMON_CLIENT_CONN_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "common/client/sasl.h"
 #include "common/wire/wire.h"
 
@@ -125,5 +119,3 @@ bool client_conn_range(const struct client_conn *c, int16_t api_key, int16_t *mi
  * ApiVersions response. */
 enum err client_conn_version(const struct client_conn *c, int16_t api_key, int16_t min, int16_t max,
                              int16_t *version, struct err_text *text);
-
-#endif

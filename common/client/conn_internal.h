@@ -1,6 +1,5 @@
 /* Private declarations shared by conn.c and handshake.c. */
-#ifndef COMMON_CLIENT_CONN_INTERNAL_H
-#define COMMON_CLIENT_CONN_INTERNAL_H
+#pragma once
 
 #include "common/base/min_heap.h"
 #include "common/base/list.h"
@@ -72,5 +71,3 @@ enum err client_handshake_continue_sasl(struct client_conn *c, struct slice chal
 enum err client_handshake_on_response(struct client_conn *c, const struct call *call,
                                       struct buf *frame, struct wire_in in, int64_t now_ms,
                                       struct err_text *text);
-
-#endif

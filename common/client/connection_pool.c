@@ -6,13 +6,6 @@
  * requests that were using or waiting for it. A link that fails before it is ready is marked as
  * `tried`. Once every bootstrap server and known broker has been tried, CLUSTER_ANY requests fail
  * with the error of each address. */
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/base/stagger.h"
 #include "common/client/cluster_internal.h"
 

@@ -9,12 +9,8 @@
  * because the broker may have a new key. */
 #include <pthread.h>
 #include <signal.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/client/sasl_client_internal.h"
 #include "common/kerberos/kerberos.h"
 

@@ -5,11 +5,6 @@
  *
  * Failure modes: any unexpected response fails the connection. Where possible, the error message
  * names the setting to check. */
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/base/version.h"
 #include "common/client/conn_internal.h"
 #include "common/wire/kafka_error.h"

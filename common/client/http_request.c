@@ -1,10 +1,7 @@
 #include "common/client/http_request.h"
 
 #include <fnmatch.h>
-#include <strings.h>
 
-#include "common/base/assert.h"
-#include "common/base/str.h"
 #include "common/jvm/jvm_options.h"
 
 CURL *http_request_new(long timeout_ms)

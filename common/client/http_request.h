@@ -1,9 +1,9 @@
 /* The options that all HTTP requests share, and the choice of their proxy. */
-#ifndef COMMON_CLIENT_HTTP_REQUEST_H
-#define COMMON_CLIENT_HTTP_REQUEST_H
+#pragma once
 
 #include <curl/curl.h>
-#include <stdbool.h>
+
+#include "common/base/prelude.h"
 
 /* Returns a request that follows no redirects. Free it with curl_easy_cleanup(). */
 CURL *http_request_new(long timeout_ms);
@@ -12,5 +12,3 @@ CURL *http_request_new(long timeout_ms);
  * http.proxyHost also applies to HTTPS and to loopback addresses, as in the AWS SDK for Java.
  * Source: Java's DefaultProxySelector; the SDK's ProxySystemPropertyConfigProvider. */
 void http_request_set_url(CURL *request, const char *url, const char *socks5, bool is_aws);
-
-#endif

@@ -3,12 +3,8 @@
 #include <jose/jose.h>
 #include <jose/openssl.h>
 #include <openssl/rand.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/base/uuid.h"
 #include "common/net/tls_private_key.h"
 #include "common/secrets/read_file.h"

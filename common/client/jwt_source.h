@@ -1,7 +1,6 @@
 /* Produces the JWTs that a client makes or holds itself: the assertion that it presents to a token
  * endpoint (RFC 7523, KIP-1139), or the unsecured token of a development cluster (KIP-255). */
-#ifndef COMMON_CLIENT_JWT_SOURCE_H
-#define COMMON_CLIENT_JWT_SOURCE_H
+#pragma once
 
 #include "common/base/config.h"
 #include "common/sasl/jaas.h"
@@ -39,5 +38,3 @@ char *jwt_source_next(struct jwt_source *source, struct err_text *text);
 /* Returns a copy of a bearer token (RFC 6750) without trailing white space, or NULL if `text` is
  * none. */
 char *jwt_copy_token(const char *text);
-
-#endif

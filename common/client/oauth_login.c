@@ -10,15 +10,9 @@
 #include <jose/b64.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdatomic.h>
-#include <string.h>
-#include <sys/param.h>
 #include <time.h>
 
-#include "common/base/config.h"
-#include "common/base/mem.h"
 #include "common/client/sasl_client.h"
-#include "common/sasl/jaas.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
 #include "common/secrets/read_file.h"

@@ -1,8 +1,7 @@
 /* Obtains and refreshes the token for SASL/OAUTHBEARER, with Kafka's client settings (KIP-768,
  * KIP-1139): from a file, or from a token endpoint by the client credentials grant (RFC 6749) or
  * the jwt-bearer grant (RFC 7523). The console can also make an unsecured token (KIP-255). */
-#ifndef COMMON_CLIENT_OAUTH_LOGIN_H
-#define COMMON_CLIENT_OAUTH_LOGIN_H
+#pragma once
 
 #include "common/client/jwt_source.h"
 #include "common/client/sasl.h"
@@ -31,5 +30,3 @@ void oauth_login_free(struct oauth_login *l);
 struct client_sasl *oauth_login_start(struct oauth_login *l, const char *host);
 /* Returns the "sub" claim of the first token, or NULL if it has none. */
 const char *oauth_login_subject(const struct oauth_login *l);
-
-#endif

@@ -1,10 +1,8 @@
 /* The interface between a connection and a SASL mechanism (RFC 4422). sasl_client.h provides the
  * mechanisms. */
-#ifndef COMMON_CLIENT_SASL_H
-#define COMMON_CLIENT_SASL_H
+#pragma once
 
-#include "common/base/buf.h"
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 enum client_sasl_step { CLIENT_SASL_SEND, CLIENT_SASL_DONE, CLIENT_SASL_FAILED, CLIENT_SASL_BUSY };
 
@@ -24,5 +22,3 @@ struct client_sasl {
 
 /* Creates the exchange with the broker at `host`, which is the advertised name. */
 typedef struct client_sasl *client_sasl_create(void *ctx, const char *host);
-
-#endif

@@ -1,8 +1,5 @@
 #include "common/client/sasl_client.h"
 
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "common/client/sasl_client_internal.h"
 
 /* PLAIN and OAUTHBEARER send their secret in a single message. */

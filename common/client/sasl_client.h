@@ -3,12 +3,7 @@
  *
  * As in Kafka, user names and passwords are UTF-8 and are not normalised. The password never
  * appears in error messages and is erased from memory when the credentials are freed. */
-#ifndef COMMON_CLIENT_SASL_CLIENT_H
-#define COMMON_CLIENT_SASL_CLIENT_H
-
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#pragma once
 
 #include "common/client/sasl.h"
 #include "common/sasl/kerberos_login.h"
@@ -44,5 +39,3 @@ bool client_credentials_match(const struct client_credentials *l,
 void client_credentials_free(struct client_credentials *l);
 /* Creates the SASL session for one connection to `host`. The caller owns the session. */
 struct client_sasl *client_sasl_start(struct client_credentials *l, const char *host);
-
-#endif

@@ -1,6 +1,5 @@
 /* Private declarations shared by the SASL mechanisms. */
-#ifndef COMMON_CLIENT_SASL_CLIENT_INTERNAL_H
-#define COMMON_CLIENT_SASL_CLIENT_INTERNAL_H
+#pragma once
 
 #include "common/client/sasl_client.h"
 #include "common/sasl/scram.h"
@@ -25,5 +24,3 @@ struct client_credentials {
 
 struct client_sasl *client_scram_start(struct client_credentials *l, const char *host);
 struct client_sasl *client_gssapi_start(struct client_credentials *l, const char *host);
-
-#endif

@@ -1,11 +1,6 @@
 #include "common/jvm/jvm_options.h"
 
 #include <fnmatch.h>
-#include <stdlib.h>
-#include <strings.h>
-
-#include "common/base/arrays.h"
-#include "common/base/str.h"
 
 #define SPACES " \t\n\v\f\r"
 

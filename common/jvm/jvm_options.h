@@ -1,11 +1,8 @@
 /* Reads the JVM options that Apache Kafka and its tools would get from KAFKA_OPTS and similar
  * environment variables. Thread-safe. Returned strings belong to the arena. */
-#ifndef COMMON_JVM_JVM_OPTIONS_H
-#define COMMON_JVM_JVM_OPTIONS_H
+#pragma once
 
-#include <stdbool.h>
-
-#include "common/base/arena.h"
+#include "common/base/prelude.h"
 
 /* Returns the options, separated by spaces. `get` returns a variable's value, or NULL. */
 char *jvm_options_from(struct arena *arena, const char *(*get)(void *ctx, const char *name),
@@ -28,5 +25,3 @@ struct jvm_ignored_option {
 /* Finds the next option that may change what Kafka does, but has no effect here. Consumes and
  * modifies *options, into which out->name points. Returns false at the end. */
 bool jvm_next_ignored_option(char **options, struct jvm_ignored_option *out);
-
-#endif

@@ -8,15 +8,10 @@
  * known. */
 #include "common/kerberos/kerberos.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include <gssapi/gssapi_ext.h>
 #include <gssapi/gssapi_krb5.h>
 #include <krb5.h>
 
-#include "common/base/arrays.h"
-#include "common/base/mem.h"
 #include "common/jvm/jvm_options.h"
 
 enum { NO_SECURITY_LAYER = 1, LAYER_MESSAGE_BYTES = 4 };

@@ -4,8 +4,7 @@
  * The library reads krb5.conf and keytabs itself, and a client's first step may wait for the KDC or
  * for DNS, so steps must not run on an event loop. A session may move between threads. Error
  * messages name the principal, the keytab and the remedy, and contain no key. */
-#ifndef COMMON_KERBEROS_KERBEROS_H
-#define COMMON_KERBEROS_KERBEROS_H
+#pragma once
 
 #include "common/sasl/kerberos_login.h"
 
@@ -45,5 +44,3 @@ enum kerberos_step kerberos_session_step(struct kerberos_session *session, struc
  * "alice@EXAMPLE.COM", is NULL until its ticket is accepted. The realm is "" if there is none. */
 const char *kerberos_session_client(const struct kerberos_session *session);
 const char *kerberos_session_default_realm(struct kerberos_session *session);
-
-#endif

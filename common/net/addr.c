@@ -1,9 +1,6 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
-#include <stdio.h>
-#include <string.h>
 
-#include "common/base/assert.h"
 #include "common/net/net_internal.h"
 
 bool net_addr_parse(const char *host, uint16_t port, struct net_addr *out)

@@ -7,16 +7,11 @@
  *
  * The owner may close the connection in any callback, so the state is checked after each one.
  * Closed connections are freed in the next loop iteration (net.dead). */
-#include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
 static void on_deadline(struct net_deadline *deadline);

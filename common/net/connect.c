@@ -8,15 +8,10 @@
  *
  * Every connection asks the resolver, so a changed address takes effect at once. If the resolver is
  * slow or fails, the connection uses the host's previous addresses (RFC 8767). */
-#include <errno.h>
 #include <netinet/in.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 #include "common/base/stagger.h"
 #include "common/jvm/jvm_options.h"
 #include "common/net/net_internal.h"

@@ -3,14 +3,11 @@
  *
  * After the socket connects, the layers perform their handshakes in the order in which they were
  * added. The `connected` event follows the last handshake. No operation blocks. */
-#ifndef COMMON_NET_HANDSHAKE_LAYER_H
-#define COMMON_NET_HANDSHAKE_LAYER_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
 #include <sys/types.h>
 
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 struct net_conn;
 struct net_layer;
@@ -53,5 +50,3 @@ void net_conn_offload_handshake(struct net_conn *conn,
                                 void *ctx);
 void net_handshake_step_run(struct net_handshake_step *step);
 void net_handshake_step_finish(struct net_handshake_step *step);
-
-#endif

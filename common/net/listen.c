@@ -3,14 +3,9 @@
  * When the process runs out of file descriptors, accept fails but the socket stays readable, so
  * polling would spin. The listener pauses briefly instead, and clients wait in the backlog until
  * other connections close. */
-#include <errno.h>
 #include <netinet/in.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/jvm/jvm_options.h"
 #include "common/net/net_internal.h"
 

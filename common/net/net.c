@@ -1,11 +1,8 @@
 #include "common/net/net.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
 /* Does nothing. An active idle handle only keeps the event loop from blocking in poll. */

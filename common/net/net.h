@@ -7,15 +7,8 @@
  * Callbacks run only from the event loop, never from within a call to this module. Output is
  * written just before the loop blocks, which batches the responses of one iteration. Input is
  * limited per connection and iteration, so that one peer cannot starve the others. */
-#ifndef COMMON_NET_NET_H
-#define COMMON_NET_NET_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "common/base/logger.h"
 
 struct sockaddr;
@@ -173,5 +166,3 @@ bool net_conn_try_detach(struct net_conn *conn);
  * On failure, `closed` is called before this function returns. */
 void net_conn_attach(struct net *net, struct net_conn *conn, const struct net_conn_events *events,
                      void *ctx);
-
-#endif

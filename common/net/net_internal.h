@@ -1,6 +1,5 @@
 /* Private declarations of the net module. */
-#ifndef COMMON_NET_NET_INTERNAL_H
-#define COMMON_NET_NET_INTERNAL_H
+#pragma once
 
 #include <netdb.h>
 #include <sys/socket.h>
@@ -212,5 +211,3 @@ void net_hosts_free(struct net *net);
 
 void net_listeners_stop(struct net *net); /* closes the listening sockets */
 void net_listeners_free(struct net *net);
-
-#endif

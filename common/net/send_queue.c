@@ -7,14 +7,9 @@
  *
  * The socket is polled for writability only after an incomplete write, so a typical response costs
  * one system call. */
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/net/net_internal.h"
 
 enum { IOVS = 256, MAX_IDLE_RING_CAPACITY = 64, TLS_RECORD_BYTES = 16 * 1024 };

@@ -4,12 +4,7 @@
 #include "common/net/socks.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
-#include <string.h>
 #include <sys/socket.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum {
     VERSION = 5,

@@ -1,6 +1,5 @@
 /* Socket system calls that use only POSIX, for building the console on other systems. MSG_NOSIGNAL
  * is not needed because net_new ignores SIGPIPE. */
-#include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 

@@ -7,11 +7,7 @@
 #include "common/net/tls.h"
 
 #include <arpa/inet.h>
-#include <errno.h>
-#include <string.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/net/tls_internal.h"
 
 struct tls_layer {

@@ -2,15 +2,8 @@
  *
  * The server certificate must chain to a trusted CA, be within its validity period and match the
  * host name. Verification errors identify the certificate and the Kafka setting to check. */
-#ifndef COMMON_NET_TLS_H
-#define COMMON_NET_TLS_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "common/net/handshake_layer.h"
 #include "common/tls_config/tls_config.h"
 
@@ -74,5 +67,3 @@ struct net_tls_allowed_changes {
  * allowed. Otherwise explains the problem in `why`. Source: KIP-226, KIP-978. */
 bool net_tls_can_replace(const struct net_tls *current, const struct net_tls *next,
                          struct net_tls_allowed_changes allowed, struct err_text *why);
-
-#endif

@@ -1,8 +1,4 @@
 /* Inspects certificates: distinguished names, validity periods and changes on reload. */
-#include <string.h>
-
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
 #include "common/net/tls_internal.h"
 
 /* Returns the keyword of an attribute type in RFC 2253, section 2.3, or NULL if it has none. */

@@ -1,10 +1,4 @@
 /* Builds the OpenSSL context that connections share: versions, cipher suites and stores. */
-#include <stdio.h>
-#include <string.h>
-
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/net/tls_internal.h"
 #include "common/secrets/read_file.h"
 

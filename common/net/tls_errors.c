@@ -1,7 +1,5 @@
 /* Translates OpenSSL errors into messages that tell the operator what to fix. */
 #include <arpa/inet.h>
-#include <stdio.h>
-#include <string.h>
 #include <time.h>
 
 #include "common/net/tls_internal.h"

@@ -1,6 +1,5 @@
 /* Private declarations of the TLS layer. */
-#ifndef COMMON_NET_TLS_INTERNAL_H
-#define COMMON_NET_TLS_INTERNAL_H
+#pragma once
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -49,5 +48,3 @@ void net_tls_format_name(const X509_NAME *name, char out[128]);
 void net_tls_format_date(const ASN1_TIME *when, char out[32]);
 /* Appends a distinguished name in the form that net_tls_peer_subject documents. */
 void net_tls_append_subject(const X509_NAME *name, struct bytes *out);
-
-#endif

@@ -8,9 +8,7 @@
  *
  * An alias or a type has a 2-byte length prefix, and a key or DER value has a 4-byte one. */
 #include <openssl/pkcs12.h>
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "common/net/tls_store.h"
 
 #define JKS_MAGIC     0xfeedfeedU

@@ -1,8 +1,5 @@
 /* Chooses among the keys of a keystore, so that peers see the certificate that Kafka would present.
  * Source: Java's SunX509 key manager. Like its PKIX one, this avoids keys that cannot work. */
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/net/tls_internal.h"
 
 typedef int (*security_callback)(const SSL *ssl, const SSL_CTX *ctx, int operation, int bits,

@@ -2,7 +2,6 @@
  * position of line breaks, which text from YAML or from a configuration value has usually lost. */
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <string.h>
 
 #include "common/net/tls_private_key.h"
 #include "common/net/tls_store.h"

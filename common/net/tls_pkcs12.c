@@ -3,7 +3,6 @@
  * chain. */
 #include <openssl/pkcs12.h>
 #include <openssl/x509v3.h>
-#include <string.h>
 
 #include "common/net/tls_store.h"
 

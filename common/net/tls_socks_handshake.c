@@ -3,11 +3,9 @@
  * While a step is in progress, the socket is not polled and the loop does not touch the layer. If
  * the connection closes meanwhile, the step takes over the layer and the descriptor, so that the
  * descriptor's number cannot be reused while another thread still reads from it. */
-#include <stdio.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
 #include "common/net/net_internal.h"
 
 struct net_handshake_step {

@@ -1,12 +1,8 @@
 #include "common/net/tls_store.h"
 
-#include <ctype.h>
 #include <openssl/err.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
-#include <string.h>
-
-#include "common/base/mem.h"
 
 static OSSL_PROVIDER *legacy_provider;
 

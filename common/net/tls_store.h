@@ -1,11 +1,10 @@
 /* Parses key stores and trust stores: JKS, JCEKS, PKCS 12 and PEM. The format is recognized by the
  * contents. The entries are those that Java's KeyStore classes and Kafka's PEM parser find. */
-#ifndef COMMON_NET_TLS_STORE_H
-#define COMMON_NET_TLS_STORE_H
+#pragma once
 
 #include <openssl/x509.h>
-#include <stdbool.h>
-#include <stdint.h>
+
+#include "common/base/prelude.h"
 
 enum { TLS_MAX_STORE_BYTES = 16 << 20 };
 
@@ -56,5 +55,3 @@ void tls_store_add_key(struct tls_store *store, EVP_PKEY *key, STACK_OF(X509) * 
 const char *tls_store_key_password(const struct tls_store *store);
 /* Makes RC2, RC4 and DES available for decryption. Returns false if they are not installed. */
 bool tls_store_enable_legacy_ciphers(void);
-
-#endif

@@ -2,7 +2,6 @@
  * admits the same peers as in Kafka. Source: Java's PKIXValidator, EndEntityChecker and
  * HostnameChecker. */
 #include <fnmatch.h>
-#include <string.h>
 
 #include "common/net/tls_internal.h"
 

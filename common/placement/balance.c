@@ -4,9 +4,6 @@
  *
  * The early sweeps only move from above the mean to below it, which keeps the number of moves low.
  * Destinations are kept sorted by load, so a sweep seldom looks at more than a few per replica. */
-#include <limits.h>
-#include <sys/param.h>
-
 #include "common/placement/planner.h"
 
 enum {

@@ -1,10 +1,6 @@
 /* Builds the planner's working state from its input. */
 #include <math.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
 
-#include "common/base/arrays.h"
 #include "common/placement/planner.h"
 
 enum {

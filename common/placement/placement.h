@@ -5,13 +5,9 @@
  * racks (KIP-36), the balance of replicas and bytes, and the balance of preferred leaders. The
  * changes of a plan are safe in any order, and so is any subset of them. No goal undoes another, so
  * repeated planning comes to rest. */
-#ifndef COMMON_PLACEMENT_PLACEMENT_H
-#define COMMON_PLACEMENT_PLACEMENT_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
-
-#include "common/base/arena.h"
+#include "common/base/prelude.h"
 
 enum {
     /* A disk is relieved to this far below the threshold, and balancing fills none further. */
@@ -148,5 +144,3 @@ struct placement placement_plan(const struct placement_cluster *cluster, struct 
                                 struct arena *arena);
 /* Returns a static phrase for messages, such as "the partition is offline". */
 const char *placement_cause_text(enum placement_cause cause);
-
-#endif

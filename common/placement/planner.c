@@ -1,10 +1,6 @@
 /* The steps that all goals share: the accounting of a move, and the choice of its destination. */
 #include "common/placement/planner.h"
 
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
-
 /* Small topics take turns with one array, so that memory does not grow as topics times brokers. */
 const int *planner_topic_counts(struct planner *p, struct topic *t, enum measure measure)
 {

@@ -1,7 +1,6 @@
 /* The planner's working state, private to this module. Brokers are identified by their index in
  * `nodes`. Disk space is a double, so that no reported size can overflow a sum. */
-#ifndef COMMON_PLACEMENT_PLANNER_H
-#define COMMON_PLACEMENT_PLANNER_H
+#pragma once
 
 #include "common/placement/placement.h"
 
@@ -173,5 +172,3 @@ void planner_relieve_disks(struct planner *p);
 /* balance.c */
 void planner_balance_replicas(struct planner *p);
 void planner_balance_leaders(struct planner *p);
-
-#endif

@@ -1,7 +1,5 @@
 /* Repairs the spread over racks, and relieves full disks. Neither moves a replica of a dead broker,
  * which may be in maintenance: only PLACEMENT_VACATE decides that. */
-#include <sys/param.h>
-
 #include "common/placement/planner.h"
 
 /* Returns the broker whose replica should leave the partition's most crowded rack, or NONE. */

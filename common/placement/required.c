@@ -1,9 +1,5 @@
 /* Makes the changes that a goal requires, greedily. Large partitions go first, because they are the
  * hardest to fit. */
-#include <limits.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "common/placement/planner.h"
 
 /* Takes back the changes to a partition that cannot reach its goal. */

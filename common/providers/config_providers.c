@@ -4,9 +4,7 @@
 #include "common/providers/config_providers.h"
 
 #include <fnmatch.h>
-#include <string.h>
 
-#include "common/base/buf.h"
 #include "common/base/properties.h"
 #include "common/regex/regex.h"
 #include "common/sasl/secret_text.h"

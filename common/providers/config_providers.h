@@ -1,10 +1,8 @@
 /* Replaces ${ALIAS:[PATH:]KEY} in the values of a configuration, like Kafka's file, directory and
  * environment config providers (KIP-421, KIP-632, KIP-887, KIP-993). ${env:NAME} and systemd's
  * ${credential:NAME} need no declaration. */
-#ifndef COMMON_PROVIDERS_CONFIG_PROVIDERS_H
-#define COMMON_PROVIDERS_CONFIG_PROVIDERS_H
+#pragma once
 
-#include "common/base/arena.h"
 #include "common/base/config.h"
 
 /* The configuration and its surroundings. Every function receives `ctx`. */
@@ -30,5 +28,3 @@ bool config_providers_has_variable(const char *value);
 const char *config_providers_resolve(const struct config_providers *providers,
                                      const struct setting_def *def, const char *name,
                                      const char *value, const char *origin, struct err_text *text);
-
-#endif

@@ -1,14 +1,7 @@
 #include "common/regex/java_regex.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
-#include <ctype.h>
 #include <pcre2.h>
-#include <stdbool.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/buf.h"
-#include "common/base/mem.h"
 
 enum { MATCH_STEPS_MAX = 100000, MATCH_HEAP_MAX_KIB = 4096 };
 

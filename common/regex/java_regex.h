@@ -3,12 +3,9 @@
  * limited to a few milliseconds. Patterns and names are UTF-8.
  *
  * The functions return ERR_INVALID, with the cause in `text`, if a name cannot be processed. */
-#ifndef COMMON_REGEX_JAVA_REGEX_H
-#define COMMON_REGEX_JAVA_REGEX_H
+#pragma once
 
-#include <stddef.h>
-
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 enum { JAVA_REGEX_NAME_BYTES = 4096 };
 
@@ -33,5 +30,3 @@ enum err java_regex_replace(const struct java_regex *regex, const char *replacem
  * other letter changes nothing. */
 enum err java_regex_change_case(char letter, char name[JAVA_REGEX_NAME_BYTES],
                                 struct err_text *text);
-
-#endif

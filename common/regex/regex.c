@@ -5,14 +5,7 @@
 #include "common/regex/regex.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
-#include <ctype.h>
 #include <pcre2.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/buf.h"
-#include "common/base/mem.h"
 
 enum { STATES_MAX = 2000, REPEAT_MAX = 1000, DEPTH_MAX = 100, GROUP_STATES = 3, UNBOUNDED = -1 };
 

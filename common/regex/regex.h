@@ -1,10 +1,8 @@
 /* Regular expressions from clients, in the RE2 syntax that Kafka uses. Matching takes time linear
  * in the text, and the size of a pattern is limited. Patterns and texts are UTF-8. */
-#ifndef COMMON_REGEX_REGEX_H
-#define COMMON_REGEX_REGEX_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
+#include "common/base/prelude.h"
 
 struct regex;
 
@@ -19,5 +17,3 @@ struct regex *regex_compile(const char *pattern, size_t size, char *error, size_
 bool regex_matches(const struct regex *regex, const char *text, size_t size);
 /* `regex` may be NULL. */
 void regex_free(struct regex *regex);
-
-#endif

@@ -1,11 +1,7 @@
 #include "common/sasl/delegation_token.h"
 
-#include <string.h>
-
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-
-#include "common/base/assert.h"
 
 void delegation_token_hmac(const char *secret_key, const char *token_id,
                            uint8_t hmac[DELEGATION_TOKEN_HMAC_BYTES])

@@ -1,9 +1,5 @@
 #include "common/sasl/jaas.h"
 
-#include <string.h>
-#include <strings.h>
-
-#include "common/base/mem.h"
 #include "common/jvm/jvm_options.h"
 #include "common/sasl/jaas_variables.h"
 #include "common/sasl/secret_text.h"

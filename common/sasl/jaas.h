@@ -1,12 +1,8 @@
 /* Parses sasl.jaas.config, which has the form `MODULE required NAME="VALUE" ...;` (KIP-85). Quotes,
  * escapes and comments follow java.io.StreamTokenizer. The final semicolon is optional. */
-#ifndef COMMON_SASL_JAAS_H
-#define COMMON_SASL_JAAS_H
+#pragma once
 
-#include <stdbool.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER, JAAS_KERBEROS, JAAS_MODULES };
 
@@ -45,5 +41,3 @@ const char *jaas_option(const struct jaas *jaas, const char *name);
 bool jaas_option_is_true(const struct jaas *jaas, const char *name);
 /* Erases the passwords from memory and frees them. */
 void jaas_free(struct jaas *jaas);
-
-#endif

@@ -1,11 +1,8 @@
 /* Handles ${...} in JAAS text. jaas_read() rejects a value that is a placeholder (secret_text.h),
  * and jaas_read_section() any value that still contains "${...}". Implemented in jaas.c. */
-#ifndef COMMON_SASL_JAAS_VARIABLES_H
-#define COMMON_SASL_JAAS_VARIABLES_H
+#pragma once
 
-#include <stdbool.h>
-
-#include "common/base/arena.h"
+#include "common/base/prelude.h"
 
 /* Returns a copy of a JAAS file in whose quoted values "${NAME}" is replaced by the system property
  * that `java_options` defines as -DNAME=VALUE. Undefined and empty properties are left as they are.
@@ -15,5 +12,3 @@ char *jaas_expand_properties(const char *file, const char *java_options);
 const char *jaas_find_file(struct arena *arena, const char *java_options);
 /* Returns true if a config or a file has a password or client secret that is not a variable. */
 bool jaas_has_password(const char *text);
-
-#endif

@@ -1,9 +1,5 @@
 #include "common/sasl/kerberos_login.h"
 
-#include <string.h>
-
-#include "common/base/str.h"
-
 static const char *unless_empty(const char *value)
 {
     return value != NULL && value[0] != '\0' ? value : NULL;

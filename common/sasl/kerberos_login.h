@@ -1,9 +1,7 @@
 /* The options of Java's Krb5LoginModule that name the principal and its credentials. The
  * others concern Java's own handling of tickets, and have no effect. */
-#ifndef COMMON_SASL_KERBEROS_LOGIN_H
-#define COMMON_SASL_KERBEROS_LOGIN_H
+#pragma once
 
-#include "common/base/arena.h"
 #include "common/sasl/jaas.h"
 
 #define KERBEROS_KEYTAB_OPTIONS "useKeyTab=true keyTab=\"PATH\" principal=\"kafka/HOST@REALM\""
@@ -24,5 +22,3 @@ enum err kerberos_login_read(const struct jaas *jaas, const char *service, bool 
                              struct kerberos_login *out, struct err_text *text);
 struct kerberos_login kerberos_login_copy(const struct kerberos_login *login, struct arena *arena);
 bool kerberos_login_equal(const struct kerberos_login *a, const struct kerberos_login *b);
-
-#endif

@@ -1,6 +1,5 @@
 /* The SASL mechanisms that Barnabas implements. */
-#ifndef COMMON_SASL_MECHANISM_H
-#define COMMON_SASL_MECHANISM_H
+#pragma once
 
 #include "common/sasl/jaas.h"
 
@@ -30,5 +29,3 @@ extern const struct sasl_mechanism_info sasl_mechanisms[SASL_MECHANISMS];
 /* Looks up a mechanism by its case-sensitive name, such as "SCRAM-SHA-256". */
 enum sasl_mechanism sasl_mechanism_of(const char *name);
 const char *sasl_mechanism_name(enum sasl_mechanism mechanism);
-
-#endif

@@ -1,11 +1,7 @@
 #include "common/sasl/scram.h"
 
-#include <string.h>
-
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
-
-#include "common/base/assert.h"
 
 size_t scram_key_size(enum sasl_mechanism mechanism)
 {

@@ -1,9 +1,6 @@
 /* The SCRAM computations and syntax that clients and servers share. Values are named as in RFC
  * 5802. Keys, proofs and signatures have scram_key_size() bytes. */
-#ifndef COMMON_SASL_SCRAM_H
-#define COMMON_SASL_SCRAM_H
-
-#include <stdbool.h>
+#pragma once
 
 #include "common/sasl/mechanism.h"
 
@@ -42,5 +39,3 @@ bool scram_parse_attribute(struct slice *from, char key, struct slice *value);
 size_t scram_decode_base64(struct slice text, uint8_t *to, size_t capacity);
 /* Appends base64 text. A NUL follows it, as with bytes_printf(). */
 void scram_append_base64(struct bytes *to, const uint8_t *data, size_t size);
-
-#endif

@@ -1,7 +1,5 @@
 #include "common/sasl/secret_text.h"
 
-#include <string.h>
-
 #include "common/sasl/jaas_variables.h"
 
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"

@@ -1,10 +1,7 @@
 /* Recognizes secrets in settings, and placeholders that stand where a secret belongs. A placeholder
  * is "${NAME}" or "${NAME:...}". If it were accepted as a password, anyone who has seen the
  * template could log in. */
-#ifndef COMMON_SASL_SECRET_TEXT_H
-#define COMMON_SASL_SECRET_TEXT_H
-
-#include <stdbool.h>
+#pragma once
 
 #include "common/base/config.h"
 
@@ -15,5 +12,3 @@ bool secret_text_has_placeholder(const char *text);
 bool secret_text_is_placeholder(const char *text);
 /* Returns true if a setting's unresolved `value` contains a password or a private key itself. */
 bool secret_text_is_in_setting(const struct setting_def *def, const char *value);
-
-#endif

@@ -1,11 +1,6 @@
 #include "common/secrets/read_file.h"
 
-#include <errno.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
-
-#include "common/base/mem.h"
 
 enum { MAX_BYTES = 16 << 20, STEP_BYTES = 16 << 10 };
 

@@ -1,10 +1,7 @@
 /* Reads small files, which may contain secrets, into memory. */
-#ifndef COMMON_SECRETS_READ_FILE_H
-#define COMMON_SECRETS_READ_FILE_H
+#pragma once
 
-#include <stddef.h>
-
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 /* Reads a whole file into a NUL-terminated buffer; free it with mem_free() or file_wipe(). On
  * failure, sets `text` and returns the I/O error, or ERR_TOO_LARGE at 16 MiB. */
@@ -16,5 +13,3 @@ enum err file_refuse_pipe(const char *path, struct err_text *text);
 void file_wipe(char *data, size_t size);
 /* Does the same for a string. */
 void password_free(char *secret);
-
-#endif

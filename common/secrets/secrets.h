@@ -1,8 +1,7 @@
 /* Keeps passwords and keys from other local users. */
-#ifndef COMMON_SECRETS_SECRETS_H
-#define COMMON_SECRETS_SECRETS_H
+#pragma once
 
-#include <stdbool.h>
+#include "common/base/prelude.h"
 
 /* Keeps this process's memory out of core dumps, unless the environment has BARNABAS_CORE_DUMPS=1.
  * Call it before any secret is read. Returns false, with errno set, if that failed. */
@@ -13,5 +12,3 @@ bool secrets_exclude_from_core_dumps(void);
 bool secrets_file_is_exposed(const char *path);
 /* The warning for such a file. Its arguments are the path and a description of the secret. */
 #define SECRETS_EXPOSED_FORMAT "%s holds %s, but every user can read it: restrict it with chmod o-r"
-
-#endif

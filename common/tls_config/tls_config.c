@@ -1,8 +1,5 @@
 #include "common/tls_config/tls_config.h"
 
-#include <string.h>
-#include <strings.h>
-
 bool tls_config_has_store(const struct tls_config_store *store)
 {
     return store->path != NULL || store->pem != NULL;

@@ -1,11 +1,7 @@
 /* Reads Kafka's ssl.* settings, which mean the same for a broker's listener and for a client.
  * net_tls_open() loads the result. Source: KIP-651; Kafka's DefaultSslEngineFactory. */
-#ifndef COMMON_TLS_CONFIG_TLS_CONFIG_H
-#define COMMON_TLS_CONFIG_TLS_CONFIG_H
+#pragma once
 
-#include <stdbool.h>
-
-#include "common/base/arena.h"
 #include "common/base/config.h"
 
 /* A keystore or truststore. At most one of `path` and `pem` is set. Any field may be NULL. */
@@ -41,5 +37,3 @@ const char *tls_config_find_setting(const void *settings, const char *name);
  * before 1.2 are never enabled. Returns ERR_INVALID if settings contradict each other. */
 enum err tls_config_read(tls_config_lookup lookup, const void *ctx, struct arena *arena,
                          struct tls_config *out, struct err_text *text);
-
-#endif

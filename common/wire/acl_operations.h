@@ -1,10 +1,8 @@
 /* Bit masks for the authorized-operations fields of responses (KIP-430). Each resource type has a
  * mask of the operations that apply to it. */
-#ifndef COMMON_WIRE_ACL_OPERATIONS_H
-#define COMMON_WIRE_ACL_OPERATIONS_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum kafka_operation {
     KAFKA_READ = 1 << 3,
@@ -31,5 +29,3 @@ static inline int32_t kafka_operations(bool requested, int32_t all)
 {
     return requested ? all : INT32_MIN;
 }
-
-#endif

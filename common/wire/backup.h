@@ -1,6 +1,5 @@
 /* The constants of schema/describe_backup.msg and schema/backup_description.msg. */
-#ifndef COMMON_WIRE_BACKUP_H
-#define COMMON_WIRE_BACKUP_H
+#pragma once
 
 enum backup_section {
     BACKUP_CLUSTERS,
@@ -22,5 +21,3 @@ enum backup_problem_kind {
 enum backup_outcome { BACKUP_OUTCOME_UNKNOWN, BACKUP_OUTCOME_COMMIT, BACKUP_OUTCOME_ABORT };
 
 enum { BACKUP_MAX_PROBLEMS = 20 };
-
-#endif

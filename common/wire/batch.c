@@ -1,7 +1,6 @@
 /* Parsing, validation and in-place updates of record batch headers. */
 #include "common/wire/batch.h"
 
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/wire/kafka_error.h"
 

@@ -1,14 +1,7 @@
 /* Record batches in format v2 (KIP-98): a 61-byte header followed by the records. Timestamps are
  * Unix times in milliseconds. Source: Kafka's DefaultRecordBatch. */
-#ifndef COMMON_WIRE_BATCH_H
-#define COMMON_WIRE_BATCH_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "common/wire/compress.h"
 #include "common/wire/wire.h"
 
@@ -211,5 +204,3 @@ size_t batch_builder_size(const struct batch_builder *b);
 /* Appends the encoded batch to `out` and empties the builder, which must hold at least one record.
  * Returns ERR_TOO_LARGE, and keeps the records, if the batch would exceed 2 GiB. */
 enum err batch_build(struct batch_builder *b, struct bytes *out, struct err_text *text);
-
-#endif

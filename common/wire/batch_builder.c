@@ -1,5 +1,4 @@
 /* Builds a record batch from single records. */
-#include "common/base/assert.h"
 #include "common/wire/batch.h"
 #include "common/wire/compress.h"
 

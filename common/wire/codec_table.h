@@ -1,7 +1,6 @@
 /* The generated tables that describe messages to the encoder and decoder. Private to this
  * module. */
-#ifndef COMMON_WIRE_CODEC_TABLE_H
-#define COMMON_WIRE_CODEC_TABLE_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -92,5 +91,3 @@ static inline bool wire_field_is_tagged(const struct wire_field *f, int16_t vers
 {
     return f->tag >= 0 && version >= f->tag_min && version <= f->tag_max;
 }
-
-#endif

@@ -7,8 +7,6 @@
 #include <zlib.h>
 #include <zstd.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/wire.h"
 #include "common/wire/snappy_framing.h"
 

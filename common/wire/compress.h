@@ -3,14 +3,9 @@
  * gzip, lz4 and zstd use their standard frames. snappy is written in the xerial framing that the
  * Java client uses; a single unframed block, as librdkafka writes it, is also read.
  * Every function may be called on any thread. */
-#ifndef COMMON_WIRE_COMPRESS_H
-#define COMMON_WIRE_COMPRESS_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 /* The values are the codec ids in a batch's attributes. */
 enum batch_codec { BATCH_NONE, BATCH_GZIP, BATCH_SNAPPY, BATCH_LZ4, BATCH_ZSTD };
@@ -56,5 +51,3 @@ enum err batch_decompress(enum batch_codec codec, const void *data, size_t size,
 /* Returns false if the compressed data uses an LZ4 or snappy framing option that Java consumers
  * cannot read. Source: Kafka's Lz4BlockInputStream, xerial's SnappyInputStream. */
 bool compression_is_portable(enum batch_codec codec, const uint8_t *data, size_t size);
-
-#endif

@@ -2,7 +2,6 @@
  * the remaining bytes before memory is allocated, and a message may allocate at most
  * WIRE_DECODE_BYTES_PER_BYTE times its encoded size. Valid messages never reach that limit, but
  * false counts in nested arrays do. The schema, not the input, bounds the recursion depth. */
-#include "common/base/assert.h"
 #include "common/wire/codec_table.h"
 #include "common/wire/string_codec.h"
 #include "common/base/utf8.h"

@@ -1,14 +1,10 @@
 /* Streaming decompression of untrusted input. Output grows with the bytes that are actually
  * produced, never with a size that the input declares. */
-#include <limits.h>
 #include <lz4frame.h>
 #include <snappy-c.h>
-#include <string.h>
 #include <zlib.h>
 #include <zstd.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/compress.h"
 #include "common/wire/wire.h"
 #include "common/wire/snappy_framing.h"

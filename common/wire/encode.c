@@ -1,7 +1,5 @@
 /* The table-driven encoder. Fields that the version lacks are omitted. If such a field is not
  * ignorable and has a non-default value, encoding fails with ERR_UNSUPPORTED. */
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/codec_table.h"
 #include "common/base/utf8.h"
 

@@ -1,10 +1,5 @@
 #include "common/wire/frame.h"
 
-#include <stdbool.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-
 void framer_init(struct framer *f, uint32_t max_frame_bytes)
 {
     ASSERT(max_frame_bytes > 0 && max_frame_bytes <= INT32_MAX);

@@ -2,14 +2,9 @@
  *
  * The framer performs no I/O. Its buffer grows as data arrives, so a large declared length does not
  * cause a large allocation. */
-#ifndef COMMON_WIRE_FRAME_H
-#define COMMON_WIRE_FRAME_H
+#pragma once
 
-#include <stddef.h>
-#include <stdint.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 /* The most that is allocated for a frame on the strength of its length alone. */
 enum { FRAME_FIRST_BYTES = 32 << 10 };
@@ -49,5 +44,3 @@ enum err framer_advance(struct framer *f, size_t size, struct buf **out, struct 
  * framer_advance. */
 enum err framer_push(struct framer *f, const uint8_t *data, size_t size, size_t *used,
                      struct buf **out, struct err_text *text);
-
-#endif

@@ -1,13 +1,7 @@
 #include "common/wire/json.h"
 
-#include <ctype.h>
-#include <inttypes.h>
 #include <math.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
-#include "common/base/assert.h"
 #include "common/base/utf8.h"
 #include "common/wire/codec_table.h"
 

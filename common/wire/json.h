@@ -1,7 +1,6 @@
 /* Formats decoded messages as JSON, as Kafka's generated JsonConverter classes do: without spaces,
  * with camelCase names, and without the tagged fields that have their default value. */
-#ifndef COMMON_WIRE_JSON_H
-#define COMMON_WIRE_JSON_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -11,5 +10,3 @@ typedef void wire_json_bytes_fn(const char *name, struct wire_bytes value, struc
 /* Appends `msg` to `out`. The message must have no field of type records. */
 void wire_json_append(const struct wire_message *m, int16_t version, const void *msg,
                       wire_json_bytes_fn *append_bytes, struct bytes *out);
-
-#endif

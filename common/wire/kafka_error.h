@@ -1,9 +1,7 @@
 /* kafka_error: the protocol's error codes, as Apache Kafka 4.4.0 numbers them. */
-#ifndef COMMON_WIRE_KAFKA_ERROR_H
-#define COMMON_WIRE_KAFKA_ERROR_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 /* Each row has the name, the code, and whether Kafka's exception is a RetriableException. */
 #define KAFKA_ERROR_TABLE(X)                                                                       \
@@ -156,5 +154,3 @@ enum kafka_error {
 const char *kafka_error_name(int16_t code);
 /* Returns true if Kafka's clients retry after this error, and false for unknown codes. */
 bool kafka_error_retriable(int16_t code);
-
-#endif

@@ -1,11 +1,8 @@
 /* Recognizes the message formats v0 and v1, which Kafka wrote before record batches (KIP-98).
  * Barnabas cannot read them, but must not mistake them for an incomplete write. */
-#ifndef COMMON_WIRE_LEGACY_MESSAGE_H
-#define COMMON_WIRE_LEGACY_MESSAGE_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 #define LEGACY_MESSAGE_ERROR                                                                       \
     "message format v0 or v1 is not supported. Return this node to Apache Kafka, and follow the "  \
@@ -17,5 +14,3 @@ size_t legacy_message_size(const uint8_t *data, size_t size);
 
 /* Returns true if `data` starts with a complete v0 or v1 message that matches its CRC. */
 bool legacy_message_is_valid(const uint8_t *data, size_t size);
-
-#endif

@@ -1,5 +1,4 @@
 /* Lookup of messages, APIs and their versions, and the request and response headers. */
-#include "common/base/assert.h"
 #include "common/wire/messages.h"
 #include "common/wire/codec_table.h"
 

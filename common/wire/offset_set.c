@@ -1,8 +1,5 @@
 #include "common/wire/offset_set.h"
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 void offset_set_init(struct offset_set *set, int64_t start, int64_t end, size_t max_bytes)
 {
     ASSERT(start >= 0 && start <= end);

@@ -1,6 +1,5 @@
 /* A set of record offsets within a fixed range, at one bit per offset of the range. */
-#ifndef COMMON_WIRE_OFFSET_SET_H
-#define COMMON_WIRE_OFFSET_SET_H
+#pragma once
 
 #include "common/wire/batch.h"
 
@@ -44,5 +43,3 @@ static inline bool offset_set_contains(const struct offset_set *set, int64_t off
  * record_iterator_next. Skipped records are not validated. The function may stop early, so the
  * record that follows can still be in `set`. */
 void record_iterator_skip_offsets(struct record_iterator *w, const struct offset_set *set);
-
-#endif

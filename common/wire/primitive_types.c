@@ -1,9 +1,5 @@
 /* Reads and writes the Kafka protocol's primitive types. After one read fails, all later reads from
  * the same input fail too, so callers need to check for an error only once. */
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/wire.h"
 
 struct wire_in wire_in_of(const void *data, size_t size)

@@ -1,9 +1,6 @@
 /* Converts between a principal's text, such as "User:alice", and the two fields that carry it in
  * the delegation token APIs. */
-#ifndef COMMON_WIRE_PRINCIPAL_TEXT_H
-#define COMMON_WIRE_PRINCIPAL_TEXT_H
-
-#include <string.h>
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -22,5 +19,3 @@ static inline char *principal_text_join(struct arena *arena, struct wire_str typ
 {
     return arena_printf(arena, "%.*s:%.*s", (int)type.size, type.data, (int)name.size, name.data);
 }
-
-#endif

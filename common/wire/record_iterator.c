@@ -2,7 +2,6 @@
  *
  * `in` covers the decompressed bytes that are in memory. For a compressed stream it is a window
  * that is refilled as parsing proceeds, so a field may span any number of windows. */
-#include "common/base/assert.h"
 #include "common/wire/offset_set.h"
 #include "common/wire/short_record.h"
 

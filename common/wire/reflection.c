@@ -1,8 +1,5 @@
 #include "common/wire/reflection.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/wire/codec_table.h"
 
 struct wire_value wire_value_of(const struct wire_message *message, int16_t version, void *at)

@@ -1,6 +1,5 @@
 /* Accesses decoded messages by their schemas' field names, for code that treats all APIs alike. */
-#ifndef COMMON_WIRE_REFLECTION_H
-#define COMMON_WIRE_REFLECTION_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -59,5 +58,3 @@ int64_t wire_value_count_nested(struct wire_value value, int32_t name_bytes);
  * Returns the last code that is not 0, or 0. */
 int16_t wire_count_errors(const struct wire_message *message, int16_t version, const void *response,
                           int64_t *counts, int size);
-
-#endif

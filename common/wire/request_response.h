@@ -1,10 +1,6 @@
 /* A decoded Kafka request that one module submits to another, together with its response. The
  * request handlers, the controller and the quorum all use this struct. */
-#ifndef COMMON_WIRE_REQUEST_RESPONSE_H
-#define COMMON_WIRE_REQUEST_RESPONSE_H
-
-#include <stdbool.h>
-#include <stdint.h>
+#pragma once
 
 #include "common/base/list.h"
 
@@ -53,5 +49,3 @@ struct api_call {
     int64_t wait_offset;
     bool submitted;
 };
-
-#endif

@@ -1,6 +1,5 @@
 /* The constants of schema/restore_topic.msg and schema/describe_restores.msg. */
-#ifndef COMMON_WIRE_RESTORE_H
-#define COMMON_WIRE_RESTORE_H
+#pragma once
 
 /* What to restore of a partition with a gap, or with a missing, damaged or foreign object. The last
  * two also accept an older description, and leave a partition empty if it has no intact one. */
@@ -14,5 +13,3 @@ enum restore_gap_policy {
 enum restore_state { RESTORE_RECORDS, RESTORE_OFFSETS, RESTORE_DONE };
 
 enum { RESTORE_LISTED_TRANSACTIONS = 20 };
-
-#endif

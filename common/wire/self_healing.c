@@ -1,8 +1,6 @@
 /* The names of the self-healing enums, for messages, metrics and stored rows. */
 #include "common/wire/self_healing.h"
 
-#include <stddef.h>
-
 static const char *name_at(const char *const *names, size_t count, int index)
 {
     return index >= 0 && (size_t)index < count ? names[index] : "unknown";

@@ -1,11 +1,8 @@
 /* The enums and limits of DescribeSelfHealing and AlterSelfHealing (see their schemas). The numbers
  * are part of the protocol. */
-#ifndef COMMON_WIRE_SELF_HEALING_H
-#define COMMON_WIRE_SELF_HEALING_H
+#pragma once
 
-#include <stdbool.h>
-
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 enum { HEALING_MAX_LISTED_MOVES = 100, HEALING_MAX_DECISIONS = 50 };
 
@@ -67,5 +64,3 @@ struct err_text healing_goal_name(enum healing_trigger trigger, int broker_id);
 
 /* Whether a goal of this trigger names a broker. */
 bool healing_trigger_has_broker(int trigger);
-
-#endif

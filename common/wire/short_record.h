@@ -1,8 +1,7 @@
 /* The fast parser for the common kind of record: one that is wholly in memory, and whose varints
  * have at most three bytes. It keeps its state in registers. record_iterator.c decides about every
  * record that this parser declines, valid or not. Private to the wire module. */
-#ifndef COMMON_WIRE_SHORT_RECORD_H
-#define COMMON_WIRE_SHORT_RECORD_H
+#pragma once
 
 #include "common/wire/batch.h"
 
@@ -96,5 +95,3 @@ __attribute__((always_inline)) static inline bool short_record_parse(const uint8
     out->value_end = at;
     return out->value_size >= -1 && headers_are_valid(at, out->end);
 }
-
-#endif

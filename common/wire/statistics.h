@@ -1,6 +1,5 @@
 /* The sections of DescribeStatistics (schema/describe_statistics.msg), as bits. */
-#ifndef COMMON_WIRE_STATISTICS_H
-#define COMMON_WIRE_STATISTICS_H
+#pragma once
 
 enum statistics_section_bit {
     STATISTICS_BROKER = 1 << 0,
@@ -18,5 +17,3 @@ enum client_reported {
     CLIENT_REPORTED_ERROR_RATE, /* Records per second that the producer has given up on. */
     CLIENT_REPORTED_COUNT
 };
-
-#endif

@@ -1,6 +1,5 @@
 #include "common/wire/string_codec.h"
 
-#include "common/base/assert.h"
 #include "common/base/utf8.h"
 
 struct wire_str wire_str_import(struct arena *arena, struct wire_str raw)

@@ -3,8 +3,7 @@
  *
  * wire_decode converts message fields automatically. Client IDs and record header keys are parsed
  * separately, so callers must convert them with wire_str_import. */
-#ifndef COMMON_WIRE_STRING_CODEC_H
-#define COMMON_WIRE_STRING_CODEC_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -16,5 +15,3 @@ struct wire_str wire_str_import(struct arena *arena, struct wire_str raw);
 /* Returns the encoded size of `s` in bytes, excluding the length prefix. The protocol allows at
  * most INT16_MAX. */
 size_t wire_str_encoded_size(struct wire_str s);
-
-#endif

@@ -7,19 +7,10 @@
  * The message fetch_request is `struct fetch_request`, and its nested type topic is `struct
  * fetch_request_topic`. Fields have Kafka's names in snake_case. An array is a struct with `items`
  * and `count`, where a count of -1 means null. */
-#ifndef COMMON_WIRE_WIRE_H
-#define COMMON_WIRE_WIRE_H
+#pragma once
 
 #include <endian.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
 
-#include "common/base/arena.h"
-#include "common/base/arrays.h"
-#include "common/base/buf.h"
-#include "common/base/err.h"
 #include "common/base/uuid.h"
 
 /* A protocol string: UTF-8 with U+0000 stored as C0 80 (see common/base/utf8.h). The struct does
@@ -91,6 +82,8 @@ struct wire_out {
 };
 
 void wire_out_free(struct wire_out *out);
+/* Declares an empty output buffer that is freed at the end of the enclosing block. */
+#define LOCAL_WIRE_OUT(name) __attribute__((cleanup(wire_out_free))) struct wire_out name = {0}
 void wire_put_i8(struct wire_out *out, int8_t v);
 void wire_put_i16(struct wire_out *out, int16_t v);
 void wire_put_i32(struct wire_out *out, int32_t v);
@@ -128,6 +121,10 @@ size_t wire_message_size(const struct wire_message *m); /* size of the C struct 
 
 /* Sets every field to its schema default (0, empty string or empty array where none is given). */
 void wire_defaults(const struct wire_message *m, void *msg);
+/* Declares `name` as a `struct message` that holds the schema defaults. */
+#define WIRE_MESSAGE(message, name)                                                                \
+    struct message name;                                                                           \
+    wire_defaults(&wire_##message, &name)
 /* Initialises a nested struct with its schema defaults. Zeroing is not enough: a leader epoch, for
  * example, defaults to -1. The encoder would treat a zero there as an explicit value, and could
  * reject it in versions that lack the field. */
@@ -192,5 +189,3 @@ void wire_put_response_header(struct wire_out *out, int16_t api_key, int16_t api
                               int32_t correlation_id);
 enum err wire_get_response_header(struct wire_in *in, int16_t api_key, int16_t api_version,
                                   int32_t *correlation_id);
-
-#endif

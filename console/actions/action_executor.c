@@ -7,7 +7,6 @@
  * bootstrap address now resolves to a different cluster. */
 #include "console/actions/action_executor.h"
 
-#include "common/wire/wire.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/replication_throttle.h"
 #include "console/model/clock.h"

@@ -1,7 +1,6 @@
 /* Executes an action that the operator has confirmed: records each admin request in the action
  * journal, then sends it to the cluster. */
-#ifndef CONSOLE_ACTIONS_ACTION_EXECUTOR_H
-#define CONSOLE_ACTIONS_ACTION_EXECUTOR_H
+#pragma once
 
 #include "console/actions/journal/journal.h"
 #include "console/actions/engine/admin_request.h"
@@ -39,5 +38,3 @@ void executor_stop(struct executor *executor);
 /* Frees any unfinished request. Free the admin client first, since it may still use that
  * request. */
 void executor_free(struct executor *executor);
-
-#endif

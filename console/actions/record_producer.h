@@ -3,8 +3,7 @@
  * The producer is idempotent (KIP-98), so retrying after a leader change or a lost response writes
  * no duplicates. Nothing is sent until the audit log has a line for it. That log receives counts
  * and offsets, never contents. */
-#ifndef CONSOLE_ACTIONS_RECORD_PRODUCER_H
-#define CONSOLE_ACTIONS_RECORD_PRODUCER_H
+#pragma once
 
 #include "console/model/text_format.h"
 #include "console/records/message.h"
@@ -49,5 +48,3 @@ void record_producer_mark_partial(struct record_producer *p);
 const struct topic_client *record_producer_client(const struct record_producer *p);
 /* Writes a sanitized statement of the result, and returns `out`. */
 char *record_producer_describe(const struct record_producer *p, char out[TEXT_MAX]);
-
-#endif

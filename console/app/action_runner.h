@@ -1,7 +1,6 @@
 /* Runs one action to its end without a terminal, with the same checks as the interactive console.
  */
-#ifndef CONSOLE_APP_ACTION_RUNNER_H
-#define CONSOLE_APP_ACTION_RUNNER_H
+#pragma once
 
 #include "console/actions/journal/journal.h"
 #include "console/app/options.h"
@@ -38,5 +37,3 @@ struct action_run {
  * event loop of its own, and may be called repeatedly. Takes ownership of the contents of `spec`.
  * Returns one of the statuses above. */
 int action_runner_run(struct action_run *run, struct action_spec *spec);
-
-#endif

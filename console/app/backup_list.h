@@ -1,11 +1,8 @@
 /* `backup list` and `topic list-deleted`, whose data is not part of a snapshot. They return the
  * exit status: 0, 1 if the backup has a problem, or 3 if nothing could be listed. */
-#ifndef CONSOLE_APP_BACKUP_LIST_H
-#define CONSOLE_APP_BACKUP_LIST_H
+#pragma once
 
 #include "console/app/options.h"
 
 int backup_list_run(const struct options *o);
 int backup_list_deleted_topics(const struct options *o);
-
-#endif

@@ -1,4 +1,3 @@
-
 #include "console/actions/journal/change_history.h"
 #include "console/app/print_view_once.h"
 #include "console/app/commands.h"

@@ -5,9 +5,6 @@
  * the manifest and on standard error, and the exit status is 3. */
 #include "console/app/commands.h"
 
-#include <errno.h>
-
-#include "console/app/action_runner.h"
 #include "console/cluster/session.h"
 #include "console/manifest/export.h"
 #include "console/manifest/manifest.h"

@@ -1,6 +1,5 @@
 /* The functions that the rows of the command table name, grouped by the file that defines them. */
-#ifndef CONSOLE_APP_COMMANDS_H
-#define CONSOLE_APP_COMMANDS_H
+#pragma once
 
 #include "console/app/action_runner.h"
 #include "console/records/scanner.h"
@@ -145,5 +144,3 @@ enum err what_if_prepare(struct options *o, struct err_text *text);
 int what_if_run(const struct options *o);
 /* The part of json_document() for the what-if view. */
 struct json_t *what_if_json(const struct model *m, const struct view_target *target);
-
-#endif

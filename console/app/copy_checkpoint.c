@@ -1,6 +1,5 @@
 #include "console/app/copy_checkpoint.h"
 
-#include <errno.h>
 #include <unistd.h>
 
 #include "console/actions/journal/journal_files.h"

@@ -1,7 +1,6 @@
 /* What remains of a `topic copy`, and the file from which --resume reads it. The file holds
  * offsets, never record contents or search conditions. */
-#ifndef CONSOLE_APP_COPY_CHECKPOINT_H
-#define CONSOLE_APP_COPY_CHECKPOINT_H
+#pragma once
 
 #include "console/model/state_directory.h"
 #include "console/records/query.h"
@@ -31,5 +30,3 @@ bool copy_checkpoint_load(struct copy_checkpoint *c, const char *path, struct qu
 /* Searches `copied` as it was loaded. */
 bool copy_checkpoint_contains(const struct copy_checkpoint *c, struct record_position position);
 void copy_checkpoint_free(struct copy_checkpoint *c);
-
-#endif

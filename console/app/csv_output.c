@@ -1,4 +1,3 @@
-
 #include "common/base/utf8.h"
 #include "console/actions/journal/change_history.h"
 #include "console/app/json_output.h"

@@ -1,6 +1,5 @@
 /* Predicts what a topic will do with records that bring their own timestamps and partitions. */
-#ifndef CONSOLE_APP_DESTINATION_H
-#define CONSOLE_APP_DESTINATION_H
+#pragma once
 
 #include "console/actions/record_producer.h"
 #include "console/app/options.h"
@@ -26,5 +25,3 @@ void destination_init(struct destination *d, struct session *session, const stru
 /* Returns false, with the reason and the remedy, if the topic would reject `m`. Prints a warning
  * for the first record that would expire at once. */
 bool destination_accepts(struct destination *d, const struct message *m, struct err_text *error);
-
-#endif

@@ -1,10 +1,8 @@
 #include "console/app/export_table.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "console/term/screen.h"
 #include "console/app/commands.h"
 #include "console/app/json_output.h"
 #include "console/app/listing_gaps.h"

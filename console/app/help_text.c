@@ -1,12 +1,9 @@
 #include "console/app/commands.h"
 
-#include <ctype.h>
-
 #include "common/base/manpage_generator.h"
 #include "common/base/version.h"
 #include "console/app/command_table.h"
 #include "console/cluster/config/client_config.h"
-#include "console/term/key_bindings.h"
 
 static const struct setting_def *setting_of(const struct option_row *row)
 {

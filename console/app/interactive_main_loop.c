@@ -17,10 +17,8 @@
 #include "console/app/record_session.h"
 #include "console/ui/commands.h"
 #include "console/app/recording_playback.h"
-#include "console/term/screen.h"
 #include "console/app/command_table.h"
 #include "console/app/export_table.h"
-#include "console/ui/ui.h"
 #include "console/app/poll_priorities.h"
 #include "console/actions/journal/journal_notices.h"
 

@@ -1,6 +1,5 @@
 /* The interactive console: connects the terminal, the poller and the UI on one event loop. */
-#ifndef CONSOLE_APP_INTERACTIVE_MAIN_LOOP_H
-#define CONSOLE_APP_INTERACTIVE_MAIN_LOOP_H
+#pragma once
 
 #include "console/app/options.h"
 
@@ -29,5 +28,3 @@ struct app_driver {
 };
 int app_run_with_driver(struct options *o, const struct app_driver *driver,
                         char next[APP_NEXT_BYTES]);
-
-#endif

@@ -3,7 +3,6 @@
 #include <jansson.h>
 
 #include "console/app/commands.h"
-#include "console/model/clients.h"
 #include "console/model/json_strings.h"
 #include "console/actions/engine/broker_load.h"
 #include "console/actions/engine/copy_progress.h"

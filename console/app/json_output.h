@@ -1,7 +1,6 @@
 /* JSON output for snapshots, health checks and actions. console/docs/json.md documents the
  * format. */
-#ifndef CONSOLE_APP_JSON_OUTPUT_H
-#define CONSOLE_APP_JSON_OUTPUT_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 #include "console/model/gaps.h"
@@ -35,5 +34,3 @@ void json_print_action(const struct action *a, int status, const char *ending, F
  * v->ops->fields is set. If the listing is incomplete, a last column has the reasons, and there is
  * at least one row. */
 void csv_print(const struct view *v, const struct gaps *gaps, FILE *to);
-
-#endif

@@ -1,7 +1,6 @@
 /* Samples the keys of the partition that the interactive console shows, and repeats that while the
  * partition stays on screen and receives records. */
-#ifndef CONSOLE_APP_KEY_SESSION_H
-#define CONSOLE_APP_KEY_SESSION_H
+#pragma once
 
 #include "console/records/key_sample.h"
 
@@ -22,5 +21,3 @@ struct key_session {
 /* These work on s->keys. The first starts and stops samples to match the UI. */
 void key_session_update(struct record_session *s);
 void key_session_stop(struct record_session *s);
-
-#endif

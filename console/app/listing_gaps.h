@@ -1,6 +1,5 @@
 /* Relates the views to model/gaps.h, for the list and describe commands and for exports. */
-#ifndef CONSOLE_APP_LISTING_GAPS_H
-#define CONSOLE_APP_LISTING_GAPS_H
+#pragma once
 
 #include "console/model/gaps.h"
 #include "console/ui/views/view.h"
@@ -10,5 +9,3 @@ struct gaps listing_gaps_find(const struct model *m, const struct view_target *t
                               unsigned more_parts);
 /* Prints the line that ends an incomplete table, or nothing. */
 void listing_gaps_print_footer(const struct gaps *gaps, FILE *to);
-
-#endif

@@ -1,10 +1,8 @@
-
 #include <unistd.h>
 
 #include "console/app/commands.h"
 #include "console/migration/survey.h"
 #include "console/model/json_strings.h"
-#include "console/model/text_format.h"
 
 enum { INDENT = 11, COLUMNS = 80, OBJECTS_SHOWN = 8 };
 

@@ -6,7 +6,6 @@
 #include "console/cluster/poller.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
-#include "console/model/causes.h"
 
 enum { FIRST_REFRESH_MS = 300, REFRESH_INTERVAL_MS = 1000, MESSAGE_BYTES = 300 };
 

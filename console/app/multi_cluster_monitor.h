@@ -1,8 +1,7 @@
 /* Polls the health of every cluster in console.ini at a low rate.
  *
  * Each cluster has its own connections, so an unreachable cluster does not delay the others. */
-#ifndef CONSOLE_APP_MULTI_CLUSTER_MONITOR_H
-#define CONSOLE_APP_MULTI_CLUSTER_MONITOR_H
+#pragma once
 
 #include "console/ui/views/view.h"
 
@@ -25,5 +24,3 @@ bool multi_cluster_monitor_all_reported(const struct multi_cluster_monitor *c);
  * multi_cluster_monitor_free. Both accept NULL. */
 void multi_cluster_monitor_stop(struct multi_cluster_monitor *c);
 void multi_cluster_monitor_free(struct multi_cluster_monitor *c);
-
-#endif

@@ -1,7 +1,6 @@
 #include "console/app/options.h"
 
 #include <getopt.h>
-#include <limits.h>
 
 #include "common/base/ini.h"
 #include "console/app/command_table.h"

@@ -1,6 +1,5 @@
 /* Command-line options. One table drives the parser, --help and the manual page. */
-#ifndef CONSOLE_APP_OPTIONS_H
-#define CONSOLE_APP_OPTIONS_H
+#pragma once
 
 #include "console/cluster/config/cluster_context.h"
 #include "console/model/command.h"
@@ -154,5 +153,3 @@ bool options_format_applies(enum output_format format, const struct command *c);
 
 /* Prints a line to standard error after the program's name. `format` must be a string literal. */
 #define PRINT_ERROR(format, ...) fprintf(stderr, "barnabas: " format "\n", ##__VA_ARGS__)
-
-#endif

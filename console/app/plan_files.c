@@ -1,6 +1,5 @@
 #include "console/app/print_action.h"
 
-#include <errno.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

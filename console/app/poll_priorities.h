@@ -1,7 +1,6 @@
 /* The poller samples the whole cluster. This file adds what the current screen and action need:
  * priority for their partitions and groups, and the listings that are read only on demand. */
-#ifndef CONSOLE_APP_POLL_PRIORITIES_H
-#define CONSOLE_APP_POLL_PRIORITIES_H
+#pragma once
 
 #include "console/cluster/poller.h"
 #include "console/ui/ui.h"
@@ -11,5 +10,3 @@
 struct poll_scope poll_scope_for_ui(const struct ui *ui, int rows);
 /* Adds the configs, log levels or features that a view shows. */
 void poll_scope_add_view_settings(struct poll_scope *scope, const struct view_target *view);
-
-#endif

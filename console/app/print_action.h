@@ -1,6 +1,5 @@
 /* Prints an action's preview and progress on the command line. */
-#ifndef CONSOLE_APP_PRINT_ACTION_H
-#define CONSOLE_APP_PRINT_ACTION_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 #include "console/app/options.h"
@@ -37,5 +36,3 @@ void print_next_commands(const struct action *a, const struct options *o, FILE *
  * would lose the original state. On failure, returns false and sets `text`. */
 bool plan_files_save(const struct action *a, bool rollback, const char *path,
                      struct err_text *text);
-
-#endif

@@ -7,7 +7,6 @@
 #include "console/cluster/session.h"
 #include "console/model/broker_status.h"
 #include "console/app/recording_playback.h"
-#include "console/model/text_format.h"
 #include "console/app/json_output.h"
 #include "console/app/listing_gaps.h"
 #include "console/app/poll_priorities.h"

@@ -1,7 +1,6 @@
 /* Implements the list and describe commands: polls the cluster once and prints one view, such as
  * the list of topics. */
-#ifndef CONSOLE_APP_PRINT_VIEW_ONCE_H
-#define CONSOLE_APP_PRINT_VIEW_ONCE_H
+#pragma once
 
 #include "console/app/options.h"
 #include "console/cluster/poller.h"
@@ -43,5 +42,3 @@ int poll_snapshot_once(const struct options *o, struct poll_scope *scope,
                        char why[ONCE_ERROR_BYTES]);
 /* Prints the header lines and the table of a loaded view. */
 void print_view_table(struct view *v, FILE *out);
-
-#endif

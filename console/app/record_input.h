@@ -1,6 +1,5 @@
 /* Parses the JSON records that record_output.h prints. */
-#ifndef CONSOLE_APP_RECORD_INPUT_H
-#define CONSOLE_APP_RECORD_INPUT_H
+#pragma once
 
 #include "console/records/message.h"
 
@@ -13,5 +12,3 @@ bool record_input_detect(struct wire_bytes input, bool *is_json);
  * with the reason, if the line is malformed, was decoded with a schema, or was not committed. */
 enum err record_input_parse(struct wire_bytes line, struct arena *arena, struct message *out,
                             struct err_text *error);
-
-#endif

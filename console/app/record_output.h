@@ -1,6 +1,5 @@
 /* Prints records one at a time and in full. console/docs/json.md documents the JSON fields. */
-#ifndef CONSOLE_APP_RECORD_OUTPUT_H
-#define CONSOLE_APP_RECORD_OUTPUT_H
+#pragma once
 
 #include "console/app/options.h"
 
@@ -19,5 +18,3 @@ struct record_output {
 void record_output_print(struct record_output *out, const struct message *m);
 /* Completes the output and releases the memory. */
 void record_output_finish(struct record_output *out);
-
-#endif

@@ -1,8 +1,7 @@
 /* Performs the record I/O that the interactive console asks for: the scan of the most recently
  * shown record list, the sample of a partition's keys, the lookup of a schema, and the producing of
  * a confirmed record. */
-#ifndef CONSOLE_APP_RECORD_SESSION_H
-#define CONSOLE_APP_RECORD_SESSION_H
+#pragma once
 
 #include <uv.h>
 
@@ -36,5 +35,3 @@ void record_session_request_redraw(struct record_session *s);
 bool record_session_is_idle(const struct record_session *s);
 /* The loop must run afterwards to close the handles. */
 void record_session_stop(struct record_session *s);
-
-#endif

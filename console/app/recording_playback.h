@@ -1,7 +1,6 @@
 /* Lets the user step through past cluster states that the console recorded to disk, either during a
  * live session or with --replay. */
-#ifndef CONSOLE_APP_RECORDING_PLAYBACK_H
-#define CONSOLE_APP_RECORDING_PLAYBACK_H
+#pragma once
 
 #include "console/model/recording/recording.h"
 #include "console/ui/ui.h"
@@ -34,5 +33,3 @@ char *playback_folder(void);
 /* Returns the path for the --replay argument `source`: the newest recording in `folder` if `source`
  * is "last" (NULL if there is none), otherwise a copy of `source`. The caller frees it. */
 char *playback_path(const char *folder, const char *source);
-
-#endif

@@ -3,8 +3,7 @@
  *
  * Both functions may be repeated after an interruption. On failure they return false and set
  * run->error. */
-#ifndef CONSOLE_APP_RESTART_LEADERS_H
-#define CONSOLE_APP_RESTART_LEADERS_H
+#pragma once
 
 #include "console/app/options.h"
 #include "console/restart/restart_steps.h"
@@ -14,5 +13,3 @@ bool restart_leaders_evacuate(struct restart_run *run, struct restart_node *node
 /* Sets node->unrestored. */
 bool restart_leaders_restore(struct restart_run *run, struct restart_node *node,
                              const struct options *o);
-
-#endif

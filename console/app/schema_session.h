@@ -1,6 +1,5 @@
 /* Finds the schemas of the record that the interactive console's schema view shows. */
-#ifndef CONSOLE_APP_SCHEMA_SESSION_H
-#define CONSOLE_APP_SCHEMA_SESSION_H
+#pragma once
 
 #include <uv.h>
 
@@ -15,5 +14,3 @@ struct schema_session {
 void schema_session_start(struct record_session *s, uv_loop_t *loop);
 void schema_session_update(struct record_session *s);
 void schema_session_stop(struct record_session *s);
-
-#endif

@@ -1,10 +1,8 @@
 #include "console/app/commands.h"
 
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 #include "console/cluster/session.h"
 #include "console/model/json_strings.h"
-#include "console/model/text_format.h"
 
 enum { REFUSED = 1, USAGE = 2, UNREACHABLE = 3 };
 

@@ -11,7 +11,6 @@
 
 #include "common/base/murmur2.h"
 #include "console/actions/engine/kafka_command.h"
-#include "console/app/action_runner.h"
 #include "console/app/copy_checkpoint.h"
 #include "console/app/destination.h"
 #include "console/app/record_output.h"
@@ -20,7 +19,6 @@
 #include "console/cluster/identify_contexts.h"
 #include "console/model/json_strings.h"
 #include "console/model/meter.h"
-#include "console/records/scanner.h"
 #include "console/records/topic_client.h"
 
 enum { CHUNK_BYTES = 8 << 20, CHUNK_MS = 500, RATE_CHUNKS_PER_SECOND = 10 };

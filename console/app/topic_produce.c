@@ -1,6 +1,3 @@
-
-#include <errno.h>
-#include <limits.h>
 #include <signal.h>
 #include <unistd.h>
 

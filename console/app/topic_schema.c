@@ -1,9 +1,7 @@
-
 #include <jansson.h>
 
 #include "console/app/commands.h"
 #include "console/cluster/session.h"
-#include "console/records/scanner.h"
 #include "console/records/record_decoder.h"
 
 /* The end of a partition can hold tombstones, which have no schema. */

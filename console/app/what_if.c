@@ -1,4 +1,3 @@
-
 #include "console/actions/engine/kafka_command.h"
 #include "console/actions/journal/journal_files.h"
 #include "console/app/commands.h"

@@ -9,7 +9,6 @@
 #include "common/wire/reflection.h"
 #include "console/cluster/config/connection_options.h"
 #include "console/cluster/responses/response_limits.h"
-#include "console/model/prelude.h"
 
 /* The default limit on the size of a response. It leaves ample headroom: a Metadata response for
  * 100,000 partitions is smaller than 20 MB. */

@@ -1,9 +1,6 @@
 /* Sends Kafka requests to a cluster. This module connects the protocol logic in common/client to
  * the sockets in common/net and runs its timers. Event-loop thread only. */
-#ifndef CONSOLE_CLUSTER_ADMIN_CLIENT_H
-#define CONSOLE_CLUSTER_ADMIN_CLIENT_H
-
-#include <stdint.h>
+#pragma once
 
 #include "common/client/cluster.h"
 
@@ -59,5 +56,3 @@ bool admin_client_auth_failed(const struct admin_client *a);
 void admin_client_probe(struct admin_client *a, const char *host, uint16_t port);
 /* Abandons the probes that have not finished. */
 void admin_client_close_probes(struct admin_client *a);
-
-#endif

@@ -1,6 +1,5 @@
 #include "console/cluster/identify_contexts.h"
 
-#include <ctype.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -1,7 +1,6 @@
 /* Finds the cluster ids of the protected and read-only contexts, so that no other address of their
  * clusters bypasses these settings. */
-#ifndef CONSOLE_CLUSTER_IDENTIFY_CONTEXTS_H
-#define CONSOLE_CLUSTER_IDENTIFY_CONTEXTS_H
+#pragma once
 
 #include "console/cluster/config/cluster_context.h"
 
@@ -16,5 +15,3 @@ void identify_contexts(struct target *t, struct context *c);
 /* Stores `cluster_id`, which may be NULL, as the last known id of t->context in the state
  * directory. Does nothing unless `t` has the addresses of a protected or read-only context. */
 void identify_contexts_remember(const struct target *t, const char *cluster_id);
-
-#endif

@@ -2,7 +2,6 @@
  * directory and replaces the file by renaming, so readers need no lock. */
 #include "console/cluster/muted_groups.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>

@@ -1,7 +1,6 @@
 /* The groups whose problems the operator has silenced. They are kept by cluster id in
  * muted-groups.json in the state directory, which all consoles of one user share. */
-#ifndef CONSOLE_CLUSTER_MUTED_GROUPS_H
-#define CONSOLE_CLUSTER_MUTED_GROUPS_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -17,5 +16,3 @@ void muted_groups_apply(struct muted_groups *list, struct model *draft);
  * error, the file is unchanged. */
 enum err muted_groups_set(const char *cluster_id, const char *group, bool muted, bool *changed,
                           struct err_text *text);
-
-#endif

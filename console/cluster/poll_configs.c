@@ -6,7 +6,6 @@
 #include "console/cluster/poller_internal.h"
 #include "console/model/dir_contents.h"
 #include "console/model/freshness.h"
-#include "console/model/text_format.h"
 
 enum { TOPICS_PER_REQUEST = 500 };
 

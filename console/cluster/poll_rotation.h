@@ -1,10 +1,8 @@
 /* Lets the partitions or groups of a large cluster take turns, so that the load of one poll is
  * bounded and every object is still sampled. */
-#ifndef CONSOLE_CLUSTER_POLL_ROTATION_H
-#define CONSOLE_CLUSTER_POLL_ROTATION_H
+#pragma once
 
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct rotation {
     size_t cursor; /* The index of the object whose turn is next. */
@@ -15,5 +13,3 @@ struct rotation {
  * object with cost 0 needs no turn. Sets `flag` in the element of `marks` of each chosen object. */
 void rotation_select(struct rotation *r, const uint32_t *costs, size_t count, int64_t budget,
                      uint8_t *marks, uint8_t flag);
-
-#endif

@@ -23,8 +23,7 @@
  * until it responds again. The broker is skipped while a request from a previous poll is pending. A
  * slow Metadata request is retried on another broker. If no broker responds, the last result is
  * published again, marked as stale. */
-#ifndef CONSOLE_CLUSTER_POLLER_H
-#define CONSOLE_CLUSTER_POLLER_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -159,5 +158,3 @@ bool poll_is_idle(const struct poll *p);
 bool poll_auth_failed(const struct poll *p);
 /* Returns the time that each stage and request gets in addition, because the cluster is large. */
 int64_t poll_allowance_ms(const struct poll *p);
-
-#endif

@@ -1,6 +1,5 @@
 /* State shared by the poll scheduler (poller.c) and the files that build its requests. */
-#ifndef CONSOLE_CLUSTER_POLLER_INTERNAL_H
-#define CONSOLE_CLUSTER_POLLER_INTERNAL_H
+#pragma once
 
 #include <uv.h>
 
@@ -238,5 +237,3 @@ bool poll_has_overdue_call(const struct poll *p, int32_t broker);
 /* Returns true if `broker` is live and has no such request. */
 bool poll_can_call(const struct poll *p, int32_t broker);
 bool poll_part_in_scope(const struct poll *p, enum model_part_id part);
-
-#endif

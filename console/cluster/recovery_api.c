@@ -1,7 +1,6 @@
 #include "console/cluster/recovery_api.h"
 
 #include <fnmatch.h>
-#include <string.h>
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/reflection.h"

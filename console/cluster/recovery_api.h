@@ -1,6 +1,5 @@
 /* The client's side of the private APIs for backups and deleted topics. It does no I/O. */
-#ifndef CONSOLE_CLUSTER_RECOVERY_API_H
-#define CONSOLE_CLUSTER_RECOVERY_API_H
+#pragma once
 
 #include "common/client/conn.h"
 #include "common/wire/backup.h"
@@ -85,5 +84,3 @@ bool catalog_advance(struct catalog *c, const void *response);
 /* Appends a sanitized text such as "cluster ID, described at TIME", and returns `out`. */
 char *catalog_format_cluster(const struct describe_backup_response_cluster *cluster,
                              char out[TEXT_MAX]);
-
-#endif

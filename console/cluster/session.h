@@ -3,8 +3,7 @@
  *
  * Callbacks run only inside session_run() and session_call(). A command may open several sessions,
  * but the requests of one can time out while another runs. */
-#ifndef CONSOLE_CLUSTER_SESSION_H
-#define CONSOLE_CLUSTER_SESSION_H
+#pragma once
 
 #include <uv.h>
 
@@ -67,5 +66,3 @@ void session_run(struct session *s);
 void session_stop(struct session *s);
 /* Sends a request with s->client, and runs the loop until its `done` callback has returned. */
 void session_call(struct session *s, struct cluster_target to, struct client_request request);
-
-#endif

@@ -1,7 +1,6 @@
 /* What the three files of `cluster apply` share: apply.c has the action and reads the configs,
  * apply_plan.c computes the difference, and apply_requests.c validates and sends it. */
-#ifndef CONSOLE_MANIFEST_APPLY_H
-#define CONSOLE_MANIFEST_APPLY_H
+#pragma once
 
 #include "console/manifest/manifest.h"
 
@@ -52,5 +51,3 @@ struct apply_row {
 bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
                 struct err_text *text);
 void apply_send(struct admin_request *r, const struct action *a);
-
-#endif

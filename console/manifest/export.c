@@ -1,7 +1,5 @@
 #include "console/manifest/export.h"
 
-#include <ctype.h>
-#include <strings.h>
 #include <yaml.h>
 
 #include "console/manifest/manifest.h"

@@ -1,6 +1,5 @@
 /* Turns a snapshot into a manifest; see manifest.h. */
-#ifndef CONSOLE_MANIFEST_EXPORT_H
-#define CONSOLE_MANIFEST_EXPORT_H
+#pragma once
 
 #include <jansson.h>
 
@@ -12,5 +11,3 @@
 json_t *export_manifest(const struct model *m, const char *prefix, const char *known_gap);
 /* Returns false if writing fails. */
 bool export_print_yaml(json_t *manifest, FILE *to);
-
-#endif

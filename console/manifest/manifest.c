@@ -1,8 +1,5 @@
 #include "console/manifest/manifest.h"
 
-#include <ctype.h>
-#include <strings.h>
-
 #include "console/manifest/yaml_reader.h"
 #include "console/model/security_syntax.h"
 

@@ -1,7 +1,6 @@
 /* A manifest is the YAML file that `cluster export` writes and `cluster apply` reads: the wanted
  * topics, topic configs, ACLs and quotas. The guide describes its format. */
-#ifndef CONSOLE_MANIFEST_MANIFEST_H
-#define CONSOLE_MANIFEST_MANIFEST_H
+#pragma once
 
 #include "console/actions/kinds/config_list.h"
 #include "console/model/security.h"
@@ -58,5 +57,3 @@ bool manifest_prefix_covers(const char *prefix, const char *name);
 /* Returns true for a list of throttled replicas. It belongs to a reassignment and names this
  * cluster's brokers, so it is neither exported nor pruned. */
 bool manifest_ignores_config(const struct model_setting *s);
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/manifest/yaml_reader.h"
 
-#include <stdarg.h>
-
 #include "common/base/utf8.h"
 #include "common/secrets/read_file.h"
 #include "console/model/command.h"

@@ -3,12 +3,11 @@
  * Scalars stay text, so `no`, `010` and `1e3` reach the caller as written. The first error is kept,
  * as "PATH:LINE: REASON". After it, and for a NULL node, the functions return empty values, so a
  * caller checks `failed` only at the end. */
-#ifndef CONSOLE_MANIFEST_YAML_READER_H
-#define CONSOLE_MANIFEST_YAML_READER_H
+#pragma once
 
 #include <yaml.h>
 
-#include "console/model/prelude.h"
+#include "common/base/prelude.h"
 
 enum { YAML_READER_MAX_KEYS = 128 };
 
@@ -55,5 +54,3 @@ int yaml_reader_length(struct yaml_reader *r, struct yaml_member list);
 struct yaml_member yaml_reader_item(struct yaml_reader *r, struct yaml_member list, int index);
 /* Returns a scalar, or the scalars of a list separated by commas; "" if the member is absent. */
 const char *yaml_reader_join(struct yaml_reader *r, struct yaml_member m);
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/migration/report.h"
 
-#include <stdarg.h>
-
 #include "console/model/text_format.h"
 
 void migration_report_add(struct migration_report *report, enum migration_severity severity,

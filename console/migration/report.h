@@ -1,8 +1,7 @@
 /* The findings of a migration check. */
-#ifndef CONSOLE_MIGRATION_REPORT_H
-#define CONSOLE_MIGRATION_REPORT_H
+#pragma once
 
-#include "common/base/arena.h"
+#include "common/base/prelude.h"
 
 enum migration_severity {
     MIGRATION_READY,
@@ -35,5 +34,3 @@ void migration_report_add(struct migration_report *report, enum migration_severi
                           const char *object, const char *remedy, const char *problem_format, ...)
     __attribute__((format(printf, 5, 6)));
 void migration_report_free(struct migration_report *report);
-
-#endif

@@ -1,8 +1,6 @@
 #include "console/migration/rules.h"
 
 #include <fnmatch.h>
-#include <string.h>
-#include <strings.h>
 
 #include "common/sasl/mechanism.h"
 

@@ -1,7 +1,6 @@
 /* The feature levels and configs that barnabasd does not support. The console includes no broker
  * code, so test_console_migration_rules.c compares these rules with the broker's own validation. */
-#ifndef CONSOLE_MIGRATION_RULES_H
-#define CONSOLE_MIGRATION_RULES_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/migration/report.h"
@@ -17,5 +16,3 @@ void migration_check_configs(struct migration_report *report, const char *object
 char *migration_config_value(struct migration_report *report,
                              const struct describe_configs_response_result *configs,
                              const char *name);
-
-#endif

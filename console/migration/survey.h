@@ -1,8 +1,5 @@
 /* Reads a running Apache Kafka cluster and reports what prevents its migration to barnabasd. */
-#ifndef CONSOLE_MIGRATION_SURVEY_H
-#define CONSOLE_MIGRATION_SURVEY_H
-
-#include <stdint.h>
+#pragma once
 
 #include "console/migration/report.h"
 
@@ -15,5 +12,3 @@ struct connection_options;
 void migration_survey(const char *bootstrap, struct connection_options *connection,
                       int64_t timeout_ms, void (*progress)(const char *object),
                       struct migration_report *report);
-
-#endif

@@ -1,6 +1,5 @@
 /* A survey sends one request at a time and waits for the response. */
-#ifndef CONSOLE_MIGRATION_SURVEY_INTERNAL_H
-#define CONSOLE_MIGRATION_SURVEY_INTERNAL_H
+#pragma once
 
 #include "common/wire/kafka_error.h"
 #include "console/cluster/session.h"
@@ -45,5 +44,3 @@ void survey_configs(const struct survey *s, const char *kind,
                     struct describe_configs_request_resource *resources, int32_t count);
 /* Checks the topics' configs, visibility and message formats. Sorts metadata->topics. */
 void survey_topics(const struct survey *s, struct metadata_response *metadata);
-
-#endif

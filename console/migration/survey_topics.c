@@ -1,4 +1,3 @@
-
 #include "console/migration/survey_internal.h"
 
 enum { EARLIEST_TIMESTAMP = -2, MAGIC_POSITION = 16, LAST_FETCH_BY_NAME = 12 };

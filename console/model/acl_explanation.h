@@ -1,8 +1,7 @@
 /* Explains how the ACLs in a snapshot decide a request. Kafka's protocol cannot ask a broker for
  * another user's rights, and does not reveal super.users or allow.everyone.if.no.acl.found, so an
  * explanation states where those settings would change the result. */
-#ifndef CONSOLE_MODEL_ACL_EXPLANATION_H
-#define CONSOLE_MODEL_ACL_EXPLANATION_H
+#pragma once
 
 #include "common/acl/acl_index.h"
 #include "console/model/security.h"
@@ -29,5 +28,3 @@ struct acl_decision acl_decide(const struct acl_index *index, const struct acl *
 bool acl_covers_resource(const struct acl *acl, const struct acl *request);
 /* For such an ACL, returns why it does not apply, such as "other user", or NULL if it applies. */
 const char *acl_mismatch(const struct acl *acl, const struct acl *request);
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/model/advice.h"
 
-#include <stdarg.h>
-
 void advice_quote(struct bytes *out, const char *word)
 {
     static const char plain[] =

@@ -2,8 +2,7 @@
  *
  * A command either follows ": " and ends at a semicolon or with the text, or stands in backquotes.
  * It starts with "barnabas", so that a shell command can add its connection options. */
-#ifndef CONSOLE_MODEL_ADVICE_H
-#define CONSOLE_MODEL_ADVICE_H
+#pragma once
 
 #include "console/model/text_format.h"
 
@@ -20,5 +19,3 @@ char *advice_name(const char *name, char out[TEXT_MAX]);
 void advice_add(char out[TEXT_MAX], const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints sanitized `text`, and adds `options`, such as " -b host:9092", to each command in it. */
 void advice_print(const char *text, const char *options, FILE *to);
-
-#endif

@@ -1,8 +1,5 @@
 #include "console/model/backup.h"
 
-#include <string.h>
-#include <sys/param.h>
-
 #include "console/model/broker_status.h"
 
 int backup_compare_restores(const void *left, const void *right)

@@ -1,7 +1,6 @@
 /* Backups and restores. A topic's exposure is the age of its oldest acknowledged record that a
  * restore would lack. Texts come from the cluster, and must be sanitized for display. */
-#ifndef CONSOLE_MODEL_BACKUP_H
-#define CONSOLE_MODEL_BACKUP_H
+#pragma once
 
 #include "console/model/causes.h"
 #include "console/model/field_value.h"
@@ -60,5 +59,3 @@ const char *backup_state_of(const struct model *m, const struct model_topic *t);
 int64_t backup_count_problems(const struct model *m);
 int backup_describe_problems(const struct model *m, const struct model_reason *r,
                              struct model_cause *out);
-
-#endif

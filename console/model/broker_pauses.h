@@ -2,8 +2,7 @@
  * Barnabas broker reports its own pauses, and the console measures those of other brokers with
  * frequent probes. The result depends only on the last PAUSE_WINDOW_MS, so a new console soon
  * agrees with an old one. All times are Unix times by the console's clock. */
-#ifndef CONSOLE_MODEL_BROKER_PAUSES_H
-#define CONSOLE_MODEL_BROKER_PAUSES_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -44,5 +43,3 @@ void broker_pauses_update(struct model *draft, struct model_broker *b);
 bool broker_pauses_need_samples(const struct model *m, const struct model_broker *b);
 /* Returns true if the pauses of a partial window may well amount to a warning in a whole one. */
 bool broker_pauses_are_suspicious(const struct model *m, const struct model_broker *b);
-
-#endif

@@ -1,7 +1,6 @@
 #include "console/model/broker_status.h"
 
 #include "console/model/broker_pauses.h"
-#include "console/model/fields.h"
 #include "console/model/freshness.h"
 #include "console/model/throughput.h"
 

@@ -1,8 +1,7 @@
 /* How a broker performs: its response time, traffic and latencies, and whether it, its disk or its
  * replication is slow. Apache Kafka reveals only the response time, the follower lag and an
  * estimate of the bytes produced; the rest comes from DescribeStatistics. */
-#ifndef CONSOLE_MODEL_BROKER_STATUS_H
-#define CONSOLE_MODEL_BROKER_STATUS_H
+#pragma once
 
 #include "console/model/model.h"
 #include "console/model/text_format.h"
@@ -130,5 +129,3 @@ char *broker_latency_text(int64_t latency_us, char out[TEXT_MAX]);
 
 /* Like model_broker_state(), with the word that the health panel has for a dead broker: "down". */
 const char *broker_state_label(const struct model_broker *b);
-
-#endif

@@ -2,8 +2,7 @@
  * conditions, but the operator needs one line: "broker 2 is down: 56 partitions under-replicated".
  *
  * The texts contain names from the cluster and must be sanitized before they are displayed. */
-#ifndef CONSOLE_MODEL_CAUSES_H
-#define CONSOLE_MODEL_CAUSES_H
+#pragma once
 
 #include "console/model/model.h"
 #include "console/model/text_format.h"
@@ -59,5 +58,3 @@ void broker_advice_add_for_down(const struct model *m, const struct model_broker
 void broker_advice_add_for_empty(const struct model_broker *b, char out[TEXT_MAX]);
 /* For the first voter that does not respond. */
 void broker_advice_add_for_voter(const struct model *m, char out[TEXT_MAX]);
-
-#endif

@@ -3,8 +3,6 @@
  * Brokers, topics, groups, the quorum, and each partition's leader, ISR and replicas are compared.
  * Partition changes beyond MAX_LISTED of one kind are summarized in a single event, so that a
  * broker restart does not evict all earlier events. */
-#include <stdarg.h>
-
 #include "console/model/broker_status.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"

@@ -1,6 +1,5 @@
 #include "console/model/clients.h"
 
-#include "console/model/fields.h"
 #include "console/model/security_syntax.h"
 
 /* A request counts as this many bytes, so that a flood of small ones ranks high too. */

@@ -2,8 +2,7 @@
  *
  * A client is a user, a host and a client id. Clients choose their client ids and software names,
  * so these say nothing reliable about a client, and must be sanitized before they are displayed. */
-#ifndef CONSOLE_MODEL_CLIENTS_H
-#define CONSOLE_MODEL_CLIENTS_H
+#pragma once
 
 #include "common/wire/statistics.h"
 #include "console/model/causes.h"
@@ -163,5 +162,3 @@ bool client_is_member(const struct model_client *client, const struct model_memb
 /* Returns the clients that the brokers report or, if none does, those of all group members with the
  * rates at which they commit. The result points into `arena` and into the snapshot. */
 const struct model_clients *clients_or_members(struct arena *arena, const struct model *m);
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/model/command.h"
 
-#include <limits.h>
-
 #include "common/base/config.h"
 
 /* Returns the number of words in `name` if `words` starts with them, otherwise 0. */

@@ -2,8 +2,7 @@
  *
  * This file defines a row of the command table and the lookups. The rows themselves are in
  * console/app/command_table.c, because they point at functions of every module. */
-#ifndef CONSOLE_MODEL_COMMAND_H
-#define CONSOLE_MODEL_COMMAND_H
+#pragma once
 
 #include "console/model/text_format.h"
 
@@ -125,5 +124,3 @@ const char *command_find_by_keywords(const struct grammar *g, enum command_where
 /* Returns the number of typing mistakes that turn `name` into `typed`, or -1 if they differ too
  * much. An abbreviation counts as one mistake. */
 int command_typo_count(const char *typed, const char *name);
-
-#endif

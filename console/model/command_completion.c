@@ -1,6 +1,5 @@
 #include "console/model/command_completion.h"
 
-#include "console/model/text_format.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
 #include "console/model/dir_contents.h"

@@ -1,7 +1,6 @@
 /* Lists the words that can come next in a command, for Tab completion at the console's prompt and
  * in the shell. The candidates follow from the placeholders in the command table's synopses. */
-#ifndef CONSOLE_MODEL_COMMAND_COMPLETION_H
-#define CONSOLE_MODEL_COMMAND_COMPLETION_H
+#pragma once
 
 #include "console/model/command.h"
 #include "console/model/model.h"
@@ -24,5 +23,3 @@ void completion_offer_argument(const struct completion *c, const char *synopsis)
 /* Offers one word. A word that a shell would interpret is skipped, because any client can choose a
  * group's name. */
 void completion_offer(const struct completion *c, const char *word);
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/model/config_value.h"
 
-#include <strings.h>
-
 struct unit {
     int64_t factor;
     const char *name;

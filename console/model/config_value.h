@@ -1,6 +1,5 @@
 /* The units of Kafka configs, which their names identify, and their values in readable form. */
-#ifndef CONSOLE_MODEL_CONFIG_VALUE_H
-#define CONSOLE_MODEL_CONFIG_VALUE_H
+#pragma once
 
 #include "console/model/text_format.h"
 
@@ -18,5 +17,3 @@ int64_t config_value_number(const char *text);
 bool config_value_equal(const char *a, const char *b);
 /* Also ignores the order and repetition of a list's items, which matter in no topic config. */
 bool config_value_is_equivalent(const char *a, const char *b);
-
-#endif

@@ -1,7 +1,6 @@
 /* Damaged ranges of the brokers' logs, and the progress of their scrubbers. Only barnabasd reports
  * them, so model_dir.integrity is NULL for Apache Kafka. See broker/docs/damage.md. */
-#ifndef CONSOLE_MODEL_DAMAGE_H
-#define CONSOLE_MODEL_DAMAGE_H
+#pragma once
 
 #include "console/model/causes.h"
 
@@ -92,5 +91,3 @@ int damage_causes(const struct model *m, const struct model_reason *reason,
 int64_t damage_count_conflicts(const struct model *m);
 /* Names the first of those followers in `cause`. */
 void damage_describe_conflicts(const struct model *m, struct model_cause *cause);
-
-#endif

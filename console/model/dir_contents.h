@@ -1,6 +1,5 @@
 /* Finds replicas in the log directories of a broker. */
-#ifndef CONSOLE_MODEL_DIR_CONTENTS_H
-#define CONSOLE_MODEL_DIR_CONTENTS_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -25,5 +24,3 @@ const struct model_dir *model_emptiest_dir(const struct model_broker *b,
                                            const int64_t *planned_bytes);
 /* Returns true if the broker has cordoned directories, and no other online one. */
 bool model_broker_is_cordoned(const struct model_broker *b);
-
-#endif

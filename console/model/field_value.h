@@ -1,7 +1,6 @@
 /* The value of a field. Columns, CSV and JSON all get it from field_read(), so what is known about
  * a value belongs in struct field_value. cell_value() and json_output.c present it. */
-#ifndef CONSOLE_MODEL_FIELD_VALUE_H
-#define CONSOLE_MODEL_FIELD_VALUE_H
+#pragma once
 
 #include "console/model/fields.h"
 
@@ -59,5 +58,3 @@ int64_t value_unmarked(struct field_value value);
 
 /* Adds an entry without a value to `list`, which starts as zero. */
 struct field_entry *value_append(struct arena *arena, struct field_value *list);
-
-#endif

@@ -1,8 +1,7 @@
 /* Describes every field of a snapshot in one table row (see fields/rows.h). The rows drive initial
  * values, model_copy(), recordings, redaction, columns, CSV, JSON and docs/json.md. tests/lint
  * reports a member that has no row. */
-#ifndef CONSOLE_MODEL_FIELDS_H
-#define CONSOLE_MODEL_FIELDS_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -134,5 +133,3 @@ static inline int64_t field_get_number(const struct field *f, const void *at)
                                         : *(const uint8_t *)at;
 }
 void field_set_number(const struct field *f, void *at, int64_t value);
-
-#endif

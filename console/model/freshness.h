@@ -1,7 +1,6 @@
 /* Decides whether the data in a snapshot is current and complete. Views and checks all use
  * these functions, so that none of them presents old or partial data as the cluster's state. */
-#ifndef CONSOLE_MODEL_FRESHNESS_H
-#define CONSOLE_MODEL_FRESHNESS_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -40,5 +39,3 @@ enum model_progress model_current_progress(const struct model *m, const struct m
 
 /* Returns true if the broker's log directories count replicas that ACLs hide from Metadata. */
 bool model_has_hidden_replicas(const struct model *m, const struct model_broker *b);
-
-#endif

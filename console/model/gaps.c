@@ -1,7 +1,5 @@
 #include "console/model/gaps.h"
 
-#include <stdarg.h>
-
 #include "console/model/clients.h"
 #include "console/model/damage.h"
 #include "console/model/freshness.h"

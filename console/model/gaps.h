@@ -1,7 +1,6 @@
 /* Finds what a listing lacks. Data is *incomplete* if the cluster failed to supply it, and *not
  * checked* if the server does not offer it or the user may not read it. */
-#ifndef CONSOLE_MODEL_GAPS_H
-#define CONSOLE_MODEL_GAPS_H
+#pragma once
 
 #include "console/model/model.h"
 #include "console/model/text_format.h"
@@ -37,5 +36,3 @@ struct gaps {
 };
 
 struct gaps gaps_find(const struct model *m, const struct gap_scope *scope);
-
-#endif

@@ -2,8 +2,7 @@
  *
  * Kafka sends the reason only to the members, in heartbeat responses. The console derives it from
  * the group's topics and the cluster's metadata. */
-#ifndef CONSOLE_MODEL_GROUP_OBSTACLE_H
-#define CONSOLE_MODEL_GROUP_OBSTACLE_H
+#pragma once
 
 #include "console/model/model.h"
 #include "console/model/text_format.h"
@@ -41,5 +40,3 @@ const char *group_obstacle_remedy(const struct group_obstacle *o);
 /* Appends a clause such as "source topic orders does not exist", which is not sanitized. Returns
  * `out`. */
 char *group_obstacle_describe(const struct group_obstacle *o, char out[TEXT_MAX]);
-
-#endif

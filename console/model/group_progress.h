@@ -1,6 +1,5 @@
 /* Evaluates a group's status and consume rate by comparing consecutive samples of its offsets. */
-#ifndef CONSOLE_MODEL_GROUP_PROGRESS_H
-#define CONSOLE_MODEL_GROUP_PROGRESS_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -71,5 +70,3 @@ bool group_has_unconsumed_writes(const struct model_group *g);
 
 /* Sets in_outage of each group that cannot fetch or commit because of a failure in the cluster. */
 void group_flag_outages(struct model *draft);
-
-#endif

@@ -1,6 +1,5 @@
 /* What a rebalancing group is waiting for. */
-#ifndef CONSOLE_MODEL_GROUP_REBALANCE_H
-#define CONSOLE_MODEL_GROUP_REBALANCE_H
+#pragma once
 
 #include "console/model/model.h"
 #include "console/model/text_format.h"
@@ -12,5 +11,3 @@ bool group_waits_for(const struct model_group *g, const struct model_member *mem
 const struct model_member *group_name_awaited(const struct model_group *g, char out[TEXT_MAX]);
 /* Appends a sentence about the group's rebalance. Returns false if there is none. */
 bool group_describe_rebalance(const struct model_group *g, char out[TEXT_MAX]);
-
-#endif

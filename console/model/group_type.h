@@ -1,6 +1,5 @@
 /* The table of group types. Other files read a row's properties, and do not test a type's name. */
-#ifndef CONSOLE_MODEL_GROUP_TYPE_H
-#define CONSOLE_MODEL_GROUP_TYPE_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -28,5 +27,3 @@ extern const struct group_type group_types[GROUP_TYPE_COUNT];
 
 /* Returns the classic type if the group's type is unknown or has not been read. */
 const struct group_type *group_type_of(const struct model_group *g);
-
-#endif

@@ -1,8 +1,7 @@
 /* What the active controller reports about self-healing. The members are those of
  * common/wire/schema/describe_self_healing.msg, with MODEL_UNKNOWN in place of -1. Texts come from
  * the cluster, and must be sanitized for display. */
-#ifndef CONSOLE_MODEL_HEALING_H
-#define CONSOLE_MODEL_HEALING_H
+#pragma once
 
 #include "common/wire/self_healing.h"
 #include "console/model/causes.h"
@@ -98,5 +97,3 @@ struct model_cause model_goal_cause(const struct model_goal *g);
 int64_t model_count_healing(const struct model *m);
 int model_healing_causes(const struct model *m, const struct model_reason *r,
                          struct model_cause *out);
-
-#endif

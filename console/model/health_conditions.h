@@ -1,8 +1,7 @@
 /* The table of health conditions. One row holds everything that the console knows about a
  * condition: its texts, how to detect it, how to describe it, and which view lists its objects. To
  * add a condition, add its id to enum model_reason_id and a row to health_conditions.c. */
-#ifndef CONSOLE_MODEL_HEALTH_CONDITIONS_H
-#define CONSOLE_MODEL_HEALTH_CONDITIONS_H
+#pragma once
 
 #include "console/model/causes.h"
 
@@ -40,5 +39,3 @@ struct health_condition {
 };
 
 const struct health_condition *health_condition_of(enum model_reason_id id);
-
-#endif

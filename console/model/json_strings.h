@@ -1,12 +1,11 @@
 /* Converts between JSON strings and the console's C strings, which escape embedded NUL characters
  * (common/base/utf8.h). A name such as a group id survives the round trip exactly, so JSON output
  * never refers to a different group. */
-#ifndef CONSOLE_MODEL_JSON_STRINGS_H
-#define CONSOLE_MODEL_JSON_STRINGS_H
+#pragma once
 
 #include <jansson.h>
 
-#include "console/model/prelude.h"
+#include "common/base/prelude.h"
 
 /* Converts `text` to a JSON string, or to JSON null if it is NULL. Malformed UTF-8 becomes U+FFFD.
  * The caller owns the result. */
@@ -30,5 +29,3 @@ void json_text_print_new(json_t *document, FILE *to); /* Also releases the docum
         }                                                                                          \
         item##_array;                                                                              \
     })
-
-#endif

@@ -1,6 +1,5 @@
 /* The recent lags of a group, for its graph. Recordings omit them. */
-#ifndef CONSOLE_MODEL_LAG_HISTORY_H
-#define CONSOLE_MODEL_LAG_HISTORY_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -16,5 +15,3 @@ struct lag_history {
 
 /* Appends each group's lag. Call it whenever draft->spark_ms gets another time. */
 void lag_history_append(struct model *draft);
-
-#endif

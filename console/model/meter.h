@@ -1,6 +1,5 @@
 /* Horizontal meters as text, for tables, dialogs and command-line progress. */
-#ifndef CONSOLE_MODEL_METER_H
-#define CONSOLE_MODEL_METER_H
+#pragma once
 
 #include "console/model/text_format.h"
 
@@ -16,5 +15,3 @@ enum { METER_MAX_CELLS = 100 };
 char *meter_text(int64_t value, int64_t total, int cells, char out[TEXT_MAX]);
 /* Like meter_text, followed by a percentage that takes five more cells: "####......  42%". */
 char *meter_with_percent(int64_t value, int64_t total, int cells, char out[TEXT_MAX]);
-
-#endif

@@ -10,11 +10,9 @@
  * partitions by index. Replicas are in assignment order, so the first is the preferred leader.
  *
  * Every field needs a row in one of the tables in fields/. */
-#ifndef CONSOLE_MODEL_MODEL_H
-#define CONSOLE_MODEL_MODEL_H
+#pragma once
 
 #include "common/base/uuid.h"
-#include "console/model/prelude.h"
 
 #define MODEL_UNKNOWN INT64_MIN       /* Not read yet, or the request failed. */
 #define MODEL_DENIED  (INT64_MIN + 1) /* The console is not authorized to read the value. */
@@ -887,5 +885,3 @@ const struct model_setting *model_broker_setting(const struct model *m, int32_t 
 #define FOR_EACH_PARTITION(p, m)                                                                   \
     FOR_EACH(p##_topic, (m)->topics, (m)->topic_count)                                             \
         FOR_EACH(p, p##_topic->partitions, p##_topic->partition_count)
-
-#endif

@@ -3,8 +3,7 @@
  *
  * A broker that does not respond to the console counts as lost already, although it may still be in
  * the ISR. Source: KIP-966; Kafka's PartitionChangeBuilder and Partition.effectiveMinIsr. */
-#ifndef CONSOLE_MODEL_OUTAGE_H
-#define CONSOLE_MODEL_OUTAGE_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -68,5 +67,3 @@ struct outage_verdict outage_judge_broker(const struct model *m, const struct mo
 
 /* Returns a name for screens and JSON, such as "offline" or "under-min-isr". */
 const char *outage_effect_name(enum outage_effect effect);
-
-#endif

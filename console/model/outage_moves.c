@@ -2,8 +2,6 @@
  * make this true, and the other partitions at risk get advice. */
 #include "console/model/outage_report.h"
 
-#include <limits.h>
-
 #include "console/model/planning.h"
 
 static int needed_replicas(const struct model_partition *p, int replica_count)

@@ -1,6 +1,5 @@
 /* Lists what an outage (outage.h) would affect, and the reassignments that would prevent that. */
-#ifndef CONSOLE_MODEL_OUTAGE_REPORT_H
-#define CONSOLE_MODEL_OUTAGE_REPORT_H
+#pragma once
 
 #include "console/model/outage.h"
 #include "console/model/text_format.h"
@@ -77,5 +76,3 @@ void outage_plan_moves(struct outage_report *r, struct arena *arena);
 /* Returns true if `p` would survive once all the replicas that its reassignment keeps are in sync,
  * provided that the quorum survives. */
 bool outage_target_survives(const struct outage *o, const struct model_partition *p);
-
-#endif

@@ -1,6 +1,5 @@
 /* Presents a snapshot to the planner (common/placement/placement.h). */
-#ifndef CONSOLE_MODEL_PLANNING_H
-#define CONSOLE_MODEL_PLANNING_H
+#pragma once
 
 #include "common/placement/placement.h"
 #include "console/model/model.h"
@@ -29,5 +28,3 @@ struct planning_outcome {
 /* Returns an outcome for each partition of `input`, allocated in `arena`. */
 struct planning_outcome *planning_outcomes(const struct planning *input,
                                            const struct placement *plan, struct arena *arena);
-
-#endif

@@ -3,8 +3,7 @@
  *
  * Time lag is how long ago the log ended at the consumer's or follower's current offset. It is
  * interpolated between polls, and unknown if the history does not go back far enough. */
-#ifndef CONSOLE_MODEL_RATE_AND_LAG_TRENDS_H
-#define CONSOLE_MODEL_RATE_AND_LAG_TRENDS_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -24,5 +23,3 @@ void trends_keep_snapshot(struct trends *h, const struct model *m);
 
 /* Adds an event to `draft` for each change since the cluster snapshot `before`. */
 void events_compare(const struct model *before, struct model *draft);
-
-#endif

@@ -2,8 +2,7 @@
  *
  * The three kinds of object share one representation, an entry with a unique name and a value, so
  * that they also share their polling, previews, journal records and undo. */
-#ifndef CONSOLE_MODEL_SECURITY_H
-#define CONSOLE_MODEL_SECURITY_H
+#pragma once
 
 #include "common/acl/acl.h"
 #include "common/sasl/mechanism.h"
@@ -68,5 +67,3 @@ const struct model_certificate *security_first_expiry(const struct model *m);
 /* Appends text such as "the certificate of broker 2 expires in 9d". */
 void security_describe_expiry(const struct model *m, const struct model_certificate *c,
                               char out[TEXT_MAX]);
-
-#endif

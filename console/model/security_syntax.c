@@ -1,8 +1,5 @@
 #include "console/model/security_syntax.h"
 
-#include <ctype.h>
-#include <strings.h>
-
 #include "common/sasl/scram.h"
 #include "common/wire/acl_operations.h"
 #include "console/model/units.h"

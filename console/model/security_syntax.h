@@ -3,8 +3,7 @@
  * In any name, %XX stands for the byte with that hexadecimal value. This makes every name one word,
  * and distinguishes a literal asterisk from a prefix or a default. Results are allocated in
  * `arena`. */
-#ifndef CONSOLE_MODEL_SECURITY_SYNTAX_H
-#define CONSOLE_MODEL_SECURITY_SYNTAX_H
+#pragma once
 
 #include "console/model/command.h"
 #include "console/model/security.h"
@@ -75,5 +74,3 @@ bool security_parse_command(struct arena *arena, const char *line, struct securi
 /* Returns true if one of the command's filters matches. Only a listing also selects the entries
  * that apply indirectly, through a prefix, a wildcard or a default. */
 bool security_command_selects(const struct security_command *c, const struct security_entry *e);
-
-#endif

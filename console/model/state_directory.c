@@ -1,8 +1,6 @@
 #include "console/model/state_directory.h"
-#include "console/model/prelude.h"
 
 #include <dirent.h>
-#include <errno.h>
 #include <sys/stat.h>
 
 bool state_directory(char out[STATE_PATH_BYTES])

@@ -1,11 +1,8 @@
 /* Locates, creates and lists the directories of the console's journal, recordings and muted groups.
  */
-#ifndef CONSOLE_MODEL_STATE_DIRECTORY_H
-#define CONSOLE_MODEL_STATE_DIRECTORY_H
+#pragma once
 
-#include <stdbool.h>
-
-#include "common/base/arena.h"
+#include "common/base/prelude.h"
 
 enum { STATE_PATH_BYTES = 4096 };
 
@@ -19,5 +16,3 @@ size_t state_directory_create(char *path);
 /* Returns the sorted names in `folder` that end in `suffix`, followed by NULL. A folder that cannot
  * be read has none. */
 char **state_directory_list(struct arena *arena, const char *folder, const char *suffix);
-
-#endif

@@ -1,7 +1,6 @@
 #include "console/model/text_format.h"
 
 #include <langinfo.h>
-#include <stdarg.h>
 #include <wchar.h>
 
 #include "console/model/model.h"

@@ -4,10 +4,9 @@
  * invalid bytes and zero-width characters (bidirectional and combining marks) become '?', so that a
  * name cannot move the cursor, change colours or shift a column. Functions that take `out` and
  * return a string return `out`. */
-#ifndef CONSOLE_MODEL_TEXT_FORMAT_H
-#define CONSOLE_MODEL_TEXT_FORMAT_H
+#pragma once
 
-#include "console/model/prelude.h"
+#include "common/base/prelude.h"
 
 enum { TEXT_MAX = 512 }; /* Size of a text buffer in bytes, including the NUL. */
 
@@ -93,5 +92,3 @@ char *text_format(char out[TEXT_MAX], const char *fmt, ...) __attribute__((forma
 /* Offsets and ids get no separators in a sentence, so that they can be pasted into a command. */
 #define TEXT_NUMBER(value) text_number(value, TEXT_BUFFER)
 #define TEXT_COUNT(value)  text_count((int64_t)(value), TEXT_BUFFER)
-
-#endif

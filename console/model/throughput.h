@@ -4,8 +4,7 @@
  * includes transaction markers and aborted records. The byte rate is an estimate, and should be
  * shown as one: the record rate times the stored (compressed) bytes per offset. A leader that has
  * DescribeStatistics counts the bytes instead. */
-#ifndef CONSOLE_MODEL_THROUGHPUT_H
-#define CONSOLE_MODEL_THROUGHPUT_H
+#pragma once
 
 #include "console/model/field_value.h"
 
@@ -20,5 +19,3 @@ struct model_throughput model_topic_throughput(const struct model_topic *t);
 /* Sums the partitions that `broker` leads, or all partitions for MODEL_NO_BROKER. This visits every
  * partition, so call it when a view loads and not for every cell. */
 struct model_throughput model_broker_throughput(const struct model *m, int32_t broker);
-
-#endif

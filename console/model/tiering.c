@@ -1,7 +1,6 @@
 #include "console/model/tiering.h"
 
 #include "console/model/broker_status.h"
-#include "console/model/fields.h"
 
 /* A leader election or a restart of the object store causes shorter failures. */
 enum { MIN_FAILURE_MS = 5000 };

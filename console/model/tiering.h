@@ -1,8 +1,7 @@
 /* Tiered storage (KIP-405). The size of a replica covers only its local log, which may begin long
  * after the log start offset. Apache Kafka reveals the offsets at which the two parts meet; sizes
  * and failures come from DescribeStatistics. */
-#ifndef CONSOLE_MODEL_TIERING_H
-#define CONSOLE_MODEL_TIERING_H
+#pragma once
 
 #include "console/model/backup.h"
 #include "console/model/field_value.h"
@@ -69,5 +68,3 @@ bool tiering_broker_is_failing(const struct model_broker *b);
 int64_t tiering_count_failing_partitions(const struct model *m);
 void tiering_describe_brokers(const struct model *m, struct model_cause *cause);
 void tiering_describe_partitions(const struct model *m, struct model_cause *cause);
-
-#endif

@@ -1,6 +1,5 @@
 #include "console/model/time_format.h"
 
-#include <ctype.h>
 #include <time.h>
 
 #include "common/base/iso_duration.h"

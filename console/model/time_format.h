@@ -1,7 +1,6 @@
 /* Parses times typed by the operator and formats times for display. All values are Unix time in
  * milliseconds. */
-#ifndef CONSOLE_MODEL_TIME_FORMAT_H
-#define CONSOLE_MODEL_TIME_FORMAT_H
+#pragma once
 
 #include "console/model/text_format.h"
 
@@ -19,5 +18,3 @@ bool time_parse(const char *word, int64_t now_ms, int64_t *at_ms);
 char *time_format_local(int64_t at_ms, char out[TEXT_MAX]);
 /* Formats UTC as "2026-12-18T13:30:05.000", the form that Apache Kafka's tools accept. */
 char *time_format_utc(int64_t at_ms, char out[TEXT_MAX]);
-
-#endif

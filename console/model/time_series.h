@@ -1,9 +1,8 @@
 /* A time series of bounded size (about 1 KiB). Recent samples are kept exactly, and older ones are
  * progressively downsampled. A zeroed struct is an empty series. */
-#ifndef CONSOLE_MODEL_TIME_SERIES_H
-#define CONSOLE_MODEL_TIME_SERIES_H
+#pragma once
 
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum { TIME_SERIES_MAX_POINTS = 64, TIME_SERIES_MIN_POINTS = 12 };
 
@@ -38,5 +37,3 @@ int64_t time_series_rate_milli(const struct time_series *t, int64_t window_ms);
  * linear interpolation. The series must never decrease. Returns MODEL_UNKNOWN if `value` is outside
  * the sampled range. */
 int64_t time_series_time_of(const struct time_series *t, int64_t value);
-
-#endif

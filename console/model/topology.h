@@ -1,7 +1,6 @@
 /* The topology and the tasks of a streams group (KIP-1071). A task is one partition of all the
  * input topics of a subtopology. */
-#ifndef CONSOLE_MODEL_TOPOLOGY_H
-#define CONSOLE_MODEL_TOPOLOGY_H
+#pragma once
 
 #include "console/model/field_value.h"
 
@@ -61,5 +60,3 @@ void topology_derive(const struct model *m, struct model_topology *t);
 struct field_value topology_task_lag(const struct model_group *g, const struct model_task *task);
 /* Returns the changelog records that the member has yet to apply, or MODEL_UNKNOWN. */
 int64_t topology_changelog_lag(const struct model_task *task);
-
-#endif

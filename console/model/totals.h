@@ -1,8 +1,7 @@
 /* Lags and sizes that combine several partitions. Each inherits from its parts whether it is a
  * lower bound and how old it is; see value_add(). They are computed from a snapshot, so they are
  * the same in a recording. throughput.h has the rates. */
-#ifndef CONSOLE_MODEL_TOTALS_H
-#define CONSOLE_MODEL_TOTALS_H
+#pragma once
 
 #include "console/model/field_value.h"
 
@@ -20,5 +19,3 @@ struct field_value totals_group_unread(const struct model_group *g);
 struct field_value totals_follower_lag(const struct model_partition *partitions, int count);
 /* Returns the size of all replicas, in bytes. */
 struct field_value totals_topic_size(const struct model *m, const struct model_topic *t);
-
-#endif

@@ -1,7 +1,6 @@
 /* Transactions, as their coordinators and the leaders of their partitions report them (KIP-664).
  * cluster/responses/transaction_scan.h collects them. All memory belongs to the snapshot. */
-#ifndef CONSOLE_MODEL_TRANSACTIONS_H
-#define CONSOLE_MODEL_TRANSACTIONS_H
+#pragma once
 
 #include "console/model/causes.h"
 
@@ -66,5 +65,3 @@ const char *transaction_status_name(enum transaction_status status);
 void transaction_list_partitions(const struct model_transaction *t, char out[TEXT_MAX]);
 /* Fills in `what` and `symptoms` for the snapshot's hanging transactions. */
 void transactions_describe_hanging(const struct model *m, struct model_cause *out);
-
-#endif

@@ -1,9 +1,5 @@
 #include "console/model/units.h"
 
-#include <stdlib.h>
-#include <string.h>
-#include <strings.h>
-
 struct unit {
     const char *name;
     double factor;

@@ -1,6 +1,5 @@
 #include "console/records/avro_logical.h"
 
-#include <limits.h>
 #include <openssl/bn.h>
 #include <time.h>
 

@@ -8,8 +8,7 @@
  *
  * The functions append to `out`. They append nothing and return false if the type is plain or the
  * value is not valid for it; the caller then shows the underlying value. */
-#ifndef CONSOLE_RECORDS_AVRO_LOGICAL_H
-#define CONSOLE_RECORDS_AVRO_LOGICAL_H
+#pragma once
 
 #include "common/wire/wire.h"
 #include "console/records/avro_schema.h"
@@ -22,5 +21,3 @@ bool avro_logical_add_bytes(const struct avro_type *type, struct wire_bytes valu
  * Returns false, and appends nothing, if the year does not fit an int. */
 bool avro_logical_add_time(enum avro_logical logical, int64_t seconds, int64_t fraction, int digits,
                            struct bytes *out);
-
-#endif

@@ -3,11 +3,9 @@
  *
  * Avro's C library is not used because it discards logical types. Only what decoding with the
  * writer's schema needs is checked, so defaults, aliases and the spelling of names are ignored. */
-#ifndef CONSOLE_RECORDS_AVRO_SCHEMA_H
-#define CONSOLE_RECORDS_AVRO_SCHEMA_H
+#pragma once
 
 #include "common/wire/wire.h"
-#include "console/model/prelude.h"
 
 enum { AVRO_MAX_DEPTH = 200 }; /* The limit on nesting, in a schema and in a datum. */
 
@@ -68,5 +66,3 @@ void avro_schema_free(struct avro_schema *schema); /* Accepts NULL. */
  * `error` then names the cause and the field. */
 enum err avro_json_decode(const struct avro_schema *schema, struct wire_bytes data,
                           struct bytes *out, struct err_text *error);
-
-#endif

@@ -1,10 +1,5 @@
 #include "console/records/batch_reader.h"
 
-#include <inttypes.h>
-
-#include "common/base/mem.h"
-#include "console/model/prelude.h"
-
 enum { MAX_HEADERS = 100000, MAX_CONTROL_BATCH_BYTES = 4096 };
 
 /* A transaction marker, or the first offset of an aborted transaction. */

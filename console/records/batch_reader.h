@@ -1,7 +1,6 @@
 /* Iterates over the records that one Fetch response holds for one partition, and determines the
  * outcome of their transactions (KIP-98). It does no I/O. */
-#ifndef CONSOLE_RECORDS_BATCH_READER_H
-#define CONSOLE_RECORDS_BATCH_READER_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/records/message.h"
@@ -60,5 +59,3 @@ enum batch_read {
 };
 enum batch_read batch_reader_next(struct batch_reader *r, struct message *out,
                                   struct err_text *error);
-
-#endif

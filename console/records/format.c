@@ -1,6 +1,5 @@
 #include "console/records/format.h"
 
-#include <ctype.h>
 #include <wchar.h>
 
 #include "common/base/utf8.h"

@@ -3,8 +3,7 @@
  * The output holds only characters that occupy a cell in the current locale. All others, including
  * C0 and C1 controls and bidirectional marks, are written as escapes such as \x1b. Every function
  * appends to `out` and leaves it NUL-terminated. */
-#ifndef CONSOLE_RECORDS_FORMAT_H
-#define CONSOLE_RECORDS_FORMAT_H
+#pragma once
 
 #include "console/records/message.h"
 
@@ -28,5 +27,3 @@ void record_format_full(struct wire_bytes data, int32_t max_bytes, enum record_f
 /* Formats headers as "a=1, b=2", stopping once `out` holds `max_bytes`. */
 void record_format_headers(const struct message *m, int32_t max_bytes, enum record_format format,
                            struct bytes *out);
-
-#endif

@@ -1,6 +1,5 @@
 #include "console/records/jq_filter.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
@@ -8,7 +7,6 @@
 #include <unistd.h>
 
 #include "console/cluster/config/client_config.h"
-#include "console/model/prelude.h"
 #include "console/records/format.h"
 #include "console/records/jq_worker.h"
 #include "console/records/json_text.h"

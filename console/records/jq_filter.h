@@ -6,8 +6,7 @@
  *
  * Failure modes: an error of the expression, an exceeded limit or the death of the process fails
  * only the current record. The next record gets a new process. */
-#ifndef CONSOLE_RECORDS_JQ_FILTER_H
-#define CONSOLE_RECORDS_JQ_FILTER_H
+#pragma once
 
 #include "console/records/message.h"
 
@@ -43,5 +42,3 @@ void jq_filter_free(struct jq_filter *f);
 void jq_filter_submit(struct jq_filter *f, const struct message *m);
 /* Gives the result for the oldest record that has not had one. There must be such a record. */
 void jq_filter_next(struct jq_filter *f, struct jq_result *result);
-
-#endif

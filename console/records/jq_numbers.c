@@ -1,10 +1,8 @@
 #include "console/records/jq_numbers.h"
 
-#include <ctype.h>
 #include <float.h>
 #include <math.h>
 
-#include "console/model/prelude.h"
 #include "console/records/json_text.h"
 
 /* The significant digits of a number, possibly with a point among them, and the power of ten of the

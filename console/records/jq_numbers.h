@@ -4,8 +4,7 @@
  * or a long decimal. In libjq's input, each wide number is replaced by a substitute: a nearby
  * double, chosen so that all numbers of the record and the expression keep their order. Comparisons
  * are then exact, and the digits can be restored in the output. Arithmetic is not exact. */
-#ifndef CONSOLE_RECORDS_JQ_NUMBERS_H
-#define CONSOLE_RECORDS_JQ_NUMBERS_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -40,5 +39,3 @@ void jq_numbers_rewrite(const struct jq_numbers *n, struct wire_bytes json, bool
                         struct bytes *out);
 /* Returns the wide number for which `value` is the substitute, or NULL. */
 const struct jq_number *jq_numbers_find(const struct jq_numbers *n, double value);
-
-#endif

@@ -1,10 +1,7 @@
 #include "console/records/jq_program.h"
 
-#include <ctype.h>
 #include <jq.h>
-#include <string.h>
 
-#include "common/base/mem.h"
 #include "console/records/format.h"
 #include "console/records/jq_numbers.h"
 #include "console/records/json_text.h"

@@ -1,7 +1,6 @@
 /* Compiles a jq expression and runs it on records, in the calling process and without limits on
  * time or memory. Only the worker (jq_worker.h) may use it. */
-#ifndef CONSOLE_RECORDS_JQ_PROGRAM_H
-#define CONSOLE_RECORDS_JQ_PROGRAM_H
+#pragma once
 
 #include "console/records/jq_worker.h"
 
@@ -14,5 +13,3 @@ struct jq_program *jq_program_compile(const char *expression, size_t max_output_
 /* `body` holds the request's parts. The outcome is JQ_ABORTED if the output is too large. */
 void jq_program_run(struct jq_program *p, const struct jq_request *request, const uint8_t *body,
                     struct jq_result *result);
-
-#endif

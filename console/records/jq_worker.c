@@ -1,5 +1,4 @@
 #include "console/records/jq_worker.h"
-#include "console/model/prelude.h"
 
 #include <fcntl.h>
 #include <signal.h>

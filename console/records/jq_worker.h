@@ -1,7 +1,6 @@
 /* The child process of a jq_filter, and the messages between the two. The worker answers each
  * request on its socket, until the socket is closed or it exceeds a limit. */
-#ifndef CONSOLE_RECORDS_JQ_WORKER_H
-#define CONSOLE_RECORDS_JQ_WORKER_H
+#pragma once
 
 #include "console/records/jq_filter.h"
 
@@ -36,5 +35,3 @@ struct jq_response {
 size_t jq_worker_body_bytes(const struct jq_request *request);
 /* Call this right after fork(), with all signals blocked. It closes all other descriptors. */
 _Noreturn void jq_worker_run(int socket_fd, const char *expression, struct jq_limits limits);
-
-#endif

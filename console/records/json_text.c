@@ -3,7 +3,6 @@
 #include <math.h>
 
 #include "common/base/utf8.h"
-#include "console/model/prelude.h"
 #include "console/records/format.h"
 
 bool json_text_add_string(struct bytes *out, struct wire_bytes text)

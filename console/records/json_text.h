@@ -1,6 +1,5 @@
 /* Appends JSON values to a text, for decoders that write JSON without building a tree. */
-#ifndef CONSOLE_RECORDS_JSON_TEXT_H
-#define CONSOLE_RECORDS_JSON_TEXT_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -15,5 +14,3 @@ void json_text_add_real(struct bytes *out, double value, bool single);
 /* Appends JSON text, with quotes added to NaN, Infinity and -Infinity. JSON lacks these words, but
  * Python's json module, and so confluent-kafka, writes and reads them. */
 void json_text_quote_non_finite(struct bytes *out, struct wire_bytes json);
-
-#endif

@@ -1,8 +1,7 @@
 /* Counts the keys and producers of a partition's most recent records. The console reads them with
  * Fetch, so this needs READ on the topic, works on any cluster and with any compression, and costs
  * the brokers nothing unless a partition is on screen. It does no I/O. */
-#ifndef CONSOLE_RECORDS_KEY_SAMPLE_H
-#define CONSOLE_RECORDS_KEY_SAMPLE_H
+#pragma once
 
 #include "console/records/scan_report.h"
 
@@ -48,5 +47,3 @@ void key_sample_add(struct key_sample *s, const struct message *m);
 bool key_sample_is_full(const struct key_sample *s);
 /* Fills `out`, without a problem, and empties the sample. */
 void key_sample_finish(struct key_sample *s, struct key_summary *out);
-
-#endif

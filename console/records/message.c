@@ -1,7 +1,5 @@
 #include "console/records/message.h"
 
-#include "console/model/prelude.h"
-
 static size_t size_of(struct wire_bytes bytes)
 {
     return bytes.size > 0 ? (size_t)bytes.size : 0;

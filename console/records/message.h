@@ -1,7 +1,6 @@
 /* One record as the console shows or produces it. Record contents are kept apart from the polled
  * cluster state, so they never reach a recording. */
-#ifndef CONSOLE_RECORDS_MESSAGE_H
-#define CONSOLE_RECORDS_MESSAGE_H
+#pragma once
 
 #include "common/wire/batch.h"
 
@@ -65,5 +64,3 @@ struct wire_bytes message_text_bytes(const char *text);
 struct wire_bytes message_header_name(const struct record_header *header);
 /* Parses NAME=VALUE, or NAME alone for a null value. */
 struct record_header message_parse_header(const char *text);
-
-#endif

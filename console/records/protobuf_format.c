@@ -1,11 +1,9 @@
 #include "console/records/protobuf_format.h"
 
-#include <errno.h>
 #include <openssl/evp.h>
 #include <unistd.h>
 
 #include "common/secrets/read_file.h"
-#include "console/model/prelude.h"
 #include "console/records/message.h"
 #include "console/records/protobuf/protobuf_text.h"
 #include "console/records/protobuf/protoc.h"

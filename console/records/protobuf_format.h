@@ -1,8 +1,7 @@
 /* The Protobuf format. A schema's file is .proto text, which protoc compiles, or a base64
  * FileDescriptorProto, as confluent-kafka registers it and format=serialized returns it. The schema
  * id is followed by message indexes, which select one of the file's messages. */
-#ifndef CONSOLE_RECORDS_PROTOBUF_FORMAT_H
-#define CONSOLE_RECORDS_PROTOBUF_FORMAT_H
+#pragma once
 
 #include "common/base/config.h"
 #include "console/records/schema_format.h"
@@ -15,5 +14,3 @@ extern const struct schema_format protobuf_format;
 enum err protobuf_format_compile_files(void **state, struct setting_list files,
                                        struct setting_list directories, int64_t now_ms,
                                        struct err_text *error);
-
-#endif

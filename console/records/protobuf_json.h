@@ -9,8 +9,7 @@
  *   FieldMask               {"paths":[...]}
  *   undeclared fields       "@unknown":[{"number":7,"value":1}], with bytes unless it is a varint
  *   Any of an unknown type  {"type_url":"...","value":"0x..."} */
-#ifndef CONSOLE_RECORDS_PROTOBUF_JSON_H
-#define CONSOLE_RECORDS_PROTOBUF_JSON_H
+#pragma once
 
 #include "console/records/protobuf/protobuf_pool.h"
 
@@ -19,5 +18,3 @@
  * `error` then names the cause and the message type. */
 enum err protobuf_json_decode(const struct protobuf_pool *pool, const struct protobuf_type *type,
                               struct wire_bytes data, struct bytes *out, struct err_text *error);
-
-#endif

@@ -1,6 +1,5 @@
 /* Selects records of a topic: the partitions, the range and the conditions that must all hold. */
-#ifndef CONSOLE_RECORDS_QUERY_H
-#define CONSOLE_RECORDS_QUERY_H
+#pragma once
 
 #include "console/model/text_format.h"
 #include "console/records/message.h"
@@ -99,5 +98,3 @@ bool query_omits(const struct query *q, const struct message *m);
 bool query_matches(const struct query *q, const struct message *m);
 /* Appends the terms and the range, such as `key is "7", from earliest to latest`. */
 void query_describe(const struct query *q, char out[TEXT_MAX]);
-
-#endif

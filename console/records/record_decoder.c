@@ -1,8 +1,5 @@
 #include "console/records/record_decoder.h"
 
-#include <string.h>
-
-#include "common/base/mem.h"
 #include "console/records/protobuf_format.h"
 #include "console/records/schema_registry.h"
 

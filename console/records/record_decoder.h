@@ -7,8 +7,7 @@
  *
  * Schemas are fetched and compiled without blocking, and are cached. A failure is cached for
  * SCHEMA_RETRY_MS. */
-#ifndef CONSOLE_RECORDS_RECORD_DECODER_H
-#define CONSOLE_RECORDS_RECORD_DECODER_H
+#pragma once
 
 #include "console/records/message.h"
 #include "console/records/schema_format.h"
@@ -54,5 +53,3 @@ enum err record_decoder_describe(struct record_decoder *d, const struct message 
  * result is escaped as in format.h, and NUL-terminated. */
 void schema_text_append(const struct record_schema *schema, enum message_part part,
                         const char *problem, struct bytes *out);
-
-#endif

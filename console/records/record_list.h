@@ -1,7 +1,6 @@
 /* The records that one screen holds for a query. The list is bounded: when it is full, either the
  * scan pauses or, when following the log, the oldest records are dropped. */
-#ifndef CONSOLE_RECORDS_RECORD_LIST_H
-#define CONSOLE_RECORDS_RECORD_LIST_H
+#pragma once
 
 #include "console/records/scan_report.h"
 
@@ -38,5 +37,3 @@ bool record_list_is_full(const struct record_list *list);
 void record_list_drop_oldest(struct record_list *list, size_t count);
 /* Empties the list and requests a new scan. */
 void record_list_restart(struct record_list *list);
-
-#endif

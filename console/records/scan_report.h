@@ -1,6 +1,5 @@
 /* The statement of what a scan has and has not read. Its texts must be sanitized for display. */
-#ifndef CONSOLE_RECORDS_SCAN_REPORT_H
-#define CONSOLE_RECORDS_SCAN_REPORT_H
+#pragma once
 
 #include "console/records/query.h"
 
@@ -39,5 +38,3 @@ struct scan_report {
 
 /* Appends a summary such as "2 matches in 11000 records (1.2 MiB), all 6 partitions". */
 void scan_report_summary(const struct scan_report *r, const struct query *q, char out[TEXT_MAX]);
-
-#endif

@@ -10,8 +10,7 @@
  * follows the log. Offsets that were deleted, unreadable or given up on make the report incomplete,
  * and so does a record that a search could not decode or that its expression failed on.
  */
-#ifndef CONSOLE_RECORDS_SCANNER_H
-#define CONSOLE_RECORDS_SCANNER_H
+#pragma once
 
 #include "console/records/scan_report.h"
 
@@ -44,5 +43,3 @@ bool scanner_describe_gap(const struct scanner *s, int index, char out[TEXT_MAX]
  * call this from the `record` callback. */
 struct offset_range scanner_unread_range(const struct scanner *s, int index);
 const struct topic_client *scanner_client(const struct scanner *s);
-
-#endif

@@ -1,7 +1,6 @@
 /* State shared by scanner.c, scanner_requests.c, which fetches records, and scanner_records.c,
  * which evaluates them. */
-#ifndef CONSOLE_RECORDS_SCANNER_INTERNAL_H
-#define CONSOLE_RECORDS_SCANNER_INTERNAL_H
+#pragma once
 
 #include <uv.h>
 
@@ -134,5 +133,3 @@ void scan_partition_fail(struct scanner *s, struct scan_partition *p, bool retri
 /* Goes on to the next window of p->tail, or uses its result. */
 void scan_partition_continue_search(const struct query *q, struct scan_partition *p);
 void scan_partition_add_gap(struct scan_partition *p, const char *description);
-
-#endif

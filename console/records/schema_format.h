@@ -1,6 +1,5 @@
 /* The formats in which a schema can describe keys and values. Each turns data into JSON. */
-#ifndef CONSOLE_RECORDS_SCHEMA_FORMAT_H
-#define CONSOLE_RECORDS_SCHEMA_FORMAT_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -54,5 +53,3 @@ struct schema_format {
 
 /* Returns the format for a registry's schemaType, or NULL. */
 const struct schema_format *schema_format_find(const char *type);
-
-#endif

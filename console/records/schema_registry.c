@@ -6,7 +6,6 @@
 #include "common/base/config.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
-#include "console/model/prelude.h"
 
 enum {
     MAX_RESPONSE_BYTES = 2 << 20,

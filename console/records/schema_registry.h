@@ -7,8 +7,7 @@
  * Failure modes: an address that is unreachable, overloaded or refuses the credentials is replaced
  * by the next. If all fail, every fetch fails at once for SCHEMA_RETRY_MS. Error messages omit the
  * address, which may contain a password. */
-#ifndef CONSOLE_RECORDS_SCHEMA_REGISTRY_H
-#define CONSOLE_RECORDS_SCHEMA_REGISTRY_H
+#pragma once
 
 #include "console/records/schema_format.h"
 
@@ -35,5 +34,3 @@ void schema_registry_free(struct schema_registry *r); /* Accepts NULL. */
  * `error`. ERR_NOT_FOUND means that the registry does not have the schema itself. */
 enum err schema_registry_fetch(struct schema_registry *r, const struct schema_request *request,
                                int64_t now_ms, struct schema_source *out, struct err_text *error);
-
-#endif

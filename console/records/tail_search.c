@@ -1,7 +1,5 @@
 #include "console/records/tail_search.h"
 
-#include <sys/param.h>
-
 enum { GROWTH = 8 };
 
 /* Starts a window of about `width` offsets that ends at `to`. */

@@ -4,11 +4,9 @@
  * forwards. The caller therefore counts the records in a series of windows. The windows grow
  * backwards from the end until one holds too many records, and that one is then bisected. A window
  * is abandoned at its first record too many, so a long log before a gap is not read. */
-#ifndef CONSOLE_RECORDS_TAIL_SEARCH_H
-#define CONSOLE_RECORDS_TAIL_SEARCH_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct tail_search {
     bool is_done; /* `from` is the result, and there is no window. */
@@ -28,5 +26,3 @@ void tail_search_init(struct tail_search *t, int64_t log_start, int64_t log_end,
 bool tail_search_add(struct tail_search *t, int64_t offset);
 /* Call this when all of the window has been counted. It starts the next window, or sets is_done. */
 void tail_search_end_window(struct tail_search *t);
-
-#endif

@@ -1,7 +1,6 @@
 /* Connections to a cluster and the partition leaders of one topic, for reading or writing records.
  * The connections are not shared, so large responses delay no other request. */
-#ifndef CONSOLE_RECORDS_TOPIC_CLIENT_H
-#define CONSOLE_RECORDS_TOPIC_CLIENT_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/cluster/admin_client.h"
@@ -37,5 +36,3 @@ enum err topic_client_update(struct topic_client *c, const struct client_result 
                              struct err_text *error);
 /* Checks that a topic exists, blocking for up to `timeout_ms`. The errors are those above. */
 enum err topic_client_look_up(const struct target *target, const char *topic, int64_t timeout_ms);
-
-#endif

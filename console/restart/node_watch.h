@@ -5,8 +5,7 @@
  *
  * Barnabas brokers identify their process in DescribeStatistics. Apache Kafka and dedicated
  * controllers do not, so there the end of a process shows only as a closed connection. */
-#ifndef CONSOLE_RESTART_NODE_WATCH_H
-#define CONSOLE_RESTART_NODE_WATCH_H
+#pragma once
 
 #include "console/cluster/config/cluster_context.h"
 #include "console/restart/restart_plan.h"
@@ -38,5 +37,3 @@ void node_watch_free(struct node_watch *w);
 const struct node_observation *node_watch_next(struct node_watch *w);
 /* Clears was_closed and was_refused. */
 void node_watch_forget_closes(struct node_watch *w);
-
-#endif

@@ -4,8 +4,7 @@
  * parses. {host} and {id} become quoted references to environment variables. A command such as ssh
  * may still pass its arguments to another shell or take them as options, so a name with unusual
  * characters is refused as well. */
-#ifndef CONSOLE_RESTART_RESTART_COMMAND_H
-#define CONSOLE_RESTART_RESTART_COMMAND_H
+#pragma once
 
 #include <sys/types.h>
 
@@ -24,5 +23,3 @@ void restart_command_text(const char *command, const struct restart_node *node, 
  * even if the console is killed. The caller reaps *pid, which exits with the command's status. */
 enum err restart_command_start(const char *command, const struct restart_node *node, int lock_fd,
                                pid_t *pid, struct err_text *text);
-
-#endif

@@ -1,6 +1,5 @@
 #include "console/restart/restart_journal.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>

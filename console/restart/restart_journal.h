@@ -3,8 +3,7 @@
  *
  * Two lock files for each cluster are in the same directory. The console holds one for the whole
  * run. The operator's command holds the other, and may outlive the console. */
-#ifndef CONSOLE_RESTART_RESTART_JOURNAL_H
-#define CONSOLE_RESTART_RESTART_JOURNAL_H
+#pragma once
 
 #include "console/actions/journal/journal.h"
 #include "console/restart/restart_plan.h"
@@ -26,5 +25,3 @@ enum err restart_journal_write_node(struct journal *l, const struct restart_node
 /* Fills the zeroed `plan` from the entry's notes. Returns ERR_CORRUPT if they have no plan. */
 enum err restart_journal_read(const struct journal_entry *entry, struct restart_plan *plan,
                               struct err_text *text);
-
-#endif

@@ -1,7 +1,6 @@
 /* The nodes of a rolling restart, their order, and the conditions for stopping one and for moving
  * on to the next. This file does no I/O. */
-#ifndef CONSOLE_RESTART_RESTART_PLAN_H
-#define CONSOLE_RESTART_RESTART_PLAN_H
+#pragma once
 
 #include "console/model/model.h"
 #include "console/model/text_format.h"
@@ -81,5 +80,3 @@ int restart_count_lagging(const struct model *m, int32_t broker);
 const char *restart_node_role(const struct restart_node *node);
 /* Returns the name of a step in the journal and in JSON, such as "evacuating". */
 const char *restart_step_name(enum restart_step step);
-
-#endif

@@ -7,9 +7,7 @@
  * can prove that the process is a new one. */
 #include "console/restart/restart_steps.h"
 
-#include <limits.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>

@@ -1,7 +1,6 @@
 /* The steps of a rolling restart that watch the cluster and the node. Each blocks until its step is
  * complete, and reports progress on stderr. On failure it returns false and sets run->error. */
-#ifndef CONSOLE_RESTART_RESTART_STEPS_H
-#define CONSOLE_RESTART_RESTART_STEPS_H
+#pragma once
 
 #include "console/cluster/config/cluster_context.h"
 #include "console/restart/restart_journal.h"
@@ -32,5 +31,3 @@ bool restart_replace_process(struct restart_run *run, struct restart_node *node)
 bool restart_recover(struct restart_run *run, struct restart_node *node);
 /* Waits until the node is back in its ISRs and the quorum. */
 bool restart_wait_until_rejoined(struct restart_run *run, struct restart_node *node);
-
-#endif

@@ -2,8 +2,6 @@
 
 #include <wchar.h>
 
-#include "console/model/prelude.h"
-
 static const struct key_binding table[] = {
     {INPUT_OPEN, "open", "open the selected row", {KEY_CODE_ENTER, KEY_CODE_RIGHT}, 1},
     {INPUT_BACK,

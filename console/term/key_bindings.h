@@ -2,11 +2,9 @@
  *
  * A key code is a Unicode character, KEY_CTRL(letter) or a KEY_CODE constant. screen.c translates
  * curses input into these codes. */
-#ifndef CONSOLE_TERM_KEY_BINDINGS_H
-#define CONSOLE_TERM_KEY_BINDINGS_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum {
     KEY_CODE_ESCAPE = 27,
@@ -147,5 +145,3 @@ int keys_first(enum input input);
 char *keys_name(int key, char out[16]);
 /* Returns the key code for a name, or 0 if the name is unknown. */
 int keys_parse_name(const char *name);
-
-#endif

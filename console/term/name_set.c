@@ -1,7 +1,5 @@
 #include "console/term/name_set.h"
 
-#include <ctype.h>
-
 enum {
     MAX_WORDS = 16,
     MIN_REST_BYTES = 6,  /* A shorter remainder, such as "v2-0", is not a recognizable name. */

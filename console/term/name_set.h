@@ -4,8 +4,7 @@
  * "prod.eu.shop.cart-viewed.v2". A name therefore first loses the prefix that most of the list
  * shares, then its outer levels and the words that other names share, and only then its middle. A
  * word stays if the name would be ambiguous without it. */
-#ifndef CONSOLE_TERM_NAME_SET_H
-#define CONSOLE_TERM_NAME_SET_H
+#pragma once
 
 #include "console/model/text_format.h"
 
@@ -29,5 +28,3 @@ int name_set_compact_cells(const struct name_set *set, const char *name);
  * the same word. Call it only if some name of the column is too long. Takes time proportional to
  * the size of the set. `name` need not be in the set. */
 char *name_set_fit(const struct name_set *set, const char *name, int cells, char out[TEXT_MAX]);
-
-#endif

@@ -1,6 +1,5 @@
 /* Titled panels and time-series graphs, from which the overview and the detail panes are built. */
-#ifndef CONSOLE_TERM_PANEL_H
-#define CONSOLE_TERM_PANEL_H
+#pragma once
 
 #include "console/model/text_format.h"
 #include "console/term/screen.h"
@@ -35,5 +34,3 @@ struct graph {
 /* Draws a graph with one column for each value, the newest on the right. The last row of `area` is
  * the time axis, which gives the age of the values above its labels. */
 void panel_draw_graph(struct screen *s, struct area area, const struct graph *graph);
-
-#endif

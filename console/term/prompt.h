@@ -1,9 +1,8 @@
 /* The line editor for `:` commands and `/` filters, with readline's keys, history and Tab
  * completion. It does no terminal I/O. */
-#ifndef CONSOLE_TERM_PROMPT_H
-#define CONSOLE_TERM_PROMPT_H
+#pragma once
 
-#include "console/model/prelude.h"
+#include "common/base/prelude.h"
 
 enum { PROMPT_MAX_BYTES = 512, PROMPT_HISTORY_LINES = 50, PROMPT_MAX_CHOICES = 64 };
 
@@ -57,5 +56,3 @@ void prompt_forget(struct prompt *p);
 void prompt_refresh_choices(struct prompt *p);
 /* Adds a copy of a completion, which must be printable. */
 void prompt_offer(struct prompt_choices *choices, const char *item);
-
-#endif

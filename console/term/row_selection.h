@@ -1,8 +1,7 @@
 /* The set of rows that the operator has marked, keyed by row id rather than by position. */
-#ifndef CONSOLE_TERM_ROW_SELECTION_H
-#define CONSOLE_TERM_ROW_SELECTION_H
+#pragma once
 
-#include "console/model/prelude.h"
+#include "common/base/prelude.h"
 
 struct mark;
 
@@ -21,5 +20,3 @@ void row_selection_clear(struct marks *m);
 void row_selection_begin(struct marks *m);
 void row_selection_keep(struct marks *m, const char *name, int64_t number);
 void row_selection_end(struct marks *m);
-
-#endif

@@ -8,8 +8,6 @@
 #include "common/sasl/scram.h"
 
 #include <curses.h>
-#include <errno.h>
-#include <limits.h>
 #include <wchar.h>
 
 #include "console/term/key_bindings.h"

@@ -6,10 +6,8 @@
  *
  * Draw each frame between screen_begin and screen_end; only the changes are sent. Text is truncated
  * at the right edge and must already be sanitized (text_format.h). */
-#ifndef CONSOLE_TERM_SCREEN_H
-#define CONSOLE_TERM_SCREEN_H
+#pragma once
 
-#include "console/model/prelude.h"
 #include "console/term/theme.h"
 
 struct screen;
@@ -92,5 +90,3 @@ void screen_title(struct screen *s, const char *text);
 bool screen_copy(struct screen *s, const char *text);
 /* Forces a full repaint at the next screen_end. */
 void screen_repaint(struct screen *s);
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/term/table.h"
 
-#include "console/model/model.h"
-
 enum { WHEEL_ROWS = 3 };
 
 void table_init(struct table *t, const struct column *columns, int column_count)

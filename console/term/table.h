@@ -2,8 +2,7 @@
  *
  * The cursor follows a row's id rather than its position, so it stays on the same object when rows
  * are added, removed or reordered. If that row disappears, the cursor keeps its position. */
-#ifndef CONSOLE_TERM_TABLE_H
-#define CONSOLE_TERM_TABLE_H
+#pragma once
 
 #include <regex.h>
 
@@ -222,5 +221,3 @@ void layout_columns(struct table *t, int columns);
 /* Records that the content is `cells` wide. The held width grows at once, but shrinks only after
  * the content has been narrower for LAYOUT_HOLD_MS, so that a changing value moves no columns. */
 void layout_hold_width(struct held_width *w, int cells, int64_t now_ms);
-
-#endif

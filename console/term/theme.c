@@ -1,9 +1,5 @@
 #include "console/term/theme.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-
 enum { BLACK, RED, GREEN, YELLOW, BLUE, MAGENTA, CYAN, WHITE };
 enum { NONE = THEME_DEFAULT, SAME = -2 }; /* SAME is the colour of STYLE_NORMAL. */
 enum { B = THEME_BOLD, R = THEME_REVERSE, D = THEME_DIM, U = THEME_UNDERLINE };

@@ -4,10 +4,9 @@
  * meaning on its own: the text, or bold, reverse or underline, conveys the same information under
  * NO_COLOR and on monochrome terminals. The dark theme keeps the terminal's background; the others
  * paint their own, so that they are legible in any terminal. */
-#ifndef CONSOLE_TERM_THEME_H
-#define CONSOLE_TERM_THEME_H
+#pragma once
 
-#include <stdbool.h>
+#include "common/base/prelude.h"
 
 enum style {
     STYLE_NORMAL,
@@ -53,5 +52,3 @@ struct theme_style {
 enum theme_palette { THEME_COLOR, THEME_MONO, THEME_256_COLORS };
 struct theme_style theme_get_style(enum theme_id theme, enum theme_palette palette,
                                    enum style style);
-
-#endif

@@ -9,7 +9,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-#include "console/model/prelude.h"
+#include "common/base/prelude.h"
 
 enum { RESET_SEQUENCE_BYTES = 256, DRAIN_TIMEOUT_MS = 500 };
 

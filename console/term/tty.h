@@ -5,11 +5,9 @@
  * tty_pause and tty_close wait for output, and they give up after 500 ms without progress.
  * tty_close restores the terminal on a normal exit, and a signal handler does so on a fatal signal.
  * Only one tty may exist at a time. */
-#ifndef CONSOLE_TERM_TTY_H
-#define CONSOLE_TERM_TTY_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdio.h>
+#include "common/base/prelude.h"
 
 struct tty;
 
@@ -34,5 +32,3 @@ bool tty_has_xterm_extensions(void);
 void tty_pause(struct tty *t);
 void tty_resume(struct tty *t);
 void tty_close(struct tty *t); /* Accepts NULL. */
-
-#endif

@@ -2,8 +2,7 @@
  *
  * Only `y` confirms an action, and only after the whole preview, including its last row, has been
  * drawn. Keys typed ahead or pasted by mistake therefore cannot confirm an unread preview. */
-#ifndef CONSOLE_UI_ACTION_PANEL_H
-#define CONSOLE_UI_ACTION_PANEL_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 #include "console/term/theme.h"
@@ -62,5 +61,3 @@ void action_panel_mark_drawn(struct action_panel *p, const struct action *a, boo
 /* Handles a key while the panel is open, except at the resume prompt. Returns false if the key
  * closed or hid the panel. */
 bool action_panel_key(struct action_panel *p, struct action *a, int key, int64_t now_ms);
-
-#endif

@@ -1,7 +1,6 @@
 /* The keys and prompt commands of the interactive console, grouped by the file that defines them.
  */
-#ifndef CONSOLE_UI_COMMANDS_H
-#define CONSOLE_UI_COMMANDS_H
+#pragma once
 
 #include "console/ui/ui.h"
 
@@ -66,5 +65,3 @@ void record_commands_search(struct ui *ui, const struct command_call *call);
 void record_commands_produce(struct ui *ui, const struct command_call *call);
 void record_commands_republish(struct ui *ui, const struct command_call *call);
 void record_commands_confirm(struct ui *ui, const struct command_call *call);
-
-#endif

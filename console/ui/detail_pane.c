@@ -1,6 +1,4 @@
 /* The pane below a table, which shows the details of the selected row. */
-#include <ctype.h>
-
 #include "console/model/lag_history.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"

@@ -1,4 +1,3 @@
-
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/details.h"

@@ -1,7 +1,4 @@
 /* Sorting, and the picker that lists every column with a letter that sorts by it. */
-#include <ctype.h>
-#include <strings.h>
-
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
 

@@ -4,7 +4,6 @@
 
 #include "console/term/panel.h"
 #include "console/model/freshness.h"
-#include "console/model/text_format.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
 #include "console/ui/views/short_names.h"

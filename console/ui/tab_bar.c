@@ -1,6 +1,5 @@
 /* The tab bar, which names the top-level screens and their keys. */
 
-#include "console/term/screen.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
 #include "console/model/transactions.h"

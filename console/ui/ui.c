@@ -1,8 +1,5 @@
 #include "console/ui/ui.h"
 
-#include <stdarg.h>
-
-#include "console/model/causes.h"
 #include "console/ui/commands.h"
 #include "console/ui/ui_internal.h"
 

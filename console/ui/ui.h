@@ -3,15 +3,11 @@
  *
  * The application sets `now_ms` before each call. Afterwards it acts on the output fields, such as
  * `quit`, `refresh`, `paused`, `interval_ms` and the state of `action`. */
-#ifndef CONSOLE_UI_UI_H
-#define CONSOLE_UI_UI_H
+#pragma once
 
 #include "console/ui/action_panel.h"
 #include "console/model/command.h"
-#include "console/model/model.h"
-#include "console/term/key_bindings.h"
 #include "console/term/prompt.h"
-#include "console/term/theme.h"
 #include "console/ui/views/view.h"
 
 struct screen;
@@ -156,5 +152,3 @@ size_t ui_visible_rows(const struct ui *ui, int screen_rows_count, size_t *first
 /* Short forms of ui_set_message() for its two usual styles. */
 #define UI_INFORM(ui, ...) ui_set_message(ui, STYLE_NORMAL, __VA_ARGS__)
 #define UI_WARN(ui, ...)   ui_set_message(ui, STYLE_WARNING, __VA_ARGS__)
-
-#endif

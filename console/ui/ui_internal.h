@@ -1,6 +1,5 @@
 /* Functions shared by the files of the ui module. */
-#ifndef CONSOLE_UI_UI_INTERNAL_H
-#define CONSOLE_UI_UI_INTERNAL_H
+#pragma once
 
 #include "console/ui/ui.h"
 
@@ -79,5 +78,3 @@ int action_panel_draw(struct ui *ui, struct screen *s, int top);
 
 /* Sets the refresh interval, clamped to [UI_MIN_INTERVAL_MS, UI_MAX_INTERVAL_MS]. */
 void ui_set_interval(struct ui *ui, int64_t interval_ms);
-
-#endif

@@ -3,8 +3,7 @@
  *
  * A set of partitions is a bit mask. Bits 0 to 7 belong to "orders", and bits 8 to 15 to any other
  * topic. Functions return Kafka error codes unless stated. */
-#ifndef TESTS_BROKER_CONSUMER_GROUP_FIXTURE_H
-#define TESTS_BROKER_CONSUMER_GROUP_FIXTURE_H
+#pragma once
 
 #include "tests/broker/single_broker_fixture.h"
 
@@ -70,5 +69,3 @@ void hide(struct group_fixture *f, int8_t type, const char *name);
 int64_t fetch_offset(struct group_fixture *f, const char *id, int32_t epoch);
 /* Lists the partitions of "orders" in the mask, and returns their number. */
 int32_t list_partitions(struct group_fixture *f, int mask, int32_t **partitions);
-
-#endif

@@ -1,8 +1,7 @@
 /* Test fixture: a real broker (node 1) in a KRaft quorum with two fake voters (nodes 2 and 3). The
  * fake voters respond to ApiVersions, drop Raft requests, and record other requests so that the
  * test can respond. Election timeouts never expire; the test chooses the leader. */
-#ifndef TESTS_BROKER_FAKE_VOTERS_H
-#define TESTS_BROKER_FAKE_VOTERS_H
+#pragma once
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -84,5 +83,3 @@ void fake_voters_respond(struct recorded_request *request, const void *response)
 /* Allocate a response or request for API `key` in the fixture's arena, with default values. */
 void *fake_voters_response(struct fake_voters *t, int16_t key);
 void *fake_voters_request(struct fake_voters *t, int16_t key);
-
-#endif

@@ -1,8 +1,7 @@
 /* Generates a request for any API from its schema, and sends it to a broker that has topics, groups
  * and transactions. A field's name selects a value that refers to those objects, so most requests
  * succeed. A new API needs code here only if its success depends on a field with a new name. */
-#ifndef TESTS_BROKER_GENERATED_REQUESTS_H
-#define TESTS_BROKER_GENERATED_REQUESTS_H
+#pragma once
 
 #include "common/wire/codec_table.h"
 #include "tests/broker/single_broker_fixture.h"
@@ -80,5 +79,3 @@ void populated_broker_deny_all(struct populated_broker *b, enum route route);
  * not decode. */
 void *populated_broker_call(struct populated_broker *b, const struct recipe *recipe,
                             const void *request, int64_t wait_ms, struct arena *arena);
-
-#endif

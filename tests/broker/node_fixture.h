@@ -1,6 +1,5 @@
 /* Test fixture: simulated nodes with any ids and roles, which a test adds one at a time. */
-#ifndef TESTS_BROKER_NODE_FIXTURE_H
-#define TESTS_BROKER_NODE_FIXTURE_H
+#pragma once
 
 #include "tests/broker/single_broker_fixture.h"
 
@@ -30,5 +29,3 @@ void nodes_start(struct one_broker *b);
 void nodes_kill(struct one_broker *b);
 /* Runs until the node is ready or has stopped, and returns true if it is ready. */
 bool nodes_await(struct one_broker *b);
-
-#endif

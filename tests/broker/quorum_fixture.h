@@ -4,8 +4,7 @@
  *   - A node's metadata has every acknowledged change up to its offset, even across crashes.
  *   - A running node's high watermark never decreases, and its log is never truncated below it.
  *   - A leader advances its high watermark only to an offset that a majority has fsynced. */
-#ifndef TESTS_BROKER_QUORUM_FIXTURE_H
-#define TESTS_BROKER_QUORUM_FIXTURE_H
+#pragma once
 
 #include "broker/quorum/quorum_internal.h"
 #include "tests/broker/node_fixture.h"
@@ -115,5 +114,3 @@ struct voter_change *cluster_remove_voter(struct member *leader, int32_t id,
 int16_t cluster_await_change(struct cluster *cluster, struct voter_change *change, int64_t for_ms);
 /* Returns true if the leader's voter set contains the member with its current directory ID. */
 bool cluster_is_voter(const struct member *leader, const struct member *member);
-
-#endif

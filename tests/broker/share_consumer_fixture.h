@@ -1,8 +1,7 @@
 /* Test fixture: share consumers of the group "g" on a simulated cluster, which read t-0. They use
  * the partition leader without joining the group. Results are text: an error name, "", or acquired
  * ranges with their delivery counts, such as "0-9x1 12-12x2". */
-#ifndef TESTS_BROKER_SHARE_CONSUMER_FIXTURE_H
-#define TESTS_BROKER_SHARE_CONSUMER_FIXTURE_H
+#pragma once
 
 #include "broker/share/share.h"
 #include "tests/broker/transaction_fixture.h"
@@ -59,5 +58,3 @@ const char *fetch(struct share_consumer *c);
 const char *acknowledge(struct share_consumer *c, const char *acknowledgements);
 
 #define EXPECT(actual, expected) assert_string_equal(actual, expected)
-
-#endif

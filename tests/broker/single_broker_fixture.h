@@ -1,6 +1,5 @@
 /* Test fixture: a real broker on a simulated host, and raw Kafka protocol connections to it. */
-#ifndef TESTS_BROKER_SINGLE_BROKER_FIXTURE_H
-#define TESTS_BROKER_SINGLE_BROKER_FIXTURE_H
+#pragma once
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -113,5 +112,3 @@ void test_legacy_alter_configs(void **state);
 void test_configs_of_loggers(void **state);
 void test_configs_are_listed(void **state);
 void test_configs_of_new_topics(void **state);
-
-#endif

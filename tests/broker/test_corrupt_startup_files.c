@@ -120,12 +120,6 @@ static void check_serves(struct one_broker *b)
     arena_free(&arena);
 }
 
-static bool ends_with(const char *text, const char *tail)
-{
-    size_t length = strlen(text);
-    return length >= strlen(tail) && strcmp(text + length - strlen(tail), tail) == 0;
-}
-
 /* Returns true for the metadata log's files and the log directory's top-level files. The log
  * module's tests cover the files of data partitions. */
 static bool should_corrupt(const char *path)

@@ -1,8 +1,7 @@
 /* Test fixture: a simulated cluster of combined broker and controller nodes with ids 1 to 3. Each
  * has the log directories /data/a, which holds the metadata log, and /data/b. Functions that take a
  * topic operate on its partition 0. */
-#ifndef TESTS_BROKER_THREE_BROKER_FIXTURE_H
-#define TESTS_BROKER_THREE_BROKER_FIXTURE_H
+#pragma once
 
 #include "tests/broker/single_broker_fixture.h"
 
@@ -103,5 +102,3 @@ int32_t brokers_active_controller(struct three_brokers *t);
 /* Removes all files but partition.metadata from a segment's directory. The log then does not open.
  */
 void brokers_empty_partition(struct three_brokers *t, int32_t id, const char *segment_path);
-
-#endif

@@ -1,7 +1,6 @@
 /* Test fixture: the cluster of three_broker_fixture.h with tiered storage on the simulated object
  * store. The brokers look for work every 500 ms. */
-#ifndef TESTS_BROKER_TIERED_FIXTURE_H
-#define TESTS_BROKER_TIERED_FIXTURE_H
+#pragma once
 
 #include "tests/broker/three_broker_fixture.h"
 #include "tests/sim/env/sim_object_store.h"
@@ -29,5 +28,3 @@ void tiered_set_outage(struct three_brokers *t, bool is_down);
 /* Returns the key of the first object whose key contains `part` and ends with `suffix`, or NULL.
  * The key is valid until the next event. */
 const char *tiered_find_object(struct three_brokers *t, const char *part, const char *suffix);
-
-#endif

@@ -1,7 +1,6 @@
 /* Test fixture: a producer with transactional ID "x" on a simulated cluster. It writes to t-0, and
  * commits offsets of t-0 for group "g". Functions return Kafka error codes unless stated. */
-#ifndef TESTS_BROKER_TRANSACTION_FIXTURE_H
-#define TESTS_BROKER_TRANSACTION_FIXTURE_H
+#pragma once
 
 #include "tests/broker/three_broker_fixture.h"
 
@@ -45,5 +44,3 @@ const char *txn_state(struct txn_fixture *f);
 const struct fetch_response_partition *fetch_committed(struct txn_fixture *f, int64_t offset);
 /* Returns the result of ListOffsets with read_committed. */
 int64_t list_committed(struct txn_fixture *f, int64_t timestamp);
-
-#endif

@@ -3,8 +3,7 @@
  *
  * The file holds records of {int32 size, uint32 crc32c, bytes}; a torn tail is truncated at
  * startup. Frames that arrive during a write are batched into the next one (group commit). */
-#ifndef TESTS_REAL_AND_SIMULATED_IO_ECHO_SERVER_H
-#define TESTS_REAL_AND_SIMULATED_IO_ECHO_SERVER_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -50,5 +49,3 @@ void echo_client_stop(struct echo_client *client);
 /* echo_frame generates the contents of frame n and returns its size, at most ECHO_FRAME_MAX. */
 enum { ECHO_FRAME_MAX = 9000 };
 size_t echo_frame(uint32_t n, uint8_t to[ECHO_FRAME_MAX]);
-
-#endif

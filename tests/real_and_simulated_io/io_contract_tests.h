@@ -2,8 +2,7 @@
  *
  * Each implementation supplies a factory, and suite_run creates a fresh fixture per test. Tests
  * wait for conditions with a generous timeout instead of assuming how long an operation takes. */
-#ifndef TESTS_REAL_AND_SIMULATED_IO_IO_CONTRACT_TESTS_H
-#define TESTS_REAL_AND_SIMULATED_IO_IO_CONTRACT_TESTS_H
+#pragma once
 
 #include "broker/env/offload.h"
 
@@ -26,5 +25,3 @@ struct env_factory {
 
 /* Runs every contract test against one implementation. Returns the number of failures. */
 int suite_run(const struct env_factory *factory);
-
-#endif

@@ -1,6 +1,5 @@
 /* Helpers for the tests that run against both the real and the simulated I/O layer. */
-#ifndef TESTS_REAL_AND_SIMULATED_IO_IO_CONTRACT_TESTS_INTERNAL_H
-#define TESTS_REAL_AND_SIMULATED_IO_IO_CONTRACT_TESTS_INTERNAL_H
+#pragma once
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -73,5 +72,3 @@ void suite_run_job(struct env_fixture *w, void (*body)(struct suite_job *job, st
                    void *ctx);
 /* Returns the path of `name` in the test directory, valid until the next call for this job. */
 const char *suite_path(struct suite_job *job, const char *name);
-
-#endif

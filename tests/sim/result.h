@@ -1,6 +1,5 @@
 /* The pass or fail status of a simulation run. Only the first invariant violation is kept. */
-#ifndef TESTS_SIM_RESULT_H
-#define TESTS_SIM_RESULT_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -11,5 +10,3 @@ struct run_status {
 
 void report_violation(struct run_status *status, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
-
-#endif

@@ -5,8 +5,7 @@
  * and everything must finish within a virtual time limit: all records are acknowledged, every
  * partition is reread from offset 0, the consumer group is stable and has committed the end
  * offsets, and metadata shows the expected topics. */
-#ifndef TESTS_SIM_SIMULATION_H
-#define TESTS_SIM_SIMULATION_H
+#pragma once
 
 #include "broker/server/broker.h"
 #include "tests/sim/workloads/client.h"
@@ -436,5 +435,3 @@ static inline bool faults_explain_loss(const struct simulation *run, int tracked
 /* Returns true if faults must spare this server, because a broker whose disks were wiped still has
  * to replicate its data. Pass NULL for a fault that affects several servers. */
 bool faults_is_protected(struct simulation *run, const struct server *server);
-
-#endif

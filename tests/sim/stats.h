@@ -1,6 +1,5 @@
 /* Fault kinds, cluster phases and the counters that are summed over all seeds for the summary. */
-#ifndef TESTS_SIM_STATS_H
-#define TESTS_SIM_STATS_H
+#pragma once
 
 #include <stdint.h>
 
@@ -178,5 +177,3 @@ struct run_stats {
     uint64_t faults[FAULTS];
     uint64_t faults_by_phase[FAULTS][PHASES];
 };
-
-#endif

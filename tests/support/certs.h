@@ -1,6 +1,5 @@
 /* Generates test certificates, and runs a TLS echo server for one connection on its own thread. */
-#ifndef TESTS_SUPPORT_CERTS_H
-#define TESTS_SUPPORT_CERTS_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -36,5 +35,3 @@ uint16_t tls_server_port(const struct tls_server *s);
 /* Waits for the connection to end and frees the server. Returns true if the client sent
  * close_notify. */
 bool tls_server_end(struct tls_server *s);
-
-#endif

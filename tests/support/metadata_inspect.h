@@ -1,6 +1,5 @@
 /* Gives tests read access to internals of the metadata image and the controller. */
-#ifndef TESTS_SUPPORT_METADATA_INSPECT_H
-#define TESTS_SUPPORT_METADATA_INSPECT_H
+#pragma once
 
 #include "broker/metadata/image.h"
 
@@ -15,5 +14,3 @@ bool image_delta_empty(const struct image_delta *delta);
 /* Returns the epoch in which the controller is active, or -1 if it is inactive. */
 int32_t controller_epoch(const struct controller *controller);
 const struct image *controller_committed_image(const struct controller *controller);
-
-#endif

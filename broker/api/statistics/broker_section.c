@@ -1,6 +1,4 @@
 /* The broker section of DescribeStatistics: version, traffic, latencies and log directories. */
-#include <string.h>
-
 #include "broker/api/statistics/sections.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/dir/dir_statistics.h"

@@ -1,12 +1,9 @@
 /* Private to DescribeStatistics: the state of a request, and the functions of each section. To add
  * a section, add its bit to common/wire/statistics.h and a row to describe_statistics.c. */
-#ifndef BROKER_API_STATISTICS_SECTIONS_H
-#define BROKER_API_STATISTICS_SECTIONS_H
+#pragma once
 
 #include "broker/api/handlers.h"
 #include "broker/coordinator/group/group_statistics.h"
-#include "broker/tier/tier.h"
-#include "common/wire/statistics.h"
 
 /* The content of the opaque cursor. */
 struct statistics_cursor {
@@ -43,5 +40,3 @@ void statistics_begin_clients(struct statistics_call *call);
 int64_t statistics_failing_since_ms(const struct api_context *api, struct tier_failure failure);
 struct wire_str statistics_failure_message(struct statistics_call *call,
                                            struct tier_failure failure);
-
-#endif

@@ -1,6 +1,5 @@
 /* The state that DescribeStatistics keeps between requests. None of it belongs to one client. */
-#ifndef BROKER_API_STATISTICS_STATISTICS_H
-#define BROKER_API_STATISTICS_STATISTICS_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
@@ -44,5 +43,3 @@ void api_statistics_apply(struct api_context *api, const struct image_delta *del
 void api_statistics_record_pauses(struct api_context *api);
 /* Cancels the timer. Call this after closing all connections. */
 void api_statistics_stop(struct api_context *api);
-
-#endif

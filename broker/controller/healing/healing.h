@@ -4,8 +4,7 @@
  * Everything that must survive a failover is a row of the metadata (metadata/stored_tables.h).
  * Requests only write rows, and a loop compares the rows with the cluster. Event-loop thread only.
  */
-#ifndef BROKER_CONTROLLER_HEALING_HEALING_H
-#define BROKER_CONTROLLER_HEALING_HEALING_H
+#pragma once
 
 #include "broker/controller/controller.h"
 #include "broker/metadata/record_serde.h"
@@ -40,5 +39,3 @@ void describe_self_healing_reject(struct api_call *call, int16_t error, const ch
 void alter_self_healing_handle(struct controller *controller, struct api_call *call,
                                struct record_list *records);
 void alter_self_healing_reject(struct api_call *call, int16_t error, const char *message);
-
-#endif

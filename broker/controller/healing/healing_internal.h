@@ -1,12 +1,5 @@
 /* State shared by the files of self-healing. Each file calls only those declared before it. */
-#ifndef BROKER_CONTROLLER_HEALING_HEALING_INTERNAL_H
-#define BROKER_CONTROLLER_HEALING_HEALING_INTERNAL_H
-
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
+#pragma once
 
 #include "broker/config/self_healing_config.h"
 #include "broker/controller/controller_internal.h"
@@ -336,5 +329,3 @@ void moves_free(struct healing *healing);
 
 /* Brings everything in `healing` up to date with the controller's image. Adds no records. */
 void healing_observe(struct healing *healing);
-
-#endif

@@ -1,10 +1,6 @@
 /* The classic group type: its lifetime, and the rules that it sets for committed offsets. */
 #include "broker/coordinator/group/classic_group.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-
 /* In the order of the enum. No request sees a dead group. */
 static const char *const state_names[] = {"Empty", "PreparingRebalance", "CompletingRebalance",
                                           "Stable", NULL};

@@ -2,8 +2,7 @@
  *
  * As in Kafka, a rebalance changes the group in memory, and only its result is written to the log.
  */
-#ifndef BROKER_COORDINATOR_GROUP_CLASSIC_GROUP_H
-#define BROKER_COORDINATOR_GROUP_CLASSIC_GROUP_H
+#pragma once
 
 #include "broker/coordinator/group/group_internal.h"
 
@@ -166,5 +165,3 @@ void group_set_state(struct classic_group *group, enum group_state state);
  * context for `done` and is freed afterwards. */
 void group_store_state(struct classic_group *group, void (*done)(struct group_write *, int16_t),
                        void *extra);
-
-#endif

@@ -10,13 +10,8 @@
  * its session expires.
  *
  * Source: Kafka's GroupMetadataManager; KIP-345, KIP-394. */
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/base/utf8.h"
 
 enum { PROTOCOLS_MAX = 64, ALL_ABSENT_MIN_MS = 1000, WARNING_INTERVAL_MS = 10000 };

@@ -1,10 +1,6 @@
 /* LeaveGroup and member removal. From version 3, a request can remove several members (KIP-345). */
-#include <string.h>
-
 #include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { EXTRA_MEMBERS_MAX = 1000 };
 

@@ -1,9 +1,5 @@
 /* Members of classic groups: lookup, session timeouts and protocol selection. */
-#include <string.h>
-
 #include "broker/coordinator/group/classic_group.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 static void charge_group(struct classic_group *group, int64_t bytes)
 {

@@ -1,6 +1,5 @@
 /* Writes and replays the GroupMetadata record of a classic group. */
 #include "broker/coordinator/group/classic_group.h"
-#include "common/base/assert.h"
 
 enum { GROUP_VALUE_VERSION = 3 };
 

@@ -4,12 +4,8 @@
  * The group then becomes Stable and each member receives its assignment.
  *
  * Failure modes: if the write fails, all waiting members get the error and the group rebalances. */
-#include <string.h>
-
 #include "broker/coordinator/group/consumer/migration.h"
 #include "broker/coordinator/group/classic_group.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum { EXTRA_ASSIGNMENTS_MAX = 1000 };
 

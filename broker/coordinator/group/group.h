@@ -6,11 +6,7 @@
  * Source: the classic rebalance protocol (KIP-62, 345, 394, 429, 559, 800, 814), the consumer
  * protocol (KIP-848), share groups (KIP-932), streams groups (KIP-1071), offset expiry (KIP-211),
  * RequireStable (KIP-447), listing and deleting groups (KIP-222, 229, 518, 848). */
-#ifndef BROKER_COORDINATOR_GROUP_GROUP_H
-#define BROKER_COORDINATOR_GROUP_GROUP_H
-
-#include <stdbool.h>
-#include <stdint.h>
+#pragma once
 
 #include "broker/config/group_config.h"
 #include "broker/coordinator/runtime/coordinator.h"
@@ -93,5 +89,3 @@ void groups_set_image(struct groups *groups, const struct image *image,
 /* Handles a group or offset request. `done` runs once, possibly before this function returns. All
  * errors are reported as Kafka error codes in the response. */
 void groups_submit(struct groups *groups, struct coordinator_call *call);
-
-#endif

@@ -4,7 +4,6 @@
 #include "broker/coordinator/group/group_statistics.h"
 #include "broker/coordinator/group/share/share_group.h"
 #include "broker/coordinator/group/streams/streams_group.h"
-#include "common/base/assert.h"
 
 const struct group_type *const group_types[] = {&classic_group_type, &consumer_protocol.type,
                                                 &share_protocol.type, &streams_protocol.type, NULL};

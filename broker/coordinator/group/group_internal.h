@@ -3,8 +3,7 @@
  * A shard holds the groups of one __consumer_offsets partition (Kafka's GroupCoordinatorShard). A
  * group has committed offsets, and a membership whose form depends on the group's type. The offsets
  * are kept when the type changes. */
-#ifndef BROKER_COORDINATOR_GROUP_GROUP_INTERNAL_H
-#define BROKER_COORDINATOR_GROUP_GROUP_INTERNAL_H
+#pragma once
 
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/group/offset_store.h"
@@ -323,5 +322,3 @@ void group_offset_fetch(struct groups *service, struct coordinator_call *call);
 void group_list(struct groups *service, struct coordinator_call *call);
 void group_describe(struct groups *service, struct coordinator_call *call);
 void group_delete(struct groups *service, struct coordinator_call *call);
-
-#endif

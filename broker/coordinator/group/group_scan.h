@@ -1,8 +1,7 @@
 /* Iterates over the loaded groups and their committed offsets, for metrics. Anything may be created
  * or deleted between two steps, and no group or offset is visited twice. Only one scan can be in
  * progress; it may be abandoned at any time. */
-#ifndef BROKER_COORDINATOR_GROUP_GROUP_SCAN_H
-#define BROKER_COORDINATOR_GROUP_GROUP_SCAN_H
+#pragma once
 
 #include "broker/coordinator/group/group.h"
 
@@ -27,5 +26,3 @@ struct group_scan {
 };
 
 enum group_scan_step group_scan_next(struct groups *groups, struct group_scan *scan);
-
-#endif

@@ -1,10 +1,7 @@
 #include "broker/coordinator/group/group_statistics.h"
 
-#include <string.h>
-
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
-#include "common/base/assert.h"
 
 enum { OFFSETS_PER_STEP = 128 };
 

@@ -2,8 +2,7 @@
  *
  * Deletions are remembered up to a limit. A reader that has missed a forgotten one, or the loading
  * or unloading of a shard, gets a full listing instead. */
-#ifndef BROKER_COORDINATOR_GROUP_GROUP_STATISTICS_H
-#define BROKER_COORDINATOR_GROUP_GROUP_STATISTICS_H
+#pragma once
 
 #include "broker/coordinator/group/group.h"
 #include "broker/metrics/change_table.h"
@@ -42,5 +41,3 @@ bool group_reader_step(struct group_reader *reader);
 
 /* Makes every reader's next pass a full listing. */
 void groups_invalidate_changes(struct groups *groups);
-
-#endif

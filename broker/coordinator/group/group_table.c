@@ -1,6 +1,5 @@
 /* The groups of a shard, and the type of those that have no membership. */
 #include "broker/coordinator/group/group_internal.h"
-#include "common/base/assert.h"
 
 static struct group_summary summarize_simple(const struct group *group)
 {

@@ -1,6 +1,5 @@
 /* The committed offsets of deleted topics that may be undeleted. */
-#ifndef BROKER_COORDINATOR_GROUP_HELD_OFFSETS_H
-#define BROKER_COORDINATOR_GROUP_HELD_OFFSETS_H
+#pragma once
 
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/metadata/held_topics.h"
@@ -18,5 +17,3 @@ void held_offsets_save(struct coordinator_batch *batch, const struct group *grou
                        const struct committed_offset *offset);
 /* Moves the offsets of undeleted topics back. Returns false until that is committed. */
 bool held_offsets_restore(struct group *group);
-
-#endif

@@ -1,7 +1,5 @@
 /* Deletes committed offsets: for OffsetDelete, with their group or topic, and on expiry (KIP-211).
  */
-#include <string.h>
-
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/held_offsets.h"
 #include "broker/coordinator/runtime/coordinator_audit.h"

@@ -1,9 +1,5 @@
 #include "broker/coordinator/group/offset_store.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-
 struct open_txn {
     int64_t producer_id;
     struct list commits; /* In log order. */

@@ -7,8 +7,7 @@
  * Sorted arrays take the place of hash tables, so an offset without metadata costs about 110 bytes.
  *
  * Source: KIP-98, KIP-447; Kafka's OffsetMetadataManager. */
-#ifndef BROKER_COORDINATOR_GROUP_OFFSET_STORE_H
-#define BROKER_COORDINATOR_GROUP_OFFSET_STORE_H
+#pragma once
 
 #include "broker/coordinator/runtime/charge.h"
 #include "broker/metrics/change_table.h"
@@ -105,5 +104,3 @@ void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_i
 void pending_offsets_advance(struct pending_offsets *pending, int64_t high_watermark);
 /* Frees `pending`, after the offsets of all its groups have been freed. */
 void pending_offsets_free(struct pending_offsets *pending);
-
-#endif

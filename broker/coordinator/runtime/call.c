@@ -1,8 +1,5 @@
 /* Delays and completes the responses to coordinator requests. */
-#include <string.h>
-
 #include "broker/coordinator/runtime/runtime_internal.h"
-#include "common/base/str.h"
 #include "common/wire/messages.h"
 
 struct call_wait {

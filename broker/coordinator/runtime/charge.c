@@ -1,9 +1,5 @@
 #include "broker/coordinator/runtime/charge.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-
 static enum memory_use use_of(const struct coordinator_charge *charge)
 {
     return (enum memory_use)charge->owned.use;

@@ -3,8 +3,7 @@
  * A charge covers one part of the state, such as a group's offsets. Replay keeps its size up to
  * date and never fails. A new charge belongs to the account of the batch that is being replayed,
  * and loaded state has no owner. A handler calls coordinator_admit before it adds to the state. */
-#ifndef BROKER_COORDINATOR_RUNTIME_CHARGE_H
-#define BROKER_COORDINATOR_RUNTIME_CHARGE_H
+#pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
 
@@ -45,5 +44,3 @@ int64_t coordinator_string_bytes(const char *text);
 /* The memory of a hash table apart from its items, and of one item of `size` bytes. */
 int64_t coordinator_table_bytes(const void *head);
 int64_t coordinator_item_bytes(size_t size);
-
-#endif

@@ -11,8 +11,7 @@
  * discarding the shard. A write that times out therefore stays in effect.
  *
  * Errors of type int16_t are Kafka error codes. Source: Kafka's CoordinatorRuntime. */
-#ifndef BROKER_COORDINATOR_RUNTIME_COORDINATOR_H
-#define BROKER_COORDINATOR_RUNTIME_COORDINATOR_H
+#pragma once
 
 #include "broker/env/scheduler.h"
 #include "broker/memory/account.h"
@@ -319,5 +318,3 @@ char *coordinator_strdup(struct wire_str text);
      &(array).items[(array).count++])
 void *coordinator_grow_items(struct arena *arena, void *items, size_t count, size_t *capacity,
                              size_t item_bytes);
-
-#endif

@@ -1,7 +1,6 @@
 #include "broker/coordinator/runtime/coordinator_audit.h"
 
 #include "broker/coordinator/runtime/runtime_internal.h"
-#include "common/base/mem.h"
 
 struct audit_wait {
     struct coordinator_wait wait;

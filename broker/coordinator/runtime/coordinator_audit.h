@@ -1,6 +1,5 @@
 /* Writes the audit lines (broker/env/audit.h) of a change to a shard. */
-#ifndef BROKER_COORDINATOR_RUNTIME_COORDINATOR_AUDIT_H
-#define BROKER_COORDINATOR_RUNTIME_COORDINATOR_AUDIT_H
+#pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/env/audit.h"
@@ -14,5 +13,3 @@ int64_t coordinator_end_offset(const struct coordinator_shard *shard);
  * even if the client disconnects, or as unconfirmed after a failure. Leaves `batch` empty. */
 void coordinator_audit(struct coordinator_shard *shard, struct audit_batch *batch,
                        int64_t start_offset, int16_t error);
-
-#endif

@@ -1,8 +1,6 @@
 /* A match is a series of short jobs, so that it shares the workers with other clients' jobs. */
 #include "broker/coordinator/runtime/pattern_match.h"
 
-#include <stdio.h>
-
 #include "common/regex/regex.h"
 
 enum {

@@ -3,8 +3,7 @@
  * The caller adds only names that the client may see. Otherwise the duration of the match would
  * tell the client something about the others. A pattern that exceeds its CPU time is remembered for
  * its principal, and is then rejected without any work. */
-#ifndef BROKER_COORDINATOR_RUNTIME_PATTERN_MATCH_H
-#define BROKER_COORDINATOR_RUNTIME_PATTERN_MATCH_H
+#pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
 #include "common/base/logger_limit.h"
@@ -59,5 +58,3 @@ void pattern_match_start(struct pattern_matcher *matcher, struct coordinator_cal
                          struct pattern_match *match,
                          void (*done)(struct coordinator_call *call,
                                       const struct pattern_match *match));
-
-#endif

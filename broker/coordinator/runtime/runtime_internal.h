@@ -1,9 +1,7 @@
 /* Private declarations of the coordinator runtime. */
-#ifndef BROKER_COORDINATOR_RUNTIME_RUNTIME_INTERNAL_H
-#define BROKER_COORDINATOR_RUNTIME_RUNTIME_INTERNAL_H
+#pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
-#include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
 void shard_load_start(struct coordinator_shard *shard);
@@ -14,5 +12,3 @@ int64_t shard_replay_batch(struct coordinator_shard *shard, const uint8_t *data,
                            int64_t first_offset);
 void shard_interrupt_scans(struct coordinator_shard *shard);
 void shard_fail_waits(struct coordinator_shard *shard, int16_t error);
-
-#endif

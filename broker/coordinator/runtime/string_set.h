@@ -1,6 +1,5 @@
 /* A set of names, which are not copied. */
-#ifndef BROKER_COORDINATOR_RUNTIME_STRING_SET_H
-#define BROKER_COORDINATOR_RUNTIME_STRING_SET_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -14,5 +13,3 @@ struct string_set {
 bool string_set_add(struct string_set *set, struct wire_str name);
 bool string_set_contains(const struct string_set *set, struct wire_str name);
 void string_set_free(struct string_set *set);
-
-#endif

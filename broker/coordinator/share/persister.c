@@ -4,7 +4,6 @@
 #include "broker/coordinator/share/state_batches.h"
 #include "broker/coordinator/share/state_messages.h"
 #include "broker/rpc/batch.h"
-#include "common/base/assert.h"
 #include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"

@@ -9,8 +9,7 @@
  * coordinator is unknown, unreachable, loading or has moved, until the call's timeout.
  *
  * Source: KIP-932; Kafka's Persister and PersisterStateManager. */
-#ifndef BROKER_COORDINATOR_SHARE_PERSISTER_H
-#define BROKER_COORDINATOR_SHARE_PERSISTER_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -103,5 +102,3 @@ struct persister *persister_new(struct env *env, const struct image *image,
 void persister_free(struct persister *persister);
 /* Returns how many operations on a partition have timed out. */
 int64_t persister_timeout_count(const struct persister *persister);
-
-#endif

@@ -1,8 +1,4 @@
 /* The share coordinator's state machine, and the keys that select its partitions. */
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/coordinator/share/share_internal.h"
 
 enum { WARNING_INTERVAL_MS = 10000 };

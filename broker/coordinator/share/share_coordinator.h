@@ -7,8 +7,7 @@
  * snapshot.
  *
  * Source: KIP-932; Kafka's ShareCoordinatorService and ShareCoordinatorShard. */
-#ifndef BROKER_COORDINATOR_SHARE_SHARE_COORDINATOR_H
-#define BROKER_COORDINATOR_SHARE_SHARE_COORDINATOR_H
+#pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/metadata/image.h"
@@ -62,5 +61,3 @@ struct share_coordinator_metrics share_coordinator_metrics(const struct share_co
  * returns. Only one scan can be in progress; it may be abandoned at any time. */
 bool share_coordinator_scan(struct share_coordinator *service, int32_t *next_shard,
                             struct wire_str *group_id, const struct share_state **state);
-
-#endif

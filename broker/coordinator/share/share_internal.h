@@ -1,11 +1,9 @@
 /* The state of the share coordinator, which its source files share. */
-#ifndef BROKER_COORDINATOR_SHARE_SHARE_INTERNAL_H
-#define BROKER_COORDINATOR_SHARE_SHARE_INTERNAL_H
+#pragma once
 
 #include "broker/coordinator/runtime/charge.h"
 #include "broker/coordinator/share/share_coordinator.h"
 #include "broker/coordinator/share/state_batches.h"
-#include "common/base/assert.h"
 #include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
 
@@ -89,5 +87,3 @@ int16_t share_shard_append(struct coordinator_batch *batch);
 void sweep_start_timers(struct coordinator_shard *base);
 /* Starts a sweep, or another one after the one that is running. */
 void sweep_request(struct share_shard *shard, unsigned purpose);
-
-#endif

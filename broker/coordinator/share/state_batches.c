@@ -1,8 +1,5 @@
 #include "broker/coordinator/share/state_batches.h"
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 /* The batches that remain of an ordered list without overlaps. */
 struct cursor {
     const struct share_state_batch *items;

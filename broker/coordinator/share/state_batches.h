@@ -1,6 +1,5 @@
 /* Merges lists of state batches. Source: Kafka's PersisterStateBatchCombiner. */
-#ifndef BROKER_COORDINATOR_SHARE_STATE_BATCHES_H
-#define BROKER_COORDINATOR_SHARE_STATE_BATCHES_H
+#pragma once
 
 #include "broker/coordinator/share/persister.h"
 
@@ -18,5 +17,3 @@ struct state_batches {
 struct state_batches state_batches_merge(struct state_batches stored,
                                          const struct share_state_batch *added, int32_t count,
                                          int64_t start_offset);
-
-#endif

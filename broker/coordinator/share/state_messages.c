@@ -1,7 +1,5 @@
 #include "broker/coordinator/share/state_messages.h"
 
-#include <string.h>
-
 #include "common/wire/messages.h"
 
 /* Each schema declares its own struct for a state batch. */

@@ -1,7 +1,6 @@
 /* Converts between struct share_state and the messages that hold parts of it. The five APIs and the
  * two record types all use the same field names, so one conversion serves them all. */
-#ifndef BROKER_COORDINATOR_SHARE_STATE_MESSAGES_H
-#define BROKER_COORDINATOR_SHARE_STATE_MESSAGES_H
+#pragma once
 
 #include "broker/coordinator/share/persister.h"
 #include "common/wire/reflection.h"
@@ -20,5 +19,3 @@ struct uuid *state_message_topic_id(struct wire_value topic);
 struct wire_value state_message_partitions(struct wire_value topic);
 /* Returns the group ID of a request. */
 struct wire_str *state_message_group_id(const struct wire_message *schema, const void *body);
-
-#endif

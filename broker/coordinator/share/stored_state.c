@@ -2,9 +2,6 @@
  *
  * Failure modes: a record of an unknown type is ignored. If a state's snapshot is missing, because
  * it was damaged or deleted, the state is rebuilt from the updates that remain, as in Kafka. */
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/coordinator/share/share_internal.h"
 #include "broker/coordinator/share/state_messages.h"
 #include "common/wire/messages.h"

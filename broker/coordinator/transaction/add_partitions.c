@@ -7,7 +7,6 @@
 #include "broker/coordinator/runtime/string_set.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/rpc/topic_creator.h"
-#include "common/base/assert.h"
 
 enum { BROKER_VERSION = 4 };
 

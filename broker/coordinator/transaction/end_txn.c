@@ -7,7 +7,6 @@
  * Failure modes: a retry succeeds if it agrees with the outcome, and otherwise gets
  * INVALID_TXN_STATE. Any other epoch is fenced. */
 #include "broker/coordinator/transaction/transaction_internal.h"
-#include "common/base/assert.h"
 
 /* Decides the transaction. `version` is the transaction protocol version. */
 static int16_t prepare(struct transaction *txn, bool commit, int16_t version, bool bump_epoch)

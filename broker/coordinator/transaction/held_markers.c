@@ -9,9 +9,6 @@
  *   partition until the removal of its held marker is committed.
  * - A transaction lists its topics by name. Every topic of that name that was deleted during the
  *   transaction gets a marker, which is harmless where the transaction has no records. */
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/metadata/held_topics.h"
 

@@ -8,7 +8,6 @@
  * CONCURRENT_TRANSACTIONS. A producer that names an outdated ID or epoch is fenced. */
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
-#include "common/base/assert.h"
 
 /* Not a Kafka error code: the request must wait for producer IDs. */
 enum { NEEDS_PRODUCER_ID = INT16_MIN };

@@ -3,9 +3,6 @@
  * A marker creates producer state even in a partition to which the transaction wrote no record. The
  * partition's leader can neither refuse the marker nor tell which client caused it. The coordinator
  * therefore charges for each partition when it is added, until the leader may expire that state. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/log/format/producer_table.h"
 

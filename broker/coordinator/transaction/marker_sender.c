@@ -7,7 +7,6 @@
  * partition exists. A new coordinator sends all markers again, and its higher epoch fences the
  * markers of its predecessor. held_markers.c keeps the markers of deleted topics. */
 #include "broker/coordinator/transaction/transaction_internal.h"
-#include "common/base/assert.h"
 
 enum { RETRY_MS = 100, WARN_AFTER_MS = 5000 };
 

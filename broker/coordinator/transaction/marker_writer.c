@@ -6,7 +6,6 @@
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/log/write/txn_marker.h"
-#include "common/base/assert.h"
 
 struct marker_writes {
     struct transactions *service;

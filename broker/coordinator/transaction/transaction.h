@@ -7,8 +7,7 @@
  * bumping the producer epoch.
  *
  * Source: Kafka's TransactionCoordinator; KIP-360, KIP-447, KIP-664. */
-#ifndef BROKER_COORDINATOR_TRANSACTION_TRANSACTION_H
-#define BROKER_COORDINATOR_TRANSACTION_TRANSACTION_H
+#pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
 #include "broker/metadata/image.h"
@@ -55,5 +54,3 @@ void transactions_set_image(struct transactions *service, const struct image *im
  * DescribeTransactions or ListTransactions. The response must hold its schema's defaults. `done`
  * runs once, possibly before this function returns. */
 void transactions_submit(struct transactions *service, struct coordinator_call *call);
-
-#endif

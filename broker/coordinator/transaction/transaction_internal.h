@@ -3,8 +3,7 @@
  *   Empty or Complete* --add partitions--> Ongoing --end--> Prepare* --markers--> Complete*
  *
  * A transaction is decided once its PrepareCommit or PrepareAbort record is committed. */
-#ifndef BROKER_COORDINATOR_TRANSACTION_TRANSACTION_INTERNAL_H
-#define BROKER_COORDINATOR_TRANSACTION_TRANSACTION_INTERNAL_H
+#pragma once
 
 #include "broker/coordinator/runtime/charge.h"
 #include "broker/coordinator/runtime/pattern_match.h"
@@ -248,5 +247,3 @@ void txn_add_offsets(struct transactions *service, struct coordinator_call *call
 void txn_write_markers(struct transactions *service, struct coordinator_call *call);
 void txn_describe(struct transactions *service, struct coordinator_call *call);
 void txn_list(struct transactions *service, struct coordinator_call *call);
-
-#endif

@@ -1,7 +1,6 @@
 /* The transaction coordinator's state machine: loading, timeouts, ID expiry and request routing. */
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/metrics/counters.h"
-#include "common/base/assert.h"
 
 enum { ABORT_RETRY_MS = 500 };
 

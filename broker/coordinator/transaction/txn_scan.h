@@ -1,7 +1,6 @@
 /* Counts the loaded transactions for metrics, in steps between which anything may change. Only one
  * scan can be in progress; it may be abandoned at any time. */
-#ifndef BROKER_COORDINATOR_TRANSACTION_TXN_SCAN_H
-#define BROKER_COORDINATOR_TRANSACTION_TXN_SCAN_H
+#pragma once
 
 #include "broker/coordinator/transaction/transaction.h"
 
@@ -15,5 +14,3 @@ struct txn_scan {
 
 /* Counts at most one transactional ID. Returns false when the totals are complete. */
 bool txn_scan_next(struct transactions *service, struct txn_scan *scan);
-
-#endif

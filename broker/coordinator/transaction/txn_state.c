@@ -1,9 +1,5 @@
 /* The state of transactional IDs, its records in __transaction_state, and shared helpers. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/coordinator/transaction/transaction_internal.h"
-#include "common/base/assert.h"
 
 enum { RECORD_TRANSACTION = 0, WARNING_INTERVAL_MS = 10000 };
 

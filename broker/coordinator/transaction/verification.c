@@ -6,7 +6,6 @@
 
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/replica/held_replicas.h"
-#include "common/base/assert.h"
 #include "common/wire/string_codec.h"
 
 enum { VERIFICATION_TIMEOUT_MS = TXN_COMMIT_TIMEOUT_MS + 1000 };

@@ -3,8 +3,7 @@
  * follow, and the last stable offset would never advance.
  *
  * Source: Kafka's AddPartitionsToTxnManager and VerificationGuard. */
-#ifndef BROKER_COORDINATOR_TRANSACTION_VERIFICATION_H
-#define BROKER_COORDINATOR_TRANSACTION_VERIFICATION_H
+#pragma once
 
 #include "broker/coordinator/transaction/transaction.h"
 
@@ -54,5 +53,3 @@ void txn_verification_cancel(struct txn_verification *verification);
  * `done` ran, so a caller that has returned to the event loop must check this. */
 int16_t txn_verification_recheck(const struct txn_verification *verification,
                                  const struct txn_verified_partition *partition);
-
-#endif

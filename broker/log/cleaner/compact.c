@@ -22,7 +22,6 @@
 #include "broker/log/cleaner/compact.h"
 
 #include "broker/log/format/batch_rewrite.h"
-#include "common/base/assert.h"
 
 enum { WRITE_BYTES = 1 << 20, GROUP_BYTES_MAX = 1900 << 20, BATCH_GROWTH_BYTES_MAX = 100 << 20 };
 

@@ -1,6 +1,5 @@
 /* Compacts segment files in steps on a worker thread, without access to the log's state. */
-#ifndef BROKER_LOG_CLEANER_COMPACT_H
-#define BROKER_LOG_CLEANER_COMPACT_H
+#pragma once
 
 #include "broker/log/cleaner/offset_map.h"
 #include "broker/log/cleaner/removal_state.h"
@@ -86,5 +85,3 @@ enum err compaction_step(struct compaction *c, struct env_fs *fs, int64_t budget
                          struct err_text *text);
 /* Removes the .cleaned files of a cancelled compaction. Worker threads only. */
 void compaction_remove_files(const struct compaction *c, struct env_fs *fs);
-
-#endif

@@ -1,7 +1,6 @@
 #include "broker/log/cleaner/consumer_view.h"
 
 #include "broker/log/format/batch_rewrite.h"
-#include "common/base/assert.h"
 
 /* Filtering needs a copy. It may be larger than other copies, so that a long run of held batches
  * takes few requests. */

@@ -4,8 +4,7 @@
  * - held tombstones and transaction markers (removal.h).
  *
  * A view is a value that the event loop gives to a read job. */
-#ifndef BROKER_LOG_CLEANER_CONSUMER_VIEW_H
-#define BROKER_LOG_CLEANER_CONSUMER_VIEW_H
+#pragma once
 
 #include "broker/log/cleaner/removal_state.h"
 #include "common/wire/batch.h"
@@ -36,5 +35,3 @@ bool consumer_view_extend(struct consumer_view *view, const struct batch *batch,
  * batch remains, because a consumer could not otherwise advance to that offset. */
 void consumer_view_filter(const struct consumer_view *view, struct buf **batches,
                           int64_t limit_offset);
-
-#endif

@@ -10,11 +10,8 @@
  *
  * Crash safety: recovery treats an offset gap above the checkpointed recovery point as lost data
  * (recover.c). The cleaner therefore has that checkpoint written before it compacts past it. */
-#include <string.h>
-
 #include "broker/log/cleaner/compact.h"
 #include "broker/log/repair/damage_list.h"
-#include "common/base/assert.h"
 
 /* A log that has waited for this many other compactions goes before dirtier logs. */
 enum { OVERTAKEN_MAX = 8 };

@@ -3,9 +3,6 @@
 
 #include <sodium.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 enum { FIRST_SLOTS = 1024, STAGED_MIN = 64, STAGED_MAX = 16384 };
 /* The table grows with the keys, but the set of superseded offsets is allocated at once for a range
  * that may hold few records. A generous memory limit must not make that allocation fail. */

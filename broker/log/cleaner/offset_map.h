@@ -8,8 +8,7 @@
  * Nearly every access to a large table misses the CPU's caches. Keys are therefore added in groups,
  * whose slots are prefetched, and the map remembers the offsets that the table has replaced, so
  * that the records that were added need no second hash and lookup. */
-#ifndef BROKER_LOG_CLEANER_OFFSET_MAP_H
-#define BROKER_LOG_CLEANER_OFFSET_MAP_H
+#pragma once
 
 #include "common/wire/offset_set.h"
 
@@ -50,5 +49,3 @@ void offset_map_discard_staged(struct offset_map *map);
 bool offset_map_supersedes(const struct offset_map *map, const void *key, size_t size,
                            int64_t offset);
 void siphash128(const uint64_t secret[2], const void *data, size_t size, uint64_t out[2]);
-
-#endif

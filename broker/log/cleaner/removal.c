@@ -11,11 +11,8 @@
  *
  * Crash safety: the removed offset is saved before the segments that it describes. If the file is
  * missing, invalid, or older than a compaction by Kafka, the log assumes the worst. */
-#include <string.h>
-
 #include "broker/log/cleaner/compact.h"
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
 enum { FILE_VERSION = 0, FILE_BYTES = 54, LONG_FILE_BYTES = 62, FILE_LIMIT_BYTES = 4096 };

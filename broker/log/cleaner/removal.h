@@ -10,8 +10,7 @@
  *                 Consumers do not see it (consumer_view.h).
  *
  * Both offsets are exclusive. broker/replica/compaction.c exchanges them between the replicas. */
-#ifndef BROKER_LOG_CLEANER_REMOVAL_H
-#define BROKER_LOG_CLEANER_REMOVAL_H
+#pragma once
 
 #include "broker/log/log.h"
 
@@ -57,5 +56,3 @@ bool log_copy_from(struct log *log, int64_t clean_offset, int64_t removed_offset
 bool log_adopt_removal(struct log *log, int64_t offset, int64_t removed_offset);
 /* Lowers the offsets to the log end offset. A log whose copy is incomplete has higher ones. */
 void log_end_copy(struct log *log);
-
-#endif

@@ -1,6 +1,5 @@
 /* The state behind removal.h. Private to the log module. */
-#ifndef BROKER_LOG_CLEANER_REMOVAL_STATE_H
-#define BROKER_LOG_CLEANER_REMOVAL_STATE_H
+#pragma once
 
 #include "broker/log/cleaner/removal.h"
 
@@ -69,5 +68,3 @@ bool removal_is_saved(const struct log *log);
 void removal_on_truncate(struct log *log, int64_t offset);
 /* Returns the held batches that consumers must not see now. */
 struct expired_set removal_hidden_set(const struct log *log);
-
-#endif

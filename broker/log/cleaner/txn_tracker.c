@@ -1,7 +1,5 @@
 #include "broker/log/cleaner/txn_tracker.h"
 
-#include <stdlib.h>
-
 struct tracked_abort {
     int64_t producer_id;
     int64_t first_offset;

@@ -1,7 +1,6 @@
 /* Tracks transactions during one compaction pass (Kafka's CleanedTransactionMetadata). All of them
  * are decided, because compaction stays below the last stable offset. */
-#ifndef BROKER_LOG_CLEANER_TXN_TRACKER_H
-#define BROKER_LOG_CLEANER_TXN_TRACKER_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -22,5 +21,3 @@ bool txn_tracker_visit(struct txn_tracker *tracker, const struct batch *batch);
 /* Removes the transactions of those markers from `aborted`. An entry must not outlive its marker,
  * or consumers would also skip the producer's later transactions. */
 void txn_tracker_prune(const struct txn_tracker *tracker, struct txns *aborted);
-
-#endif

@@ -1,9 +1,6 @@
 /* Removes deleted segments and partitions in the background after a delay. Files that are left by a
  * crash or shutdown are recognized by their suffix and removed at the next start. */
-#include <string.h>
-
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 struct removal {
     struct list node;

@@ -4,11 +4,8 @@
  * Recovery relies on all records below a checkpointed recovery point or high watermark being
  * synced. Both are therefore capped at the durable end offset, and are lowered on disk before a log
  * is truncated below them. */
-#include <sys/param.h>
-
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 struct checkpoint_task {
     struct task task;

@@ -1,9 +1,6 @@
 /* Closes a log directory: writes the checkpoints and the clean shutdown marker, then unlocks it. */
-#include <string.h>
-
 #include "broker/log/dir/move_remnants.h"
 #include "broker/log/dir/segment_manifest.h"
-#include "common/base/assert.h"
 
 struct close_task {
     struct task task;

@@ -1,7 +1,6 @@
 /* The commit points of an open log directory (format/commit_point.h). Private to the log module;
  * event loop only. */
-#ifndef BROKER_LOG_DIR_DIR_COMMITS_H
-#define BROKER_LOG_DIR_DIR_COMMITS_H
+#pragma once
 
 #include "broker/log/format/commit_point.h"
 
@@ -31,5 +30,3 @@ void dir_commits_ensure_file(struct log_dir *dir);
 struct commit_point dir_commits_recovered(const struct log_dir *dir, const struct dir_entry *entry);
 void dir_commits_release_slot(struct log_dir *dir, const struct dir_entry *entry);
 void dir_commits_fini(struct log_dir *dir);
-
-#endif

@@ -1,6 +1,5 @@
 /* How fast a log directory's disk responds, as the event loop sees it. */
-#ifndef BROKER_LOG_DIR_DIR_STATISTICS_H
-#define BROKER_LOG_DIR_DIR_STATISTICS_H
+#pragma once
 
 #include "broker/log/log.h"
 #include "broker/metrics/histogram.h"
@@ -19,5 +18,3 @@ const struct histogram *log_dir_sync_durations(const struct log_dir *dir);
 int64_t log_dir_pending_io_ms(const struct log_dir *dir);
 /* Returns the size of the batches that are queued for writing in the directory. */
 int64_t log_dir_unwritten_bytes(const struct log_dir *dir);
-
-#endif

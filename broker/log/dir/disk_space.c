@@ -7,7 +7,6 @@
  *
  * ENOSPC from a sync is different: data may have been lost, so the directory goes offline. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum {
     POLL_INTERVAL_MS = 1000,

@@ -4,12 +4,7 @@
  * That is true only after the journal has been replayed. */
 #include "broker/log/dir/durability_marker.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 struct synced_task {
     struct task task;

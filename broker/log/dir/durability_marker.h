@@ -1,6 +1,5 @@
 /* The file .barnabas-synced (FORMAT.md). log.h declares the functions for the event loop. */
-#ifndef BROKER_LOG_DIR_DURABILITY_MARKER_H
-#define BROKER_LOG_DIR_DURABILITY_MARKER_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -8,5 +7,3 @@
 int64_t durability_marker_parse(const struct bytes *content);
 /* Removes the marker durably. A missing marker is not an error. Worker threads only. */
 enum err durability_marker_remove(struct env_fs *fs, const char *dir_path, struct err_text *text);
-
-#endif

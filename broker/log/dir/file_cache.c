@@ -9,7 +9,6 @@
  * A file with unsynced writes is never closed, because a writeback error could go unreported.
  * Reads, rolls and truncations hold their own references and may briefly exceed the limit. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum { IDLE_CHECK_MS = 60 * 1000, RETRY_MS = 20 };
 

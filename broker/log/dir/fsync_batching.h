@@ -3,14 +3,12 @@
  * leader epoch checkpoints each use a sync group.
  *
  * A group runs one job at a time. Logs that join while it runs are handled by the next job. */
-#ifndef BROKER_LOG_DIR_FSYNC_BATCHING_H
-#define BROKER_LOG_DIR_FSYNC_BATCHING_H
+#pragma once
 
 #include "broker/log/dir/dir_commits.h"
 #include "broker/log/dir/group_write.h"
 #include "broker/log/files/io_job.h"
 #include "broker/log/journal/journal.h"
-#include "common/base/buf.h"
 
 enum {
     /* If at least this many files need an fsync, a single syncfs call is used instead. */
@@ -104,5 +102,3 @@ void sync_group_join(struct sync_group *group, struct sync_member *member);
 void sync_group_leave(struct sync_member *member);
 /* Returns true if one syncfs call should replace `sync_count` syncs of single files. */
 bool dir_prefers_sync_all(const struct log_dir *dir, size_t sync_count);
-
-#endif

@@ -16,7 +16,6 @@
  * truncated during the job, its recorded offset is discarded and its files are marked dirty
  * again. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum {
     /* With more unwritten bytes in a directory, writing them takes about as long as a sync. They

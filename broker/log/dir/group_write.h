@@ -1,6 +1,5 @@
 /* One log's write in a round of its log directory. Private to the log module. */
-#ifndef BROKER_LOG_DIR_GROUP_WRITE_H
-#define BROKER_LOG_DIR_GROUP_WRITE_H
+#pragma once
 
 #include "broker/log/files/io_job.h"
 
@@ -37,5 +36,3 @@ enum err segment_writes_run(struct sync_round *round, struct env_fs *fs, struct 
  * write. Returns true if the batches are now in the log. */
 bool segment_write_finish(struct log *log, struct sync_item *item, bool synced);
 void segment_write_release(struct log_dir *dir, struct segment_write *write);
-
-#endif

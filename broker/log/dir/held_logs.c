@@ -5,14 +5,7 @@
  * All jobs use the directory's bulk queue, and so run in order. */
 #include "broker/log/dir/held_logs.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 #define HELD_TAG ".held"
 /* The topic's name is shortened, so that the file name has at most 255 bytes. */

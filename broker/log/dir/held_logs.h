@@ -1,7 +1,6 @@
 /* Keeps the logs of deleted topics until they are opened again, pruned, or their space is needed.
  * log_open() with a held log's topic id and partition brings it back. Event-loop thread only. */
-#ifndef BROKER_LOG_DIR_HELD_LOGS_H
-#define BROKER_LOG_DIR_HELD_LOGS_H
+#pragma once
 
 #include "broker/log/log.h"
 
@@ -43,5 +42,3 @@ bool held_logs_are_reclaiming(const struct log_dir *dir);
 /* Returns the free space below which held logs are erased. */
 int64_t held_logs_margin_bytes(int64_t total_bytes);
 void held_logs_free(struct log_dir *dir);
-
-#endif

@@ -1,11 +1,7 @@
 /* Maintains a log directory's table of partitions, and writes meta.properties when the directory is
  * formatted. */
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 const char *const dir_checkpoint_names[CHECKPOINTS] = {
     "replication-offset-checkpoint", "recovery-point-offset-checkpoint",

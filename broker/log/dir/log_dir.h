@@ -1,6 +1,5 @@
 /* A log directory and the resources that its logs share. Private to the log module. */
-#ifndef BROKER_LOG_DIR_LOG_DIR_H
-#define BROKER_LOG_DIR_LOG_DIR_H
+#pragma once
 
 #include "broker/log/repair/damage.h"
 #include "broker/log/dir/fsync_batching.h"
@@ -415,5 +414,3 @@ extern const struct sync_group_ops group_commit_ops;
 extern const struct sync_group_ops journal_commit_ops;
 extern const struct sync_group_ops partition_create_ops;
 extern const struct sync_group_ops epoch_checkpoint_ops;
-
-#endif

@@ -8,10 +8,6 @@
  * its start and end offsets, which the checkpoints no longer have. */
 #include "broker/log/dir/move_remnants.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/format/checked_file.h"
 
 #define SOURCE_TAG    "6d6f7665642d746f" /* "moved-to" in hexadecimal */

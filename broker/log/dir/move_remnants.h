@@ -1,7 +1,6 @@
 /* The directories that moves between log directories leave behind (enum log_remnant). Private to
  * the log module. */
-#ifndef BROKER_LOG_DIR_MOVE_REMNANTS_H
-#define BROKER_LOG_DIR_MOVE_REMNANTS_H
+#pragma once
 
 #include "broker/log/log_internal.h"
 #include "broker/log/move/log_move.h"
@@ -20,5 +19,3 @@ void remnant_remove(struct log_dir *dir, const char *path, bool keep_data);
 /* Returns a "-stray" path that records the log's offsets. The caller frees it. */
 char *remnant_set_aside_path(const struct log_dir *dir, const char *topic, int32_t partition,
                              const struct set_aside_log *old);
-
-#endif

@@ -10,7 +10,6 @@
  * the broker was running, only that log fails. Any other error takes the log directory offline. */
 #include "broker/log/format/checked_file.h"
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum err partition_put_id_copy(const struct sync_item *item, struct env_fs *fs, bool sync,
                                struct err_text *text)

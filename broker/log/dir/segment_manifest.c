@@ -2,12 +2,6 @@
  * shutdown to speed up the next start. */
 #include "broker/log/dir/segment_manifest.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
 /* TAIL_BYTES is the length of the manifest's last line: "crc ", 8 hex digits and a newline. */

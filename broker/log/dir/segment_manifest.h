@@ -8,8 +8,7 @@
  * The manifest is used only if its broker epoch matches .kafka_cleanshutdown, which proves that no
  * other broker has used the directory since. A log whose files differ from the manifest is loaded
  * from its segments instead. */
-#ifndef BROKER_LOG_DIR_SEGMENT_MANIFEST_H
-#define BROKER_LOG_DIR_SEGMENT_MANIFEST_H
+#pragma once
 
 #include "broker/log/log_internal.h"
 
@@ -26,5 +25,3 @@ void manifest_parse(struct bytes *text, int64_t broker_epoch,
                     void (*each)(void *ctx, const char *name, const struct uuid *topic_id,
                                  const struct manifest_entry *segment),
                     void *ctx);
-
-#endif

@@ -7,7 +7,6 @@
  * There is no notification when a response releases a file, so reference counts are polled when a
  * pin or a cache slot is needed. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 static int pinned_total(const struct log_dir *dir)
 {

@@ -8,8 +8,7 @@
  * each task to arbiter_continue(). A task of a log cannot be submitted in any other way.
  *
  * Only closing and moving wait for readers. Readers check task_is_stale() at the end. */
-#ifndef BROKER_LOG_FILES_ARBITER_H
-#define BROKER_LOG_FILES_ARBITER_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -102,5 +101,3 @@ bool arbiter_submit(struct task *task, enum log_access access, const struct segm
 void arbiter_continue(struct task *task, const struct log_claim *claim, struct env_queue *queue);
 /* Called for each task of a log, before its `finished` callback. */
 void arbiter_on_task_done(struct task *task);
-
-#endif

@@ -12,7 +12,6 @@
 #include "broker/log/format/derived_check.h"
 #include "broker/log/format/segment_checker.h"
 #include "broker/log/repair/damage_list.h"
-#include "common/base/assert.h"
 
 /* Every read near a damaged batch suspects the index, and must not cause another scan. */
 enum { RETRY_AFTER_MS = 60000 };

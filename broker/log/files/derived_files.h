@@ -5,8 +5,7 @@
  * them in log_damage_stats.rebuilt_files. Reads are correct meanwhile, and need not wait.
  *
  * A call does nothing if the log is not open, or if its files change before the job ends. */
-#ifndef BROKER_LOG_FILES_DERIVED_FILES_H
-#define BROKER_LOG_FILES_DERIVED_FILES_H
+#pragma once
 
 #include "broker/log/format/format.h"
 #include "broker/log/log.h"
@@ -24,5 +23,3 @@ void log_dir_check_small_files(struct log_dir *dir);
 /* These log and count the files that a job has rebuilt, if any. Private to the log module. */
 void log_report_rebuilt_files(struct log *log, const struct rebuilt_files *files);
 void dir_report_rebuilt_files(struct log_dir *dir, const struct rebuilt_files *files);
-
-#endif

@@ -1,6 +1,5 @@
 /* Runs the disk jobs of logs and log directories, and resumes a pending close when one finishes. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 static void task_release(void *self)
 {

@@ -1,6 +1,5 @@
 /* Disk jobs that belong to a log or a log directory. Private to the log module. */
-#ifndef BROKER_LOG_FILES_IO_JOB_H
-#define BROKER_LOG_FILES_IO_JOB_H
+#pragma once
 
 #include "broker/env/worker_task.h"
 #include "broker/log/files/arbiter.h"
@@ -39,5 +38,3 @@ bool task_is_stale(const struct task *task, enum err error);
 bool task_handle_write_error(struct task *task, const char *action);
 /* Completes a task that was never submitted, with ERR_CANCELLED. */
 void task_cancel(struct task *task);
-
-#endif

@@ -1,6 +1,5 @@
 /* The in-memory state of one log segment. Event loop only. */
-#ifndef BROKER_LOG_FILES_SEGMENT_H
-#define BROKER_LOG_FILES_SEGMENT_H
+#pragma once
 
 #include "broker/log/files/arbiter.h"
 #include "broker/log/format/segment_file.h"
@@ -58,5 +57,3 @@ void segment_append(struct segment *segment, const struct batch *batch,
                     int32_t index_interval_bytes);
 /* Adds the final time index entry when the segment is rolled or closed. */
 void segment_finish_time_index(struct segment *segment);
-
-#endif

@@ -2,8 +2,6 @@
  * LogValidator. */
 #include "broker/log/format/batch_rewrite.h"
 
-#include "common/base/assert.h"
-
 struct rewriter {
     const struct batch_rewrite *how;
     struct record_iterator walk;

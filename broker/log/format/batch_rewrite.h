@@ -1,6 +1,5 @@
 /* Re-encodes a record batch, for recompression on produce and for compaction. Any thread. */
-#ifndef BROKER_LOG_FORMAT_BATCH_REWRITE_H
-#define BROKER_LOG_FORMAT_BATCH_REWRITE_H
+#pragma once
 
 #include "common/wire/offset_set.h"
 
@@ -25,5 +24,3 @@ struct batch_rewrite {
  * Returns false, and appends nothing, if the result would exceed max_bytes. */
 bool batch_rewrite(const uint8_t *data, const struct batch *batch, const struct batch_rewrite *how,
                    struct bytes *out);
-
-#endif

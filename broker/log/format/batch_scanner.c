@@ -1,7 +1,6 @@
 /* Iterates over the record batches of a file. */
 #include "broker/log/format/batch_scanner.h"
 
-#include "common/base/assert.h"
 #include "common/wire/legacy_message.h"
 
 enum { CHUNK_BYTES = 64 << 10 };

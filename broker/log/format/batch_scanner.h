@@ -1,6 +1,5 @@
 /* Reads the record batches of a file in order. Worker threads only. */
-#ifndef BROKER_LOG_FORMAT_BATCH_SCANNER_H
-#define BROKER_LOG_FORMAT_BATCH_SCANNER_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -35,5 +34,3 @@ void batch_scanner_free(struct batch_scanner *s);
  * or invalid batch. */
 enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_batch *out,
                             struct err_text *text);
-
-#endif

@@ -4,9 +4,6 @@
  * NAME.new exists for as long as the two differ. */
 #include "broker/log/format/checked_file.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "broker/log/format/segment_file.h"
 #include "common/base/crc32c.h"
 

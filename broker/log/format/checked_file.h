@@ -5,8 +5,7 @@
  * The copy of NAME is NAME.tmp. Kafka replaces each of these files by writing NAME.tmp and renaming
  * it, so a copy disappears exactly when another broker changes the file. A valid copy is therefore
  * never out of date, and a file that differs from it is damaged. */
-#ifndef BROKER_LOG_FORMAT_CHECKED_FILE_H
-#define BROKER_LOG_FORMAT_CHECKED_FILE_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -50,5 +49,3 @@ void checked_file_unstage(struct env_fs *fs, const char *path);
  * copy, which is harmless. The caller syncs the directory. */
 enum err checked_file_put_copy(struct env_fs *fs, const char *path, const struct bytes *content,
                                bool sync, struct err_text *text);
-
-#endif

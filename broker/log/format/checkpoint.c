@@ -1,13 +1,6 @@
 /* Formats and parses checkpoint files: the version "0", the entry count, and one "topic partition
  * offset" line per entry. Leader epoch checkpoints have "epoch start_offset" lines instead. */
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/format/format.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-#include "common/base/str.h"
 
 void checkpoint_free(struct checkpoint *c)
 {

@@ -1,8 +1,6 @@
 /* Encodes, reads and writes the commit points of a log directory. */
 #include "broker/log/format/commit_point.h"
 
-#include <string.h>
-
 #include "broker/log/format/journal_file.h"
 #include "broker/log/format/segment_file.h"
 #include "common/base/crc32c.h"

@@ -6,8 +6,7 @@
  * claims too much. Like a journal entry, it applies only while the log's marker file exists.
  *
  * Functions that take a struct env_fs are for worker threads only. A full disk is not an error. */
-#ifndef BROKER_LOG_FORMAT_COMMIT_POINT_H
-#define BROKER_LOG_FORMAT_COMMIT_POINT_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -65,5 +64,3 @@ void commit_points_read(struct commit_points *out, struct env_fs *fs, const char
 enum err commit_points_find(const struct commit_points *points, struct env_fs *fs,
                             const char *dir_path, const char *partition, struct commit_point *out,
                             struct err_text *text);
-
-#endif

@@ -7,8 +7,7 @@
  * a check may span several jobs.
  *
  * leader-epoch-checkpoint belongs to the whole log; see checked_file.h. */
-#ifndef BROKER_LOG_FORMAT_DERIVED_CHECK_H
-#define BROKER_LOG_FORMAT_DERIVED_CHECK_H
+#pragma once
 
 #include "broker/log/format/segment_file.h"
 
@@ -65,5 +64,3 @@ void derived_check_skip(struct derived_check *check);
 bool derived_check_end(struct derived_check *check);
 /* check->damage stays valid. A zeroed struct may be freed. */
 void derived_check_free(struct derived_check *check);
-
-#endif

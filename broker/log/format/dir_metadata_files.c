@@ -1,15 +1,6 @@
 /* Formats and parses meta.properties, partition.metadata, the clean shutdown marker, and the names
  * of partition directories and segment files. */
-#include <errno.h>
-#include <inttypes.h>
-#include <limits.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/format/format.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 void meta_format(const struct log_dir_meta *meta, struct bytes *out)
 {

@@ -3,8 +3,7 @@
  *
  * Nothing here depends on an open log. A zeroed struct is empty and valid. Functions that take a
  * struct env_fs block, and may only be called on a worker thread. */
-#ifndef BROKER_LOG_FORMAT_FORMAT_H
-#define BROKER_LOG_FORMAT_FORMAT_H
+#pragma once
 
 #include "common/base/hash.h"
 
@@ -12,10 +11,7 @@
 #include "broker/log/format/meta_properties.h"
 #include "broker/log/format/producer_table.h"
 #include "broker/memory/account.h"
-#include "common/base/arena.h"
-#include "common/base/buf.h"
 #include "common/base/list.h"
-#include "common/base/mem.h"
 #include "common/wire/batch.h"
 
 enum {
@@ -332,5 +328,3 @@ enum err producers_remove_snapshots_above(struct env_fs *fs, const char *path, i
 
 /* The maximum number of bytes of one batch that may be decompressed on the event-loop thread. */
 enum { INLINE_DECOMPRESS_MAX_BYTES = 256 << 10 };
-
-#endif

@@ -5,7 +5,6 @@
 #include "broker/log/format/gap_index.h"
 
 #include "broker/log/format/segment_file.h"
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
 enum { ENTRY_BYTES = 16, CRC_AT = 12, WINDOW_ENTRIES = 1024, WRITE_BYTES = 64 << 10 };

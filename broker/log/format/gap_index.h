@@ -8,8 +8,7 @@
  * (Kafka's LogLoader.removeTempFilesAndCollectSwapFiles).
  *
  * Worker threads only. `log_path` is the partition directory. */
-#ifndef BROKER_LOG_FORMAT_GAP_INDEX_H
-#define BROKER_LOG_FORMAT_GAP_INDEX_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -93,5 +92,3 @@ enum err gap_index_truncate(struct env_fs *fs, const char *log_path, int64_t bas
 enum err gap_index_patch(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          int64_t first_offset, int64_t next_offset, const struct bytes *batches,
                          bool has_appends, bool creates, struct err_text *text);
-
-#endif

@@ -1,11 +1,8 @@
 /* A segment's sparse offset and time indexes (Kafka's OffsetIndex and TimeIndex). */
 #include <endian.h>
-#include <string.h>
 
 #include "broker/log/format/format.h"
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/mem.h"
 
 enum { OFFSET_ENTRY_BYTES = 8, TIME_ENTRY_BYTES = 12 };
 

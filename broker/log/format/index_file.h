@@ -2,8 +2,7 @@
  *
  * The files have no checksum, so an entry is used only after it has been compared with the batch
  * that it refers to. A damaged or missing file makes a search start earlier, never later. */
-#ifndef BROKER_LOG_FORMAT_INDEX_FILE_H
-#define BROKER_LOG_FORMAT_INDEX_FILE_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -25,5 +24,3 @@ int64_t index_file_time_floor(struct index_search *search, int64_t timestamp_ms)
 /* Appends the index file with this suffix to `out`. Returns ERR_CORRUPT if it is too large. */
 enum err index_file_read(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          const char *suffix, struct bytes *out, struct err_text *text);
-
-#endif

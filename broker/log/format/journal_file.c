@@ -4,11 +4,6 @@
  * written one after another, so a missing sequence number before a valid one proves damage. */
 #include "broker/log/format/journal_file.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
 #define MAGIC "BNBJRNL"

@@ -1,8 +1,7 @@
 /* The format of a log directory's write-ahead journal (FORMAT.md): two copies of a header, followed
  * by a ring of commits. A commit starts at a block boundary, so that a torn write cannot damage an
  * earlier one. */
-#ifndef BROKER_LOG_FORMAT_JOURNAL_FILE_H
-#define BROKER_LOG_FORMAT_JOURNAL_FILE_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -64,5 +63,3 @@ struct journal_content {
 /* Parses a whole journal file into the zeroed `out`. The entries point into `file`, and the caller
  * frees out->entries. Returns ERR_UNSUPPORTED for a later version of the format. */
 enum err journal_parse(const struct bytes *file, struct journal_content *out);
-
-#endif

@@ -1,9 +1,5 @@
 /* The leader epoch cache maps each leader epoch to its start offset (KIP-101, KIP-279). */
-#include <string.h>
-
 #include "broker/log/format/format.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 void epochs_free(struct epochs *e)
 {

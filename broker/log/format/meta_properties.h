@@ -1,8 +1,5 @@
 /* The identity of a log directory. */
-#ifndef BROKER_LOG_FORMAT_META_PROPERTIES_H
-#define BROKER_LOG_FORMAT_META_PROPERTIES_H
-
-#include <stdint.h>
+#pragma once
 
 #include "common/base/uuid.h"
 
@@ -12,5 +9,3 @@ struct log_dir_meta {
     int32_t node_id;
     struct uuid directory_id;
 };
-
-#endif

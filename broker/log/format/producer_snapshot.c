@@ -4,12 +4,9 @@
  * batches after a restart. Barnabas stores every retained batch, oldest first. Kafka can read such
  * a file, because a producer's later entries replace the earlier ones. */
 #include <endian.h>
-#include <string.h>
 
 #include "broker/log/format/segment_file.h"
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/mem.h"
 
 enum { VERSION = 1, CRC_AT = 2, COUNT_AT = 6, ENTRIES_AT = 10, ENTRY_BYTES = 46 };
 

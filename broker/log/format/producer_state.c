@@ -4,13 +4,9 @@
  * The state includes queued batches, so a retry is detected before the original is written. A
  * truncation or failed write removes entries. If that empties a producer that has older batches in
  * the log, the caller must rebuild the state. */
-#include <limits.h>
 #include <endian.h>
-#include <string.h>
 
 #include "broker/log/format/format.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 /* A truncation that affects more pages leaves the work to the job that rebuilds the state. */

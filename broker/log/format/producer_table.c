@@ -1,13 +1,6 @@
 /* A page is allocated at its exact size, because most logs have only a few producers. */
 #include "broker/log/format/producer_table.h"
 
-#include <string.h>
-#include <sys/param.h>
-
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 static size_t page_bytes(int count)
 {
     return sizeof(struct producer_page) + (size_t)count * sizeof(struct producer);

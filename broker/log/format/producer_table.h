@@ -3,12 +3,9 @@
  * Sharing a table costs one step per page, so the event loop can give a worker an unchanging copy
  * of a million producers. A zeroed table is empty. Reference counts are not atomic: all tables that
  * share pages must be modified and freed on one thread. Other threads may read them. */
-#ifndef BROKER_LOG_FORMAT_PRODUCER_TABLE_H
-#define BROKER_LOG_FORMAT_PRODUCER_TABLE_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum {
     PRODUCER_BATCHES = 5, /* Kafka's ProducerStateEntry.NUM_BATCHES_TO_RETAIN */
@@ -86,5 +83,3 @@ size_t producer_table_page_of(const struct producer_table *table, int64_t id);
  * returns false. Returns the index that the following page now has. */
 size_t producer_table_filter_page(struct producer_table *table, size_t index,
                                   bool (*keep)(void *ctx, struct producer *producer), void *ctx);
-
-#endif

@@ -8,10 +8,6 @@
  * CRC matches, then the chain of stored lengths, and last a search for a batch header. */
 #include "broker/log/format/segment_checker.h"
 
-#include <inttypes.h>
-#include <string.h>
-
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
 enum {

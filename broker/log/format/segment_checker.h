@@ -7,8 +7,7 @@
  * the next intact batch.
  *
  * Only the gap index reveals a base offset that moves a batch within a gap left by compaction. */
-#ifndef BROKER_LOG_FORMAT_SEGMENT_CHECKER_H
-#define BROKER_LOG_FORMAT_SEGMENT_CHECKER_H
+#pragma once
 
 #include "broker/log/format/batch_scanner.h"
 #include "broker/log/format/gap_index.h"
@@ -100,5 +99,3 @@ enum err segment_checker_next_intact(struct segment_checker *checker, struct sca
 bool segment_checker_found_bit_flip(struct segment_checker *checker);
 /* Parses the next header without checking its batch. Returns false if it is invalid or missing. */
 bool segment_checker_peek(struct segment_checker *checker, struct batch *out);
-
-#endif

@@ -1,10 +1,6 @@
 /* Blocking operations on segment files. */
 #include "broker/log/format/segment_file.h"
 
-#include <stdio.h>
-
-#include "common/base/assert.h"
-
 const struct segment_file_kind segment_file_kinds[] = {
     {.suffix = ".index", .content = SEGMENT_INDEXES},
     {.suffix = ".timeindex", .content = SEGMENT_INDEXES},

@@ -1,7 +1,6 @@
 /* Reads, writes and removes the files of a segment. Functions that take a struct env_fs block, and
  * may only be called on a worker thread. */
-#ifndef BROKER_LOG_FORMAT_SEGMENT_FILE_H
-#define BROKER_LOG_FORMAT_SEGMENT_FILE_H
+#pragma once
 
 #include "broker/log/format/segment_checker.h"
 
@@ -116,5 +115,3 @@ extern const size_t segment_file_kind_count;
  * are not an error. The caller syncs the directory. */
 enum err segment_remove_files(struct env_fs *fs, const char *dir_path, int64_t base_offset,
                               int kept, struct err_text *text);
-
-#endif

@@ -8,10 +8,8 @@
  * .txnsum file with its CRC-32C. After a crash between the two writes, or after Kafka has changed
  * the .txnindex, they disagree, and the segment is scanned. */
 #include <endian.h>
-#include <string.h>
 
 #include "broker/log/format/segment_file.h"
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
 enum { VERSION = 0, ENTRY_BYTES = 34, LIMIT_BYTES = 256 << 20 };

@@ -1,6 +1,5 @@
 /* Selects the aborted transactions that a read_committed consumer needs for a range of offsets. */
-#ifndef BROKER_LOG_FORMAT_TXN_OVERLAP_H
-#define BROKER_LOG_FORMAT_TXN_OVERLAP_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -9,5 +8,3 @@
 size_t txns_each_overlapping(const struct txns *aborted, int64_t from, int64_t to,
                              void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),
                              void *ctx);
-
-#endif

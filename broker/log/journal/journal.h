@@ -14,8 +14,7 @@
  *  4. A log with unreleased entries keeps its files open, so that the checkpoint sees every
  *     write-back error.
  *  5. A log has entries only while its marker file is durable (format/journal_file.h). */
-#ifndef BROKER_LOG_JOURNAL_JOURNAL_H
-#define BROKER_LOG_JOURNAL_JOURNAL_H
+#pragma once
 
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/format/journal_file.h"
@@ -136,5 +135,3 @@ void journal_schedule_checkpoint(struct log_dir *dir);
 /* Cancels the checkpoints and closes the file. */
 void journal_stop(struct log_dir *dir);
 void journal_fini(struct log_dir *dir);
-
-#endif

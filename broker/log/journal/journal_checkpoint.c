@@ -8,10 +8,7 @@
  *
  * Failure modes: a failed sync takes the directory offline and releases nothing, so the next start
  * replays the entries. Without space for the file, commits sync the segments. */
-#include <string.h>
-
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum {
     FILL_BYTES = 1 << 20,

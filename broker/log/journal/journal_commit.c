@@ -6,11 +6,7 @@
  *
  * Failure modes: whatever the journal cannot take is committed by syncing the segments: large
  * appends, new segment files, and everything while the ring or the file cache is full. */
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum {
     COMMIT_MAX_BYTES = 1 << 20,

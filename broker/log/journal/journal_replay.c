@@ -11,11 +11,6 @@
  * which recovery lists as damage, because the entries after it become commit points. */
 #include "broker/log/journal/journal_replay.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/dir/durability_marker.h"
 #include "broker/log/format/commit_point.h"
 #include "broker/log/format/segment_file.h"

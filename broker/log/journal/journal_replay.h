@@ -1,6 +1,5 @@
 /* Replays the write-ahead journal that a crash has left in a log directory. */
-#ifndef BROKER_LOG_JOURNAL_JOURNAL_REPLAY_H
-#define BROKER_LOG_JOURNAL_JOURNAL_REPLAY_H
+#pragma once
 
 #include "broker/log/format/journal_file.h"
 
@@ -30,5 +29,3 @@ enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs,
                             struct err_text *text);
 /* Logs the results. Returns false if acknowledged records may be missing from the directory. */
 bool journal_replay_report(const struct journal_replay *replay, const struct logger *logger);
-
-#endif

@@ -2,7 +2,6 @@
  * open needs in order to skip recovery. */
 #include "broker/log/dir/segment_manifest.h"
 #include "broker/log/format/checked_file.h"
-#include "common/base/assert.h"
 
 struct flush_file {
     int64_t base_offset;

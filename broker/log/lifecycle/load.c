@@ -1,12 +1,8 @@
 /* The first part of opening a log, on a worker thread: checks partition.metadata, removes temporary
  * files, completes interrupted compactions and lists the segments. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/lifecycle/load.h"
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
 static void free_names(char **names, size_t count)
@@ -39,7 +35,7 @@ void load_release(struct task *task)
     free_names(load->swaps, load->swap_count);
 }
 
-static bool ends_with(const char *name, const char *suffix)
+static bool has_suffix(const char *name, const char *suffix)
 {
     size_t length = strlen(name);
     size_t tail = strlen(suffix);
@@ -102,8 +98,8 @@ static void on_name(void *ctx, const char *name, bool is_dir)
         load->found_removal_file = true;
     } else if (strcmp(name, LOCAL_START_FILE) == 0) {
         load->found_local_start_file = true;
-    } else if (ends_with(name, ".deleted") || ends_with(name, ".cleaned") ||
-               ends_with(name, ".tmp") || ends_with(name, ".swap")) {
+    } else if (has_suffix(name, ".deleted") || has_suffix(name, ".cleaned") ||
+               has_suffix(name, ".tmp") || has_suffix(name, ".swap")) {
         /* Delete index and producer snapshot files with the .swap suffix. Recovery rebuilds
          * them. */
         *MEM_PUSH(load->leftovers, load->leftover_count, load->leftover_capacity) =

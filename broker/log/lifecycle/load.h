@@ -1,7 +1,6 @@
 /* The job that opens a log. load.c lists and cleans up the partition directory, and recover.c loads
  * or recovers the segments. Private to the log module. */
-#ifndef BROKER_LOG_LIFECYCLE_LOAD_H
-#define BROKER_LOG_LIFECYCLE_LOAD_H
+#pragma once
 
 #include "broker/log/repair/damage_list.h"
 
@@ -153,5 +152,3 @@ enum err load_producers(struct load *load, struct env_fs *fs, int64_t end_offset
  * Otherwise retention could delete batches that are needed to rebuild the producer state. Sets
  * *disk_full if there is no space. */
 enum err load_renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_full);
-
-#endif

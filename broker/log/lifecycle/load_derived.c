@@ -6,7 +6,6 @@
 #include "broker/log/format/derived_check.h"
 #include "broker/log/format/index_file.h"
 #include "broker/log/lifecycle/load.h"
-#include "common/base/assert.h"
 
 /* Opening a log reads this much of its rolled segments in order to rebuild their gap indexes. */
 enum { GAP_REBUILD_BYTES = 8 << 20, GAP_REBUILD_OVERHEAD_BYTES = 256 << 10 };

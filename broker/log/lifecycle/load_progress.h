@@ -1,9 +1,7 @@
 /* Counters for reporting the progress of startup and shutdown. Event-loop thread only. */
-#ifndef BROKER_LOG_LIFECYCLE_LOAD_PROGRESS_H
-#define BROKER_LOG_LIFECYCLE_LOAD_PROGRESS_H
+#pragma once
 
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct log;
 struct log_dir;
@@ -22,5 +20,3 @@ void log_dir_add_load_progress(const struct log_dir *dir, struct log_load_progre
 int log_dir_count_idle_loads(const struct log_dir *dir);
 /* Loads the log before those that nothing waits for. Does nothing once it is open. */
 void log_prioritize_load(struct log *log);
-
-#endif

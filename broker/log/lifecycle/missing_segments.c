@@ -2,8 +2,6 @@
  *
  * A placeholder segment of invalid bytes takes the place of the lost records. They are then found
  * as damage, now and after any restart, and are repaired like any other damage. */
-#include <string.h>
-
 #include "broker/log/lifecycle/load.h"
 
 enum err load_remove_snapshots_above(struct load *load, struct env_fs *fs, int64_t offset)

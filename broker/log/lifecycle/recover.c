@@ -12,8 +12,6 @@
  * single bit explains it. Anything else is damage, which stays in the file and is listed for repair
  * (damage.h). Records that are missing altogether get a placeholder, so that they are damage too.
  * The log does not open if it has an intact message in format v0 or v1. */
-#include <string.h>
-
 #include "broker/log/lifecycle/load.h"
 #include "broker/log/write/metadata_headers.h"
 

@@ -3,8 +3,7 @@
  * The segment files are copied to a directory with Kafka's "-future" name. Once the copy has caught
  * up, the log pauses its disk work, the directories are renamed, and the same struct log continues
  * in the destination. Appends and reads are delayed during that switch, and none of them fails. */
-#ifndef BROKER_LOG_MOVE_LOG_MOVE_H
-#define BROKER_LOG_MOVE_LOG_MOVE_H
+#pragma once
 
 #include "broker/log/log.h"
 
@@ -63,5 +62,3 @@ void log_dir_prune_remnants(struct log_dir *dir,
                             bool (*is_hosted)(void *ctx, const struct uuid *topic_id,
                                               int32_t partition),
                             void *ctx);
-
-#endif

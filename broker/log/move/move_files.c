@@ -9,7 +9,6 @@
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/trim/set_aside.h"
-#include "common/base/mem.h"
 
 enum { COMPANION_LIMIT_BYTES = 1 << 30, ZEROS_MAX_BYTES = 16 << 20 };
 

@@ -1,7 +1,6 @@
 /* The file operations of a move between log directories. They run on worker threads and never touch
  * the open log. Private to the log module. */
-#ifndef BROKER_LOG_MOVE_MOVE_FILES_H
-#define BROKER_LOG_MOVE_MOVE_FILES_H
+#pragma once
 
 #include "broker/log/format/segment_file.h"
 
@@ -58,5 +57,3 @@ move_job move_remove_segment;
 move_job move_copy_remaining_files;
 /* Renames `future` to `target`, and then `source` to `retired`. */
 move_job move_rename_directories;
-
-#endif

@@ -1,7 +1,6 @@
 /* Expires idle producers. The logs of a directory that have many producers take turns, in steps
  * that keep the event loop for about a millisecond at most. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum { STEP_PAGES = 32, STEP_INTERVAL_MS = 1 };
 

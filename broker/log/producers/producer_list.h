@@ -1,6 +1,5 @@
 /* Lists a log's producers over several callbacks. Event-loop thread only. */
-#ifndef BROKER_LOG_PRODUCERS_PRODUCER_LIST_H
-#define BROKER_LOG_PRODUCERS_PRODUCER_LIST_H
+#pragma once
 
 #include "broker/log/log.h"
 
@@ -12,5 +11,3 @@ struct producer_list *producer_list_new(const struct log *log, size_t *count);
 /* Must be called at most `count` times. */
 struct log_producer producer_list_next(struct producer_list *list);
 void producer_list_free(struct producer_list *list); /* Accepts NULL. */
-
-#endif

@@ -8,7 +8,6 @@
  * was skipped is therefore not deleted until a later snapshot is on disk, below the high watermark,
  * where no truncation removes it. The retention check takes that snapshot if no roll does. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 struct snapshot_task {
     struct task task;

@@ -2,11 +2,6 @@
  * blocks. */
 #include "broker/log/read/batch_cache.h"
 
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 enum { BLOCK_MAX_BYTES = 64 << 10, BLOCKS_MIN = 4 };
 
 struct batch_cache {

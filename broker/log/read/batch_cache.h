@@ -7,8 +7,7 @@
  *
  * Batches are copied in and out, so the cache keeps no request buffer alive, and a slow client
  * keeps no part of the cache alive. */
-#ifndef BROKER_LOG_READ_BATCH_CACHE_H
-#define BROKER_LOG_READ_BATCH_CACHE_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -41,5 +40,3 @@ int64_t batch_cache_put(struct batch_cache *cache, const uint8_t *data, size_t s
 bool batch_cache_lookup(struct batch_cache *cache, int64_t address);
 /* Copies a cached batch to `to`. */
 void batch_cache_copy(const struct batch_cache *cache, int64_t address, size_t size, uint8_t *to);
-
-#endif

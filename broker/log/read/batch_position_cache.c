@@ -2,8 +2,6 @@
 #include "broker/log/read/batch_position_cache.h"
 
 #include "broker/log/read/batch_cache.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 static struct batch_position *ring_at(const struct position_ring *ring, size_t i)
 {

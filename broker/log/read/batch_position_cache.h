@@ -5,12 +5,9 @@
  * spans for as long as their pages may be trusted (ENV_CACHE_TRUST_MS). That is enough for a
  * sequential reader, whose reads begin and end between spans. The
  * entries are sorted by offset, and omit no batch between the first and the last one. */
-#ifndef BROKER_LOG_READ_BATCH_POSITION_CACHE_H
-#define BROKER_LOG_READ_BATCH_POSITION_CACHE_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum {
     POSITION_CACHE_BATCHES_MAX = 1024,
@@ -60,5 +57,3 @@ void position_cache_drop_before(struct position_cache *cache, int64_t offset);
 /* Removes old entries. The log calls this periodically with its log end offset. */
 void position_cache_expire(struct position_cache *cache, int64_t now_ms, int64_t end_offset);
 void position_cache_free(struct position_cache *cache);
-
-#endif

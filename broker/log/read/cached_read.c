@@ -4,7 +4,6 @@
 #include "broker/log/read/batch_cache.h"
 #include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 /* After each small read of recent batches, a log adds this many bytes to the batch cache. A log
  * without such readers therefore soon stops copying its batches. */

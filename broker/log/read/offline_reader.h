@@ -1,7 +1,6 @@
 /* Reads the batches of a log that is not open, without locking or changing anything. These
  * functions block, so they may only be called on a worker thread. */
-#ifndef BROKER_LOG_READ_OFFLINE_READER_H
-#define BROKER_LOG_READ_OFFLINE_READER_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "common/wire/batch.h"
@@ -19,5 +18,3 @@ enum err log_inspect_file(struct env_fs *fs, const char *path, int64_t from_offs
  * `from_offset`. Returns ERR_TRUNCATED at the first invalid batch, which may be a torn write. */
 enum err log_inspect_segments(struct env_fs *fs, const char *dir, int64_t from_offset,
                               log_inspect_fn *visit, void *ctx, struct err_text *text);
-
-#endif

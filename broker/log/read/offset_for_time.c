@@ -13,7 +13,6 @@
 #include "broker/log/format/index_file.h"
 #include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/repair/segment_reader.h"
-#include "common/base/assert.h"
 
 struct lookup_task {
     struct task task;

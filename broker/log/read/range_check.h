@@ -1,6 +1,5 @@
 /* Checks the result of a read again after its pages may have been reloaded from the disk. */
-#ifndef BROKER_LOG_READ_RANGE_CHECK_H
-#define BROKER_LOG_READ_RANGE_CHECK_H
+#pragma once
 
 #include "broker/log/log.h"
 
@@ -12,5 +11,3 @@ struct env_validation log_read_validation(const struct log_read *read, int64_t s
  * ends above `offset` and the last ends at `next_offset`. Any thread may call this. */
 enum err log_check_copy(const struct buf *copy, int64_t offset, int64_t next_offset,
                         struct err_text *text);
-
-#endif

@@ -12,7 +12,6 @@
 #include "broker/log/cleaner/consumer_view.h"
 #include "broker/log/read/range_check.h"
 #include "broker/log/repair/segment_reader.h"
-#include "common/base/assert.h"
 
 /* The maximum number of concurrent reads per log directory that have to open a segment file. */
 enum { OPENING_MAX = 16 };

@@ -6,8 +6,7 @@
  *
  * A range leaves the list when it is repaired or skipped, when a truncation removes it, or when the
  * log start offset passes it. Kafka has no equivalent. */
-#ifndef BROKER_LOG_REPAIR_DAMAGE_H
-#define BROKER_LOG_REPAIR_DAMAGE_H
+#pragma once
 
 #include "broker/log/log.h"
 
@@ -101,5 +100,3 @@ void log_repair_locally(struct log *log, int64_t offset, log_repair_done *done, 
  * are kept in the partition directory, in the file FIRST_OFFSET.skipped. */
 void log_skip_damage(struct log *log, int64_t first_offset, int64_t next_offset,
                      log_repair_done *done, void *ctx);
-
-#endif

@@ -1,9 +1,7 @@
 /* A log's list of damaged ranges, and the jobs that work on it. Private to the log module; the
  * interface is broker/log/repair/damage.h. Event-loop thread only. */
-#ifndef BROKER_LOG_REPAIR_DAMAGE_LIST_H
-#define BROKER_LOG_REPAIR_DAMAGE_LIST_H
+#pragma once
 
-#include "broker/log/repair/damage.h"
 #include "broker/log/log_internal.h"
 
 struct damage_entry {
@@ -112,5 +110,3 @@ void damage_schedule(struct log *log);
 /* Each starts its job if it can run now, and returns true if it has to be called again later. */
 bool repair_step(struct log *log);
 bool segment_check_step(struct log *log);
-
-#endif

@@ -1,10 +1,7 @@
 /* Builds the replacement for a damaged range, and decides where it goes in the file. */
 #include "broker/log/repair/patch.h"
 
-#include <inttypes.h>
-
 #include "broker/log/write/txn_marker.h"
-#include "common/base/assert.h"
 
 enum { LOCAL_PATCH_MAX_BYTES = 16 << 20, MAGIC_AT = 16 };
 

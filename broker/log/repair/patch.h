@@ -1,7 +1,6 @@
 /* Batches that replace all or part of a damaged range, and how they get into the segment file.
  * Private to the log module. Nothing here uses an open log. */
-#ifndef BROKER_LOG_REPAIR_PATCH_H
-#define BROKER_LOG_REPAIR_PATCH_H
+#pragma once
 
 #include "broker/log/repair/segment_reader.h"
 
@@ -64,5 +63,3 @@ enum err patch_restore_file(const struct segment_reader *reader, struct env_file
 enum err patch_save_damaged_bytes(const struct damage_entry *entry,
                                   const struct segment_reader *reader, struct env_fs *fs,
                                   const char *log_path, struct err_text *text);
-
-#endif

@@ -5,8 +5,6 @@
  *
  * If the patch has another size, the file is copied to
  * N.log.cleaned with the patch in it, and renamed. The next open removes an unfinished copy. */
-#include <string.h>
-
 #include "broker/log/repair/patch.h"
 
 enum { COPY_BYTES = 1 << 20, PAGE_BYTES = 4096 };

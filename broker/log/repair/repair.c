@@ -10,10 +10,7 @@
  * and aborted records, so the cleaner visits them again and the aborted transactions are rebuilt.
  *
  * Failure modes: a repair waits for other jobs on its segment, and is cancelled by a truncation. */
-#include <inttypes.h>
-
 #include "broker/log/repair/patch.h"
-#include "common/base/assert.h"
 
 enum repair_source { SOURCE_REPLICA, SOURCE_LOCAL, SOURCE_SKIP };
 

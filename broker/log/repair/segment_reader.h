@@ -1,7 +1,6 @@
 /* Gives a disk job the intact batches of an open log's segment, and collects the damage that it
  * passes. Private to the log module. */
-#ifndef BROKER_LOG_REPAIR_SEGMENT_READER_H
-#define BROKER_LOG_REPAIR_SEGMENT_READER_H
+#pragma once
 
 #include "broker/log/repair/damage_list.h"
 
@@ -45,5 +44,3 @@ void segment_reader_start(struct segment_reader *reader, struct env_fs *fs, stru
  * starting position is not an intact batch, the reader starts again at position 0. */
 enum err segment_reader_next(struct segment_reader *reader, struct scanned_batch *found,
                              struct err_text *text);
-
-#endif

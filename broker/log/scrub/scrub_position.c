@@ -1,10 +1,6 @@
 /* Reads and writes .barnabas-scrub (FORMAT.md). */
 #include "broker/log/scrub/scrub_position.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/format/segment_file.h"
 #include "common/base/crc32c.h"
 

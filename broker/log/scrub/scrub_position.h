@@ -1,7 +1,6 @@
 /* The file in which a log directory's scrubber keeps its position across restarts. Private to the
  * log module. Worker threads only. */
-#ifndef BROKER_LOG_SCRUB_SCRUB_POSITION_H
-#define BROKER_LOG_SCRUB_SCRUB_POSITION_H
+#pragma once
 
 #include "broker/log/format/format.h"
 
@@ -20,5 +19,3 @@ struct scrub_position scrub_position_read(struct env_fs *fs, const char *dir_pat
 /* Does not sync the file, because losing it only repeats some work. */
 enum err scrub_position_write(struct env_fs *fs, const char *dir_path,
                               const struct scrub_position *position, struct err_text *text);
-
-#endif

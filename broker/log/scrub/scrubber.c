@@ -8,15 +8,9 @@
  * segment is checked again. A log or segment that keeps changing is left to the next pass. */
 #include "broker/log/scrub/scrubber.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/log/files/derived_files.h"
 #include "broker/log/scrub/scrub_position.h"
 #include "broker/log/scrub/segment_scrub.h"
-#include "common/base/assert.h"
 
 enum {
     STEPS_PER_SECOND = 16,

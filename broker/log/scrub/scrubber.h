@@ -1,11 +1,9 @@
 /* The scrubber of a log directory rereads the stored data from the disk at a bounded rate, so that
  * damage is found and repaired while other replicas still have an intact copy. It reports damage
  * to the affected log (broker/log/repair/damage.h). Event-loop thread only. */
-#ifndef BROKER_LOG_SCRUB_SCRUBBER_H
-#define BROKER_LOG_SCRUB_SCRUBBER_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct log_dir;
 
@@ -32,5 +30,3 @@ struct log_scrub_progress {
 
 /* Takes constant time. */
 struct log_scrub_progress log_dir_scrub_progress(const struct log_dir *dir);
-
-#endif

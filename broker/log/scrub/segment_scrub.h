@@ -1,7 +1,6 @@
 /* Checks one segment and its derived files against the disk, in steps. Private to the log module.
  */
-#ifndef BROKER_LOG_SCRUB_SEGMENT_SCRUB_H
-#define BROKER_LOG_SCRUB_SEGMENT_SCRUB_H
+#pragma once
 
 #include "broker/log/format/derived_check.h"
 #include "broker/log/repair/segment_reader.h"
@@ -33,5 +32,3 @@ void segment_scrub_free(struct segment_scrub *scrub);
 enum err segment_scrub_step(struct segment_scrub *scrub, struct segment_reader *reader,
                             struct env_fs *fs, const char *log_path, int64_t max_bytes,
                             int64_t *read_bytes, struct err_text *text);
-
-#endif

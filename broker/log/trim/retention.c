@@ -6,14 +6,9 @@
  *
  * Local retention of a tiered log advances only the local log start offset. After a restart, that
  * is the base offset of the first segment, as in Kafka. LOCAL_START_FILE is raised first. */
-#include <stdio.h>
-#include <string.h>
-#include <sys/param.h>
-
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/trim/tiering.h"
-#include "common/base/assert.h"
 
 struct drop_task {
     struct task task;

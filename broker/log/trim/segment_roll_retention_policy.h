@@ -1,7 +1,6 @@
 /* Decides when segments are rolled, deleted and compacted. These are pure functions of a topic
  * config and a list of segments. */
-#ifndef BROKER_LOG_TRIM_SEGMENT_ROLL_RETENTION_POLICY_H
-#define BROKER_LOG_TRIM_SEGMENT_ROLL_RETENTION_POLICY_H
+#pragma once
 
 #include "broker/log/log.h"
 #include "broker/log/files/segment.h"
@@ -38,5 +37,3 @@ bool policy_compaction_overdue(const struct log_view *log, int64_t dirty_offset)
 /* Measures the cleanable segments that end at or below the offset `limit`. */
 struct cleanable_range policy_cleanable(const struct log_view *log, int64_t dirty_offset,
                                         int64_t limit);
-
-#endif

@@ -4,11 +4,6 @@
  * so an operator may remove the files at any time.
  *
  * Failure modes: a file that cannot be removed is logged, and the next check tries again. */
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/log/log_internal.h"
 
 enum { COPY_BYTES = 1 << 20 };

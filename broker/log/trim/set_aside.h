@@ -3,8 +3,7 @@
  *
  * A file is removed after log.set.aside.retention.ms. It goes sooner if retention.ms expires its
  * records, if the log start offset passes it, or with its replica. FORMAT.md has the names. */
-#ifndef BROKER_LOG_TRIM_SET_ASIDE_H
-#define BROKER_LOG_TRIM_SET_ASIDE_H
+#pragma once
 
 #include "broker/env/env.h"
 
@@ -48,5 +47,3 @@ enum err set_aside_segment(struct env_fs *fs, const char *log_path, int64_t base
  * `from_dir` cannot be read. */
 enum err set_aside_copy(struct env_fs *fs, const char *from_dir, const char *to_dir, int64_t *bytes,
                         struct err_text *text);
-
-#endif

@@ -11,7 +11,6 @@
 #include "broker/log/trim/tiering.h"
 
 #include "broker/log/repair/segment_reader.h"
-#include "common/base/assert.h"
 
 struct export_task {
     struct task task;

@@ -4,8 +4,7 @@
  * A log whose config has `tiered` set keeps its log start offset and its leader epochs when local
  * segments are deleted. The records in [log_start(), log_local_start()) are then only remote. The
  * log knows nothing else about remote storage. Event-loop thread only, unless stated otherwise. */
-#ifndef BROKER_LOG_TRIM_TIERING_H
-#define BROKER_LOG_TRIM_TIERING_H
+#pragma once
 
 #include "broker/log/format/format.h"
 #include "broker/log/log.h"
@@ -142,5 +141,3 @@ void log_restart_from_remote(struct log *log, int64_t start_offset, struct log_r
 /* Returns true until that restart, or one by log_truncate_fully(), is durable, which
  * log_events.durable reports. */
 bool log_is_restarting(const struct log *log);
-
-#endif

@@ -13,7 +13,6 @@
 #include "broker/log/format/checked_file.h"
 #include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/segment_reader.h"
-#include "common/base/assert.h"
 
 struct truncate_task {
     struct task task;

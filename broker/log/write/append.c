@@ -3,7 +3,6 @@
 
 #include "broker/log/write/frame_summary.h"
 #include "broker/log/repair/damage_list.h"
-#include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 
 struct rejection {

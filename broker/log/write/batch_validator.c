@@ -8,8 +8,6 @@
 #include "broker/log/write/batch_validator.h"
 
 #include "broker/log/format/batch_rewrite.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/wire/kafka_error.h"
 
 /* Constants for estimating the CPU cost of validating a batch. One unit of cost is the work of

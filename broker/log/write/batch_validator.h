@@ -2,8 +2,7 @@
  *
  * Validation depends only on its arguments, so it may run on any thread.
  * Source: Kafka's LogValidator and UnifiedLog.analyzeAndValidateRecords; KIP-467. */
-#ifndef BROKER_LOG_WRITE_BATCH_VALIDATOR_H
-#define BROKER_LOG_WRITE_BATCH_VALIDATOR_H
+#pragma once
 
 #include "broker/log/log.h"
 
@@ -62,5 +61,3 @@ bool summarize_batch(uint8_t *data, size_t size, size_t *budget, struct batch_su
 bool batch_summary_is_acceptable(const uint8_t *data, size_t size,
                                  const struct batch_summary *summary,
                                  const struct log_config *config, int64_t now_ms);
-
-#endif

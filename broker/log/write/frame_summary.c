@@ -1,10 +1,5 @@
 #include "broker/log/write/frame_summary.h"
 
-#include <stdlib.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 static struct frame_summary *summary_of(struct buf *frame)
 {
     if (frame->annotation == NULL) {

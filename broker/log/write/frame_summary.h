@@ -1,7 +1,6 @@
 /* The results of checking the record batches in a frame on a network thread, stored as the frame's
  * annotation. They only save work: the event loop checks any batch that has no summary. */
-#ifndef BROKER_LOG_WRITE_FRAME_SUMMARY_H
-#define BROKER_LOG_WRITE_FRAME_SUMMARY_H
+#pragma once
 
 #include "broker/log/write/batch_validator.h"
 
@@ -27,5 +26,3 @@ void frame_summary_set_cpu_us(struct buf *frame, int64_t cpu_us);
 /* These two functions accept any buffer. The first returns the range at `offset`, or NULL. */
 const struct verified_range *frame_summary_find(const struct buf *frame, size_t offset);
 int64_t frame_summary_cpu_us(const struct buf *frame);
-
-#endif

@@ -1,7 +1,5 @@
 #include "broker/log/write/metadata_headers.h"
 
-#include <string.h>
-
 #include "broker/log/format/segment_checker.h"
 
 bool metadata_header_has_intact_epoch(const struct batch *batch)

@@ -4,8 +4,7 @@
  * One flipped bit there could let a voter win an election without the committed records. The
  * offsets are known because this log has no gaps. A Barnabas leader repeats its epoch in the base
  * sequence, which Kafka ignores in a batch without a producer ID. Kafka's batches have no copy. */
-#ifndef BROKER_LOG_WRITE_METADATA_HEADERS_H
-#define BROKER_LOG_WRITE_METADATA_HEADERS_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "common/wire/batch.h"
@@ -17,5 +16,3 @@ bool metadata_header_has_intact_epoch(const struct batch *batch);
  * errors. */
 enum err metadata_headers_restore(struct env_fs *fs, struct env_file *file, int64_t base_offset,
                                   int64_t size, int64_t *restored, struct err_text *text);
-
-#endif

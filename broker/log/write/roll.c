@@ -1,7 +1,6 @@
 /* Flushes a rolled segment in the background: syncs its data, and writes its indexes and a producer
  * snapshot. The in-memory indexes are then freed, and the recovery point may pass it. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 struct roll_task {
     struct task task;

@@ -1,6 +1,5 @@
 /* Builds the control batch that ends a transaction (KIP-98; Kafka's EndTransactionMarker). */
-#ifndef BROKER_LOG_WRITE_TXN_MARKER_H
-#define BROKER_LOG_WRITE_TXN_MARKER_H
+#pragma once
 
 #include "common/wire/batch.h"
 
@@ -14,5 +13,3 @@ struct txn_marker {
 
 /* Appends the batch to `out`, with base offset 0 and leader epoch -1. */
 void txn_marker_build(const struct txn_marker *marker, struct bytes *out);
-
-#endif

@@ -7,7 +7,6 @@
  *
  * Failure modes: the batches stay queued while the disk is full or no file can be opened. */
 #include "broker/log/log_internal.h"
-#include "common/base/assert.h"
 
 enum { SPARE_BATCHES_MAX = 1024 };
 

@@ -1,9 +1,6 @@
 #include "broker/os/s3/credentials.h"
 
 #include <jansson.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 #include "broker/env/http.h"
@@ -11,7 +8,6 @@
 #include "broker/os/s3/signature.h"
 #include "broker/os/s3/xml.h"
 #include "common/base/properties.h"
-#include "common/base/str.h"
 #include "common/jvm/jvm_options.h"
 
 enum {

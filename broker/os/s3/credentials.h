@@ -4,13 +4,11 @@
  * before they expire, and once a minute if they have no expiry time, because a file may change.
  * Failure modes: a source that is configured but fails is an error, since the next source would
  * give another identity. While renewals fail, the previous credentials serve until they expire. */
-#ifndef BROKER_OS_S3_CREDENTIALS_H
-#define BROKER_OS_S3_CREDENTIALS_H
+#pragma once
 
 #include <pthread.h>
 
 #include "broker/env/object_store.h"
-#include "common/base/arena.h"
 
 struct credentials {
     char access_key_id[256];
@@ -38,5 +36,3 @@ void credentials_note_rejection(struct credentials_cache *cache);
 
 /* Returns the domain of Amazon's endpoints in a region. */
 const char *credentials_amazon_domain(const char *region);
-
-#endif

@@ -1,10 +1,5 @@
 #include "broker/os/s3/profile.h"
 
-#include <ctype.h>
-
-#include "common/base/mem.h"
-#include "common/base/str.h"
-
 char *profile_trim(char *text)
 {
     for (char *end = text + strlen(text); end > text && isspace((unsigned char)end[-1]);) {

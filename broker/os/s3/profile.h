@@ -1,9 +1,8 @@
 /* Reads the shared "credentials" and "config" files of the AWS SDKs. Their comments and nested
  * properties differ from those of common/base/ini.h. Source: the Java SDK's ProfileFileReader. */
-#ifndef BROKER_OS_S3_PROFILE_H
-#define BROKER_OS_S3_PROFILE_H
+#pragma once
 
-#include "common/base/arena.h"
+#include "common/base/prelude.h"
 
 /* The contents of the files; "" for a missing one. */
 struct profile_files {
@@ -17,5 +16,3 @@ const char *profile_get(const struct profile_files *files, const char *profile, 
                         struct arena *arena);
 /* Removes the white space around `text`, in place. */
 char *profile_trim(char *text);
-
-#endif

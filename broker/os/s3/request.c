@@ -1,12 +1,9 @@
 #include "broker/os/s3/request.h"
 
 #include <openssl/evp.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
 #include "broker/os/s3/signature.h"
-#include "common/base/mem.h"
 
 #define SETTING "rsm.config.storage.s3."
 

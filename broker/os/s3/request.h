@@ -1,6 +1,5 @@
 /* Sends one S3 request: signs it, retries it, and explains its failure. */
-#ifndef BROKER_OS_S3_REQUEST_H
-#define BROKER_OS_S3_REQUEST_H
+#pragma once
 
 #include "broker/env/http.h"
 #include "broker/os/s3/credentials.h"
@@ -47,5 +46,3 @@ struct s3_response {
  * allocated from `arena`. */
 enum err s3_request_send(const struct object_call *call, const struct s3_request *request,
                          struct s3_response *response, struct arena *arena, struct err_text *text);
-
-#endif

@@ -9,14 +9,9 @@
  * The code uses only what MinIO, Garage, SeaweedFS and rclone have in common. */
 #include "broker/os/s3/s3_store.h"
 
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "broker/os/s3/request.h"
 #include "broker/os/s3/signature.h"
 #include "common/base/crc32c.h"
-#include "common/base/mem.h"
 
 enum { PARTS_MAX = 10000, UPLOAD_ID_MAX_BYTES = 2048, LISTINGS_MAX = 100, PAGES_MAX = 2000 };
 

@@ -1,14 +1,8 @@
 #include "broker/os/s3/signature.h"
 
-#include <ctype.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
-
-#include "common/base/assert.h"
 
 struct digest {
     uint8_t bytes[SHA256_DIGEST_LENGTH];

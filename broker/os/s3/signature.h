@@ -2,8 +2,7 @@
  *
  * libcurl can sign too, but version 7.88 sorts the two headers of a KMS key in the wrong order.
  * Source: "Authenticating Requests: Using the Authorization Header", Amazon S3 API Reference. */
-#ifndef BROKER_OS_S3_SIGNATURE_H
-#define BROKER_OS_S3_SIGNATURE_H
+#pragma once
 
 #include "broker/os/s3/credentials.h"
 
@@ -30,5 +29,3 @@ void signature_sign(struct signed_request *request, const struct credentials *cr
 const char *signature_hash(const void *data, size_t size, struct arena *arena);
 /* Percent-encodes all but the unreserved characters of RFC 3986 and those in `kept`. */
 const char *signature_encode(const char *text, const char *kept, struct arena *arena);
-
-#endif

@@ -1,11 +1,6 @@
 #include "broker/os/s3/xml.h"
 
 #include <expat.h>
-#include <limits.h>
-#include <string.h>
-
-#include "common/base/assert.h"
-#include "common/base/buf.h"
 
 struct reader {
     XML_Parser parser;

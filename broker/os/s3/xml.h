@@ -1,11 +1,7 @@
 /* Reads the XML responses of S3 and STS, which are untrusted. */
-#ifndef BROKER_OS_S3_XML_H
-#define BROKER_OS_S3_XML_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-
-#include "common/base/arena.h"
+#include "common/base/prelude.h"
 
 /* An element without children. */
 struct xml_value {
@@ -24,5 +20,3 @@ struct xml_document {
 struct xml_document xml_parse(const void *data, size_t size, struct arena *arena);
 /* Returns the text of the first element without children that has this name, or "". */
 const char *xml_find(const struct xml_document *document, const char *name);
-
-#endif

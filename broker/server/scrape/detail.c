@@ -5,9 +5,6 @@
  * series, so the broker itself follows the offsets that do not advance.
  * Failure modes: the first scrape admits objects in the order of its pass. Alerts beyond their
  * budget are summed up in one series. A restart forgets how long an offset has been stalled. */
-#include <strings.h>
-#include <sys/param.h>
-
 #include "broker/replica/statistics.h"
 #include "broker/server/scrape/scrape_internal.h"
 

@@ -1,6 +1,5 @@
 /* The metrics of topics and partitions. Topics are visited in name order, so that a topic which is
  * recreated during a scrape is not reported twice. */
-#include "broker/metadata/security_entries.h"
 #include "broker/replica/statistics.h"
 #include "broker/server/scrape/scrape_internal.h"
 

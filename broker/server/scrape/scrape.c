@@ -1,7 +1,6 @@
 /* Runs the stages of a scrape in slices. A slice is limited by counted work and not by time, so
  * that the broker stays deterministic. */
 #include "broker/server/scrape/scrape_internal.h"
-#include "common/base/assert.h"
 
 /* In the units of samples.work. A slice covers 130 to 500 partitions. */
 enum { SLICE_WORK = 2000, STEP_WORK = 4 };

@@ -1,6 +1,5 @@
 /* Collects a node's metrics. Event loop only. */
-#ifndef BROKER_SERVER_SCRAPE_SCRAPE_H
-#define BROKER_SERVER_SCRAPE_SCRAPE_H
+#pragma once
 
 #include "broker/metrics/samples.h"
 #include "broker/server/broker.h"
@@ -13,5 +12,3 @@ void scrape_start(struct broker *broker, struct samples *samples, struct env_pos
 void scrape_finish(struct broker *broker);
 struct scrape_history;
 void scrape_history_free(struct scrape_history *history); /* Accepts NULL. */
-
-#endif

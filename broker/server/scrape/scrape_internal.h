@@ -1,8 +1,7 @@
 /* A scrape is a sequence of stages, each of which advances in short steps. Other callbacks run
  * between steps, so a stage remembers its position by name and keeps no pointer into a module.
  * Temporary data is allocated from the samples' arena, which is not freed on the event loop. */
-#ifndef BROKER_SERVER_SCRAPE_SCRAPE_INTERNAL_H
-#define BROKER_SERVER_SCRAPE_SCRAPE_INTERNAL_H
+#pragma once
 
 #include "broker/coordinator/group/group_scan.h"
 #include "broker/coordinator/transaction/txn_scan.h"
@@ -157,5 +156,3 @@ const struct watermark *watermarks_request(struct scrape *scrape, const struct i
                                            int32_t partition);
 /* Cancels the requests to other brokers. */
 void watermarks_free(struct scrape *scrape);
-
-#endif

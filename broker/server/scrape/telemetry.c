@@ -1,6 +1,4 @@
 /* The metrics that clients have sent to this broker (KIP-714). */
-#include <string.h>
-
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/telemetry/telemetry.h"
 

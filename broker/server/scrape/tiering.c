@@ -3,7 +3,6 @@
 #include "broker/replica/statistics.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/tier/reads.h"
-#include "broker/tier/tier.h"
 
 static const enum metric counter_metrics[TOPIC_COUNTERS] = {
     [COUNTER_REMOTE_COPY_BYTES] = METRIC_REMOTE_COPY_BYTES,

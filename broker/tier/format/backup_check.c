@@ -5,8 +5,6 @@
  *
  * Failure modes: a listing can omit objects, and a compressed log is shorter than its segment. Only
  * a direct request therefore proves a problem. Damage inside an object is found when it is read. */
-#include <inttypes.h>
-
 #include "broker/tier/format/backup_objects.h"
 
 struct chain_check {

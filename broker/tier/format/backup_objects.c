@@ -6,9 +6,6 @@
  * Nothing relies on conditional writes, which several servers ignore. */
 #include "broker/tier/format/backup_objects.h"
 
-#include <inttypes.h>
-
-#include "common/base/arrays.h"
 #include "common/base/crc32c.h"
 
 #define NAME_CHARACTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-"

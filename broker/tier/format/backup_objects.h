@@ -3,8 +3,7 @@
  *
  * The functions that take a call block, so only jobs may call them. They return the errors of
  * broker/env/object_store.h, and `text` names the object. Results are allocated from `arena`. */
-#ifndef BROKER_TIER_FORMAT_BACKUP_OBJECTS_H
-#define BROKER_TIER_FORMAT_BACKUP_OBJECTS_H
+#pragma once
 
 #include "broker/tier/format/remote_objects.h"
 #include "common/wire/backup.h"
@@ -123,5 +122,3 @@ enum err backup_write_owner(const struct object_call *call, const char *key_pref
  * Returns ERR_CORRUPT or ERR_UNSUPPORTED. */
 enum err backup_decode(struct slice object, const struct wire_message *type,
                        struct backup_header *header, void *description, struct arena *arena);
-
-#endif

@@ -5,12 +5,9 @@
  *
  * Failure modes: an object that is too short, or whose bytes do not decode, is reported as damaged
  * with its key. The store's own errors already name the key. */
-#include <inttypes.h>
-
 #include <zstd.h>
 
 #include "broker/tier/format/manifest.h"
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/printable.h"
 

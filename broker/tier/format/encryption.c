@@ -6,15 +6,11 @@
  * Keys and IVs come from OpenSSL's generator, because jobs cannot call env_random(). */
 #include "broker/tier/format/encryption.h"
 
-#include <string.h>
-
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
 #include <openssl/rsa.h>
-
-#include "common/base/assert.h"
 
 enum { KEY_FILE_MAX_BYTES = 64 << 10, RSA_MAX_BYTES = 2048 };
 

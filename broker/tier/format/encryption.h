@@ -1,7 +1,6 @@
 /* The encryption of remote segments. Each segment has its own AES-256-GCM data key, which its
  * manifest holds under an RSA key pair. Worker threads only. */
-#ifndef BROKER_TIER_FORMAT_ENCRYPTION_H
-#define BROKER_TIER_FORMAT_ENCRYPTION_H
+#pragma once
 
 #include "broker/tier/format/remote_objects.h"
 
@@ -33,5 +32,3 @@ enum err encryption_encrypt(const struct data_key *key, uint8_t *block, size_t s
                             struct err_text *text);
 enum err encryption_decrypt(const struct data_key *key, uint8_t *block, size_t size,
                             struct err_text *text);
-
-#endif

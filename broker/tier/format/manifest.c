@@ -4,14 +4,10 @@
  * other. Every size that leads to an allocation is bounded here. */
 #include "broker/tier/format/manifest.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #include <jansson.h>
 #include <openssl/evp.h>
 #include <zstd.h>
 
-#include "common/base/assert.h"
 #include "common/base/printable.h"
 
 /* The plug-in rejects unknown fields anywhere in a manifest, except within this object, which it

@@ -1,7 +1,6 @@
 /* The manifest of a remote segment: a JSON document that says how the other two objects are
  * encoded, and where each index is. */
-#ifndef BROKER_TIER_FORMAT_MANIFEST_H
-#define BROKER_TIER_FORMAT_MANIFEST_H
+#pragma once
 
 #include "broker/log/format/format.h"
 #include "broker/tier/format/encryption.h"
@@ -52,5 +51,3 @@ enum err remote_manifest_format(const struct remote_manifest *manifest,
                                 const struct manifest_wrapped_key *wrapped,
                                 const struct remote_upload *upload, const struct epochs *epochs,
                                 struct bytes *out, struct err_text *text);
-
-#endif

@@ -1,10 +1,6 @@
 /* Names and deletes the objects of a remote segment. */
 #include "broker/tier/format/remote_objects.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
-#include "common/base/assert.h"
 #include "common/wire/wire.h"
 
 /* The tags of the custom metadata that the plug-in writes for custom.metadata.fields.include. */

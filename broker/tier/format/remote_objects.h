@@ -11,12 +11,10 @@
  * `text` (if not NULL) names the object.
  *
  * Source: KIP-405; Kafka's RemoteStorageManager. */
-#ifndef BROKER_TIER_FORMAT_REMOTE_OBJECTS_H
-#define BROKER_TIER_FORMAT_REMOTE_OBJECTS_H
+#pragma once
 
 #include "broker/config/remote_storage_config.h"
 #include "broker/env/object_store.h"
-#include "common/base/arena.h"
 
 enum {
     REMOTE_CHUNK_MAX_BYTES = 64 << 20, /* for compressed or encrypted segments only */
@@ -152,5 +150,3 @@ enum err remote_objects_check(const struct remote_call *call,
 
 /* Checks that every configured key pair is usable. For the check at startup. */
 enum err remote_objects_check_keys(const struct remote_call *call, struct err_text *text);
-
-#endif

@@ -5,12 +5,8 @@
  *
  * Failure modes: a damaged batch ends the put before the object exists. The indexes
  * are prepared first, so a problem with them costs no upload. */
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "broker/log/format/segment_checker.h"
 #include "broker/tier/format/manifest.h"
-#include "common/base/assert.h"
 #include "common/base/crc32c.h"
 
 /* Yields the bytes of consecutive pieces, which `next` stores in `rest` on demand. */

@@ -1,6 +1,5 @@
 /* The state that the files of this module share. */
-#ifndef BROKER_TIER_METADATA_INTERNAL_H
-#define BROKER_TIER_METADATA_INTERNAL_H
+#pragma once
 
 #include "broker/env/scheduler.h"
 #include "broker/env/warning_limit.h"
@@ -186,5 +185,3 @@ void remote_requests_restart(struct list *waits);
 /* Runs the callback of one ended wait. Returns false if there is none. */
 bool remote_requests_finish_one(struct remote_metadata *metadata);
 void remote_requests_stop(struct list *waits);
-
-#endif

@@ -9,12 +9,9 @@
  * Failure modes: a failed request is repeated with a backoff. Each Fetch carries the topic id and
  * the leader epoch of the last replayed batch, so it reveals a topic that no longer continues what
  * was replayed. The partition then starts again at its log start offset. */
-#include <inttypes.h>
-
 #include "broker/memory/budget.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/tier/metadata/internal.h"
-#include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 

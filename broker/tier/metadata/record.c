@@ -2,7 +2,6 @@
 #include "broker/tier/metadata/record.h"
 
 #include "broker/metadata/record_serde.h"
-#include "common/base/assert.h"
 #include "common/base/murmur2.h"
 #include "common/wire/messages.h"
 

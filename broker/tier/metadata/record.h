@@ -1,6 +1,5 @@
 /* The record values of __remote_log_metadata, and the choice of their partition. */
-#ifndef BROKER_TIER_METADATA_RECORD_H
-#define BROKER_TIER_METADATA_RECORD_H
+#pragma once
 
 #include "broker/tier/metadata/remote_metadata.h"
 
@@ -28,5 +27,3 @@ const char *remote_record_decode(struct wire_in *in, struct arena *arena,
 /* Returns the partition, of `count`, for the records of a tiered partition. Source: Kafka's
  * RemoteLogMetadataTopicPartitioner. */
 int32_t remote_record_partition(const struct uuid *topic_id, int32_t partition, int32_t count);
-
-#endif

@@ -3,8 +3,6 @@
  * Records are spread over as many partitions as the setting says, as in Kafka, so adding partitions
  * to the topic moves none. Kafka refuses to start if the two numbers differ. This broker instead
  * waits for all partitions, because other brokers may have used another number. */
-#include <inttypes.h>
-
 #include "broker/config/broker_config.h"
 #include "broker/env/worker_task.h"
 #include "broker/rpc/topic_creator.h"

@@ -22,8 +22,7 @@
  * skip it, and ask remote_segment_is_redundant() before they delete an unfinished copy.
  *
  * Source: Kafka's TopicBasedRemoteLogMetadataManager. */
-#ifndef BROKER_TIER_METADATA_REMOTE_METADATA_H
-#define BROKER_TIER_METADATA_REMOTE_METADATA_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "broker/log/format/format.h"
@@ -239,5 +238,3 @@ struct remote_metadata_status {
 };
 
 struct remote_metadata_status remote_metadata_status(const struct remote_metadata *metadata);
-
-#endif

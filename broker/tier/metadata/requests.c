@@ -6,11 +6,8 @@
  * Failure modes: a change of state is sent again after a retriable error, because repeating it is
  * harmless. The start of a copy is sent only once. If the topic loses records, a sync starts again
  * and a write fails. */
-#include <inttypes.h>
-
 #include "broker/config/broker_config.h"
 #include "broker/tier/metadata/internal.h"
-#include "common/base/assert.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 

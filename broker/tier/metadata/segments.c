@@ -1,12 +1,9 @@
 /* The remote segments in memory, their changes by replay, and the queries on them.
  *
  * Source: Kafka's RemoteLogMetadataCache and RemoteLogSegmentState. */
-#include <stdlib.h>
-
 #include "broker/config/broker_config.h"
 #include "broker/metadata/held_topics.h"
 #include "broker/tier/metadata/internal.h"
-#include "common/base/assert.h"
 
 enum {
     KEY_HEAD_BYTES = sizeof(struct uuid) + sizeof(int32_t),

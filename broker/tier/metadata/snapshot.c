@@ -11,9 +11,6 @@
  * Failure modes: a snapshot that is damaged or from another cluster is ignored. One that is
  * outdated, or ahead of the topic, is restored, and partition.c finds that out before the partition
  * counts as loaded. A failed write is only logged. */
-#include <inttypes.h>
-#include <stdio.h>
-
 #include "broker/env/worker_task.h"
 #include "broker/log/format/segment_file.h"
 #include "broker/tier/metadata/internal.h"

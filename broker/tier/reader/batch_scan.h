@@ -3,8 +3,7 @@
  * The CRC covers neither the base offset nor the leader epoch of a batch. The base offset must
  * therefore agree with the neighbouring batches, and the leader epoch is taken from the segment's
  * metadata. A batch below the wanted offset may be damaged, so that a client can skip it. */
-#ifndef BROKER_TIER_READER_BATCH_SCAN_H
-#define BROKER_TIER_READER_BATCH_SCAN_H
+#pragma once
 
 #include "broker/tier/metadata/remote_metadata.h"
 
@@ -49,5 +48,3 @@ struct batch_scan {
  * cursor on. A search stops after the first record at or above the timestamp and the cursor's
  * offset. Returns ERR_STALE if the offset index was wrong, and ERR_CORRUPT at a damaged batch. */
 enum err batch_scan_run(struct batch_scan *scan, uint8_t *data, size_t size, struct err_text *text);
-
-#endif

@@ -5,7 +5,6 @@
  * is evicted only for a client that has little, and only if its holder exceeds its share or has
  * stopped reading. Two clients that keep reading therefore never evict each other's blocks. */
 #include "broker/tier/reader/reader_internal.h"
-#include "common/base/assert.h"
 
 enum {
     ABANDONED_MS = 5000, /* A stream that has not advanced for this long may lose its blocks. */

@@ -11,8 +11,7 @@
  * fairness.c       the division of memory, threads and the quota
  * download.c       jobs on the object store
  * batch_scan.c     checking batches */
-#ifndef BROKER_TIER_READER_READER_INTERNAL_H
-#define BROKER_TIER_READER_READER_INTERNAL_H
+#pragma once
 
 #include "broker/env/worker_task.h"
 #include "broker/tier/format/remote_objects.h"
@@ -291,5 +290,3 @@ void fairness_update(struct stream *stream);
 void fairness_note_miss(struct stream *stream);
 void fairness_note_progress(struct stream *stream);
 void fairness_charge_quota(struct remote_reader *reader, int64_t bytes);
-
-#endif

@@ -1,6 +1,5 @@
 /* Chooses the segment and the stream for each call, and expires what clients no longer use. */
 #include "broker/tier/reader/reader_internal.h"
-#include "common/base/assert.h"
 
 enum {
     SWEEP_INTERVAL_MS = 500,

@@ -10,8 +10,7 @@
  * clients, then each client's partitions.
  *
  * Source: KIP-405, KIP-956; Kafka's RemoteLogManager.read and findOffsetByTimestamp. */
-#ifndef BROKER_TIER_READER_REMOTE_READER_H
-#define BROKER_TIER_READER_REMOTE_READER_H
+#pragma once
 
 #include "broker/env/scheduler.h"
 #include "broker/memory/account.h"
@@ -127,5 +126,3 @@ enum err remote_find(struct remote_reader *reader, const struct remote_requester
 
 /* Charges another download to bytes_per_second. Returns true if the quota has paid for all. */
 bool remote_reader_charge(struct remote_reader *reader, int64_t bytes);
-
-#endif

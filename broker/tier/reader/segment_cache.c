@@ -5,7 +5,6 @@
  * That also works without a manifest, unless the segment is compressed or encrypted.
  * Any other failure is reported to the streams that wait for the load. */
 #include "broker/tier/reader/reader_internal.h"
-#include "common/base/assert.h"
 
 enum {
     INDEX_SAMPLES = 2048,

@@ -3,10 +3,7 @@
  *
  * Failure modes: if a block fails, it and all later ones are dropped. The stream reports an error
  * only once the client has read everything before that block. */
-#include <string.h>
-
 #include "broker/tier/reader/reader_internal.h"
-#include "common/base/assert.h"
 
 enum {
     BLOCK_MIN_BYTES = 64 << 10,

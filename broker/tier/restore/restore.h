@@ -1,7 +1,6 @@
 /* Restores topics from the descriptions in the object store. Event-loop thread only. No callback
  * runs inside the call that causes it. Cancel or stop everything before tier_free(). */
-#ifndef BROKER_TIER_RESTORE_RESTORE_H
-#define BROKER_TIER_RESTORE_RESTORE_H
+#pragma once
 
 #include "broker/tier/tier.h"
 #include "common/wire/messages.h"
@@ -37,5 +36,3 @@ struct partition_restore *
 partition_restore_start(struct tier *tier, const struct restore_target *target, bool *must_load);
 /* Ends all use of the replica and its log. Accepts NULL. */
 void partition_restore_stop(struct partition_restore *restore);
-
-#endif

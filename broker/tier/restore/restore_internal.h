@@ -1,8 +1,5 @@
 /* Private declarations of the restore. */
-#ifndef BROKER_TIER_RESTORE_RESTORE_INTERNAL_H
-#define BROKER_TIER_RESTORE_RESTORE_INTERNAL_H
-
-#include <sys/param.h>
+#pragma once
 
 #include "broker/metadata/restores.h"
 #include "broker/tier/format/backup_objects.h"
@@ -89,5 +86,3 @@ void restore_finish_attempt(struct partition_restore *restore);
 
 restore_step restore_load_log;       /* load.c */
 restore_step restore_commit_offsets; /* offsets.c */
-
-#endif

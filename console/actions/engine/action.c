@@ -11,7 +11,6 @@
  * - The response is lost or progress cannot be read: the outcome is reported as unknown. */
 #include "console/actions/engine/action.h"
 
-#include "common/wire/kafka_error.h"
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/intent.h"
 #include "console/actions/engine/copy_progress.h"

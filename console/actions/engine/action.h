@@ -12,8 +12,7 @@
  * reported as unknown.
  *
  * Large plans run in batches, with health checks in between; see run_plan_in_batches.c. */
-#ifndef CONSOLE_ACTIONS_ENGINE_ACTION_H
-#define CONSOLE_ACTIONS_ENGINE_ACTION_H
+#pragma once
 
 #include "console/cluster/recovery_api.h"
 #include "console/model/model.h"
@@ -509,5 +508,3 @@ int action_listed_count(const struct action *a);
 /* Formats entry `row` of that list, such as "orders-3  leader 1 -> 2", and returns
  * `out`. */
 char *action_row_text(const struct action *a, int row, char out[TEXT_MAX]);
-
-#endif

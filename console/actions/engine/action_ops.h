@@ -1,7 +1,6 @@
 /* The interface that each kind of action implements, and the helpers that the kinds share. A kind
  * is one file in console/actions/kinds; broker_unregister.c is a small example. */
-#ifndef CONSOLE_ACTIONS_ENGINE_ACTION_OPS_H
-#define CONSOLE_ACTIONS_ENGINE_ACTION_OPS_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 #include "console/actions/engine/action_query.h"
@@ -285,5 +284,3 @@ bool batch_removes_needed_replica(const struct action_row *row, const struct mod
 const char *action_elect_advice(int16_t code);
 /* Returns the remedy for errors that any admin API can return. */
 const char *action_common_advice(int16_t code);
-
-#endif

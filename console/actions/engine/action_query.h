@@ -4,8 +4,7 @@
  * all have been answered, the struct becomes spec->queried. The engine runs a query before the
  * preview, again after confirmation, and after each change until verify() succeeds. It calls plan()
  * and verify() only with a complete result; if the query fails, it reports q->error instead. */
-#ifndef CONSOLE_ACTIONS_ENGINE_ACTION_QUERY_H
-#define CONSOLE_ACTIONS_ENGINE_ACTION_QUERY_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 #include "console/cluster/admin_client.h"
@@ -37,5 +36,3 @@ void action_query_send(struct action_query *q, struct cluster_target to, int16_t
 void action_query_advance(struct action_query **slot, struct action *a, struct admin_client *client,
                           int64_t now_ms);
 void action_query_free(struct action_query *q); /* Accepts NULL. */
-
-#endif

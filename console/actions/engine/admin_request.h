@@ -3,8 +3,7 @@
  *
  * The caller owns the struct admin_request and keeps it at the same address until the `done`
  * callback runs. `done` runs once, asynchronously, unless the client is freed first. */
-#ifndef CONSOLE_ACTIONS_ENGINE_ADMIN_REQUEST_H
-#define CONSOLE_ACTIONS_ENGINE_ADMIN_REQUEST_H
+#pragma once
 
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
@@ -97,5 +96,3 @@ void admin_request_add_result(struct admin_request *r, struct wire_str topic, in
                               int16_t code, struct wire_str message);
 /* Passes r->result to r->done and releases the request's memory. */
 void admin_request_complete(struct admin_request *r);
-
-#endif

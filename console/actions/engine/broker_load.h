@@ -1,6 +1,5 @@
 /* Each broker's load before and after a plan, and the chart that previews show of it. */
-#ifndef CONSOLE_ACTIONS_ENGINE_BROKER_LOAD_H
-#define CONSOLE_ACTIONS_ENGINE_BROKER_LOAD_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
@@ -28,5 +27,3 @@ char *broker_load_line(const struct action_plan *plan, int index, int columns, c
 /* Sets size_bytes and skipped_bytes of a row that already has both assignments. */
 void broker_load_size_row(struct action_row *row, const struct model *m,
                           const struct model_partition *p);
-
-#endif

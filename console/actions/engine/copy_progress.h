@@ -1,6 +1,5 @@
 /* Measures the progress of a plan that copies replicas, and estimates the time that it needs. */
-#ifndef CONSOLE_ACTIONS_ENGINE_COPY_PROGRESS_H
-#define CONSOLE_ACTIONS_ENGINE_COPY_PROGRESS_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
@@ -20,5 +19,3 @@ char *copy_progress_bytes(const struct action *a, char out[TEXT_MAX]);
 
 /* Returns a broker that is down although `row` copies a replica to it, or MODEL_NO_BROKER. */
 int32_t copy_progress_find_dead_destination(const struct action_row *row, const struct model *m);
-
-#endif

@@ -1,8 +1,7 @@
 /* The AlterSelfHealing requests of an action, which precede its rows in ACTION_PHASE_HEALING. If
  * the plan is an intent, the action then sends no rows, and follows the controller's work instead.
  */
-#ifndef CONSOLE_ACTIONS_ENGINE_INTENT_H
-#define CONSOLE_ACTIONS_ENGINE_INTENT_H
+#pragma once
 
 #include "console/actions/engine/action_ops.h"
 
@@ -31,5 +30,3 @@ void intent_send(struct admin_request *r, const struct action *a);
 enum batch_step intent_advance(struct action *a, const struct model *m, char why[TEXT_MAX]);
 /* Says that the stored intent outlives the console, and how to cancel it. Returns `out`. */
 char *intent_advice(const struct action *a, char out[TEXT_MAX]);
-
-#endif

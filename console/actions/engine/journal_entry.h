@@ -1,7 +1,6 @@
 /* A journal entry in memory: one action's planned changes, with old and new values, and its
  * status. */
-#ifndef CONSOLE_ACTIONS_ENGINE_JOURNAL_ENTRY_H
-#define CONSOLE_ACTIONS_ENGINE_JOURNAL_ENTRY_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
@@ -50,5 +49,3 @@ bool journal_entry_has_recreated_topic(const struct journal_entry *r, const stru
  * partitions", or "" for other kinds of change. Returns `out`. */
 char *journal_entry_format_progress(const struct journal_entry *r, const struct model *m,
                                     char out[TEXT_MAX]);
-
-#endif

@@ -1,7 +1,6 @@
 /* Formats the command of Apache Kafka's tools that is equivalent to an action. The command is never
  * shortened, and can be pasted into bash. */
-#ifndef CONSOLE_ACTIONS_ENGINE_KAFKA_COMMAND_H
-#define CONSOLE_ACTIONS_ENGINE_KAFKA_COMMAND_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
@@ -21,5 +20,3 @@ void kafka_command_option(struct bytes *out, const char *option, const char *val
 void kafka_command_file(struct bytes *out, const char *option, const char *contents);
 /* Appends the commands for the plan's reassignments and elections. This is the default. */
 void kafka_command_partitions(const struct action *a, struct bytes *out);
-
-#endif

@@ -2,8 +2,7 @@
  *
  * AlterReplicaLogDirs precedes the reassignment. A broker that has the replica moves it, and any
  * other remembers the directory, so that a new replica is copied only once. */
-#ifndef CONSOLE_ACTIONS_ENGINE_REPLICA_DIRS_H
-#define CONSOLE_ACTIONS_ENGINE_REPLICA_DIRS_H
+#pragma once
 
 #include "console/actions/engine/admin_request.h"
 #include "console/model/dir_contents.h"
@@ -24,5 +23,3 @@ bool replica_dirs_reached(const struct action_row *row, const struct model *m, b
 bool replica_dirs_copying(const struct action_row *row, const struct model *m);
 /* Sends the requests of ACTION_PHASE_DIRS: one for each broker and destination. */
 void replica_dirs_send(struct admin_request *r);
-
-#endif

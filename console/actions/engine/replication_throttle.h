@@ -5,8 +5,7 @@
  * off`. The console lists only partitions that are being reassigned, so other followers recover at
  * full speed. Entries for other partitions, and the wildcard, stay until `cluster throttle off`.
  */
-#ifndef CONSOLE_ACTIONS_ENGINE_REPLICATION_THROTTLE_H
-#define CONSOLE_ACTIONS_ENGINE_REPLICATION_THROTTLE_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
@@ -69,5 +68,3 @@ void throttle_reconcile(struct action *a, const struct model *m);
 void throttle_begin_update(struct action *a);
 /* Ends that request and restores the state. `error` is NULL if the request succeeded. */
 void throttle_end_update(struct action *a, const char *error, int64_t now_ms);
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/actions/engine/undo.h"
 
-#include <stdarg.h>
-
 #include "console/actions/engine/action_ops.h"
 #include "console/model/config_value.h"
 

@@ -4,8 +4,7 @@
  * that the change set, ignores one that has its old value again, and leaves out any other. An
  * action that leaves something out names it in its preview and outcome, and ends as ACTION_PARTIAL.
  */
-#ifndef CONSOLE_ACTIONS_ENGINE_UNDO_H
-#define CONSOLE_ACTIONS_ENGINE_UNDO_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
@@ -37,5 +36,3 @@ void undo_review_plan(struct action_plan *plan, const struct action_spec *spec);
 void undo_review_outcome(struct action *a);
 /* Appends "NAME  left out: REASON", sanitized for display. */
 void action_format_omission(const struct action_omission *o, char out[TEXT_MAX]);
-
-#endif

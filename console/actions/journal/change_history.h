@@ -1,6 +1,5 @@
 /* The list of past changes, and the details of one, as read from the journal. */
-#ifndef CONSOLE_ACTIONS_JOURNAL_CHANGE_HISTORY_H
-#define CONSOLE_ACTIONS_JOURNAL_CHANGE_HISTORY_H
+#pragma once
 
 #include <jansson.h>
 
@@ -36,5 +35,3 @@ const char *change_status(const struct change *c);
 const char *change_undo_obstacle(const struct change *c);
 /* Returns the listed changes as an array or, with `details`, the first one with its objects. */
 json_t *change_history_json(const struct change_history *h, bool details);
-
-#endif

@@ -8,7 +8,6 @@
  * without a final status. */
 #include "console/actions/journal/journal.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
 #include <syslog.h>

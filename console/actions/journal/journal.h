@@ -10,8 +10,7 @@
  *
  * A request is not sent unless it has been journaled. The caller frees returned entries with
  * journal_entry_free(). */
-#ifndef CONSOLE_ACTIONS_JOURNAL_JOURNAL_H
-#define CONSOLE_ACTIONS_JOURNAL_JOURNAL_H
+#pragma once
 
 #include "console/actions/engine/journal_entry.h"
 
@@ -81,5 +80,3 @@ struct journal_entry *journal_find_in_effect(struct journal *l, const char *clus
 /* Marks an interrupted action as abandoned, so that the console stops offering to resume it.
  * Returns ERR_BUSY if the action is still running, and ERR_UNSUPPORTED if it has ended. */
 enum err journal_forget(struct journal *l, const char *id, struct err_text *text);
-
-#endif

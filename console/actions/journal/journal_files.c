@@ -1,6 +1,5 @@
 #include "console/actions/journal/journal_files.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/stat.h>

@@ -1,6 +1,5 @@
 /* File access for the action journal. */
-#ifndef CONSOLE_ACTIONS_JOURNAL_JOURNAL_FILES_H
-#define CONSOLE_ACTIONS_JOURNAL_JOURNAL_FILES_H
+#pragma once
 
 #include <jansson.h>
 
@@ -44,5 +43,3 @@ json_t *journal_brokers(struct action_brokers b);
 void journal_set(json_t *o, const char *name, json_t *value);
 /* Adds the members "group" and "log_dirs" to `o`, if the row has them. */
 void journal_set_group_and_dirs(json_t *o, const struct action_row *row);
-
-#endif

@@ -1,7 +1,6 @@
 /* Adds to snapshots what only this user's journal knows: the newest interrupted change, and the
  * brokers that were drained. */
-#ifndef CONSOLE_ACTIONS_JOURNAL_JOURNAL_NOTICES_H
-#define CONSOLE_ACTIONS_JOURNAL_JOURNAL_NOTICES_H
+#pragma once
 
 #include "console/actions/journal/change_history.h"
 
@@ -16,5 +15,3 @@ struct journal_notices {
  * a second. An unreadable journal adds nothing; `change list` reports the error. */
 void journal_notices_apply(void *ctx, struct model *draft);
 void journal_notices_free(struct journal_notices *n);
-
-#endif

@@ -6,14 +6,8 @@
  * is only in the row's data, so that it reaches neither the screen nor the journal. */
 #include "console/actions/kinds/alter_configs.h"
 
-#include <ctype.h>
-#include <strings.h>
-
-#include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/resource_requests.h"
-#include "console/model/command.h"
 #include "console/model/config_value.h"
-#include "console/model/healing.h"
 
 #define HIDDEN "(hidden)"
 

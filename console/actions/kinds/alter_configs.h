@@ -1,6 +1,5 @@
 /* The parts of `topic alter-config` that `cluster apply` shares. */
-#ifndef CONSOLE_ACTIONS_KINDS_ALTER_CONFIGS_H
-#define CONSOLE_ACTIONS_KINDS_ALTER_CONFIGS_H
+#pragma once
 
 #include "console/actions/kinds/config_list.h"
 
@@ -16,5 +15,3 @@ struct action_row *alter_configs_add_topic_row(struct action_plan *plan,
 /* Returns true if `value` lowers any of a topic's retention limits, or gives it another cleanup
  * policy. NULL removes the override; an unknown inherited value counts as the worst case. */
 bool alter_configs_changes_retention(const struct model_setting *now, const char *value);
-
-#endif

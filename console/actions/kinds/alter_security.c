@@ -8,8 +8,6 @@
 #include <unistd.h>
 
 #include "common/sasl/scram.h"
-#include "console/actions/engine/action_ops.h"
-#include "console/actions/kinds/config_list.h"
 #include "console/model/acl_explanation.h"
 #include "console/model/security_syntax.h"
 

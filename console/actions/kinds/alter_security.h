@@ -1,7 +1,6 @@
 /* The parts of the acl and quota commands that `cluster apply` shares. The `data` of each row
  * points to its struct security_entry. */
-#ifndef CONSOLE_ACTIONS_KINDS_ALTER_SECURITY_H
-#define CONSOLE_ACTIONS_KINDS_ALTER_SECURITY_H
+#pragma once
 
 #include "console/actions/kinds/resource_requests.h"
 #include "console/model/security.h"
@@ -18,5 +17,3 @@ bool alter_security_review_acls(struct action_plan *plan, int first, const struc
 int16_t alter_security_send_rows(struct admin_request *r, int from, int to);
 /* Returns the result of a row, counted from the start of its request. */
 struct resource_result alter_security_result(int16_t api_key, const void *body, int row);
-
-#endif

@@ -7,9 +7,6 @@
  * or a quota fails, no topic is sent, since it would be unprotected. The cluster retries a failing
  * restore without end, so the action reports the error and stops following it. */
 #include <fnmatch.h>
-#include <string.h>
-#include <strings.h>
-#include <sys/param.h>
 
 #include "console/actions/kinds/alter_security.h"
 #include "console/model/freshness.h"

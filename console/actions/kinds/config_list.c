@@ -1,7 +1,5 @@
 #include "console/actions/kinds/config_list.h"
 
-#include <strings.h>
-
 #include "console/model/config_value.h"
 #include "console/model/units.h"
 

@@ -1,6 +1,5 @@
 /* The KEY=VALUE arguments of the commands that set configs. */
-#ifndef CONSOLE_ACTIONS_KINDS_CONFIG_LIST_H
-#define CONSOLE_ACTIONS_KINDS_CONFIG_LIST_H
+#pragma once
 
 #include "console/actions/engine/action_ops.h"
 
@@ -35,5 +34,3 @@ bool config_list_check_tiering(const struct config_list *list, const struct mode
                                struct action_plan *plan);
 /* Appends the --add-config and --delete-config options of kafka-configs.sh. */
 void config_list_add_options(const struct config_list *list, struct bytes *out);
-
-#endif

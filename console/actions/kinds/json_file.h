@@ -1,7 +1,6 @@
 /* Reads the JSON files of Kafka's ReassignPartitionsCommand, LeaderElectionCommand and
  * DeleteRecordsCommand. As there, unknown members are ignored and "version" is optional. */
-#ifndef CONSOLE_ACTIONS_KINDS_JSON_FILE_H
-#define CONSOLE_ACTIONS_KINDS_JSON_FILE_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
@@ -36,5 +35,3 @@ bool json_file_check(const struct json_file *f, const struct model *m, struct er
 /* Prepends the entry's line and name to the reason in `text`. Returns false. */
 bool json_file_reject(const struct json_file *f, const struct json_file_entry *e,
                       struct err_text *text);
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/actions/kinds/offsets_csv.h"
 
-#include <errno.h>
-
 #include "common/secrets/read_file.h"
 
 enum { MAX_FIELDS = 4 };

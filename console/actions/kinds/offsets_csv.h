@@ -1,8 +1,7 @@
 /* Reads and writes the "[group,]topic,partition,offset" files that Kafka's tools for consumer,
  * share and streams groups use for --export and --from-file (Kafka's CsvUtils; quotes as in RFC
  * 4180). */
-#ifndef CONSOLE_ACTIONS_KINDS_OFFSETS_CSV_H
-#define CONSOLE_ACTIONS_KINDS_OFFSETS_CSV_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
@@ -30,5 +29,3 @@ enum err offsets_csv_read(const char *path, struct arena *arena, struct offset_l
                           struct err_text *text);
 /* Appends the new offsets of a reset's plan, or the old ones if `rollback` is set. */
 void offsets_csv_write(const struct action_plan *plan, bool rollback, struct bytes *out);
-
-#endif

@@ -1,6 +1,5 @@
 /* Undo and resume for the kinds that change the replicas or leaders of partitions. */
-#ifndef CONSOLE_ACTIONS_KINDS_PARTITION_REPLAY_H
-#define CONSOLE_ACTIONS_KINDS_PARTITION_REPLAY_H
+#pragma once
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/engine/intent.h"
@@ -15,5 +14,3 @@ enum err partition_replay_begin(struct action_spec *spec, struct err_text *text)
                "completed partitions are skipped.",                                                \
     .advice = action_reassign_advice, .undo = partition_replay_begin,                              \
     .resume = partition_replay_begin
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/actions/kinds/rebalance.h"
 
-#include <limits.h>
-
 #include "console/actions/engine/broker_load.h"
 
 /* The detail of a row that copies nothing, although its new assignment has other brokers. */

@@ -1,6 +1,5 @@
 /* The plan of a bulk reassignment, shared by the kinds that let placement.h choose the replicas. */
-#ifndef CONSOLE_ACTIONS_KINDS_REBALANCE_H
-#define CONSOLE_ACTIONS_KINDS_REBALANCE_H
+#pragma once
 
 #include "console/actions/kinds/partition_replay.h"
 #include "console/model/planning.h"
@@ -42,5 +41,3 @@ bool rebalance_verify(const struct action *a, const struct model *m, char now[TE
     .state_label = "partitions", .done = rebalance_done, .failed = "Reassignment failed",          \
     PARTITION_REPLAY_OPS
 #define REBALANCE_OPS .needs.parts = 1u << MODEL_LOG_DIRS, REBALANCE_PLAN_OPS
-
-#endif

@@ -1,7 +1,6 @@
 /* Reads how far each replica's log reaches in partitions that have no leader. It uses only Kafka's
  * APIs, and transfers no records. */
-#ifndef CONSOLE_ACTIONS_KINDS_REPLICA_LOGS_H
-#define CONSOLE_ACTIONS_KINDS_REPLICA_LOGS_H
+#pragma once
 
 #include "console/actions/engine/action_query.h"
 
@@ -43,5 +42,3 @@ bool replica_logs_is_better(const struct partition_logs *p, const struct replica
  * if the logs diverged more than one epoch ago. */
 int64_t replica_logs_count_discarded(const struct partition_logs *p,
                                      const struct replica_log *leader);
-
-#endif

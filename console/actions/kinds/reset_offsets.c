@@ -5,10 +5,8 @@
  *
  * A share group's start offsets are reset in the same way. Its rows have the detail "share", so
  * that an undo recreates a deleted group with the right type. */
-#include <errno.h>
 #include <fnmatch.h>
 
-#include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/reset_offsets.h"
 #include "console/model/group_type.h"
 #include "console/model/time_format.h"

@@ -1,6 +1,5 @@
 /* What the resets of one group (reset_offsets.c) and of several (reset_groups.c) share. */
-#ifndef CONSOLE_ACTIONS_KINDS_RESET_OFFSETS_H
-#define CONSOLE_ACTIONS_KINDS_RESET_OFFSETS_H
+#pragma once
 
 #include "console/actions/engine/action_ops.h"
 #include "console/actions/kinds/offsets_csv.h"
@@ -62,5 +61,3 @@ void committed_offsets_send(struct admin_request *r, const char *group);
 void share_offsets_alter(struct admin_request *r, const char *group);
 /* Sends DeleteShareGroupOffsets, which deletes the state of all partitions of the rows' topics. */
 void share_offsets_delete(struct admin_request *r, const char *group);
-
-#endif

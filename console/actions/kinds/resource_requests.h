@@ -1,8 +1,7 @@
 /* The requests that change topics and configs, for one resource or many. Each function sends one
  * request with admin_request_send(). All but DeleteTopics honour r->validate_only. The strings
  * must outlive the request. */
-#ifndef CONSOLE_ACTIONS_KINDS_RESOURCE_REQUESTS_H
-#define CONSOLE_ACTIONS_KINDS_RESOURCE_REQUESTS_H
+#pragma once
 
 #include "console/actions/kinds/config_list.h"
 
@@ -34,5 +33,3 @@ void resource_requests_delete_topics(struct admin_request *r, const struct resou
 void resource_requests_alter_configs(struct admin_request *r, struct cluster_target target,
                                      enum config_resource type,
                                      const struct resource_change *resources, int count);
-
-#endif

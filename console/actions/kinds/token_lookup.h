@@ -1,7 +1,6 @@
 /* What the actions on delegation tokens share. They read their token by a query, because the APIs
  * identify a token by its HMAC, which snapshots lack. */
-#ifndef CONSOLE_ACTIONS_KINDS_TOKEN_LOOKUP_H
-#define CONSOLE_ACTIONS_KINDS_TOKEN_LOOKUP_H
+#pragma once
 
 #include "console/actions/engine/action_ops.h"
 
@@ -35,5 +34,3 @@ struct wire_bytes token_lookup_hmac(struct admin_request *r, const struct action
 const struct model_token *token_lookup_describe(const struct action *a, char now[TEXT_MAX]);
 /* Parses a positive duration, or returns ERR_INVALID. */
 enum err token_lookup_parse_duration(const char *word, int64_t *out_ms, struct err_text *text);
-
-#endif

@@ -1,8 +1,5 @@
 #include "console/cluster/config/client_config.h"
 
-#include <stdint.h>
-#include <string.h>
-
 #define ROW(name_, type_, default_, choices_, flags_, doc_)                                        \
     {                                                                                              \
         .name = (name_), .type = (type_), .default_text = (default_), .choices = (choices_),       \

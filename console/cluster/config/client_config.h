@@ -1,7 +1,6 @@
 /* The table of connection settings: Kafka's client configs and the console's own. Values come from
  * console.ini, a Kafka client properties file or the command line. */
-#ifndef CONSOLE_CLUSTER_CONFIG_CLIENT_CONFIG_H
-#define CONSOLE_CLUSTER_CONFIG_CLIENT_CONFIG_H
+#pragma once
 
 #include "common/base/config.h"
 
@@ -14,5 +13,3 @@ void client_config_free(struct settings *s);
 
 /* Returns true if security.protocol includes `layer`, which is "SSL" or "SASL". */
 bool client_config_uses(const struct settings *s, const char *layer);
-
-#endif

@@ -4,13 +4,7 @@
  * unused. As in Kafka, an unknown or unused property is no error, but the notice names it. */
 #include "console/cluster/config/client_properties.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-#include "common/base/arrays.h"
-#include "common/base/mem.h"
 #include "common/base/properties.h"
-#include "common/base/str.h"
 #include "common/providers/config_providers.h"
 #include "common/sasl/secret_text.h"
 #include "common/secrets/secrets.h"

@@ -1,8 +1,6 @@
 /* Completes the connection settings (client_config.h) from a Kafka client properties file. */
-#ifndef CONSOLE_CLUSTER_CONFIG_CLIENT_PROPERTIES_H
-#define CONSOLE_CLUSTER_CONFIG_CLIENT_PROPERTIES_H
+#pragma once
 
-#include "common/base/buf.h"
 #include "common/base/config.h"
 
 /* Loads the file named by command.config, if any, and replaces the ${...} variables in it and in
@@ -13,5 +11,3 @@
  * secret that every user can read. Returns a file_read() error, or ERR_INVALID with `text` set to
  * "FILE:LINE: ...". */
 enum err client_properties_load(struct settings *s, struct bytes *notice, struct err_text *text);
-
-#endif

@@ -1,11 +1,6 @@
 #include "console/cluster/config/cluster_context.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
 #include "common/base/ini.h"
-#include "common/base/mem.h"
 #include "common/client/cluster.h"
 #include "common/jvm/jvm_options.h"
 #include "common/secrets/read_file.h"

@@ -8,13 +8,9 @@
  *   security.protocol = SASL_SSL
  *
  * The display settings, `theme` and `mouse`, come before the first section. */
-#ifndef CONSOLE_CLUSTER_CONFIG_CLUSTER_CONTEXT_H
-#define CONSOLE_CLUSTER_CONFIG_CLUSTER_CONTEXT_H
+#pragma once
 
-#include <stdbool.h>
-
-#include "common/base/buf.h"
-#include "common/base/err.h"
+#include "common/base/prelude.h"
 
 struct ini_entry;
 struct settings;
@@ -89,5 +85,3 @@ enum err context_read_display_settings(enum err (*apply)(void *ctx, const struct
 /* Lists the context names in file order and returns their number, or 0 if console.ini is
  * unreadable. */
 int context_names(char names[][CONTEXT_NAME_BYTES], int capacity);
-
-#endif

@@ -1,13 +1,7 @@
 #include "console/cluster/config/connection_options.h"
 
-#include <stdlib.h>
-#include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-#include "common/base/config.h"
 #include "common/client/sasl_client.h"
 #include "common/kerberos/kerberos.h"
 #include "common/net/socks.h"

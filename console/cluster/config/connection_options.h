@@ -1,9 +1,6 @@
 /* Options shared by all connections to a cluster: TLS, SASL, a SOCKS5 proxy and overrides for
  * advertised addresses. */
-#ifndef CONSOLE_CLUSTER_CONFIG_CONNECTION_OPTIONS_H
-#define CONSOLE_CLUSTER_CONFIG_CONNECTION_OPTIONS_H
-
-#include <stdint.h>
+#pragma once
 
 #include "common/client/cluster.h"
 #include "common/net/net.h"
@@ -44,5 +41,3 @@ const struct net_tls_expiry *connection_options_certificate(const struct connect
                                                             const char *host, uint16_t port);
 /* Returns how long before its expiry a certificate is reported. */
 int64_t connection_options_warning_ms(const struct connection_options *c);
-
-#endif

@@ -1,14 +1,9 @@
 #include "console/cluster/config/password_source.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <termios.h>
 #include <unistd.h>
 
-#include "common/base/mem.h"
 #include "common/sasl/secret_text.h"
 
 enum { MAX_TYPED_BYTES = 1024, CTRL_C = 3, CTRL_D = 4, CTRL_U = 21, BACKSPACE = 8, DELETE = 127 };

@@ -1,6 +1,5 @@
 /* Obtains passwords without showing them or taking them from the command line. */
-#ifndef CONSOLE_CLUSTER_CONFIG_PASSWORD_SOURCE_H
-#define CONSOLE_CLUSTER_CONFIG_PASSWORD_SOURCE_H
+#pragma once
 
 #include "common/secrets/read_file.h"
 
@@ -12,5 +11,3 @@ enum err password_get(const char *file, const char *user, char **out, struct err
 /* Reads a password to set: the first line of `file`, or of standard input if that is not a
  * terminal, or else from a prompt that asks twice. */
 enum err password_get_new(const char *file, char **out, struct err_text *text);
-
-#endif

@@ -3,8 +3,7 @@
  *
  * A rate covers the last CLIENT_WINDOW_MS or somewhat more, on the broker's own clock. A broker's
  * tables take at most the two numbers of slots below; the traffic of other entries is `omitted`. */
-#ifndef CONSOLE_CLUSTER_RESPONSES_CLIENT_TRACKER_H
-#define CONSOLE_CLUSTER_RESPONSES_CLIENT_TRACKER_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/model/clients.h"
@@ -33,5 +32,3 @@ void client_tracker_apply(struct client_tracker *t, int32_t broker,
                           const struct describe_statistics_response *response, int64_t now_ms);
 /* Replaces draft->clients. It leaves out the brokers that are down or do not respond. */
 void client_tracker_publish(struct client_tracker *t, struct model *draft);
-
-#endif

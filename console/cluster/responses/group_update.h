@@ -1,6 +1,5 @@
 /* The steps that the responses of all group types share; groups.c implements them. */
-#ifndef CONSOLE_CLUSTER_RESPONSES_GROUP_UPDATE_H
-#define CONSOLE_CLUSTER_RESPONSES_GROUP_UPDATE_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/model/model.h"
@@ -24,5 +23,3 @@ void group_update_merge(struct model *draft, struct model_group *g);
 const char *group_update_topic(struct model *draft, struct wire_str name);
 /* Returns a copy in the snapshot. A null string becomes "". */
 const char *group_update_text(struct model *draft, struct wire_str s);
-
-#endif

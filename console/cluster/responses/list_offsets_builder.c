@@ -1,7 +1,5 @@
 #include "console/cluster/responses/list_offsets_builder.h"
 
-#include "console/model/prelude.h"
-
 static struct list_offsets_batch *request_for(struct list_offsets_builder *b, int32_t broker)
 {
     for (size_t i = b->count; i > 0; i--) {

@@ -2,12 +2,8 @@
  *
  * Zero-initialize the builder, add the partitions of each topic consecutively, and release it with
  * list_offsets_builder_free(). */
-#ifndef CONSOLE_CLUSTER_RESPONSES_LIST_OFFSETS_BUILDER_H
-#define CONSOLE_CLUSTER_RESPONSES_LIST_OFFSETS_BUILDER_H
+#pragma once
 
-#include <stdint.h>
-
-#include "common/base/arena.h"
 #include "common/wire/messages.h"
 
 enum { LIST_OFFSETS_MAX_PARTITIONS = 2000 }; /* Partitions per request. */
@@ -43,5 +39,3 @@ struct list_offsets_request *list_offsets_build(const struct list_offsets_builde
                                                 int32_t replica_id, int64_t timestamp,
                                                 struct arena *arena);
 void list_offsets_builder_free(struct list_offsets_builder *b);
-
-#endif

@@ -1,9 +1,8 @@
 /* Limits on the shape of a response, which the admin client applies before any parser runs. They
  * are far above what a real cluster sends, and let the parsers use counts as sizes. */
-#ifndef CONSOLE_CLUSTER_RESPONSES_RESPONSE_LIMITS_H
-#define CONSOLE_CLUSTER_RESPONSES_RESPONSE_LIMITS_H
+#pragma once
 
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 struct response_limits {
     /* Array elements at all depths. A name is often repeated for each element below it, so an
@@ -18,5 +17,3 @@ extern const struct response_limits response_limits_default;
 /* Returns NULL if the decoded response is within the limits, and otherwise a static reason. */
 const char *response_limits_check(const struct response_limits *limits, int16_t api_key,
                                   int16_t version, const void *response);
-
-#endif

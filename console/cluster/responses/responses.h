@@ -5,8 +5,7 @@
  * MODEL_DENIED after an authorization error and MODEL_UNKNOWN after any other error. However, log
  * offsets keep their last known value after those other errors, so an unavailable replica still
  * shows its last position. */
-#ifndef CONSOLE_CLUSTER_RESPONSES_RESPONSES_H
-#define CONSOLE_CLUSTER_RESPONSES_RESPONSES_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/model/model.h"
@@ -135,5 +134,3 @@ size_t count_nested(const void *items, int32_t count, size_t item_bytes, size_t 
 /* `r` has no error, and answers a request that was sent at `requested_ms`. */
 void apply_healing(struct model *draft, const struct describe_self_healing_response *r,
                    int64_t requested_ms);
-
-#endif

@@ -2,8 +2,7 @@
  *
  * A response lists only what changed. Each partition and group therefore remembers its `reporter`,
  * and stays current for as long as that broker's passes complete. */
-#ifndef CONSOLE_CLUSTER_RESPONSES_STATISTICS_H
-#define CONSOLE_CLUSTER_RESPONSES_STATISTICS_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/model/model.h"
@@ -30,5 +29,3 @@ void forget_statistics(struct model *draft, int32_t broker, int32_t sections);
 /* Updates the broker's status (broker_status.h) from r->broker, which must not be NULL. */
 void apply_broker_statistics(struct model *draft, struct model_broker *b,
                              const struct describe_statistics_response *r, int64_t now_ms);
-
-#endif

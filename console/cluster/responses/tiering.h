@@ -1,6 +1,5 @@
 /* Applies what responses say about tiered storage (console/model/tiering.h). */
-#ifndef CONSOLE_CLUSTER_RESPONSES_TIERING_H
-#define CONSOLE_CLUSTER_RESPONSES_TIERING_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/model/model.h"
@@ -33,5 +32,3 @@ void apply_backup(struct model *draft, struct model_partition *p,
 
 /* Replaces the snapshot's restores. */
 void apply_restores(struct model *draft, const struct describe_restores_response *r);
-
-#endif

@@ -1,7 +1,6 @@
 /* Reads the responses about delegation tokens (KIP-48). A token's HMAC is its password, so it never
  * enters a snapshot, a plan or the journal. */
-#ifndef CONSOLE_CLUSTER_RESPONSES_TOKENS_H
-#define CONSOLE_CLUSTER_RESPONSES_TOKENS_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/model/model.h"
@@ -21,5 +20,3 @@ tokens_find(const struct describe_delegation_token_response *response, const cha
 const char *tokens_explain_error(int16_t code);
 /* Says why a listing that had the error `code`, or none, does not contain the token `id`. */
 void tokens_describe_absence(int16_t code, const char *id, struct err_text *text);
-
-#endif

@@ -9,8 +9,7 @@
  * that is open in steps 1 and 4 but has no owner in between therefore cannot be an ordinary one.
  * A coordinator that is moving can be missed in step 2, so the finding must also last for
  * TRANSACTION_CONFIRM_MS without a change of coordinators. */
-#ifndef CONSOLE_CLUSTER_RESPONSES_TRANSACTION_SCAN_H
-#define CONSOLE_CLUSTER_RESPONSES_TRANSACTION_SCAN_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "console/model/transactions.h"
@@ -64,5 +63,3 @@ bool transaction_scan_is_complete(const struct transaction_scan *s, const struct
 /* Replaces the draft's transactions, and names those that its groups are waiting at. */
 void transaction_scan_finish(struct transaction_scan *s, struct model *draft);
 void transaction_scan_free(struct transaction_scan *s);
-
-#endif

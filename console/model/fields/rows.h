@@ -8,8 +8,7 @@
  *
  * JSON has the order of the rows, and a recording that of the tags. The tag of a sample time must
  * follow those that name its broker or partition, and the tag of the groups that of the topics. */
-#ifndef CONSOLE_MODEL_FIELDS_ROWS_H
-#define CONSOLE_MODEL_FIELDS_ROWS_H
+#pragma once
 
 #include "console/model/field_value.h"
 #include "console/model/text_format.h"
@@ -51,5 +50,3 @@ static inline struct field_value value_itself(struct field_value value)
 {
     return value;
 }
-
-#endif

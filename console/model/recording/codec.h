@@ -7,8 +7,7 @@
  *
  * Timestamps are stored as ages and numbers as varints, so consecutive snapshots of an idle cluster
  * are nearly identical and compress well. Record contents and secrets are never stored. */
-#ifndef CONSOLE_MODEL_RECORDING_CODEC_H
-#define CONSOLE_MODEL_RECORDING_CODEC_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -18,5 +17,3 @@ void recording_encode(const struct model *m, struct bytes *out);
 /* Deserializes a cluster snapshot into *out; release it with model_unref(). Returns ERR_CORRUPT for
  * malformed input. */
 enum err recording_decode(const uint8_t *data, size_t size, const struct model **out);
-
-#endif

@@ -1,9 +1,7 @@
 /* The format of the files in which the console records cluster history for playback. */
-#ifndef CONSOLE_MODEL_RECORDING_FILE_FORMAT_H
-#define CONSOLE_MODEL_RECORDING_FILE_FORMAT_H
+#pragma once
 
-#include <stdbool.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 #define RECORDING_SUFFIX ".tape"
 #define RECORDING_MAGIC  "barnabas tape13\n"
@@ -31,5 +29,3 @@ struct recording_header {
 
 /* Parses a cluster snapshot header. Returns false if it is malformed. */
 bool recording_header_read(const uint8_t in[RECORDING_HEADER_BYTES], struct recording_header *h);
-
-#endif

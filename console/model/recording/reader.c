@@ -6,7 +6,6 @@
  * it remain readable. */
 #include "console/model/recording/recording.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>

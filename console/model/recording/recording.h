@@ -7,8 +7,7 @@
  *
  * Retention is one hour and 64 MiB per cluster. Readers ignore a truncated final entry. Record
  * contents, config listings and secrets are never stored. */
-#ifndef CONSOLE_MODEL_RECORDING_RECORDING_H
-#define CONSOLE_MODEL_RECORDING_RECORDING_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -50,5 +49,3 @@ enum err recording_load(struct recording *t, int index, const struct model **out
 
 /* Writes to `out` the subdirectory of `folder` for the most recently recorded cluster, or "". */
 void recording_find_newest(const char *folder, char *out, size_t size);
-
-#endif

@@ -2,8 +2,7 @@
  *
  * Each name is replaced by a salted hash, so references between objects stay consistent. Internal
  * topic names are kept, and error messages are removed. */
-#ifndef CONSOLE_MODEL_RECORDING_REDACT_H
-#define CONSOLE_MODEL_RECORDING_REDACT_H
+#pragma once
 
 #include "console/model/model.h"
 
@@ -13,5 +12,3 @@ void redact_salt(uint8_t salt[REDACT_SALT_BYTES]);
 /* Returns an immutable copy of `m` with its names replaced by hashes. Release it with
  * model_unref(). */
 const struct model *redact(const struct model *m, const uint8_t salt[REDACT_SALT_BYTES]);
-
-#endif

@@ -4,7 +4,6 @@
  * previous one and appended with a single write.
  * Failure modes: a full disk or unwritable directory stops the recording and is reported once.
  * Files are not fsynced, so a power failure can lose the latest snapshots. */
-#include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -1,7 +1,6 @@
 #include "console/records/protobuf/protobuf_message.h"
 
 #include <protobuf-c/protobuf-c.h>
-#include <string.h>
 
 enum { ALLOCATION_OVERHEAD_BYTES = 16 };
 

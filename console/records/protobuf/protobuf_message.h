@@ -2,10 +2,8 @@
  *
  * One call parses one level: a nested message is returned as bytes, so the caller limits the depth.
  * libprotobuf-c rejects groups, the deprecated form of nested messages in proto2. */
-#ifndef CONSOLE_RECORDS_PROTOBUF_PROTOBUF_MESSAGE_H
-#define CONSOLE_RECORDS_PROTOBUF_PROTOBUF_MESSAGE_H
+#pragma once
 
-#include "common/base/arena.h"
 #include "common/wire/wire.h"
 
 enum { PROTOBUF_MAX_FIELD_NUMBER = (1 << 29) - 1 };
@@ -97,5 +95,3 @@ struct protobuf_value protobuf_message_get(const struct protobuf_message *m,
  * PROTOBUF_UINT64 or PROTOBUF_BYTES. */
 bool protobuf_message_get_unknown(const struct protobuf_message *m, size_t index,
                                   struct protobuf_field *field, struct protobuf_value *value);
-
-#endif

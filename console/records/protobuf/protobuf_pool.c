@@ -1,10 +1,6 @@
 #include "console/records/protobuf/protobuf_pool.h"
 
-#include <stdio.h>
-#include <string.h>
-
 #include "common/base/hash.h"
-#include "common/base/mem.h"
 
 enum {
     MAX_NAME_BYTES = 1024,

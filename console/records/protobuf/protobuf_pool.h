@@ -1,7 +1,6 @@
 /* A set of Protobuf types, read from descriptors (google/protobuf/descriptor.proto). Descriptors
  * are untrusted: their nesting, their names and the pool's memory are limited. */
-#ifndef CONSOLE_RECORDS_PROTOBUF_PROTOBUF_POOL_H
-#define CONSOLE_RECORDS_PROTOBUF_PROTOBUF_POOL_H
+#pragma once
 
 #include "console/records/protobuf/protobuf_message.h"
 
@@ -28,5 +27,3 @@ const struct protobuf_type *protobuf_pool_find(const struct protobuf_pool *pool,
                                                struct wire_bytes name);
 /* Returns a type without fields whose nested types are the messages of the last file added. */
 const struct protobuf_type *protobuf_pool_last_file(const struct protobuf_pool *pool);
-
-#endif

@@ -1,7 +1,5 @@
 #include "console/records/protobuf/protobuf_text.h"
 
-#include <string.h>
-
 enum { MAX_TYPES = 1000, MAX_TEXT_BYTES = 4 << 20 };
 
 struct printer {

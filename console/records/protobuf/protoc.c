@@ -1,17 +1,13 @@
 #include "console/records/protobuf/protoc.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
-#include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "console/records/protobuf/protobuf_pool.h"
 
 enum {

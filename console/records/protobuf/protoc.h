@@ -2,8 +2,7 @@
  *
  * Input and output are anonymous memory files, so no name from a registry becomes a path on disk,
  * and nothing is left behind. The process has no environment, and limited time and memory. */
-#ifndef CONSOLE_RECORDS_PROTOBUF_PROTOC_H
-#define CONSOLE_RECORDS_PROTOBUF_PROTOC_H
+#pragma once
 
 #include "common/wire/wire.h"
 
@@ -37,5 +36,3 @@ struct protoc *protoc_start(const struct protoc_input *input, int64_t now_ms,
 enum err protoc_poll(struct protoc *p, int64_t now_ms, struct bytes *set, struct err_text *error);
 /* Kills the process if it is still running. Accepts NULL. */
 void protoc_free(struct protoc *p);
-
-#endif

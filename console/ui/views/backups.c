@@ -1,6 +1,4 @@
 /* The backups view: each topic's exposure, and the progress and result of its restore. */
-#include <sys/param.h>
-
 #include "console/model/backup.h"
 #include "console/ui/views/view.h"
 

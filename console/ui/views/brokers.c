@@ -1,4 +1,3 @@
-
 #include "console/model/broker_status.h"
 #include "console/ui/views/view.h"
 #include "console/model/freshness.h"

@@ -1,6 +1,5 @@
 /* Turns the arguments of a list or describe command into the view to print or open. */
-#ifndef CONSOLE_UI_VIEWS_COMMAND_TARGET_H
-#define CONSOLE_UI_VIEWS_COMMAND_TARGET_H
+#pragma once
 
 #include "console/model/security_syntax.h"
 #include "console/ui/views/view.h"
@@ -18,5 +17,3 @@ bool command_target_parse(struct command_target *out, const struct command *c,
  * success. */
 bool command_target_exists(const struct view_target *target, const struct model *m,
                            struct err_text *text);
-
-#endif

@@ -1,6 +1,5 @@
 /* The parts of the views that other views and the detail pane use too. */
-#ifndef CONSOLE_UI_VIEWS_DETAILS_H
-#define CONSOLE_UI_VIEWS_DETAILS_H
+#pragma once
 
 #include "console/ui/views/view.h"
 
@@ -60,5 +59,3 @@ bool replica_can_lead(const struct model *m, const struct model_partition *p,
 /* Returns the key that chooses `r` in the leader picker, or 0 if it has none. The key is the broker
  * id if every replica's id is one digit, and otherwise a letter. */
 int replica_picker_key(const struct model_partition *p, const struct model_replica *r);
-
-#endif

@@ -1,5 +1,4 @@
 #include "console/ui/views/view.h"
-#include "console/model/causes.h"
 #include "console/model/freshness.h"
 #include "console/model/group_rebalance.h"
 #include "console/model/group_type.h"

@@ -1,11 +1,7 @@
 /* The data of the overview. overview.c computes it once per snapshot, and overview_layout.c
  * arranges the panels, which overview_health.c, overview_busiest.c and overview_panels.c draw. */
-#ifndef CONSOLE_UI_VIEWS_OVERVIEW_INTERNAL_H
-#define CONSOLE_UI_VIEWS_OVERVIEW_INTERNAL_H
+#pragma once
 
-#include "console/model/causes.h"
-#include "console/model/clients.h"
-#include "console/model/throughput.h"
 #include "console/ui/views/view.h"
 
 enum { OVERVIEW_TOTALS = 5, OVERVIEW_MIN_BROKERS = 5, OVERVIEW_MAX_RANKED = 32 };
@@ -77,5 +73,3 @@ overview_panel overview_draw_byte_rate;
 overview_panel overview_draw_topics;
 overview_panel overview_draw_groups;
 overview_panel overview_draw_events;
-
-#endif

@@ -1,6 +1,5 @@
 /* The views of the Security tab: users, ACLs, quotas and the explanation of a request. */
-#ifndef CONSOLE_UI_VIEWS_SECURITY_H
-#define CONSOLE_UI_VIEWS_SECURITY_H
+#pragma once
 
 #include "console/model/acl_explanation.h"
 #include "console/model/security_syntax.h"
@@ -23,5 +22,3 @@ void security_draw_lists(const struct view *v, struct screen *s, int row);
 /* Draws the panels about the selected row. */
 void security_draw_details(const struct view *v, const struct row *row, struct screen *s,
                            struct area area, bool boxed);
-
-#endif

@@ -1,7 +1,6 @@
 /* Shortens a single name against its neighbours in the snapshot, starting with the prefix that it
  * shares with them. Each result has at most `cells` cells, is sanitized, and is not padded. */
-#ifndef CONSOLE_UI_VIEWS_SHORT_NAMES_H
-#define CONSOLE_UI_VIEWS_SHORT_NAMES_H
+#pragma once
 
 #include "console/model/clients.h"
 #include "console/term/panel.h"
@@ -18,5 +17,3 @@ char *short_names_sentence(const struct model *m, const char *sentence, int cell
 /* Calls panel_draw() with a title that short_names_title() has shortened. */
 struct area short_names_draw_panel(const struct model *m, struct screen *s, struct area area,
                                    struct panel_frame frame);
-
-#endif

@@ -1,4 +1,3 @@
-
 #include "console/model/backup.h"
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"

@@ -1,7 +1,5 @@
 #include "console/ui/views/view.h"
 
-#include <ctype.h>
-
 #include "console/actions/journal/change_history.h"
 #include "console/model/transactions.h"
 

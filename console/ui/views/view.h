@@ -2,8 +2,7 @@
  *
  * struct view_ops defines each kind of view. struct view is an open instance with its own cursor,
  * filter and sort order, which are preserved while another view covers it. Views do no I/O. */
-#ifndef CONSOLE_UI_VIEWS_VIEW_H
-#define CONSOLE_UI_VIEWS_VIEW_H
+#pragma once
 
 #include "console/model/clients.h"
 #include "console/model/throughput.h"
@@ -295,5 +294,3 @@ enum style view_fault_style(enum model_fault fault);
 bool view_open_row(const struct view *v, const struct row *row, struct view_target *to);
 /* Returns the settings that a configs or loggers view shows, or NULL. v->model must be set. */
 const struct model_settings *view_find_settings(const struct view *v);
-
-#endif

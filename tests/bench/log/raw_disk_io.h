@@ -1,6 +1,5 @@
 /* Timing helpers, and baseline I/O measurements that use plain system calls instead of the log. */
-#ifndef TESTS_BENCH_LOG_RAW_DISK_IO_H
-#define TESTS_BENCH_LOG_RAW_DISK_IO_H
+#pragma once
 
 #include <stdint.h>
 
@@ -26,5 +25,3 @@ void baseline_sync(const char *dir, int64_t chunk, int files, double *per_second
 
 /* Returns the quantile `p` (0 to 1). Sorts `values` in place. */
 double percentile(double *values, int64_t count, double p);
-
-#endif

@@ -1,6 +1,5 @@
 /* Resizes a screen from screen_open_headless(), and reads it back. */
-#ifndef TESTS_CONSOLE_DRIVER_HEADLESS_SCREEN_H
-#define TESTS_CONSOLE_DRIVER_HEADLESS_SCREEN_H
+#pragma once
 
 #include "console/term/screen.h"
 
@@ -13,5 +12,3 @@ void screen_dump(struct screen *s, FILE *to);
  * without colour, show their attributes: # reverse, % reverse and more, _ underline, . dim and
  * b bold. */
 void screen_dump_styles(struct screen *s, FILE *to);
-
-#endif

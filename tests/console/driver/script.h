@@ -11,8 +11,7 @@
  *   save-screen FILE                Saves the screen's text.
  *   save-looks FILE                 The same, with a line of style codes below each line.
  *   save-model FILE                 Saves all polled cluster state as JSON. */
-#ifndef TESTS_CONSOLE_DRIVER_SCRIPT_H
-#define TESTS_CONSOLE_DRIVER_SCRIPT_H
+#pragma once
 
 #include "common/base/err.h"
 #include "console/ui/ui.h"
@@ -39,5 +38,3 @@ enum script_state script_step(struct script *s, struct ui *ui, struct screen *sc
                               struct err_text *text);
 /* Formats an error message prefixed with the script's path and current line. */
 void script_format_error(const struct script *s, const char *why, struct err_text *text);
-
-#endif

@@ -1,6 +1,5 @@
 /* Replaces the console's clock_ms() at link time with a clock that a test can freeze. */
-#ifndef TESTS_CONSOLE_DRIVER_SIMULATED_CLOCK_H
-#define TESTS_CONSOLE_DRIVER_SIMULATED_CLOCK_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -10,5 +9,3 @@
 void clock_freeze(int64_t ms);
 void clock_advance(int64_t ms);
 bool clock_is_frozen(void);
-
-#endif

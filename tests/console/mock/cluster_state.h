@@ -1,6 +1,5 @@
 /* The mock cluster's state, loaded from a JSON file (see mock.h) and changed by admin requests. */
-#ifndef TESTS_CONSOLE_MOCK_CLUSTER_STATE_H
-#define TESTS_CONSOLE_MOCK_CLUSTER_STATE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -99,5 +98,3 @@ int64_t mock_high_watermark(const struct mock_cluster *c, const struct mock_topi
 int64_t mock_committed(const struct mock_cluster *c, const struct mock_group *g, int partition);
 /* Returns the id of the group's coordinator, or -1 if no broker is live. */
 int32_t mock_coordinator(const struct mock_cluster *c, const struct mock_group *g);
-
-#endif

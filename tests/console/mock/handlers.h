@@ -1,6 +1,5 @@
 /* The mock cluster's request handlers. */
-#ifndef TESTS_CONSOLE_MOCK_HANDLERS_H
-#define TESTS_CONSOLE_MOCK_HANDLERS_H
+#pragma once
 
 #include "common/wire/messages.h"
 #include "tests/console/mock/cluster_state.h"
@@ -41,5 +40,3 @@ int64_t mock_time_of(const struct mock_cluster *c, const struct mock_topic *t, i
 /* Returns the response, allocated in call->arena, or NULL if the API is not supported. */
 const void *mock_dispatch(struct mock_call *call, int16_t api_key);
 bool mock_serves(int16_t api_key);
-
-#endif

@@ -18,8 +18,7 @@
  *   and `broker` select requests and default to all. `error` returns that Kafka error code, `mute`
  *   drops the response, `cut` closes the connection, `garbage` corrupts the response, and `absent`
  *   omits the API from ApiVersions. */
-#ifndef TESTS_CONSOLE_MOCK_MOCK_H
-#define TESTS_CONSOLE_MOCK_MOCK_H
+#pragma once
 
 #include <stdint.h>
 #include <stdio.h>
@@ -39,5 +38,3 @@ enum err mock_start(struct uv_loop_s *loop, const char *path, uint16_t first_por
 void mock_free(struct mock *m);
 /* Prints the request count of each API that was used, one per line, such as "Metadata 12". */
 void mock_print_counts(const struct mock *m, FILE *to);
-
-#endif

@@ -1,7 +1,6 @@
 /* Replaces the console's clocks, timers and sockets at link time. All event loops share one queue
  * of events, so an open console keeps polling while a shell command runs. */
-#ifndef TESTS_CONSOLE_SIMULATION_ENVIRONMENT_H
-#define TESTS_CONSOLE_SIMULATION_ENVIRONMENT_H
+#pragma once
 
 #include "tests/console/simulation/world.h"
 
@@ -10,5 +9,3 @@
 void environment_start(struct world *w, void (*on_step)(void));
 /* Runs all event loops until the world's clock reaches `until_ms`. */
 void environment_run(int64_t until_ms);
-
-#endif

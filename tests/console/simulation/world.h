@@ -1,7 +1,6 @@
 /* A simulated cluster whose true state is known: three brokers, one topic with its producers, and
  * one group. Times are milliseconds since the start of the simulation. */
-#ifndef TESTS_CONSOLE_SIMULATION_WORLD_H
-#define TESTS_CONSOLE_SIMULATION_WORLD_H
+#pragma once
 
 #include "common/base/buf.h"
 #include "tests/console/mock/cluster_state.h"
@@ -92,5 +91,3 @@ int64_t world_response_ms(struct world *w, int32_t broker);
 /* Returns the response to a size-prefixed request, without such a prefix. The caller releases it.
  */
 struct buf *world_respond(struct world *w, int32_t broker, const struct buf *frame);
-
-#endif

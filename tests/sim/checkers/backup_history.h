@@ -5,8 +5,7 @@
  *   - All segments that it names exist, and it gives no transaction a wrong outcome.
  *   - The cluster's description has only committed offsets, and loses none that it had.
  *   - After the last fault, the descriptions catch up with the logs and the groups. */
-#ifndef TESTS_SIM_CHECKERS_BACKUP_HISTORY_H
-#define TESTS_SIM_CHECKERS_BACKUP_HISTORY_H
+#pragma once
 
 #include "broker/tier/format/backup_objects.h"
 #include "common/wire/batch.h"
@@ -95,5 +94,3 @@ void backup_history_select(struct simulation *run, const struct known_topic *top
 struct known_record *known_record_find(const struct known_partition *partition, int64_t offset,
                                        int32_t epoch);
 uint32_t known_record_hash(const struct record *record);
-
-#endif

@@ -4,8 +4,7 @@
  * derived from (writer, part, number). Acknowledgements and reads both state which record is at an
  * offset. No two such statements may disagree, which detects both lost acknowledged records and
  * consumed records that later change. Times are virtual microseconds. */
-#ifndef TESTS_SIM_CHECKERS_CLIENT_HISTORY_H
-#define TESTS_SIM_CHECKERS_CLIENT_HISTORY_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -76,5 +75,3 @@ void history_end_pending_commits(struct client_history *history, int64_t now_us)
  * too. */
 void history_check_fetched_offset(struct client_history *history, int part, int64_t offset,
                                   int64_t sent_us, bool replaced);
-
-#endif

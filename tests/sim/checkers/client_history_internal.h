@@ -1,7 +1,6 @@
 /* Data structures that record what clients produced, consumed and committed. Private to
  * client_history.c and offset_commits.c. */
-#ifndef TESTS_SIM_CHECKERS_CLIENT_HISTORY_INTERNAL_H
-#define TESTS_SIM_CHECKERS_CLIENT_HISTORY_INTERNAL_H
+#pragma once
 
 #include "tests/sim/checkers/client_history.h"
 
@@ -60,5 +59,3 @@ struct client_history {
     uint64_t reads;
     uint64_t attempts;
 };
-
-#endif

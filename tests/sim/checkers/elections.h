@@ -1,6 +1,5 @@
 /* Checks unclean elections, and the losses that follow from lost disks and unsynced writes. */
-#ifndef TESTS_SIM_CHECKERS_ELECTIONS_H
-#define TESTS_SIM_CHECKERS_ELECTIONS_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -17,5 +16,3 @@ bool election_checker_reported_after(const struct simulation *run, const struct 
                                      int32_t partition, int32_t epoch);
 /* After such a loss, runs until the cluster has recovered. Frees the checker. */
 void election_checker_finish(struct simulation *run);
-
-#endif

@@ -1,7 +1,6 @@
 /* The checkers of self-healing. They judge the committed metadata and the real state of the
  * simulated machines, and call neither the planner nor the controller's loop. */
-#ifndef TESTS_SIM_CHECKERS_HEALING_H
-#define TESTS_SIM_CHECKERS_HEALING_H
+#pragma once
 
 #include "broker/metadata/image.h"
 #include "tests/sim/simulation.h"
@@ -33,5 +32,3 @@ bool healing_owns_reassignment(const struct image *image, const struct uuid *top
 int healing_count_racks(const struct simulation *run, struct image_ids brokers);
 /* Returns the usage of a disk after faults_disk_set_usage, and otherwise 0. */
 int healing_disk_percent(const struct server *server);
-
-#endif

@@ -1,6 +1,5 @@
 /* The runs of --link-faults; see link_faults.c. */
-#ifndef TESTS_SIM_CHECKERS_LINK_FAULTS_H
-#define TESTS_SIM_CHECKERS_LINK_FAULTS_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -10,5 +9,3 @@ void link_faults_configure(struct simulation *run);
 bool link_faults_has_acks_one(const struct simulation *run);
 /* Runs the fault phase, and calls `check_invariants` after every event. */
 void link_faults_run(struct simulation *run, bool (*check_invariants)(void *run));
-
-#endif

@@ -1,6 +1,5 @@
 /* Checks the losses that no broker can avoid. Such a loss ends the run, which passes. */
-#ifndef TESTS_SIM_CHECKERS_LOST_RECORDS_H
-#define TESTS_SIM_CHECKERS_LOST_RECORDS_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -18,5 +17,3 @@ void lost_records_free(struct simulation *run);
 /* Returns true if `leader`, which may be NULL, has to copy a range that its source reports as lost.
  */
 bool lost_records_block_leader(const struct simulation *run, const struct replica *leader);
-
-#endif

@@ -1,6 +1,5 @@
 /* Checks that damage makes no node forget a vote or a committed record that it has acknowledged. */
-#ifndef TESTS_SIM_CHECKERS_QUORUM_MEMORY_H
-#define TESTS_SIM_CHECKERS_QUORUM_MEMORY_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -13,5 +12,3 @@ struct quorum_memory {
 
 /* Call after every event. Zero `memory` when the server's disk is wiped. */
 void quorum_memory_check(struct quorum_memory *memory, const struct server *server);
-
-#endif

@@ -6,8 +6,7 @@
  *   - Finished segments with a replica's leader epochs hold every record inside retention that the
  *     replica has no local copy of.
  *   - In the end, the store holds nothing else, and both kinds of retention have been applied. */
-#ifndef TESTS_SIM_CHECKERS_REMOTE_SEGMENTS_H
-#define TESTS_SIM_CHECKERS_REMOTE_SEGMENTS_H
+#pragma once
 
 #include "common/wire/batch.h"
 #include "tests/sim/env/sim_object_store.h"
@@ -54,5 +53,3 @@ int64_t remote_history_missing_offset(struct simulation *run, const struct repli
  * the last of those records, or of records in their partition of __remote_log_metadata. */
 bool remote_history_blocks_follower(const struct simulation *run, const struct replica *follower,
                                     const struct replica *leader);
-
-#endif

@@ -8,8 +8,7 @@
  *     exposes a lower one than its predecessors.
  *
  * The broker needs no test hooks for this. New leaders are reported to faults_on_new_leader. */
-#ifndef TESTS_SIM_CHECKERS_REPLICA_STATE_H
-#define TESTS_SIM_CHECKERS_REPLICA_STATE_H
+#pragma once
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -81,5 +80,3 @@ uint64_t checker_leader_changes(const struct checker *checker); /* Partition lea
 uint64_t checker_snapshots(const struct checker *checker);      /* Metadata snapshots verified. */
 /* Returns how many times a server caught up by fetching and loading a metadata snapshot. */
 uint64_t checker_fetched_snapshots(const struct checker *checker);
-
-#endif

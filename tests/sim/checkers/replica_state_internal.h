@@ -1,6 +1,5 @@
 /* Private declarations of the checkers for replication, ISR and metadata invariants. */
-#ifndef TESTS_SIM_CHECKERS_REPLICA_STATE_INTERNAL_H
-#define TESTS_SIM_CHECKERS_REPLICA_STATE_INTERNAL_H
+#pragma once
 
 #include "broker/server/server_internal.h"
 #include "tests/sim/simulation.h"
@@ -120,5 +119,3 @@ void image_history_check_image(const struct image_history *history, const struct
  * offset. `seen` is the previous return value, which avoids checking a snapshot twice. */
 int64_t image_history_check_snapshot(const struct image_history *history,
                                      const struct server *server, int64_t seen);
-
-#endif

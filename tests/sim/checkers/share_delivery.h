@@ -11,8 +11,7 @@
  *    leader may deliver it until it learns of its replacement, because delivering writes nothing.
  *
  * Times are virtual microseconds. */
-#ifndef TESTS_SIM_CHECKERS_SHARE_DELIVERY_H
-#define TESTS_SIM_CHECKERS_SHARE_DELIVERY_H
+#pragma once
 
 #include "tests/sim/result.h"
 
@@ -64,5 +63,3 @@ void share_history_session_is_open(struct share_history *history,
 void share_history_session_ended(struct share_session_history *session);
 /* Returns true if the broker may consider the offset done, should it hold a record. */
 bool share_history_may_be_done(struct share_history *history, int part, int64_t offset);
-
-#endif

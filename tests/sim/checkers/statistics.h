@@ -1,7 +1,6 @@
 /* Checks that a reader of DescribeStatistics misses no change: a replica or a group whose reported
  * values differ from those of the last pass must be part of the next one. */
-#ifndef TESTS_SIM_CHECKERS_STATISTICS_H
-#define TESTS_SIM_CHECKERS_STATISTICS_H
+#pragma once
 
 #include "broker/metrics/change_table.h"
 #include "tests/sim/simulation.h"
@@ -22,5 +21,3 @@ struct statistics_checker {
 
 void statistics_check(struct statistics_checker *checker, const struct server *server);
 void statistics_checker_free(struct statistics_checker *checker);
-
-#endif

@@ -1,7 +1,6 @@
 /* Knows which records of the expiring topic the brokers may have deleted, and checks that they keep
  * all others. Its batches have equal sizes, so offsets also measure bytes. */
-#ifndef TESTS_SIM_CHECKERS_TIERED_RETENTION_H
-#define TESTS_SIM_CHECKERS_TIERED_RETENTION_H
+#pragma once
 
 #include "common/wire/batch.h"
 #include "tests/sim/simulation.h"
@@ -42,5 +41,3 @@ void retention_history_check(struct simulation *run);
  * restored. */
 int64_t retention_history_first_offset(const struct simulation *run, const char *topic,
                                        int32_t partition);
-
-#endif

@@ -6,8 +6,7 @@
  *
  * Transactions are numbered in the order in which they begin. A transaction that commits a consumer
  * offset uses its number as the offset. Source: KIP-98, KIP-447, KIP-890. */
-#ifndef TESTS_SIM_CHECKERS_TRANSACTIONS_H
-#define TESTS_SIM_CHECKERS_TRANSACTIONS_H
+#pragma once
 
 #include <stdint.h>
 
@@ -49,5 +48,3 @@ void txn_history_check_keys(struct txn_history *history, int part, const int64_t
  * acknowledged before `stable_us`, which is 0 if the response may be out of date. */
 void txn_history_offset_fetched(struct txn_history *history, int id, int64_t offset,
                                 int64_t stable_us);
-
-#endif

@@ -17,8 +17,7 @@
  *
  * Network: connections are ordered byte streams with random packet sizes and delays. A blocked path
  * holds packets until the sender times out with ERR_TIMEOUT. */
-#ifndef TESTS_SIM_ENV_SIM_H
-#define TESTS_SIM_ENV_SIM_H
+#pragma once
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -231,5 +230,3 @@ void sim_reset(struct sim_node *a, struct sim_node *b);
 void sim_net_timeouts(struct sim *sim, int64_t send_ms, int64_t connect_ms);
 /* Returns the number of connections for which the node still holds a valid handle. */
 int sim_net_conns(const struct sim_node *node);
-
-#endif

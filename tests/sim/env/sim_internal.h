@@ -1,6 +1,5 @@
 /* Private declarations of the simulated environment. */
-#ifndef TESTS_SIM_ENV_SIM_INTERNAL_H
-#define TESTS_SIM_ENV_SIM_INTERNAL_H
+#pragma once
 
 #include "broker/env/disk_stall.h"
 #include "broker/env/fsync_error_tracker.h"
@@ -390,5 +389,3 @@ static inline struct sim_node *sim_node_of(const struct env *env)
 {
     return (struct sim_node *)(uintptr_t)env; /* env is the node's first member. */
 }
-
-#endif

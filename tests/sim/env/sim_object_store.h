@@ -4,8 +4,7 @@
  * operation for sim_node_crash_at_op. A put makes two requests, and reads its source between them.
  * About half of the puts are multipart uploads, which remain if the put fails or its node crashes.
  * Only those can be aborted. A put or deletion may take effect as its node crashes. */
-#ifndef TESTS_SIM_ENV_SIM_OBJECT_STORE_H
-#define TESTS_SIM_ENV_SIM_OBJECT_STORE_H
+#pragma once
 
 #include "tests/sim/env/sim.h"
 
@@ -71,5 +70,3 @@ void sim_store_walk(struct sim *sim,
 void sim_store_walk_prefix(struct sim *sim, const char *prefix,
                            void (*each)(void *ctx, const char *key, struct bytes *content),
                            void *ctx);
-
-#endif

@@ -1,6 +1,5 @@
 /* A simulated connection: two endpoints and the packets in flight between them. */
-#ifndef TESTS_SIM_ENV_SIM_TCP_CONNECTION_H
-#define TESTS_SIM_ENV_SIM_TCP_CONNECTION_H
+#pragma once
 
 #include "tests/sim/env/sim_internal.h"
 
@@ -114,5 +113,3 @@ struct sim_path *sim_path_at(const struct sim_node *from, const struct sim_node 
 bool sim_reachable(const struct sim_node *from, const struct sim_node *to);
 /* Returns true if the connection is stranded or its port is blocked. */
 bool sim_link_is_filtered(const struct sim_link *link);
-
-#endif

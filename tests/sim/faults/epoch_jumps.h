@@ -1,6 +1,5 @@
 /* The fault that sends controllers pre-votes with a higher epoch, and the check of their epochs. */
-#ifndef TESTS_SIM_FAULTS_EPOCH_JUMPS_H
-#define TESTS_SIM_FAULTS_EPOCH_JUMPS_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -8,5 +7,3 @@
 void epoch_jumps_begin(struct simulation *run);
 /* Checks that no node has adopted an implausible epoch. Call after every event. */
 void epoch_jumps_check(struct simulation *run);
-
-#endif

@@ -1,6 +1,5 @@
 /* Damages metadata logs, metadata snapshots and quorum-state files, and checks their repair. */
-#ifndef TESTS_SIM_FAULTS_METADATA_DAMAGE_H
-#define TESTS_SIM_FAULTS_METADATA_DAMAGE_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -16,5 +15,3 @@ void metadata_damage_free(struct simulation *run);
 void metadata_damage_hide(const struct server *server, bool hidden);
 /* Returns the path of a file that the server still has to repair, or NULL. */
 const char *metadata_damage_remaining(const struct server *server);
-
-#endif

@@ -2,8 +2,7 @@
  *   - A leader keeps the local records of a copy that was damaged from the start.
  *   - Records that any replica still has are copied again.
  *   - Otherwise their offsets are reported. Only then is the object restored, as by an operator. */
-#ifndef TESTS_SIM_FAULTS_OBJECT_DAMAGE_H
-#define TESTS_SIM_FAULTS_OBJECT_DAMAGE_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -27,5 +26,3 @@ void object_damage_on_upload(struct simulation *run, const struct server *server
 /* Returns true if no damaged object is still needed, and otherwise sets `why`. */
 bool object_damage_is_settled(struct simulation *run, char *why, size_t size);
 void object_damage_free(struct object_damage *damage);
-
-#endif

@@ -1,6 +1,5 @@
 /* Faults of the object store, and faults of brokers that are using it. */
-#ifndef TESTS_SIM_FAULTS_OBJECT_STORE_H
-#define TESTS_SIM_FAULTS_OBJECT_STORE_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -20,5 +19,3 @@ void faults_store_on_change(struct simulation *run, const struct server *server)
 /* Returns true if an earlier fault of the store explains this error of a read. Accepts a run
  * without tiering. */
 bool faults_store_explains(const struct simulation *run, int16_t error);
-
-#endif

@@ -1,6 +1,5 @@
 /* The fault that restores a broker's disks from an old copy. */
-#ifndef TESTS_SIM_FAULTS_RESTORE_H
-#define TESTS_SIM_FAULTS_RESTORE_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -8,5 +7,3 @@
  * several brokers. Call after faults_begin. */
 void faults_restores_begin(struct simulation *run);
 void faults_restores_free(struct simulation *run);
-
-#endif

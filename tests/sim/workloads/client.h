@@ -1,7 +1,6 @@
 /* A Kafka client for workloads: runs common/client over the simulated network, owns request memory
  * and caches partition leaders. */
-#ifndef TESTS_SIM_WORKLOADS_CLIENT_H
-#define TESTS_SIM_WORKLOADS_CLIENT_H
+#pragma once
 
 #include "broker/env/env.h"
 #include "common/base/arena.h"
@@ -53,5 +52,3 @@ const struct route *sim_client_route(struct sim_client *c, const char *topic);
 /* Schedules a metadata refresh. */
 void sim_client_refresh_metadata(struct sim_client *c);
 void sim_client_forget_coordinator(struct sim_client *c, const char *group);
-
-#endif

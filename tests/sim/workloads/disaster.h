@@ -3,8 +3,7 @@
  * A seed runs two or three clusters in turn, each as a simulation of its own. The first runs the
  * ordinary workloads with backups. It ends amid its faults, or after its recovery. Only the bucket
  * passes to the next cluster, which restores some of the topics under faults of its own. */
-#ifndef TESTS_SIM_WORKLOADS_DISASTER_H
-#define TESTS_SIM_WORKLOADS_DISASTER_H
+#pragma once
 
 #include "common/wire/restore.h"
 #include "tests/sim/checkers/backup_history.h"
@@ -111,5 +110,3 @@ struct actor *restore_operator_new(struct simulation *run, struct restore_plan *
 /* Reads and writes the topic from the start, and checks its records and committed offsets. */
 struct actor *restore_consumer_new(struct simulation *run, struct restore_plan *plan);
 struct actor *restore_producer_new(struct simulation *run);
-
-#endif

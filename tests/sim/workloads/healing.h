@@ -4,8 +4,7 @@
  * Its recovery phase has two stages. In the first, dead brokers and lost directories stay away, and
  * self-healing must converge. Those that a partition still needs then return, and the ordinary
  * checks of the recovery phase follow. */
-#ifndef TESTS_SIM_WORKLOADS_HEALING_H
-#define TESTS_SIM_WORKLOADS_HEALING_H
+#pragma once
 
 #include "common/wire/self_healing.h"
 #include "tests/sim/checkers/healing.h"
@@ -54,5 +53,3 @@ int64_t healing_scenario_begin(struct simulation *run);
 /* Returns all brokers and directories, for the checks that follow an unavoidable loss. */
 void healing_scenario_end(struct simulation *run);
 void healing_scenario_free(struct healing_scenario *healing);
-
-#endif

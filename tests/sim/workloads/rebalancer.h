@@ -5,8 +5,7 @@
  *
  * A set of partitions is a bit mask of the client history's partition indexes. In a streams group
  * these bits stand for active tasks, and the same bits shifted by STANDBY_SHIFT for standbys. */
-#ifndef TESTS_SIM_WORKLOADS_REBALANCER_H
-#define TESTS_SIM_WORKLOADS_REBALANCER_H
+#pragma once
 
 #include "tests/sim/simulation.h"
 
@@ -94,5 +93,3 @@ void rebalancer_streams_heartbeat(struct rebalancer *r, int32_t epoch);
 void ownership_confirm(struct rebalancer *r, int64_t sent_us);
 /* Returns true if exactly one subscriber owns each subscribed partition, and nothing is pending. */
 bool ownership_converged(const struct rebalancer *r);
-
-#endif

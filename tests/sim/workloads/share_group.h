@@ -1,7 +1,6 @@
 /* The share group workload: members that consume one topic, or the transactions' topics with
  * read_committed, and an administrator that configures the group and follows its progress. */
-#ifndef TESTS_SIM_WORKLOADS_SHARE_GROUP_H
-#define TESTS_SIM_WORKLOADS_SHARE_GROUP_H
+#pragma once
 
 #include "tests/sim/checkers/share_delivery.h"
 #include "tests/sim/workloads/transactions.h"
@@ -33,5 +32,3 @@ bool share_group_is_configured(const struct server *server);
 /* Reports a violation unless the group can do without the offset: a marker, or an aborted or
  * compacted record. `how` completes the message. */
 void share_group_check_skipped(struct simulation *run, int part, int64_t offset, const char *how);
-
-#endif

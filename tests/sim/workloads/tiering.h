@@ -3,8 +3,7 @@
  * The topics of the other workloads keep all their records, but only briefly on the brokers' disks,
  * so their checkers cover remote reads and rebuilt followers. Two more topics lose records: one by
  * retention, DeleteRecords and disabling, and one by being deleted and created again. */
-#ifndef TESTS_SIM_WORKLOADS_TIERING_H
-#define TESTS_SIM_WORKLOADS_TIERING_H
+#pragma once
 
 #include "tests/sim/checkers/remote_segments.h"
 #include "tests/sim/checkers/tiered_retention.h"
@@ -42,5 +41,3 @@ struct actor *tiering_admin_new(struct simulation *run);
 struct actor *tiering_producer_new(struct simulation *run);
 /* Reads the topics that lose records, which no other consumer does. */
 struct actor *tiering_consumer_new(struct simulation *run);
-
-#endif

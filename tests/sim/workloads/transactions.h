@@ -1,6 +1,5 @@
 /* The transaction workloads, and the topics and names that they share. */
-#ifndef TESTS_SIM_WORKLOADS_TRANSACTIONS_H
-#define TESTS_SIM_WORKLOADS_TRANSACTIONS_H
+#pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
 #include "tests/sim/checkers/transactions.h"
@@ -37,5 +36,3 @@ bool txn_is_aborted(const struct fetch_response_partition *in, bool *ended,
 int txn_decode_int(struct wire_bytes bytes);
 /* Returns the partition's leader, or -1 after scheduling a metadata refresh. */
 int32_t txn_leader(struct actor *actor, const char *topic, int32_t partition);
-
-#endif

@@ -3,8 +3,7 @@
  *
  * Only fixture_run_until advances the clock, and it ticks only at the deadlines that the client
  * reports. A missing deadline therefore fails the test. */
-#ifndef TESTS_UNIT_CLIENT_CLUSTER_FIXTURE_H
-#define TESTS_UNIT_CLIENT_CLUSTER_FIXTURE_H
+#pragma once
 
 #include "common/client/cluster.h"
 #include "tests/unit/client/fake_broker.h"
@@ -71,5 +70,3 @@ void fixture_send(struct cluster_fixture *fx, struct cluster_target target, stru
 
 int fixture_setup(void **state); /* uses the bootstrap servers "a:1,b:2" */
 int fixture_teardown(void **state);
-
-#endif

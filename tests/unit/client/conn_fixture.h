@@ -1,6 +1,5 @@
 /* A fixture with one client connection and a manual clock. The test acts as the broker. */
-#ifndef TESTS_UNIT_CLIENT_CONN_FIXTURE_H
-#define TESTS_UNIT_CLIENT_CONN_FIXTURE_H
+#pragma once
 
 #include "tests/unit/client/fake_broker.h"
 
@@ -33,5 +32,3 @@ enum err conn_send(struct conn_fixture *r, const struct client_request *request)
 /* Sends a DescribeCluster request on the connection. Its result will be recorded in `t`. */
 void conn_send_describe(struct conn_fixture *r, struct completion *t, int64_t timeout_ms);
 enum err conn_respond_describe(struct conn_fixture *r, const char *cluster);
-
-#endif

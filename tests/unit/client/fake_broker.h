@@ -1,6 +1,5 @@
 /* Helpers that let a test act as the broker, by decoding requests and encoding responses. */
-#ifndef TESTS_UNIT_CLIENT_FAKE_BROKER_H
-#define TESTS_UNIT_CLIENT_FAKE_BROKER_H
+#pragma once
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -64,5 +63,3 @@ void assert_completed(const struct completion *t, enum err error, const char *wh
 struct describe_cluster_request *any_describe_cluster(void);
 /* Returns a DescribeCluster response with this cluster ID and no brokers. */
 struct describe_cluster_response describe_response(const char *cluster);
-
-#endif

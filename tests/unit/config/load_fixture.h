@@ -1,6 +1,5 @@
 /* Loads a configuration from files in memory. */
-#ifndef TESTS_UNIT_CONFIG_LOAD_FIXTURE_H
-#define TESTS_UNIT_CONFIG_LOAD_FIXTURE_H
+#pragma once
 
 #include <string.h>
 
@@ -31,5 +30,3 @@ static inline size_t load_file(struct broker_settings *bs, const char *path, con
     config_report_free(&report);
     return count;
 }
-
-#endif

@@ -1,7 +1,6 @@
 /* Helpers for testing the console's admin actions: matching text in the confirmation dialog, a
  * temporary state directory and a fake admin client. */
-#ifndef TESTS_UNIT_CONSOLE_ACTION_FIXTURE_H
-#define TESTS_UNIT_CONSOLE_ACTION_FIXTURE_H
+#pragma once
 
 #include "console/actions/engine/admin_request.h"
 #include "console/ui/action_panel.h"
@@ -57,5 +56,3 @@ void save_response(void *ctx, const struct action_response *reply);
 void send_partition_batch(struct admin_request *r, struct admin_client *client,
                           const struct action_plan *plan, struct action_batch batch,
                           admin_request_done_fn *done, void *ctx);
-
-#endif

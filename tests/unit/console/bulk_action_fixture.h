@@ -1,7 +1,6 @@
 /* A fake cluster for testing admin actions that change many partitions. It has brokers 1 to 4 and
  * one topic with replication factor 3. Reassignments and elections take effect immediately. */
-#ifndef TESTS_UNIT_CONSOLE_BULK_ACTION_FIXTURE_H
-#define TESTS_UNIT_CONSOLE_BULK_ACTION_FIXTURE_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
@@ -45,5 +44,3 @@ void bulk_confirm(struct cluster_state *s, struct action *a, const struct action
 void bulk_apply_batch(struct cluster_state *s, struct action *a);
 /* Applies all of the action's partition changes to the fake cluster, until the action finishes. */
 void bulk_run(struct cluster_state *s, struct action *a);
-
-#endif

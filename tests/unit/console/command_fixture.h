@@ -1,10 +1,7 @@
-#ifndef TESTS_UNIT_CONSOLE_COMMAND_FIXTURE_H
-#define TESTS_UNIT_CONSOLE_COMMAND_FIXTURE_H
+#pragma once
 
 #include "console/actions/engine/action.h"
 
 /* Parses an action's command, such as "topic delete orders", as the shell does. */
 enum err parse_command(struct action_spec *spec, const char *line, int64_t now_ms,
                        struct err_text *why);
-
-#endif

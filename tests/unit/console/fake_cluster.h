@@ -1,7 +1,6 @@
 /* A fake two-broker cluster that replaces admin_client.c at link time. It logs requests and
  * responds from an idle handle. The test allocates, configures and frees `fake`. */
-#ifndef TESTS_UNIT_CONSOLE_FAKE_CLUSTER_H
-#define TESTS_UNIT_CONSOLE_FAKE_CLUSTER_H
+#pragma once
 
 #include <uv.h>
 
@@ -46,5 +45,3 @@ extern struct admin_client *fake;
 
 /* Responds to a logged ListOffsets request, so that a test can deliver a late response. */
 void respond_offsets(const struct sent_request *q);
-
-#endif

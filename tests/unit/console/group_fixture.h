@@ -1,7 +1,6 @@
 /* A fake cluster with the consumer group "readers", for offset reset tests. Partition N spans
  * offsets 10 to 100 + N, and its committed offset is 50 + N. */
-#ifndef TESTS_UNIT_CONSOLE_GROUP_FIXTURE_H
-#define TESTS_UNIT_CONSOLE_GROUP_FIXTURE_H
+#pragma once
 
 #include "tests/unit/console/action_fixture.h"
 #include "tests/unit/console/command_fixture.h"
@@ -35,5 +34,3 @@ void confirm(struct action *a);
 /* Previews and confirms an offset reset with the arguments `words`, and marks its request as
  * sent. */
 void in_flight(struct action *a, const char *words);
-
-#endif

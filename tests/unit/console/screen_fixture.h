@@ -2,8 +2,7 @@
  *
  * The expected screens are in golden/. Set REGENERATE=1 to rewrite them, and review the diff before
  * committing it. */
-#ifndef TESTS_UNIT_CONSOLE_SCREEN_FIXTURE_H
-#define TESTS_UNIT_CONSOLE_SCREEN_FIXTURE_H
+#pragma once
 
 #include <stdbool.h>
 
@@ -27,5 +26,3 @@ void keys(const char *text);
 /* Compares the screen with golden/NAME-SIZE.txt and increments `mismatches` if they differ. Wide
  * screens and ASCII screens are compared in tests/console instead. */
 void check(const char *name);
-
-#endif

@@ -1,7 +1,6 @@
 /* Tracks which replicas have every record acknowledged with acks=all, and checks that only those
  * are elected unless the partition is marked as recovering. */
-#ifndef TESTS_UNIT_CONTROLLER_DURABILITY_CHECKER_H
-#define TESTS_UNIT_CONTROLLER_DURABILITY_CHECKER_H
+#pragma once
 
 #include "tests/unit/controller/fixture.h"
 
@@ -27,5 +26,3 @@ uint32_t broker_bitmask(struct image_ids ids);
 bool durability_check(struct durability_model *model, const struct image *image,
                       const struct image_topic *of, const struct image_partition *p,
                       const struct step_events *events);
-
-#endif

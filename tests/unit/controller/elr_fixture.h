@@ -1,7 +1,6 @@
 /* The fixture for eligible leader replica (ELR) tests: four brokers, and topic "a" with one
  * partition on brokers 1, 2 and 3. */
-#ifndef TESTS_UNIT_CONTROLLER_ELR_FIXTURE_H
-#define TESTS_UNIT_CONTROLLER_ELR_FIXTURE_H
+#pragma once
 
 #include "tests/unit/controller/fixture.h"
 
@@ -37,5 +36,3 @@ void restart(struct cluster *cluster, int32_t id, bool clean);
 int16_t alter_isr(struct cluster *cluster, const int32_t *isr);
 /* Sets min.insync.replicas on a resource, or deletes it if `value` is NULL. */
 int16_t configure(struct fixture *fixture, int8_t type, const char *name, const char *value);
-
-#endif

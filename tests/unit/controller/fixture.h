@@ -1,6 +1,5 @@
 /* A controller on top of an in-memory metadata log. The test decides when batches are committed. */
-#ifndef TESTS_UNIT_CONTROLLER_FIXTURE_H
-#define TESTS_UNIT_CONTROLLER_FIXTURE_H
+#pragma once
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -122,5 +121,3 @@ const struct image_partition *fixture_partition(const struct fixture *fixture, c
 /* Sets and commits a topic config (`type` 2) or a cluster-wide default (`type` 4, name ""). */
 void fixture_configure(struct fixture *fixture, int8_t type, const char *name, const char *key,
                        const char *value);
-
-#endif

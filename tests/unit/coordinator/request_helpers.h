@@ -1,6 +1,5 @@
 /* Test helpers that send client requests to the group coordinator. */
-#ifndef TESTS_UNIT_COORDINATOR_REQUEST_HELPERS_H
-#define TESTS_UNIT_COORDINATOR_REQUEST_HELPERS_H
+#pragma once
 
 #include "broker/coordinator/group/group.h"
 #include "tests/unit/replica/fixture.h"
@@ -77,5 +76,3 @@ int16_t await_offset_delete(struct test_call *a);
 int16_t await_group_delete(struct test_call *a);
 /* Returns the DescribeGroups state in a static buffer; "Dead" for an unknown group. */
 const char *state_of(struct fixture *f, const char *group);
-
-#endif

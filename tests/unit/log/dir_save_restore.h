@@ -1,6 +1,5 @@
 /* An in-memory copy of a directory on the simulated disk. Tests restore it between corruptions. */
-#ifndef TESTS_UNIT_LOG_DIR_SAVE_RESTORE_H
-#define TESTS_UNIT_LOG_DIR_SAVE_RESTORE_H
+#pragma once
 
 #include "common/base/buf.h"
 #include "tests/sim/env/sim.h"
@@ -27,5 +26,3 @@ void dir_image_restore(const struct dir_image *image);
  * the segment manifest and the lock file. */
 void dir_image_assert_unchanged(const struct dir_image *image, const char *suffix);
 struct file_image *dir_image_find(struct dir_image *image, const char *path);
-
-#endif

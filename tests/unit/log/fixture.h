@@ -1,6 +1,5 @@
 /* Test fixture: one log on a simulated disk, with a reference model of its expected contents. */
-#ifndef TESTS_UNIT_LOG_FIXTURE_H
-#define TESTS_UNIT_LOG_FIXTURE_H
+#pragma once
 
 #include "broker/log/read/batch_cache.h"
 #include "broker/log/log.h"
@@ -127,5 +126,3 @@ void fixture_trim_model(struct log_fixture *fx);
 int fixture_count_tombstones(struct log_fixture *fx, int64_t below_offset);
 struct buf *fixture_read(struct log_fixture *fx, int64_t offset, uint32_t max_bytes,
                          int64_t *next_offset);
-
-#endif

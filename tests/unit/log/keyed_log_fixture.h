@@ -1,7 +1,6 @@
 /* Helpers that append records with one-letter keys and describe a log's contents as a short
  * string. */
-#ifndef TESTS_UNIT_LOG_KEYED_LOG_FIXTURE_H
-#define TESTS_UNIT_LOG_KEYED_LOG_FIXTURE_H
+#pragma once
 
 #include "tests/unit/log/fixture.h"
 
@@ -33,5 +32,3 @@ void roll_and_compact(struct log_fixture *fx);
  * for key b at offset 1. "[2-3]" is an empty batch, and "{4-7}" is an undecodable batch. */
 const char *describe_log(struct log_fixture *fx);
 size_t segment_count(const struct log_fixture *fx);
-
-#endif

@@ -1,6 +1,5 @@
 /* State and helpers shared by the source files of test_log_random_ops. */
-#ifndef TESTS_UNIT_LOG_RANDOM_OPS_FIXTURE_H
-#define TESTS_UNIT_LOG_RANDOM_OPS_FIXTURE_H
+#pragma once
 
 #include "broker/log/log_internal.h"
 #include "tests/unit/log/reference_model.h"
@@ -77,5 +76,3 @@ bool all_idle(void *ctx);
 /* Lets the logs idle, then asserts that flushes, segment deletions and checkpoints have
  * finished. */
 void check_idle_state(struct scenario *s);
-
-#endif

@@ -1,6 +1,5 @@
 /* A reference model of the batches that a log must contain, for long randomized tests. */
-#ifndef TESTS_UNIT_LOG_REFERENCE_MODEL_H
-#define TESTS_UNIT_LOG_REFERENCE_MODEL_H
+#pragma once
 
 #include "broker/log/log.h"
 #include "common/wire/batch.h"
@@ -43,5 +42,3 @@ void model_check_read(const struct reference_model *m, int64_t offset, const uin
  * is unchanged below `durable` and that every later batch was appended at some time. */
 void model_reconcile(struct reference_model *m, int64_t start, int64_t durable, const uint8_t *data,
                      size_t size);
-
-#endif

@@ -131,12 +131,6 @@ static void describe(struct log_fixture *fx, struct bytes *out)
     }
 }
 
-static bool ends_with(const char *path, const char *suffix)
-{
-    return strlen(path) >= strlen(suffix) &&
-           strcmp(path + strlen(path) - strlen(suffix), suffix) == 0;
-}
-
 static void restart(struct log_fixture *fx)
 {
     fixture_restart(fx);

@@ -1,6 +1,5 @@
 /* Checks a metadata image's index of partitions by broker against a full scan of its partitions. */
-#ifndef TESTS_UNIT_METADATA_BROKER_INDEX_CHECKER_H
-#define TESTS_UNIT_METADATA_BROKER_INDEX_CHECKER_H
+#pragma once
 
 #include "broker/metadata/image.h"
 
@@ -8,5 +7,3 @@
  * reassigning, imbalanced and non-empty-ELR partitions. Returns a description of the first mismatch
  * with a full scan, or NULL. */
 const char *broker_index_find_mismatch(const struct image *image, int32_t broker_count);
-
-#endif

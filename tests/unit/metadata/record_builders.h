@@ -1,6 +1,5 @@
 /* Builds metadata records and batches for tests. */
-#ifndef TESTS_UNIT_METADATA_RECORD_BUILDERS_H
-#define TESTS_UNIT_METADATA_RECORD_BUILDERS_H
+#pragma once
 
 #include "broker/metadata/record_serde.h"
 #include "common/base/uuid.h"
@@ -30,5 +29,3 @@ void put_mark(struct record_list *list, enum record_key key);
 /* Encodes the records as one v2 batch. The caller frees it with bytes_free. */
 struct bytes batch_of(const struct record_list *list, int64_t base_offset, int32_t epoch,
                       bool control);
-
-#endif

@@ -1,7 +1,6 @@
 /* A fixture with an event loop and a listener on an ephemeral port, which records all connection
  * events. Server and clients share the loop, and UNTIL runs it until a condition holds. */
-#ifndef TESTS_UNIT_NET_FIXTURE_H
-#define TESTS_UNIT_NET_FIXTURE_H
+#pragma once
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -78,5 +77,3 @@ void length_of(uint32_t size, uint8_t to[4]);
 
 /* Runs `rounds` iterations of the event loop without blocking. */
 void fixture_spin(struct fixture *f, int rounds);
-
-#endif

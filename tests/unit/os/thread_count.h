@@ -1,7 +1,4 @@
 /* Counts the worker threads of this process, identified by the "bnb-" name prefix. */
-#ifndef TESTS_UNIT_OS_THREAD_COUNT_H
-#define TESTS_UNIT_OS_THREAD_COUNT_H
+#pragma once
 
 int worker_threads(void);
-
-#endif

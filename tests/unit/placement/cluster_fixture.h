@@ -1,6 +1,5 @@
 /* A mutable cluster for the planner's tests and benchmark. A broker's id is its index. */
-#ifndef TESTS_UNIT_PLACEMENT_CLUSTER_FIXTURE_H
-#define TESTS_UNIT_PLACEMENT_CLUSTER_FIXTURE_H
+#pragma once
 
 #include "common/placement/placement.h"
 #include "tests/support/rng.h"
@@ -35,5 +34,3 @@ int fixture_between(struct fixture *f, int low, int high);
 /* Sets the size of a directory, and keeps the bytes that it holds. */
 void fixture_resize_dir(struct placement_dir *d, int64_t total_bytes);
 void fixture_kill(struct fixture *f, int broker);
-
-#endif

@@ -1,7 +1,6 @@
 /* A fixture that runs one real voter of a three-voter quorum. The test impersonates the other two
  * voters, so it can send malformed messages. */
-#ifndef TESTS_UNIT_QUORUM_FAKE_PEERS_H
-#define TESTS_UNIT_QUORUM_FAKE_PEERS_H
+#pragma once
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -50,5 +49,3 @@ void fake_serve_snapshot(struct fake_peers *fake, int64_t end_offset, const stru
 void fake_encode_snapshot(struct bytes *out, int32_t first, int32_t second);
 /* Encodes a control batch at `offset` that sets kraft.version 1 and voters 1 to `count`. */
 void fake_encode_voters(struct bytes *out, int64_t offset, int32_t count);
-
-#endif

@@ -1,7 +1,6 @@
 /* A test fixture with one broker's replica manager on a simulated disk, driven by metadata
  * records. */
-#ifndef TESTS_UNIT_REPLICA_FIXTURE_H
-#define TESTS_UNIT_REPLICA_FIXTURE_H
+#pragma once
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -66,5 +65,3 @@ struct replica *fixture_replica(struct fixture *f, struct uuid id, int32_t parti
 
 /* Builds a batch with one record. A negative `producer_id` makes it non-idempotent. */
 struct buf *fixture_batch(int64_t producer_id, int32_t sequence, const char *value);
-
-#endif

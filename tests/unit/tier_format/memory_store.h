@@ -1,6 +1,5 @@
 /* An object store in memory, which needs no job and no file system. There is one per process. */
-#ifndef TESTS_UNIT_TIER_FORMAT_MEMORY_STORE_H
-#define TESTS_UNIT_TIER_FORMAT_MEMORY_STORE_H
+#pragma once
 
 #include "broker/env/object_store.h"
 
@@ -34,5 +33,3 @@ void memory_store_reset(void);
 struct memory_object *memory_store_match(const char *pattern);
 void memory_store_set(const char *key, const void *data, size_t size);
 void memory_store_remove(const char *key);
-
-#endif

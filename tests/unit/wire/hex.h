@@ -1,6 +1,5 @@
 /* Helpers for writing test data in hexadecimal. */
-#ifndef TESTS_UNIT_WIRE_HEX_H
-#define TESTS_UNIT_WIRE_HEX_H
+#pragma once
 
 #include "common/base/buf.h"
 
@@ -8,5 +7,3 @@
 struct bytes hex_bytes(const char *text);
 /* Asserts that `data` equals the hex string `text`, and prints both if not. */
 void hex_assert(const void *data, size_t size, const char *text);
-
-#endif

@@ -1,6 +1,5 @@
 /* Generates random messages for any schema and compares messages field by field. */
-#ifndef TESTS_UNIT_WIRE_RANDOM_MESSAGE_H
-#define TESTS_UNIT_WIRE_RANDOM_MESSAGE_H
+#pragma once
 
 #include "tests/support/rng.h"
 #include "common/wire/wire.h"
@@ -16,5 +15,3 @@ const char *message_first_difference(const struct wire_message *m, const void *a
 /* Returns the highest ratio of decoded size to encoded size among the message's arrays. Sets *where
  * to the name of that field. */
 size_t message_max_expansion(const struct wire_message *m, const char **where);
-
-#endif

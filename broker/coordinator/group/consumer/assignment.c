@@ -2,7 +2,6 @@
 #include "broker/coordinator/group/consumer/assignor.h"
 #include "broker/coordinator/group/consumer/consumer_group.h"
 #include "broker/coordinator/group/modern/assignment_plan.h"
-#include "common/base/assert.h"
 
 const char *consumer_group_assignor(const struct modern_group *group, struct wire_str from,
                                     struct wire_str to)

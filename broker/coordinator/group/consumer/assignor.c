@@ -1,10 +1,5 @@
 #include "broker/coordinator/group/consumer/assignor.h"
 
-#include <stdlib.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
-
 /* Bounds the time spent on long chains of overlapping subscriptions. Kafka has the same limit. */
 enum { BALANCE_PASSES_MAX = 16 };
 

@@ -1,11 +1,8 @@
 /* The server-side partition assignors of KIP-848. They are pure functions, in which members are
  * numbered from 0. */
-#ifndef BROKER_COORDINATOR_CONSUMER_ASSIGNOR_H
-#define BROKER_COORDINATOR_CONSUMER_ASSIGNOR_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum { NO_OWNER = -1 };
 
@@ -30,5 +27,3 @@ void assign_range(struct assignor_topic *topics, size_t topic_count);
  * partitions in the order of their numbers here. Kafka visits them in the order of hash tables. */
 void assign_uniform(struct assignor_topic *topics, size_t topic_count, int32_t member_count,
                     bool subscriptions_are_equal);
-
-#endif

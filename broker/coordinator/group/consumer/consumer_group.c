@@ -1,7 +1,6 @@
 /* The consumer group type: its table of functions, and the rules that it sets for committed
  * offsets. */
 #include "broker/coordinator/group/consumer/migration.h"
-#include "common/base/assert.h"
 
 struct modern_group *consumer_group_find(struct group_shard *shard, struct wire_str id)
 {

@@ -1,8 +1,7 @@
 /* Groups that use the consumer rebalance protocol (KIP-848). To the shared membership
  * (modern_group.h) they add regular expressions, a choice of assignors and classic members. Private
  * to the group coordinator. Errors of type int16_t are Kafka error codes. */
-#ifndef BROKER_COORDINATOR_CONSUMER_CONSUMER_GROUP_H
-#define BROKER_COORDINATOR_CONSUMER_CONSUMER_GROUP_H
+#pragma once
 
 #include "broker/coordinator/group/modern/modern_group.h"
 
@@ -111,5 +110,3 @@ void consumer_compute_plan(struct assignment_plan *plan);
 
 void consumer_group_heartbeat(struct groups *service, struct coordinator_call *call);
 void consumer_group_describe(struct groups *service, struct coordinator_call *call);
-
-#endif

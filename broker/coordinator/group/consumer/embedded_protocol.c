@@ -2,8 +2,6 @@
  * version. Later versions only append fields, so an unknown one is read as the newest known one. */
 #include "broker/coordinator/group/consumer/migration.h"
 
-#include "common/base/assert.h"
-
 static int16_t read_version(const struct wire_message *schema, struct wire_in *in)
 {
     int16_t version = wire_get_i16(in);

@@ -3,7 +3,6 @@
 #include "broker/coordinator/group/consumer/migration.h"
 
 #include "broker/coordinator/group/classic_group.h"
-#include "common/base/assert.h"
 
 struct converted_member {
     const char *id;

@@ -1,8 +1,7 @@
 /* Online migration between the classic and consumer protocols (KIP-848). A group is a consumer
  * group while any member uses that protocol, and the coordinator then also assigns partitions to
  * its classic members. Committed offsets are not affected. */
-#ifndef BROKER_COORDINATOR_CONSUMER_MIGRATION_H
-#define BROKER_COORDINATOR_CONSUMER_MIGRATION_H
+#pragma once
 
 #include "broker/coordinator/group/consumer/consumer_group.h"
 
@@ -45,5 +44,3 @@ const struct wire_bytes *embedded_subscription_for(const struct modern_member *m
                                                    struct wire_str protocol);
 /* Returns true if all classic members of the group support the client-side assignor. */
 bool embedded_protocol_is_shared(const struct modern_group *group, struct wire_str protocol);
-
-#endif

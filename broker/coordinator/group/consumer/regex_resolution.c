@@ -8,7 +8,6 @@
  * Failure modes: an invalid or slow pattern fails the heartbeat before it has changed anything. If
  * the client disconnects, the result is dropped and the next heartbeat takes over. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
-#include "common/base/assert.h"
 
 enum { REFRESH_MIN_MS = 10000 };
 

@@ -1,7 +1,5 @@
 #include "broker/coordinator/group/modern/assignment_plan.h"
 
-#include <stdlib.h>
-
 static struct planned_member snapshot_member(const struct modern_member *member,
                                              struct arena *arena)
 {

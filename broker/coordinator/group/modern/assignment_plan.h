@@ -1,7 +1,6 @@
 /* A snapshot of a group, from which its protocol computes a target assignment. The computation
  * reads only the plan, so it can run on a worker thread while the group changes. */
-#ifndef BROKER_COORDINATOR_MODERN_ASSIGNMENT_PLAN_H
-#define BROKER_COORDINATOR_MODERN_ASSIGNMENT_PLAN_H
+#pragma once
 
 #include "broker/coordinator/group/modern/modern_group.h"
 
@@ -81,5 +80,3 @@ const struct subscribed_topic *subscriptions_find(const struct subscriptions *su
 /* Sorts `topics` by name, and returns their metadata hash. Any thread may call this. */
 int64_t metadata_hash_of(const struct image *image, const struct image_topic **topics,
                          size_t count);
-
-#endif

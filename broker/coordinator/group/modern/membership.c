@@ -1,7 +1,6 @@
 /* Adds, updates and removes the members of groups. A change that calls for a new
  * assignment raises the group epoch in the same batch. */
 #include "broker/coordinator/group/modern/modern_group.h"
-#include "common/base/assert.h"
 
 static enum member_change compare_profiles(const struct member_profile *a,
                                            const struct member_profile *b)

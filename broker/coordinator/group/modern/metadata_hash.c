@@ -1,6 +1,5 @@
 /* The metadata hash (KIP-1101) equals Kafka's, so that a group does not rebalance when it moves
  * between the two kinds of coordinator. Numbers are little-endian. */
-#include <stdlib.h>
 #include <xxhash.h>
 
 #include "broker/coordinator/group/modern/assignment_plan.h"

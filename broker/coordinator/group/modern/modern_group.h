@@ -16,8 +16,7 @@
  *
  * The unit of assignment is a struct partition_id. Only the protocol interprets its topic ID, so it
  * can also stand for a subtopology and a task's role. */
-#ifndef BROKER_COORDINATOR_MODERN_MODERN_GROUP_H
-#define BROKER_COORDINATOR_MODERN_MODERN_GROUP_H
+#pragma once
 
 #include "broker/coordinator/group/group_internal.h"
 #include "broker/coordinator/group/modern/multiset.h"
@@ -469,5 +468,3 @@ int32_t modern_describe_partitions(struct coordinator_call *call, const struct i
                                    const struct partition_set *first,
                                    const struct partition_set *second,
                                    struct named_topic_slice **topics);
-
-#endif

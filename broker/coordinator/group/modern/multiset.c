@@ -1,8 +1,6 @@
 #include "broker/coordinator/group/modern/multiset.h"
 
 #include "broker/coordinator/runtime/charge.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 int32_t multiset_count(const struct multiset *set, const void *key, size_t size)
 {

@@ -1,11 +1,8 @@
 /* A set of byte strings that counts how often each was added. A NULL pointer is the empty set. */
-#ifndef BROKER_COORDINATOR_MODERN_MULTISET_H
-#define BROKER_COORDINATOR_MODERN_MULTISET_H
-
-#include <stdbool.h>
-#include <stdint.h>
+#pragma once
 
 #include "common/base/hash.h"
+#include "common/base/prelude.h"
 
 struct multiset {
     UT_hash_handle hh; /* Iterate with hh.next. */
@@ -20,5 +17,3 @@ bool multiset_adjust(struct multiset **set, const void *key, size_t size, int de
 void multiset_free(struct multiset **set);
 /* Returns the memory that the first occurrence of a key of `size` bytes adds. */
 int64_t multiset_entry_bytes(size_t size);
-
-#endif

@@ -1,7 +1,5 @@
 #include "broker/coordinator/group/modern/partition_set.h"
 
-#include <string.h>
-
 static int compare(const void *left, const void *right)
 {
     const struct partition_id *a = left;

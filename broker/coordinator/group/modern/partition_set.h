@@ -1,6 +1,5 @@
 /* Sets of topic partitions, stored as arrays that are sorted by topic ID and partition. */
-#ifndef BROKER_COORDINATOR_MODERN_PARTITION_SET_H
-#define BROKER_COORDINATOR_MODERN_PARTITION_SET_H
+#pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
 
@@ -75,5 +74,3 @@ int32_t partition_set_by_topic(const struct partition_set *set, struct arena *ar
             (array).items[i_].partitions.count = slices_[i_].count;                                \
         }                                                                                          \
     } while (0)
-
-#endif

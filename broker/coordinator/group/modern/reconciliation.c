@@ -2,7 +2,6 @@
  * owners. The member first revokes what it must not keep, at its old epoch. It then enters the
  * assignment epoch, and receives each new partition once the previous owner has released it. */
 #include "broker/coordinator/group/modern/modern_group.h"
-#include "common/base/assert.h"
 
 void current_assignment_free(struct current_assignment *current)
 {

@@ -1,7 +1,6 @@
 /* Applies the records of groups. After compaction any record can be the first of its group or
  * member, so every value creates what it refers to, and a tombstone may find nothing to delete. */
 #include "broker/coordinator/group/modern/modern_group.h"
-#include "common/base/assert.h"
 
 bool modern_index_key(struct modern_group *group, struct multiset **index, struct wire_str key,
                       int delta)

@@ -10,7 +10,6 @@
  *
  * Source: KIP-848, KIP-1101. */
 #include "broker/coordinator/group/modern/assignment_plan.h"
-#include "common/base/assert.h"
 
 /* The cost of a member and of a topic, where a partition or one member's subscription costs 1. */
 enum { MEMBER_COST = 10, TOPIC_COST = 10 };

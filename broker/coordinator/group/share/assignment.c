@@ -5,7 +5,6 @@
  * If the subscriptions differ, these rules apply to each topic and its subscribers. */
 #include "broker/coordinator/group/modern/assignment_plan.h"
 #include "broker/coordinator/group/share/share_group.h"
-#include "common/base/assert.h"
 
 /* Returns the initialized partitions that exist and that a member subscribes to. */
 static struct partition_set assignable_partitions(const struct modern_group *group)

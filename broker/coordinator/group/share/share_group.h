@@ -3,8 +3,7 @@
  *
  * The group's progress is in the share coordinator (share/persister.h). The group only records for
  * which partitions such state exists, and assigns a partition once its state is initialized. */
-#ifndef BROKER_COORDINATOR_GROUP_SHARE_SHARE_GROUP_H
-#define BROKER_COORDINATOR_GROUP_SHARE_SHARE_GROUP_H
+#pragma once
 
 #include "broker/coordinator/group/modern/modern_group.h"
 #include "broker/env/audit.h"
@@ -111,5 +110,3 @@ void share_group_describe(struct groups *service, struct coordinator_call *call)
 void share_group_describe_offsets(struct groups *service, struct coordinator_call *call);
 void share_group_alter_offsets(struct groups *service, struct coordinator_call *call);
 void share_group_delete_offsets(struct groups *service, struct coordinator_call *call);
-
-#endif

@@ -13,7 +13,6 @@
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/share/persister.h"
 #include "broker/metadata/held_topics.h"
-#include "common/base/assert.h"
 
 /* Further topics wait for the next heartbeat. */
 enum { PARTITIONS_PER_INITIALIZATION = 10000 };

@@ -1,6 +1,4 @@
 /* StreamsGroupDescribe (KIP-1071). */
-#include <stdlib.h>
-
 #include "broker/coordinator/group/streams/streams_group.h"
 #include "common/wire/acl_operations.h"
 

@@ -1,7 +1,6 @@
 /* The internal topics that a streams group is waiting for. The API layer creates them, because that
  * takes the rights of the member whose heartbeat has found them missing. */
-#ifndef BROKER_COORDINATOR_STREAMS_INTERNAL_TOPICS_H
-#define BROKER_COORDINATOR_STREAMS_INTERNAL_TOPICS_H
+#pragma once
 
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/group/streams/topology.h"
@@ -15,5 +14,3 @@ struct missing_internal_topic {
  * this broker coordinates the group, and its status is STREAMS_MISSING_INTERNAL_TOPICS. */
 int32_t groups_missing_internal_topics(struct groups *groups, struct wire_str group_id,
                                        struct arena *arena, struct missing_internal_topic **topics);
-
-#endif

@@ -2,8 +2,6 @@
  */
 #include "broker/coordinator/group/streams/streams_group.h"
 
-#include <stdlib.h>
-
 #include "broker/coordinator/group/modern/assignment_plan.h"
 #include "broker/coordinator/group/streams/internal_topics.h"
 

@@ -5,8 +5,7 @@
  * The first member stores the topology, which never changes afterwards. The group is ready once all
  * of the topology's topics exist with matching partition counts. Until then its target assignment
  * is empty, and each heartbeat's response has a status that gives the reason. */
-#ifndef BROKER_COORDINATOR_STREAMS_STREAMS_GROUP_H
-#define BROKER_COORDINATOR_STREAMS_STREAMS_GROUP_H
+#pragma once
 
 #include "broker/coordinator/group/modern/modern_group.h"
 #include "broker/coordinator/group/streams/tasks.h"
@@ -135,5 +134,3 @@ void streams_group_update_description(struct groups *service, struct coordinator
 
 void streams_group_heartbeat(struct groups *service, struct coordinator_call *call);
 void streams_group_describe(struct groups *service, struct coordinator_call *call);
-
-#endif

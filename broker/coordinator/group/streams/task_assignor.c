@@ -2,9 +2,6 @@
  * tasks of which they have state, up to an even share, and the rest to the least loaded members. */
 #include "broker/coordinator/group/streams/task_assignor.h"
 
-#include "common/base/arrays.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 #include "common/base/min_heap.h"
 
 struct member_load {

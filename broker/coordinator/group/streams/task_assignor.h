@@ -4,12 +4,9 @@
  * Every task gets one active copy, and the members' numbers of active tasks differ by at most one.
  * A stateful task also gets standby copies, each in a process of its own. Within these rules, a
  * copy goes to the member that is likely to have the most of the task's state. */
-#ifndef BROKER_COORDINATOR_STREAMS_TASK_ASSIGNOR_H
-#define BROKER_COORDINATOR_STREAMS_TASK_ASSIGNOR_H
+#pragma once
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/prelude.h"
 
 enum { TASK_UNASSIGNED = -1 };
 
@@ -40,5 +37,3 @@ struct task_assignment {
 };
 
 void task_assignor_run(struct task_assignment *assignment);
-
-#endif

@@ -1,7 +1,5 @@
 #include "broker/coordinator/group/streams/tasks.h"
 
-#include <stdio.h>
-
 const struct subtopology *task_subtopology(const struct topology *topology,
                                            struct partition_id task)
 {

@@ -1,7 +1,6 @@
 /* Sets of tasks. A copy of a task is stored as a struct partition_id, whose topic ID is the key of
  * the subtopology with the copy's role in the last byte. */
-#ifndef BROKER_COORDINATOR_STREAMS_TASKS_H
-#define BROKER_COORDINATOR_STREAMS_TASKS_H
+#pragma once
 
 #include "broker/coordinator/group/modern/partition_set.h"
 #include "broker/coordinator/group/streams/topology.h"
@@ -55,5 +54,3 @@ struct partition_set tasks_read(struct wire_value message, const char *suffix,
                                 int32_t default_epoch);
 void tasks_write(const struct topology *topology, const struct partition_set *set,
                  struct wire_value message, const char *suffix, struct arena *arena);
-
-#endif

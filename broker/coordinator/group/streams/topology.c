@@ -1,10 +1,6 @@
 #include "broker/coordinator/group/streams/topology.h"
 
-#include <stdlib.h>
 #include <xxhash.h>
-
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 enum {
     /* A pass resolves every repartition topic whose writer follows its inputs' writers. */

@@ -5,8 +5,7 @@
  * and the changelogs of state stores are the group's internal topics, which the broker creates.
  *
  * Source: Kafka's StreamsTopology and InternalTopicManager. */
-#ifndef BROKER_COORDINATOR_STREAMS_TOPOLOGY_H
-#define BROKER_COORDINATOR_STREAMS_TOPOLOGY_H
+#pragma once
 
 #include "common/wire/messages.h"
 
@@ -99,5 +98,3 @@ static inline bool topology_topic_is_missing(const struct topology_topic *topic)
 {
     return (topic->is_source || topic->internal != NULL) && topic->existing_partitions == 0;
 }
-
-#endif

@@ -3,7 +3,6 @@
  *
  * The description is kept only in memory. Unlike Kafka, a new coordinator asks for it again. */
 #include "broker/coordinator/group/streams/streams_group.h"
-#include "common/base/assert.h"
 
 typedef struct streams_group_topology_description_update_request update_request;
 typedef struct streams_group_topology_description_update_response update_response;
