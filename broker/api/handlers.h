@@ -152,6 +152,7 @@ void api_describe_backup(struct request *request);
 void api_restore_or_claim(struct request *request);
 void api_describe_restores(struct request *request);
 void api_skip_damage(struct request *request);
+void api_block_principal(struct request *request);
 void api_free_pending_skips(struct api_context *api); /* Part of api_free_orphans(). */
 void api_describe_producers(struct request *request);
 void api_describe_quorum(struct request *request);

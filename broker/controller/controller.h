@@ -18,6 +18,7 @@
 #include "common/wire/request_response.h"
 
 struct controller;
+struct ping_request;
 
 /* The number of unreachable brokers that one heartbeat can report. */
 enum { CONTROLLER_UNREACHABLE_MAX = 64 };
@@ -59,6 +60,8 @@ struct controller_writer {
     /* Returns the monotonic time of the node's last Fetch of the metadata log, or -1. Only
      * controller_check_pings() needs it, together with voter_at. */
     int64_t (*last_fetch_ms)(void *ctx, int32_t node_id);
+    /* Sets this node's id, blocks_offset and principals, as in its pings. May be NULL. */
+    void (*describe_self)(void *ctx, struct ping_request *out);
 };
 
 /* The value of a config for topics that do not override it. The strings are valid only during the
@@ -196,6 +199,10 @@ int32_t controller_broker_pinged(struct controller *controller, int32_t broker_i
  * last answered a ping `silent_ms` ago. */
 void controller_watch_predecessor(struct controller *controller, int32_t broker_id,
                                   int64_t broker_epoch, int32_t timeout_ms, int64_t silent_ms);
+/* Notes the principals of a node, and the blocks that it enforces. `sender` is the principal with
+ * which the ping arrived, or would on this node. Does nothing if inactive. */
+void controller_node_reported(struct controller *controller, const struct ping_request *ping,
+                              const char *sender);
 /* Moves partitions away from brokers whose pings have stopped. Does nothing if inactive. */
 void controller_check_pings(struct controller *controller);
 /* Reports that this node did not run for `stall_ms`, which no broker's timeout then counts. */

@@ -132,6 +132,9 @@ struct controller {
     struct partition_failures failures;
     struct audit_batch audit; /* the lines of the request that is being handled */
     struct session *sessions;
+    struct node_report *reports; /* See blocked_principals.c. */
+    size_t report_count;
+    size_t report_capacity;
     int64_t isolated_ms; /* when most voters or most brokers were last found silent */
     /* A broker restarted while no controller was active, so others may have failed with it. */
     bool follows_outage;
@@ -571,6 +574,8 @@ HANDLERS(alter_configs);
 HANDLERS(controller_registration);
 HANDLERS(unregister_broker);
 HANDLERS(unregister_controller);
+HANDLERS(block_principal);
+HANDLERS(list_blocked_principals);
 HANDLERS(create_acls);
 HANDLERS(delete_acls);
 HANDLERS(update_features);

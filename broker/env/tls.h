@@ -18,12 +18,13 @@ struct env_tls_config {
 };
 
 /* Creates or replaces a TLS context. This call blocks, so use it only during startup. Returns
- * ERR_STALE if the certificate is outside its validity period; such a context is installed only if
- * the listener has none yet. After other errors nothing changes. From then on, env logs a daily
- * warning while the certificate is near its expiry. */
+ * ERR_STALE if the certificate is revoked or outside its validity period; such a context is
+ * installed only if the listener has none yet. After other errors nothing changes. From then on,
+ * env logs a daily warning while the certificate is near its expiry. */
 enum err env_tls_load(struct env *env, const struct env_tls_config *config, struct err_text *text);
-/* Replaces a loaded context in the background, and logs the result. Established connections are not
- * affected. If the new stores are unusable, the old context stays in use. */
+/* Replaces a loaded context in the background, and logs the result. Established connections stay
+ * open, unless their peer's certificate is now revoked. If the new stores are unusable, the old
+ * context stays in use. */
 void env_tls_reload(struct env *env, const struct env_tls_config *config);
 /* Receives the reason why new stores are unusable, or NULL. The text is valid during the call. */
 typedef void (*env_tls_checked)(void *ctx, const char *failure);
@@ -40,6 +41,8 @@ void env_tls_start(struct env *env, env_conn conn, const char *listener, const c
 /* Appends the distinguished name in the peer's verified certificate to `out`, in RFC 2253 form and
  * NUL-terminated. Returns false if the peer sent no certificate. Call this from `connected`. */
 bool env_tls_peer_subject(struct env *env, env_conn conn, struct bytes *out);
+/* Does the same for this node's own certificate on `listener`, at any time. */
+bool env_tls_own_subject(struct env *env, const char *listener, struct bytes *out);
 
 struct env_tls_ops {
     enum err (*load)(struct env *env, const struct env_tls_config *config, struct err_text *text);
@@ -48,4 +51,5 @@ struct env_tls_ops {
                    void *ctx);
     void (*start)(struct env *env, env_conn conn, const char *listener, const char *host);
     bool (*peer_subject)(struct env *env, env_conn conn, struct bytes *out);
+    bool (*own_subject)(struct env *env, const char *listener, struct bytes *out);
 };

@@ -15,6 +15,8 @@ static const struct {
     [STORED_MAINTENANCE] = {"-1004", 4096},
     [STORED_CANCELLED_MOVES] = {"-1006", 16384},
     [STORED_POLICIES] = {"-1030", 8192},
+    [STORED_BLOCKED_PRINCIPALS] = {"-1040", 4096},
+    [STORED_NODE_PRINCIPALS] = {"-1041", 16384},
     [STORED_HELD_TOPICS] = {"-1020", 8192},
     [STORED_HELD_PARTS] = {"-1021", 32768},
     [STORED_UNDELETED] = {"-1022", 65536},
@@ -91,6 +93,12 @@ bool stored_table_has_drain(const struct image *image, int32_t broker_id)
     char key[16];
     snprintf(key, sizeof key, "%" PRId32, broker_id);
     return stored_table_get(image, STORED_DRAINS, key) != NULL;
+}
+
+int64_t stored_table_blocks_offset(const struct image *image)
+{
+    const char *offset = stored_table_get(image, STORED_CLUSTER, STORED_KEY_BLOCKS_OFFSET);
+    return offset != NULL ? strtoll(offset, NULL, 10) : -1;
 }
 
 static void free_row(struct pmap_value *value)

@@ -19,7 +19,9 @@ enum stored_table {
     STORED_INTENTS,
     STORED_MAINTENANCE,
     STORED_CANCELLED_MOVES,
-    STORED_POLICIES,    /* see controller/policies.h */
+    STORED_POLICIES,           /* see controller/policies.h */
+    STORED_BLOCKED_PRINCIPALS, /* see controller/blocked_principals.c for these two */
+    STORED_NODE_PRINCIPALS,
     STORED_HELD_TOPICS, /* see held_topics.h for these three */
     STORED_HELD_PARTS,
     STORED_UNDELETED,
@@ -32,6 +34,8 @@ enum stored_table {
 /* A key of STORED_CLUSTER. Its row exists if a release with self-healing created the cluster. The
  * value is random, and tells apart clusters that were created with the same id. */
 #define STORED_KEY_NEW_CLUSTER "created.with.self.healing"
+/* Another one: the metadata offset of the last change to STORED_BLOCKED_PRINCIPALS. */
+#define STORED_KEY_BLOCKS_OFFSET "blocked.principals.offset"
 
 struct stored_row {
     const char *key;
@@ -55,3 +59,5 @@ void stored_table_put(struct record_list *records, enum stored_table table, cons
 bool stored_table_of_resource(int type, struct wire_str name, enum stored_table *table);
 /* Returns true if the broker has a row in STORED_DRAINS, whatever its value. */
 bool stored_table_has_drain(const struct image *image, int32_t broker_id);
+/* Returns the value of STORED_KEY_BLOCKS_OFFSET, or -1. */
+int64_t stored_table_blocks_offset(const struct image *image);

@@ -9,8 +9,9 @@
 struct principal {
     int refs;
     bool is_from_token; /* The client logged in with a delegation token. Set it before sharing. */
-    const char *name;   /* The part of `text` after the type and the colon: "alice". */
-    char text[];        /* The form that ACLs, super.users and log messages use: "User:alice". */
+    char *token_requester; /* Likewise: who created that token, or NULL. It is not forwarded. */
+    const char *name;      /* The part of `text` after the type and the colon: "alice". */
+    char text[];           /* The form that ACLs, super.users and log messages use: "User:alice". */
 };
 
 /* Returns User:`name` with one reference. Returns NULL if the name is not valid UTF-8 or exceeds
@@ -21,6 +22,10 @@ struct principal *principal_new_anonymous(void);
 struct principal *principal_ref(struct principal *principal);
 /* Releases one reference. Does nothing if `principal` is NULL. */
 void principal_unref(struct principal *principal);
+
+struct image;
+/* Returns true if the principal, or the requester of its delegation token, is blocked. */
+bool principal_is_blocked(const struct principal *principal, const struct image *image);
 
 /* Serializes a principal into `arena` for an Envelope request (KIP-590), as an int16 version and
  * DefaultPrincipalData. Source: Kafka's DefaultKafkaPrincipalBuilder. */

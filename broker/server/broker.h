@@ -74,7 +74,8 @@ void broker_record_pauses(struct broker *broker);
  * moved. A second call stops the broker without waiting, and further calls have no effect. */
 void broker_stop(struct broker *broker);
 /* Reads the keystores and truststores again, and logs the result for each TLS listener. Established
- * connections stay open. A listener whose new stores are unusable keeps the previous ones. */
+ * connections stay open unless revoked. A listener whose new stores are unusable keeps the previous
+ * ones. */
 void broker_reload_certificates(struct broker *broker);
 /* Returns true if the node stopped while a hung disk was blocking jobs. These still use the node's
  * memory, so the process must exit without freeing it. */

@@ -151,6 +151,7 @@ struct broker {
     struct quorum_client *peers; /* The quorum's connections to the other voters. */
     struct controller *controller;
     struct failure_detector failure_detector;
+    struct own_principals own_principals;
     struct list probes;           /* Liveness probes in progress. */
     int64_t probes_held_until_ms; /* No probe fences a broker before this time. */
     /* The state of verifying each broker's advertised endpoints, in a hash table keyed by broker

@@ -32,8 +32,21 @@ struct net_layer *net_tls_server_layer(const struct net_tls *tls);
  * The handshake must be complete. */
 bool net_tls_peer_subject(struct net_layer *layer, struct bytes *out);
 
+/* A peer's verified certificates. The chain is independent of its layer and of the layer's thread.
+ */
+typedef struct stack_st_X509 net_tls_chain;
+/* Returns NULL if the peer sent no certificate. The handshake must be complete. */
+net_tls_chain *net_tls_peer_chain(struct net_layer *layer);
+void net_tls_chain_free(net_tls_chain *chain); /* Accepts NULL. */
+/* Returns true, and names the certificate in `why`, if the context's revocation lists have any of
+ * `chain`, which may be NULL. */
+bool net_tls_chain_is_revoked(const struct net_tls *tls, const net_tls_chain *chain,
+                              struct err_text *why);
+/* Returns true, and names the list in `why`, if a revocation list is past its next update. */
+bool net_tls_has_expired_crl(const struct net_tls *tls, struct err_text *why);
+
 struct net_tls_validity {
-    bool is_valid; /* The current time is within the validity period. */
+    bool is_valid; /* The certificate is within its validity period, and not revoked. */
     int days_left;
     struct err_text text; /* "the certificate of kafka-1 expires on 2027-03-01 12:00 UTC" */
 };

@@ -20,7 +20,8 @@ struct tls_config {
     bool enable_tls13;
     bool verify_host_name;
     bool allow_weak_certificates;
-    /* Only a server has these three. tls_config_read() sets them to false. */
+    /* Only a server has the rest. tls_config_read() zeroes it. */
+    const char *crl_path; /* A file of certificate revocation lists, or NULL. */
     bool request_client_certificate;
     bool require_client_certificate;
     bool truststore_may_be_empty;
