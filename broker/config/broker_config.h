@@ -29,6 +29,7 @@ struct broker_settings {
     /* Returns the name to advertise in place of an empty host. If NULL, that is "localhost". */
     const char *(*host_name)(void);
     const char *working_dir; /* Resolves relative log directories. If NULL, they stay relative. */
+    int64_t usable_memory_bytes; /* The limit for the memory plan, or 0 for none. */
     /* This field and the following ones are valid only after broker_settings_check() has
      * succeeded. */
     int32_t node_id;
@@ -66,6 +67,7 @@ struct broker_settings {
     struct arena paths;
     const char **cordoned_dirs; /* The cordoned entries of log_dirs, sorted. */
     size_t cordoned_count;
+    struct memory_plan *memory_plan;
     struct settings_table *broker_table;
     struct settings_table *group_table;
     struct settings_table *subscription_table; /* Of client metrics subscriptions. */
@@ -106,7 +108,7 @@ enum err broker_settings_check(struct broker_settings *bs, struct err_text *text
  * returns their number. */
 size_t broker_settings_list_ignored(const struct broker_settings *bs, struct bytes *names);
 
-/* Recomputes the default topic settings from the broker settings. Call this after
+/* Recomputes the default topic settings and the memory plan. Call this after
  * settings_override() has applied a dynamic config change (KIP-226). */
 void broker_settings_refresh(struct broker_settings *bs);
 /* Removes all dynamic broker configs, so that only the static configuration remains. */
