@@ -12,7 +12,7 @@
 #include "broker/controller/mixed_cluster.h"
 #include "broker/forwarding/envelope.h"
 #include "broker/rpc/node_client.h"
-#include "broker/forwarding/tls_config_check.h"
+#include "broker/forwarding/node_config_check.h"
 #include "common/wire/reflection.h"
 
 enum {
@@ -40,7 +40,7 @@ struct pending_call {
     struct api_call call;
     bool local;
     bool at_quorum;
-    struct tls_config_check *tls_check; /* Set while the request waits for this check. */
+    struct node_config_check *config_check; /* Set while the request waits for this check. */
     struct node_client *remote;
     int32_t leader; /* The id of the node that the request was sent to. */
     struct arena arena;
@@ -416,10 +416,10 @@ static int64_t call_timeout_ms(const struct controller_client *client, const str
     return timeout_ms != NULL ? *timeout_ms : CALL_MS;
 }
 
-static void on_tls_checked(void *ctx, const char *failure)
+static void on_config_checked(void *ctx, const char *failure)
 {
     struct pending_call *pending = ctx;
-    pending->tls_check = NULL;
+    pending->config_check = NULL;
     if (failure == NULL) {
         dispatch_call(pending);
         return;
@@ -451,9 +451,9 @@ void controller_client_submit(void *ctx, struct api_call *outer)
     outer->error_code = 0;
     outer->forward = pending;
     if (outer->client != NULL) {
-        pending->tls_check = tls_config_check_start(outer->client, on_tls_checked, pending);
+        pending->config_check = node_config_check_start(outer->client, on_config_checked, pending);
     }
-    if (pending->tls_check == NULL) {
+    if (pending->config_check == NULL) {
         dispatch_call(pending);
     }
 }
@@ -465,8 +465,8 @@ void controller_client_cancel(void *ctx, struct api_call *outer)
     if (pending == NULL) {
         return;
     }
-    if (pending->tls_check != NULL) {
-        tls_config_check_cancel(pending->tls_check);
+    if (pending->config_check != NULL) {
+        node_config_check_cancel(pending->config_check);
     } else if (pending->unwrapping != NULL) {
         client_job_cancel(pending->unwrapping);
     } else if (pending->at_quorum) {

@@ -1,12 +1,12 @@
 /* The proposed values are applied to the node's settings and withdrawn within one event-loop
  * callback, so that the usual rules of precedence decide which stores each listener would get. */
-#include "broker/forwarding/tls_config_check.h"
+#include "broker/forwarding/node_config_check.h"
 
 #include "broker/security/tls_settings.h"
 
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 
-struct tls_config_check {
+struct node_config_check {
     struct env *env;
     env_tls_checked done; /* NULL once the check has been cancelled. */
     void *ctx;
@@ -111,7 +111,7 @@ static bool affects(struct proposal *proposal, const char *listener)
 
 static void complete(struct env_post *post)
 {
-    struct tls_config_check *check = CONTAINER_OF(post, struct tls_config_check, completion);
+    struct node_config_check *check = CONTAINER_OF(post, struct node_config_check, completion);
     if (check->done != NULL) {
         check->done(check->ctx, check->failure.text[0] != '\0' ? check->failure.text : NULL);
     }
@@ -120,7 +120,7 @@ static void complete(struct env_post *post)
 
 static void on_checked(void *ctx, const char *failure)
 {
-    struct tls_config_check *check = ctx;
+    struct node_config_check *check = ctx;
     if (failure != NULL) {
         err_set(&check->failure, "%s", failure);
     }
@@ -129,12 +129,12 @@ static void on_checked(void *ctx, const char *failure)
     }
 }
 
-static struct tls_config_check *check_listeners(const struct api_context *api,
-                                                struct proposal *proposal, env_tls_checked done,
-                                                void *ctx)
+static struct node_config_check *check_listeners(const struct api_context *api,
+                                                 struct proposal *proposal, env_tls_checked done,
+                                                 void *ctx)
 {
-    struct tls_config_check *check = mem_alloc(sizeof *check);
-    *check = (struct tls_config_check){.env = api->env, .done = done, .ctx = ctx};
+    struct node_config_check *check = mem_alloc(sizeof *check);
+    *check = (struct node_config_check){.env = api->env, .done = done, .ctx = ctx};
     env_post_init(&check->completion, complete);
     struct channel_config listeners[TLS_LISTENERS_MAX];
     size_t count = tls_settings_listeners(api->settings, listeners);
@@ -152,8 +152,8 @@ static struct tls_config_check *check_listeners(const struct api_context *api,
     return check;
 }
 
-struct tls_config_check *tls_config_check_start(struct request *request, env_tls_checked done,
-                                                void *ctx)
+struct node_config_check *node_config_check_start(struct request *request, env_tls_checked done,
+                                                  void *ctx)
 {
     const struct api_context *api = request->api;
     int16_t key = request->header.api_key;
@@ -170,13 +170,13 @@ struct tls_config_check *tls_config_check_start(struct request *request, env_tls
     } else {
         propose_changes(&proposal, request, node);
     }
-    struct tls_config_check *check =
+    struct node_config_check *check =
         proposal.replaced != NULL ? check_listeners(api, &proposal, done, ctx) : NULL;
     withdraw(&proposal);
     return check;
 }
 
-void tls_config_check_cancel(struct tls_config_check *check)
+void node_config_check_cancel(struct node_config_check *check)
 {
     check->done = NULL;
     if (check->running == 0) {

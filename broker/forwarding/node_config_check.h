@@ -7,7 +7,7 @@
 
 /* Returns NULL if the request changes no TLS setting of this node, or if its client may not do
  * so. Otherwise calls `done` from a later event-loop callback, and then frees the result. */
-struct tls_config_check *tls_config_check_start(struct request *request, env_tls_checked done,
-                                                void *ctx);
+struct node_config_check *node_config_check_start(struct request *request, env_tls_checked done,
+                                                  void *ctx);
 /* Prevents the call to `done`. */
-void tls_config_check_cancel(struct tls_config_check *check);
+void node_config_check_cancel(struct node_config_check *check);
