@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "broker/config/config_loader.h"
+#include "broker/config/memory_plan.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/os/log_output.h"
 #include "broker/rpc/node_tokens.h"
@@ -48,6 +49,7 @@ static struct broker_settings *read_sources(struct os *os, const struct options 
     };
     struct broker_settings *settings = broker_settings_new();
     settings->host_name = os_host_name;
+    settings->usable_memory_bytes = options->recover_quorum ? 0 : os_env(os)->usable_memory_bytes;
     static char working_dir[PATH_MAX];
     settings->working_dir = getcwd(working_dir, sizeof working_dir);
     (void)broker_settings_load(settings, &sources, report);
@@ -126,6 +128,7 @@ static void log_notes(const struct broker_settings *settings, const struct optio
         logger_info(logger, "settings: taken from the environment: %s", (const char *)names.data);
     }
     bytes_free(&names);
+    memory_plan_warn(settings, logger);
     if (options->config != NULL && config_file_is_properties(options->config) &&
         (settings->roles & BROKER_ROLE_BROKER) &&
         !settings_is_set(settings->values, "log.flush.interval.messages")) {

@@ -2,6 +2,7 @@
 #include <malloc.h>
 #include <signal.h>
 
+#include "broker/config/memory_plan.h"
 #include "broker/env/audit.h"
 #include "broker/server/broker.h"
 #include "broker/monitoring.h"
@@ -111,6 +112,9 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
     struct monitoring *monitoring = NULL;
     struct err_text text = {""};
+    os_set_free_buffer_limit(os, (size_t)memory_plan_value(settings, PLANNED_FREE_BUFFERS));
+    audit_set_output(
+        log_output_for_audit((size_t)memory_plan_value(settings, PLANNED_AUDIT_BACKLOG)));
     if (!options->format && !monitoring_start(os, settings, &program.broker, &monitoring, &text)) {
         return report_error(BROKER_EXIT_REFUSED, text.text);
     }
@@ -161,7 +165,9 @@ static void print_settings(const struct broker_settings *settings)
     for (size_t i = 0; i < settings->log_dirs.count; i++) {
         printf("%s %s", i == 0 ? "" : ",", settings->log_dirs.items[i]);
     }
-    printf("\n");
+    LOCAL_BYTES(plan);
+    memory_plan_print(settings, &plan);
+    printf("\n%s", (const char *)plan.data);
 }
 
 static void print_config(const struct broker_settings *settings)
@@ -277,7 +283,6 @@ int main(int argc, char **argv)
     if (os == NULL) {
         return report_error(BROKER_EXIT_FAILED, text.text);
     }
-    audit_set_output(log_output_for_audit());
     hash_set_key(env_random(os_env(os)), env_random(os_env(os)));
     bool inspects = (options.dump_log || options.verify) && !options.help;
     int code = inspects ? inspect(os, &options) : with_settings(os, &logger, &options);

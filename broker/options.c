@@ -50,7 +50,7 @@ static const struct option_row settings_options[] = {
 
 static const struct option_row server_options[] = {
     {"--check-config", NULL, STORE(check_config),
-     .help = "report every mistake in the settings and exit"},
+     .help = "report every mistake in the settings, print the memory plan, and exit"},
     {"--print-config", NULL, STORE(print_config),
      .help = "print the effective settings and their sources, with secrets hidden, and exit"},
     {"--verbose", NULL, STORE(verbose), .help = "log DEBUG messages"},

@@ -20,6 +20,7 @@
 #   interop      all tests with other clients and Apache Kafka, including migrations
 #   kafka-tests  Apache Kafka's own clients and Streams integration tests
 #   full         full and hung disks
+#   memory       ten minutes of tiering, replay and 1,000 clients in a cgroup of 128 MiB (needs root)
 #   overload     20 CPU hogs and busy disks, which must cause no failover
 #   image        the container image, built from source, alone and from its compose file (needs root)
 #   debian       the README's two commands in fresh Debian 12 and 13 trees, as an ordinary user (needs root)
@@ -218,6 +219,11 @@ run_disaster() {
     done
 }
 
+run_memory() {
+    build release
+    integration memory_limit_load TMPDIR=/var/tmp
+}
+
 run_upgrade() {
     build release
     python3 -B tests/integration/rolling_upgrade.py "${UPGRADE_FROM:-62735d98}"
@@ -260,7 +266,7 @@ service() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-[ $# -gt 0 ] || set -- fuzz sim exhaustive clang power power-cuts damage disaster namespaces kills restarts maintenance upgrade interop kafka-tests full overload image debian arm64 soak
+[ $# -gt 0 ] || set -- fuzz sim exhaustive clang power power-cuts damage disaster namespaces kills restarts maintenance upgrade interop kafka-tests full memory overload image debian arm64 soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
@@ -279,12 +285,13 @@ for suite in "$@"; do
     upgrade) run_upgrade ;;
     interop) run_interop ;;
     kafka-tests) run_kafka_tests ;;
+    memory) run_memory ;;
     full) run_full ;;
     namespaces) run_namespaces ;;
     image | arm64) service "$suite" ;;
     debian) for release in bookworm trixie; do service fresh_debian "$release"; done ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, clang, power, power-cuts, damage, disaster, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, overload, image, debian, arm64, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, clang, power, power-cuts, damage, disaster, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, memory, overload, image, debian, arm64, soak" >&2
         exit 2
         ;;
     esac

@@ -34,6 +34,7 @@ void broker_settings_free(struct broker_settings *bs)
         return;
     }
     topic_defaults_free(bs);
+    mem_free(bs->memory_plan);
     mem_free(bs->jaas_file);
     mem_free(bs->restart_settings);
     arena_free(&bs->paths);

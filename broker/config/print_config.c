@@ -1,5 +1,6 @@
 /* Generates the output of --print-config. */
 #include "broker/config/config_internal.h"
+#include "broker/config/memory_plan.h"
 
 static void append_endpoints(const struct endpoint_list *list, struct bytes *out)
 {
@@ -18,7 +19,7 @@ static void append_list(struct setting_list list, struct bytes *out)
     }
 }
 
-/* Writes the effective value of a setting that depends on other settings or on the host name. */
+/* Writes the effective value of a setting that depends on other settings or on the host. */
 static void append_derived(const struct broker_settings *bs, const char *name, struct bytes *out)
 {
     if (strcmp(name, "advertised.listeners") == 0) {
@@ -34,6 +35,8 @@ static void append_derived(const struct broker_settings *bs, const char *name, s
         bytes_printf(out, "%s", bs->metadata_dir);
     } else if (strcmp(name, "node.id") == 0) {
         bytes_printf(out, "%d", (int)bs->node_id);
+    } else if (memory_plan_find(name) != PLANNED_ITEMS) {
+        bytes_printf(out, "%lld", (long long)memory_plan_value(bs, memory_plan_find(name)));
     }
 }
 

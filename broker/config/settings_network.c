@@ -19,7 +19,7 @@ const struct setting_def table_server[] = {
            "The memory for everything that clients make the broker keep: requests, responses, "
            "connections, fetch sessions, groups, offsets, transactional ids and producer state. A "
            "value of 0 selects half of the memory of the machine or cgroup up to 2 GiB, or a "
-           "quarter if that is more."),
+           "quarter if that is more. The memory plan of a small node may select less."),
     NUMBER("client.memory.max.bytes.per.principal", LONG, "0", 0, INT64_MAX, "bytes", IMPLEMENTED,
            OURS | UNLISTED | CLUSTER,
            "The part of client.memory.max.bytes that one principal may use, or one IP address "
@@ -114,6 +114,9 @@ const struct setting_def table_server[] = {
            "Connections move to the network threads when the event loop uses more than this share "
            "of a core, and return when the whole process uses less than three quarters of it. With "
            "0 they always use the threads, and with 100 never."),
+    NUMBER("node.memory.max.bytes", LONG, "0", 0, INT64_MAX, "bytes", IMPLEMENTED, OURS | UNLISTED,
+           "The memory to which the node fits its caches and buffers; --check-config prints the "
+           "plan. A value of 0 selects the limit of the cgroup, or else the machine's memory."),
     NUMBER("num.io.threads", INT, "8", 1, INT32_MAX, "", IGNORED, CLUSTER,
            "The number of request handler threads, which Barnabas does not have. Its event loop "
            "processes requests, and each log directory has its own disk threads."),

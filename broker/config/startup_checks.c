@@ -4,6 +4,7 @@
  * directories -> timeouts -> topic defaults. Each step uses the fields of the earlier ones.
  * Failure modes: after an error the settings may only be freed, or changed and checked again. */
 #include "broker/config/config_internal.h"
+#include "broker/config/memory_plan.h"
 #include "broker/config/metrics_config.h"
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/tiered_topic_config.h"
@@ -613,6 +614,9 @@ enum err broker_settings_check_all(struct broker_settings *bs, bool has_topology
     first = report->count;
     authorizer_check_settings(bs, report);
     remote_storage_check_settings(bs, report);
+    if (memory_plan_excess_bytes(bs, &text) > 0) {
+        config_report_check(report, ERR_INVALID, &text);
+    }
     config_report_defer(report, first);
     if (report->totals[CONFIG_ERROR] > 0) {
         return error != ERR_NONE ? error : ERR_INVALID;

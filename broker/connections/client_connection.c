@@ -12,6 +12,7 @@
 #include "broker/api/frame_inspectors.h"
 #include "broker/api/request_metrics.h"
 #include "broker/api/throttling.h"
+#include "broker/config/memory_plan.h"
 #include "broker/connections/client_authentication.h"
 #include "broker/connections/network_offload.h"
 #include "broker/connections/client_connection.h"
@@ -633,7 +634,7 @@ enum err conn_listen(struct node_listener *listener, struct err_text *text)
     listener->env.can_accept = can_accept;
     listener->env.listener_ctx = listener;
     listener->env.max_frame_bytes =
-        (uint32_t)settings_int(listener->server->settings->values, "socket.request.max.bytes");
+        (uint32_t)memory_plan_value(listener->server->settings, PLANNED_LARGEST_REQUEST);
     return env_listen(listener->server->env, &listener->env, listener->host, listener->port, text);
 }
 

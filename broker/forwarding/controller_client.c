@@ -9,6 +9,7 @@
  * TOPIC_ALREADY_EXISTS. */
 #include "broker/forwarding/controller_client.h"
 
+#include "broker/config/memory_plan.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/forwarding/envelope.h"
 #include "broker/rpc/node_client.h"
@@ -341,7 +342,7 @@ static bool is_too_large_to_forward(const struct controller_client *client,
 {
     return request->frame->size + strlen(request->context.principal->text) +
                ENVELOPE_OVERHEAD_BYTES >
-           (size_t)settings_int(client->settings->values, "socket.request.max.bytes");
+           (size_t)memory_plan_value(client->settings, PLANNED_LARGEST_REQUEST);
 }
 
 static void reject_too_large(struct env_timer *timer)
@@ -424,12 +425,11 @@ static void on_config_checked(void *ctx, const char *failure)
         dispatch_call(pending);
         return;
     }
-    logger_warn(env_logger(pending->client->env), "rejected the TLS settings that %s requested: %s",
+    logger_warn(env_logger(pending->client->env), "rejected the settings that %s requested: %s",
                 pending->outer->principal, failure);
     fail(pending, KAFKA_INVALID_REQUEST,
          arena_printf(pending->outer->arena,
-                      "node %" PRId32
-                      " cannot use the new TLS settings, so no config was changed: %s",
+                      "node %" PRId32 " cannot use the new settings, so no config was changed: %s",
                       pending->client->settings->node_id, failure));
 }
 

@@ -1,7 +1,9 @@
 /* The proposed values are applied to the node's settings and withdrawn within one event-loop
- * callback, so that the usual rules of precedence decide which stores each listener would get. */
+ * callback, so that the usual rules of precedence decide which stores and sizes the node would get.
+ */
 #include "broker/forwarding/node_config_check.h"
 
+#include "broker/config/memory_plan.h"
 #include "broker/security/tls_settings.h"
 
 enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
@@ -12,11 +14,12 @@ struct node_config_check {
     void *ctx;
     int running; /* The number of listeners whose stores are being loaded. */
     struct env_post completion;
-    struct err_text failure; /* Empty unless a listener's stores are unusable. */
+    struct err_text failure; /* Empty unless the node cannot use the settings. */
 };
 
 struct replaced_value {
     struct replaced_value *earlier;
+    enum setting_layer layer;
     const char *key;
     const char *value; /* NULL if the key had no dynamic value. */
 };
@@ -24,25 +27,29 @@ struct replaced_value {
 struct proposal {
     const struct settings_table *table;
     struct settings *values;
+    enum setting_layer layer;
     struct arena arena;
     struct replaced_value *replaced;
 };
 
-/* Applies a value if it is a TLS setting. Invalid values are left for the controller to reject. */
+/* Applies a TLS setting or a size. Invalid values are left for the controller to reject. */
 static void propose(struct proposal *proposal, struct wire_str name, struct wire_str value)
 {
     struct arena *arena = &proposal->arena;
-    struct replaced_value old = {proposal->replaced, wire_str_dup(arena, name), NULL};
+    struct replaced_value old = {proposal->replaced, proposal->layer, wire_str_dup(arena, name),
+                                 NULL};
     struct setting_info info;
     const struct setting_def *def = settings_table_resolve(proposal->table, old.key);
-    if (def == NULL || strncmp(def->name, "ssl.", 4) != 0) {
+    if (def == NULL ||
+        (strncmp(def->name, "ssl.", 4) == 0 ? old.layer != SETTING_LAYER_BROKER
+                                            : memory_plan_find(old.key) == PLANNED_ITEMS)) {
         return;
     }
     if (settings_info_of(proposal->values, old.key, &info)) {
-        old.value = wire_str_dup(arena, wire_str(info.layers[SETTING_LAYER_BROKER]));
+        old.value = wire_str_dup(arena, wire_str(info.layers[old.layer]));
     }
-    if (settings_override(proposal->values, old.key, SETTING_LAYER_BROKER,
-                          wire_str_dup(arena, value), NULL) == ERR_NONE) {
+    if (settings_override(proposal->values, old.key, old.layer, wire_str_dup(arena, value), NULL) ==
+        ERR_NONE) {
         proposal->replaced = arena_dup(arena, &old, sizeof old);
     }
 }
@@ -51,7 +58,7 @@ static void withdraw(struct proposal *proposal)
 {
     for (const struct replaced_value *old = proposal->replaced; old != NULL; old = old->earlier) {
         enum err error =
-            settings_override(proposal->values, old->key, SETTING_LAYER_BROKER, old->value, NULL);
+            settings_override(proposal->values, old->key, old->layer, old->value, NULL);
         ASSERT(error == ERR_NONE);
     }
     arena_free(&proposal->arena);
@@ -164,14 +171,23 @@ struct node_config_check *node_config_check_start(struct request *request, env_t
     }
     struct proposal proposal = {.table = api->settings->broker_table,
                                 .values = api->settings->values};
-    const char *node = arena_printf(&proposal.arena, "%d", api->broker_id);
-    if (key == WIRE_ALTER_CONFIGS) {
-        propose_replacement(&proposal, request, node);
-    } else {
-        propose_changes(&proposal, request, node);
+    int64_t old_excess_bytes = memory_plan_excess_bytes(api->settings, NULL);
+    for (; proposal.layer < SETTING_LAYERS; proposal.layer++) {
+        const char *node = proposal.layer == SETTING_LAYER_CLUSTER
+                               ? ""
+                               : arena_printf(&proposal.arena, "%d", api->broker_id);
+        if (key == WIRE_ALTER_CONFIGS) {
+            propose_replacement(&proposal, request, node);
+        } else {
+            propose_changes(&proposal, request, node);
+        }
     }
     struct node_config_check *check =
         proposal.replaced != NULL ? check_listeners(api, &proposal, done, ctx) : NULL;
+    /* Stored values that do not fit can be corrected one at a time. */
+    if (check != NULL && memory_plan_excess_bytes(api->settings, NULL) > old_excess_bytes) {
+        memory_plan_excess_bytes(api->settings, &check->failure);
+    }
     withdraw(&proposal);
     return check;
 }

@@ -258,14 +258,6 @@ void memory_charge_set(struct memory_charge *charge, struct memory_account *acco
     memory_charge_add(charge, bytes - charge->bytes);
 }
 
-/* The rest of the memory is for the page cache, the partitions and the metadata. */
-int64_t memory_default_budget(int64_t usable_bytes)
-{
-    const int64_t usual_bytes = (int64_t)2 << 30;
-    return usable_bytes > 0 ? MAX(usable_bytes / 4, MIN(usable_bytes / 2, usual_bytes))
-                            : usual_bytes;
-}
-
 static void set_pool_limit(struct memory_budget *budget, enum pool_id id, int64_t bytes,
                            int64_t min_bytes)
 {

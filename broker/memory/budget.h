@@ -19,8 +19,6 @@ struct memory_limits {
     int64_t request_bytes; /* queued.max.request.bytes; no limit of its own unless positive */
 };
 
-/* Returns the default budget of a process that may use `usable_bytes`, which is 0 if unknown. */
-int64_t memory_default_budget(int64_t usable_bytes);
 /* Creates the budget of `env`, or changes its limits. Existing charges stay. */
 void memory_budget_configure(struct env *env, struct memory_limits limits);
 /* Removes the budget from `env`. Charges and accounts may still be released afterwards. */

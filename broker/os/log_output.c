@@ -24,7 +24,6 @@
 
 enum {
     QUEUE_MAX_BYTES = 1 << 20,
-    AUDIT_BACKLOG_MAX_BYTES = 16 << 20,
     AUDIT_AWAITED_MAX_LINES = 16,
     FLUSH_TIMEOUT_MS = 250,
     CLOSE_TIMEOUT_MS = 2000
@@ -290,10 +289,10 @@ static size_t audit_backlog_bytes(void)
     return size;
 }
 
-const struct audit_output *log_output_for_audit(void)
+const struct audit_output *log_output_for_audit(size_t backlog_max_bytes)
 {
-    static const struct audit_output audit = {submit_audit, audit_backlog_bytes,
-                                              AUDIT_BACKLOG_MAX_BYTES};
+    static struct audit_output audit;
+    audit = (struct audit_output){submit_audit, audit_backlog_bytes, backlog_max_bytes};
     return &audit;
 }
 

@@ -23,7 +23,7 @@ void log_output_configure(struct log_output_config config);
  * gives up, and does not wait again until the queue has drained. */
 void log_output_flush(void);
 /* Returns the output for audit_set_output(). Its use requires a call of log_output_close(). */
-const struct audit_output *log_output_for_audit(void);
+const struct audit_output *log_output_for_audit(size_t backlog_max_bytes);
 /* Returns true if the log is plain text, which may be mixed with other output for a person. */
 bool log_output_is_plain(void);
 /* Returns true while messages are dropped because the reader has stopped. */

@@ -217,7 +217,7 @@ static void on_trim_due(struct env_timer *timer)
     if (used_ms - os->trim_cpu_ms < OS_TRIM_EVERY_MS / 10) {
         buf_pool_set_limit(0);
         malloc_trim(0);
-        buf_pool_set_limit(BUF_POOL_BYTES);
+        buf_pool_set_limit(os->free_buffer_bytes);
     }
     os->trim_cpu_ms = used_ms;
     env_timer_after(&os->env, timer, OS_TRIM_EVERY_MS);
@@ -226,12 +226,13 @@ static void on_trim_due(struct env_timer *timer)
 /* Tunes glibc malloc. Few arenas are needed, because worker threads allocate little. High trim and
  * mmap thresholds let request buffers be reused without page faults. on_trim_due() returns unused
  * memory to the kernel instead. */
-static void tune_malloc(void)
+void os_set_free_buffer_limit(struct os *os, size_t bytes)
 {
+    os->free_buffer_bytes = bytes;
     mallopt(M_ARENA_MAX, 2);
-    mallopt(M_TRIM_THRESHOLD, OS_KEPT_BYTES);
-    mallopt(M_MMAP_THRESHOLD, OS_KEPT_BYTES / 2);
-    buf_pool_set_limit(BUF_POOL_BYTES);
+    mallopt(M_TRIM_THRESHOLD, 2 * (int)bytes);
+    mallopt(M_MMAP_THRESHOLD, (int)bytes);
+    buf_pool_set_limit(bytes);
 }
 
 static void init_handles(struct os *os)
@@ -248,8 +249,8 @@ static void init_handles(struct os *os)
 
 struct os *os_open(struct logger *logger, struct err_text *text)
 {
-    tune_malloc();
     struct os *os = mem_zalloc(sizeof *os);
+    os_set_free_buffer_limit(os, BUF_POOL_BYTES);
     int rc = uv_loop_init(&os->loop);
     if (rc != 0) {
         err_set(text, "cannot start the event loop: %s", uv_strerror(rc));

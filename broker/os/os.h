@@ -25,6 +25,9 @@ const char *os_host_name(void);
  * start on demand. The logger must stay valid until os_free(). On failure, returns NULL and sets
  * `text`. */
 struct os *os_open(struct logger *logger, struct err_text *text);
+/* Keeps `bytes` of freed buffers for reuse, at most the initial 32 MiB, and twice that in malloc.
+ */
+void os_set_free_buffer_limit(struct os *os, size_t bytes);
 struct env *os_env(struct os *os);
 /* Returns the blocking file API, for use before and after os_run(). */
 struct env_fs *os_fs(struct os *os);

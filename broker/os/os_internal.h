@@ -19,7 +19,6 @@ enum {
     OS_RANDOM_WORDS = 64,
     OS_DRAIN_MS = 1000,
     OS_TRIM_EVERY_MS = 60 * 1000,
-    OS_KEPT_BYTES = 64 * 1024 * 1024, /* Free memory that malloc keeps before it trims the heap. */
     OS_THREADS_MAX = 8,
     OS_PAGE_LOAD_SLOTS = 1021, /* a prime, because inode numbers are often evenly spaced */
     OS_POOL_TLS =
@@ -140,7 +139,8 @@ struct os {
     int code;
     struct os_turn_monitor turns;
     struct env_timer trim_timer;
-    int64_t trim_cpu_ms;  /* The process CPU time when trim_timer last fired. */
+    int64_t trim_cpu_ms; /* The process CPU time when trim_timer last fired. */
+    size_t free_buffer_bytes;
     int64_t timer_due_ms; /* The deadline of `timer`, or -1 if it is not set. */
 
     uint64_t random[OS_RANDOM_WORDS];

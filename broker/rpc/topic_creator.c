@@ -1,6 +1,7 @@
 #include "broker/rpc/topic_creator.h"
 
 #include "broker/config/broker_config.h"
+#include "broker/config/memory_plan.h"
 #include "broker/env/audit.h"
 #include "broker/env/warning_limit.h"
 #include "broker/metadata/internal_topics.h"
@@ -8,7 +9,7 @@
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 
-enum { PENDING_MAX_BYTES = 16 << 20, FAILURES_MAX = 1000, MESSAGE_MAX_BYTES = 1000 };
+enum { FAILURES_MAX = 1000, MESSAGE_MAX_BYTES = 1000 };
 /* This outlasts the request's own timeout_ms, after which the controller client responds. */
 enum { CALL_TIMEOUT_MS = 70000 };
 
@@ -200,8 +201,9 @@ void topic_creator_create(struct topic_creator *creator, const struct topic_crea
     struct pending_creation *topic =
         HASH_GET(creator->pending, creation->name, strlen(creation->name));
     /* No client may hold up the creation of an internal topic by filling the limit. */
-    bool is_full =
-        creator->pending_bytes >= PENDING_MAX_BYTES && find_internal_topic(creation->name) == NULL;
+    bool is_full = creator->pending_bytes >= (size_t)memory_plan_value(creator->config.settings,
+                                                                       PLANNED_TOPIC_CREATIONS) &&
+                   find_internal_topic(creation->name) == NULL;
     if (topic != NULL || creator->is_stopped || is_full ||
         (creation->error_ttl_ms > 0 && topic_creator_last_error(creator, creation->name) != NULL)) {
         return;

@@ -3,9 +3,6 @@
 #include "common/base/hash.h"
 #include "common/base/list.h"
 
-/* Clients choose their own ids, so the least recently used buckets are dropped beyond this size. */
-enum { BUCKETS_MAX_BYTES = 16 << 20 };
-
 /* An entity names each type, refers to its default, or omits it. These forms are the base-3 digits
  * of the entity's rank, with the user as the highest digit. The lowest rank takes precedence, which
  * is Kafka's order. */
@@ -26,6 +23,7 @@ struct client_quotas {
     struct usage *by_key;
     struct list by_age;
     size_t size_bytes;
+    size_t max_bytes; /* A limit is needed, because clients choose their own ids. */
     struct bytes key; /* A buffer for lookups. */
 };
 
@@ -49,7 +47,7 @@ int32_t token_bucket_wait_ms(const struct token_bucket *bucket, double tokens)
     return wait_ms < INT32_MAX ? (int32_t)wait_ms : INT32_MAX;
 }
 
-struct client_quotas *client_quotas_new(const struct settings *settings)
+struct client_quotas *client_quotas_new(const struct settings *settings, size_t max_bytes)
 {
     struct client_quotas *quotas = mem_zalloc(sizeof *quotas);
     for (int kind = 0; kind < QUOTA_KINDS; kind++) {
@@ -59,6 +57,7 @@ struct client_quotas *client_quotas_new(const struct settings *settings)
     quotas->window_ms[QUOTA_MUTATIONS] =
         1000.0 * settings_int(settings, "controller.quota.window.num") *
         settings_int(settings, "controller.quota.window.size.seconds");
+    quotas->max_bytes = max_bytes;
     list_init(&quotas->by_age);
     return quotas;
 }
@@ -159,7 +158,7 @@ struct token_bucket *client_quotas_bucket(struct client_quotas *quotas, const st
     }
     struct usage *usage = HASH_GET(quotas->by_key, key->data, key->size);
     if (usage == NULL) {
-        evict(quotas, BUCKETS_MAX_BYTES, now_ms);
+        evict(quotas, quotas->max_bytes, now_ms);
         usage = mem_zalloc(sizeof *usage + key->size);
         memcpy(usage->key, key->data, key->size);
         for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {

@@ -30,8 +30,8 @@ int32_t token_bucket_wait_ms(const struct token_bucket *bucket, double tokens);
 
 struct client_quotas;
 
-/* `settings` supplies the quota windows and must outlive the result. */
-struct client_quotas *client_quotas_new(const struct settings *settings);
+/* `settings` supplies the quota windows. Beyond `max_bytes`, the oldest buckets are dropped. */
+struct client_quotas *client_quotas_new(const struct settings *settings, size_t max_bytes);
 void client_quotas_free(struct client_quotas *quotas); /* Accepts NULL. */
 /* Must be called for every change of the image that is passed to the lookups. Accepts NULL. */
 void client_quotas_apply(struct client_quotas *quotas, const struct image_delta *delta);

@@ -5,6 +5,7 @@
  * Failure modes: the metadata log may contain invalid or unsupported configs that Apache Kafka or
  * another version wrote. They are logged and have no effect. The node keeps running, and
  * DescribeConfigs reports unsupported configs, so that an operator can delete them. */
+#include "broker/config/memory_plan.h"
 #include "broker/config/resource_config.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/connections/network_offload.h"
@@ -128,6 +129,7 @@ void dynamic_config_apply(struct broker *broker, const struct image_delta *delta
     }
     if (changed) {
         broker_settings_refresh(broker->settings);
+        memory_plan_warn(broker->settings, env_logger(broker->env));
         module_config_apply_memory(broker);
         network_offload_configure(&broker->sockets);
         broker_lifecycle_report_cordoned_dirs(broker);

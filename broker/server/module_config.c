@@ -1,4 +1,5 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
+#include "broker/config/memory_plan.h"
 #include "broker/config/sasl_config.h"
 #include "broker/config/cordoned_dirs.h"
 #include "broker/config/resource_config.h"
@@ -134,7 +135,7 @@ static struct log_cleaner_config cleaner_settings(const struct broker *broker)
     const struct settings *values = broker->settings->values;
     return (struct log_cleaner_config){
         .enabled = settings_bool(values, "log.cleaner.enable"),
-        .dedupe_buffer_bytes = settings_long(values, "log.cleaner.dedupe.buffer.size"),
+        .dedupe_buffer_bytes = memory_plan_value(broker->settings, PLANNED_COMPACTION_MAP),
         .io_max_bytes_per_second = settings_double(values, "log.cleaner.io.max.bytes.per.second"),
         .backoff_ms = settings_long(values, "log.cleaner.backoff.ms"),
         .replica_timeout_ms = settings_long(values, "log.cleaner.replica.timeout.ms"),
@@ -154,12 +155,9 @@ void module_config_apply_memory(const struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
     struct memory_limits limits = {
-        .budget_bytes = settings_long(values, "client.memory.max.bytes"),
+        .budget_bytes = memory_plan_value(broker->settings, PLANNED_CLIENTS),
         .share_bytes = settings_long(values, "client.memory.max.bytes.per.principal"),
         .request_bytes = settings_long(values, "queued.max.request.bytes")};
-    if (limits.budget_bytes == 0) {
-        limits.budget_bytes = memory_default_budget(broker->env->usable_memory_bytes);
-    }
     memory_budget_configure(broker->env, limits);
 }
 
@@ -216,7 +214,7 @@ struct replication_settings module_config_replication(const struct broker *broke
         .fetch_min_bytes = module_config_positive(values, "replica.fetch.min.bytes"),
         .fetch_max_bytes = module_config_positive(values, "replica.fetch.max.bytes"),
         .fetch_response_max_bytes =
-            module_config_positive(values, "replica.fetch.response.max.bytes"),
+            (int32_t)MAX(memory_plan_value(broker->settings, PLANNED_REPLICA_FETCH), 1),
         .fetch_backoff_ms = module_config_positive(values, "replica.fetch.backoff.ms"),
         .fetch_slice_items = settings_int(values, "metadata.slice.max.items"),
         .socket_timeout_ms = settings_int(values, "replica.socket.timeout.ms"),
@@ -238,7 +236,7 @@ struct share_coordinator_config module_config_share_coordinator(const struct bro
         .prune_interval_ms =
             settings_int(values, "share.coordinator.state.topic.prune.interval.ms"),
         .write_timeout_ms = settings_int(values, "share.coordinator.write.timeout.ms"),
-        .load_buffer_bytes = settings_int(values, "share.coordinator.load.buffer.size")};
+        .load_buffer_bytes = (int32_t)memory_plan_value(broker->settings, PLANNED_SHARE_LOAD)};
 }
 
 struct transactions_config module_config_transactions(struct broker *broker)
@@ -251,7 +249,7 @@ struct transactions_config module_config_transactions(struct broker *broker)
         .id_expiration_ms = settings_int(values, "transactional.id.expiration.ms"),
         .expiry_check_ms =
             settings_int(values, "transaction.remove.expired.transaction.cleanup.interval.ms"),
-        .load_buffer_bytes = settings_int(values, "transaction.state.log.load.buffer.size"),
+        .load_buffer_bytes = (int32_t)memory_plan_value(broker->settings, PLANNED_TRANSACTION_LOAD),
         .add_backoff_ms = settings_int(values, "add.partitions.to.txn.retry.backoff.ms"),
         .add_retry_max_ms = settings_int(values, "add.partitions.to.txn.retry.backoff.max.ms"),
         .replicas = broker->replicas,
@@ -318,7 +316,7 @@ struct groups_config module_config_groups(struct broker *broker)
         INT64_C(60000) * settings_int(values, "offsets.retention.minutes");
     config.offsets_check_interval_ms = settings_long(values, "offsets.retention.check.interval.ms");
     config.commit_timeout_ms = settings_int(values, "offsets.commit.timeout.ms");
-    config.load_buffer_bytes = settings_int(values, "offsets.load.buffer.size");
+    config.load_buffer_bytes = (int32_t)memory_plan_value(broker->settings, PLANNED_GROUP_LOAD);
     config.inline_cost_max = settings_int(values, "group.consumer.assignor.inline.max.cost");
     config.consumer = consumer_groups_config(broker);
     config.share = (struct share_groups_config){

@@ -2,6 +2,7 @@
  * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
 #include "broker/api/local_request.h"
 #include "broker/api/throttling.h"
+#include "broker/config/memory_plan.h"
 #include "broker/connections/network_offload.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/topic_creator.h"
@@ -259,7 +260,7 @@ static void open_dirs(struct broker *broker)
         broker->dir_count + (broker->settings->metadata_dir_index == broker->dir_count);
     broker->dirs_waiting = broker->all_dir_count;
     broker->batch_cache = batch_cache_new(
-        broker->env, settings_int(broker->settings->values, "log.batch.cache.bytes"));
+        broker->env, (int32_t)memory_plan_value(broker->settings, PLANNED_BATCH_CACHE));
     for (int i = 0; i < broker->all_dir_count; i++) {
         const char *path = i < broker->dir_count ? paths.items[i] : broker->settings->metadata_dir;
         broker->dirs[i] = log_dir_open(broker->env, path, on_dir_opened, broker);
@@ -397,7 +398,8 @@ static void init_api(struct broker *broker)
     list_init(&broker->api.validations);
     const char *selector = settings_string(values, "replica.selector.class");
     broker->api.rack_aware = selector != NULL && strstr(selector, ".RackAware") != NULL;
-    broker->api.quotas = client_quotas_new(broker->settings->values);
+    broker->api.quotas = client_quotas_new(
+        broker->settings->values, (size_t)memory_plan_value(broker->settings, PLANNED_QUOTA_STATE));
     broker->api.clients = client_table_new();
     broker->api.telemetry = telemetry_new(broker->env);
     scheduler_set_quota_callback(broker->env, throttling_on_cpu_used, &broker->api);

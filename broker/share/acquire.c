@@ -3,13 +3,13 @@
  * ahead into memory, so that one disk job serves many fetches.
  *
  * Read-aheads have one limit for the whole broker, and are dropped when they are not used. */
+#include "broker/config/memory_plan.h"
 #include "broker/share/share_internal.h"
 
 enum {
     READ_MIN_BYTES = 64 << 10,
     READ_FIRST_BYTES = 256 << 10,
     READ_MAX_BYTES = 1 << 20,
-    READ_AHEAD_TOTAL_BYTES = 32 << 20,
     READ_AHEAD_EXPIRY_MS = 2000
 };
 
@@ -60,10 +60,11 @@ void acquire_reset(struct share_partition *p)
 
 static void trim(struct shares *shares)
 {
+    int64_t max_bytes = memory_plan_value(shares->config.settings, PLANNED_SHARE_READ_AHEAD);
     int64_t expired_ms = env_now_ms(shares->env) - READ_AHEAD_EXPIRY_MS;
     LIST_FOREACH_ENTRY(p, &shares->read_aheads, struct share_partition, ahead.node) {
         bool has_expired = p->ahead.used_ms <= expired_ms;
-        if (!has_expired && shares->read_ahead_bytes <= READ_AHEAD_TOTAL_BYTES) {
+        if (!has_expired && shares->read_ahead_bytes <= max_bytes) {
             break;
         }
         if (has_expired || !p->ahead.is_new) { /* A request waits for a new one. */

@@ -1,19 +1,17 @@
 #include "broker/tier/reads.h"
 
+#include "broker/config/memory_plan.h"
 #include "broker/tier/tier_internal.h"
 
 static struct remote_reader_limits get_limits(const struct tier *tier)
 {
     const struct settings *values = tier->config.settings->values;
-    int64_t cache_bytes = settings_long(values, "remote.log.reader.cache.bytes");
-    /* Kafka's default is meant for a cache on disk. */
-    int64_t index_bytes = settings_long(values, "remote.log.index.file.cache.total.size.bytes");
     return (struct remote_reader_limits){
-        .cache_bytes = cache_bytes,
-        .index_cache_bytes = index_bytes < cache_bytes / 4 ? index_bytes : cache_bytes / 4,
+        .cache_bytes = memory_plan_value(tier->config.settings, PLANNED_READER_CACHE),
+        .index_cache_bytes = memory_plan_value(tier->config.settings, PLANNED_INDEX_CACHE),
         .index_ttl_ms = settings_long(values, "remote.log.index.file.cache.ttl.ms"),
         .bytes_per_second = settings_long(values, "remote.log.manager.fetch.max.bytes.per.second"),
-        .threads = tier_thread_count(tier, "remote.log.reader.threads")};
+        .threads = (int32_t)memory_plan_value(tier->config.settings, PLANNED_READER_THREADS)};
 }
 
 static void on_ready(void *ctx, const struct uuid *topic_id, int32_t partition)

@@ -5,6 +5,7 @@
  *
  * Failure modes: the object store is checked at startup and after any failed call, until a check
  * passes. The broker keeps running meanwhile, and reports the failure in its status. */
+#include "broker/config/memory_plan.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/backup.h"
@@ -221,19 +222,13 @@ static void on_remote_log_changed(void *ctx, const struct remote_log *log)
     }
 }
 
-int32_t tier_thread_count(const struct tier *tier, const char *setting)
-{
-    int32_t count = settings_int(settings_of(tier), setting);
-    return count < TIER_THREADS_MAX ? count : TIER_THREADS_MAX;
-}
-
 static void apply_dynamic_settings(struct tier *tier)
 {
     const struct settings *values = settings_of(tier);
     tier->copier.slots.limit =
-        tier_thread_count(tier, "remote.log.manager.copier.thread.pool.size");
+        (int32_t)memory_plan_value(tier->config.settings, PLANNED_COPIER_THREADS);
     tier->deletions.limit =
-        tier_thread_count(tier, "remote.log.manager.expiration.thread.pool.size");
+        (int32_t)memory_plan_value(tier->config.settings, PLANNED_EXPIRATION_THREADS);
     tier->verifications.limit = (tier->deletions.limit + 1) / 2; /* They share the threads. */
     env_set_threads(tier->env, ENV_WORKER_REMOTE_COPY, tier->copier.slots.limit);
     env_set_threads(tier->env, ENV_WORKER_REMOTE_DELETE, tier->deletions.limit);

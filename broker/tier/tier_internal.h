@@ -20,7 +20,6 @@ enum {
      * tracks. */
     TIER_BATCH_SEGMENTS = 100,
     /* Per pool. Clients decide how many of the threads start, and each keeps descriptors open. */
-    TIER_THREADS_MAX = 128,
     TIER_SCRUBBERS = 2,
     TIER_REREAD_BYTES_PER_MS = 100, /* For suspect and corrupt segments: 8.6 GB per day. */
     TIER_WARNING_INTERVAL_MS = 30000
@@ -279,8 +278,6 @@ struct tier {
 /* tier.c */
 /* Runs a task of tier->tasks on a queue of its own. */
 void tier_submit(struct tier *tier, enum env_worker worker, struct env_task *task);
-/* Returns the value of a setting for the size of a thread pool, but at most TIER_THREADS_MAX. */
-int32_t tier_thread_count(const struct tier *tier, const char *setting);
 /* Reports a failed call to the object store, which is then checked until it works. */
 void tier_note_store_error(struct tier *tier);
 /* Records a failure, and delays the next attempt by remote.log.manager.task.retry.*. */

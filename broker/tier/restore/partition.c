@@ -6,10 +6,11 @@
  *
  * Failure modes: a failed attempt is reported, and repeated after a backoff. A report is repeated
  * until the metadata shows it. */
+#include "broker/config/memory_plan.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/restore/restore_internal.h"
 
-enum { RESTORE_ATTEMPTS_MAX = 16, RESTORE_DOWNLOADS_MAX = 4 }; /* At a time, on one broker. */
+enum { RESTORE_ATTEMPTS_MAX = 16 }; /* At a time, on one broker. */
 enum { RESTORE_POLL_MIN_MS = 10, RESTORE_POLL_MAX_MS = 1000, RESTORE_REPORT_MS = 2000 };
 
 struct restore_task {
@@ -38,7 +39,8 @@ bool restore_take_slot(struct partition_restore *restore, bool is_download)
 {
     struct tier *tier = restore->tier;
     int32_t *count = is_download ? &tier->restore_counts.downloads : &tier->restore_counts.attempts;
-    if (*count >= (is_download ? RESTORE_DOWNLOADS_MAX : RESTORE_ATTEMPTS_MAX)) {
+    if (*count >= (is_download ? memory_plan_value(tier->config.settings, PLANNED_RESTORE_DOWNLOADS)
+                               : RESTORE_ATTEMPTS_MAX)) {
         return false;
     }
     ++*count;

@@ -7,3 +7,4 @@ unit_test(test_listener_rules SOURCES test_listener_rules.c USES security config
 unit_test(test_config_loader SOURCES test_config_loader.c USES config)
 unit_test(test_group_config SOURCES test_group_config.c USES config)
 unit_test(test_remote_storage_config SOURCES test_remote_storage_config.c USES config)
+unit_test(test_memory_plan SOURCES test_memory_plan.c USES config)

@@ -103,21 +103,12 @@ static void a_principal_has_one_account_at_all_addresses(void **state)
     memory_budget_close(&env);
 }
 
-static void the_default_budget_follows_the_usable_memory(void **state)
-{
-    (void)state;
-    assert_int_equal(memory_default_budget(512 << 20), 256 << 20);
-    assert_int_equal(memory_default_budget((int64_t)6 << 30), (int64_t)2 << 30);
-    assert_int_equal(memory_default_budget((int64_t)64 << 30), (int64_t)16 << 30);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_share_affects_only_the_state_of_its_principal),
         cmocka_unit_test(the_reserve_survives_loaded_data_and_is_bounded),
         cmocka_unit_test(a_principal_has_one_account_at_all_addresses),
-        cmocka_unit_test(the_default_budget_follows_the_usable_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

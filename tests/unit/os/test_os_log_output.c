@@ -85,13 +85,13 @@ static void a_blocked_reader_loses_only_counted_messages(void **state)
     }
     bool was_dropping = log_output_is_dropping();
     struct env env = {.logger = &logger};
-    audit_set_output(log_output_for_audit());
+    audit_set_output(log_output_for_audit(16 << 20));
     struct audit_batch batch = {0};
     for (int i = 0; i < AUDIT_LINES; i++) {
         audit_add(&batch, "User:a at host", "deleted topic t");
     }
     audit_write(&env, &batch, true);
-    size_t backlog_bytes = log_output_for_audit()->backlog_bytes();
+    size_t backlog_bytes = log_output_for_audit(16 << 20)->backlog_bytes();
     FILE *reader = fdopen(ends[0], "r");
     char line[1100] = "";
     int received = 0;
@@ -110,7 +110,7 @@ static void a_blocked_reader_loses_only_counted_messages(void **state)
     assert_int_equal(sscanf(line, "%*s WARN dropped %d", &number), 1);
     assert_int_equal(received + number, MESSAGES);
     assert_int_equal(audited, AUDIT_LINES);
-    assert_true(backlog_bytes > 0 && log_output_for_audit()->backlog_bytes() == 0);
+    assert_true(backlog_bytes > 0 && log_output_for_audit(16 << 20)->backlog_bytes() == 0);
     assert_true(was_dropping && !log_output_is_dropping());
     fclose(reader);
     close(ends[1]);

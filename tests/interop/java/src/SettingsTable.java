@@ -43,7 +43,7 @@ public class SettingsTable {
         intend("default", "queued.max.request.bytes");
         intend("extra", "socket.request.receive.timeout.ms");
         // Kafka is limited only by the size of its heap.
-        intend("extra", "client.memory.max.bytes", "client.memory.max.bytes.per.principal", "max.request.entries");
+        intend("extra", "client.memory.max.bytes", "client.memory.max.bytes.per.principal", "max.request.entries", "node.memory.max.bytes");
         // Kafka does not choose the assignor's thread by the size of the group.
         intend("extra", "group.consumer.assignor.inline.max.cost");
         // Kafka applies metadata on threads of its own.
