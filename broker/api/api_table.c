@@ -213,6 +213,10 @@ static const struct api_row rows[] = {
     {WIRE_UPDATE_RESTORE, API_CONTROLLER, API_INDEPENDENT, api_controller_call,
      {CLUSTER(CLUSTER_ACTION)}},
     {WIRE_RESTORE_OFFSETS, API_BROKER, API_SERIAL, api_group_call, {CLUSTER(CLUSTER_ACTION)}},
+    {WIRE_BLOCK_PRINCIPAL, API_FORWARDED, API_SERIAL, api_block_principal,
+     {CLUSTER(ALTER, .audit = true)}},
+    {WIRE_LIST_BLOCKED_PRINCIPALS, API_FORWARDED, API_SERIAL, api_controller_call,
+     {CLUSTER(DESCRIBE)}},
 };
 /* clang-format on */
 

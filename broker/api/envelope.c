@@ -27,6 +27,10 @@ static int16_t open_envelope(struct request *request, struct err_text *why)
     struct request_context *context = &request->context;
     principal_unref(context->principal);
     context->principal = principal;
+    if (principal_is_blocked(principal, request->api->image)) {
+        err_set(why, "%.200s is blocked", principal->text);
+        return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+    }
     context->peer.port = 0;
     inet_ntop(address.size == 4 ? AF_INET : AF_INET6, address.data, context->peer.host,
               sizeof context->peer.host);

@@ -82,6 +82,23 @@ void api_controller_call(struct request *request)
     api_controller_call_then(request, NULL);
 }
 
+/* The caller is checked before forwarding, because an Envelope omits the requester of a token. */
+void api_block_principal(struct request *request)
+{
+    const struct block_principal_request *body = request->body;
+    const struct principal *caller = request->context.principal;
+    const char *name = wire_str_dup(&request->arena, body->principal);
+    if (body->unblock ||
+        !(str_equal(name, caller->text) || str_equal(name, caller->token_requester))) {
+        api_controller_call(request);
+        return;
+    }
+    struct block_principal_response *response = api_response(request);
+    response->error_code = KAFKA_POLICY_VIOLATION;
+    response->error_message = wire_str("this would cut off the caller; log in as another user");
+    request_respond(request, response);
+}
+
 void api_quorum_call(struct request *request)
 {
     struct api_call *call = prepare_call(request, cancel_quorum_call);

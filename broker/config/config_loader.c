@@ -343,11 +343,10 @@ static void check_revocation_option(struct config_loader *loader)
         uses_tls = uses_tls || security_protocol_uses_tls(bs->listeners.items[i].protocol);
     }
     if (uses_tls && value != NULL && strcasecmp(value, "true") == 0) {
-        config_report_add(
-            loader->report, CONFIG_ERROR,
-            "the JVM option -D" REVOCATION_PROPERTY "=true is not supported, so "
-            "revoked certificates would be accepted: deny their principals with ACLs, "
-            "and remove the option from KAFKA_OPTS or the variable that has it");
+        config_report_add(loader->report, CONFIG_ERROR,
+                          "the JVM option -D" REVOCATION_PROPERTY "=true is not supported, so "
+                          "revoked certificates would be accepted: set ssl.crl.location, "
+                          "and remove the option from KAFKA_OPTS or the variable that has it");
     }
 }
 

@@ -203,6 +203,9 @@ const struct setting_def table_security[] = {
     CHOICE("ssl.client.auth", STRING, "none", "required|requested|none", IMPLEMENTED,
            PER_BROKER | LISTENER,
            "Controls whether clients must present a TLS certificate to authenticate (mutual TLS)."),
+    TEXT("ssl.crl.location", STRING, NULL, IMPLEMENTED, OURS | UNLISTED | PER_BROKER | LISTENER,
+         "The path of a file of certificate revocation lists, in PEM or DER format. This node "
+         "refuses the TLS certificates of clients and nodes that they list."),
     TEXT("ssl.enabled.protocols", LIST, "TLSv1.2,TLSv1.3", IMPLEMENTED, PER_BROKER | LISTENER,
          "The TLS protocol versions that connections may use. Versions before TLSv1.2 are never "
          "used."),

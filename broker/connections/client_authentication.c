@@ -200,23 +200,51 @@ static void handle_handshake(struct authentication *auth)
     }
 }
 
+static const struct image *credentials_of(const struct conn *conn)
+{
+    const struct socket_server *server = conn->server;
+    bool starting = server->startup_credentials != NULL && conn->listener->kind == API_CONTROLLER;
+    return starting ? server->startup_credentials : server->api->image;
+}
+
+bool authentication_is_blocked(const struct conn *conn, struct err_text *why)
+{
+    const struct authentication *auth = conn->authentication;
+    /* Until its login ends, a client is User:ANONYMOUS only provisionally. */
+    if (conn->in_tls_handshake || (auth != NULL && auth->session_mechanism == SASL_UNSUPPORTED) ||
+        !principal_is_blocked(conn->principal, credentials_of(conn))) {
+        return false;
+    }
+    err_set(why, "%.200s%s is blocked; see `barnabas user list-blocked`", conn->principal->text,
+            conn->principal->is_from_token ? ", or the requester of its token," : "");
+    return true;
+}
+
 static void begin_session(struct authentication *auth)
 {
     struct conn *conn = auth->conn;
     struct env *env = conn->server->env;
     struct sasl_exchange *exchange = &auth->exchange;
     struct principal *principal = principal_new_user(exchange->user);
-    if (principal == NULL || (auth->session_mechanism != SASL_UNSUPPORTED &&
-                              strcmp(principal->text, conn->principal->text) != 0)) {
-        err_set(&exchange->why, "%s",
-                principal == NULL ? "the user name is too long or is not valid UTF-8"
-                                  : "a connection cannot change its user");
+    const char *problem = "the user name is too long or is not valid UTF-8";
+    if (principal != NULL) {
+        principal->is_from_token = exchange->is_from_token;
+        principal->token_requester = exchange->token_requester;
+        exchange->token_requester = NULL;
+        problem = auth->session_mechanism != SASL_UNSUPPORTED &&
+                          strcmp(principal->text, conn->principal->text) != 0
+                      ? "a connection cannot change its user"
+                  : principal_is_blocked(principal, credentials_of(conn))
+                      ? "an administrator has blocked the user, or the requester of its token"
+                      : NULL;
+    }
+    if (problem != NULL) {
+        err_set(&exchange->why, "%s", problem);
         exchange->may_disclose = true;
         principal_unref(principal);
         fail_after_delay(auth);
         return;
     }
-    principal->is_from_token = exchange->is_from_token;
     conn_set_principal(conn, principal);
     if (auth->session_mechanism == SASL_UNSUPPORTED && !connection_limits_admit_principal(conn)) {
         conn_close(conn, LOGGER_DEBUG, "its principal has no memory for more connections", false);
@@ -245,11 +273,10 @@ static enum sasl_outcome run_mechanism(struct authentication *auth)
     const struct socket_server *server = auth->conn->server;
     const struct node_listener *listener = auth->conn->listener;
     const struct sasl_authenticate_request *body = auth->request->body;
-    bool starting = server->startup_credentials != NULL && listener->kind == API_CONTROLLER;
     struct sasl_context context = {
         .settings = server->settings,
         .listener = listener->name,
-        .image = starting ? server->startup_credentials : server->api->image,
+        .image = credentials_of(auth->conn),
         .keys = listener->sasl.keys != NULL ? jwks_cache_keys(listener->sasl.keys) : NULL,
         .wall_ms = env_wall_ms(server->env)};
     env_random_bytes(server->env, context.nonce, sizeof context.nonce);
@@ -396,7 +423,7 @@ bool authentication_admit(const struct conn *conn, int16_t api_key, struct err_t
     bool admitted;
     const char *problem;
     if (auth == NULL) {
-        return true;
+        return !authentication_is_blocked(conn, why);
     }
     if (auth->state == AUTHENTICATED) {
         admitted =

@@ -22,6 +22,8 @@ void authentication_handle(void *ctx, struct request *request);
 bool authentication_is_paused(const struct conn *conn);
 /* Returns true if authentication has failed, which has then been logged. */
 bool authentication_has_failed(const struct conn *conn);
+/* Returns true, with a message in `why`, if the client has a principal that is now blocked. */
+bool authentication_is_blocked(const struct conn *conn, struct err_text *why);
 /* Returns true if the listener uses SASL and the client has yet to log in or to finish doing so
  * again. */
 bool authentication_is_incomplete(const struct conn *conn);

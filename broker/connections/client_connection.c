@@ -517,10 +517,14 @@ static bool on_partial_frame(void *ctx, env_conn id, const struct env_partial_fr
 static void on_tls_established(void *ctx, env_conn id)
 {
     struct conn *conn = ctx;
+    struct err_text why;
     (void)id;
     conn->in_tls_handshake = false;
     if (!listener_tls_authenticate(conn)) {
         conn_close(conn, LOGGER_DEBUG, "the client certificate has no principal", false);
+    } else if (authentication_is_blocked(conn, &why)) {
+        listener_tls_log_failure(conn, why.text);
+        conn_close(conn, LOGGER_DEBUG, why.text, false);
     } else if (!connection_limits_admit_principal(conn)) {
         conn_close(conn, LOGGER_DEBUG, "its principal has no memory for more connections", false);
     }

@@ -1,5 +1,6 @@
 #include "broker/connections/socket_server.h"
 
+#include "broker/connections/client_authentication.h"
 #include "broker/connections/client_connection.h"
 #include "broker/connections/host_limits.h"
 #include "broker/connections/network_offload.h"
@@ -129,6 +130,28 @@ void socket_server_serve(struct socket_server *server)
     close_idle(&server->idle_conns);
     LIST_FOREACH(node, &server->conns) {
         conn_update_pause(CONTAINER_OF(node, struct conn, node));
+    }
+}
+
+void socket_server_close_blocked(struct socket_server *server)
+{
+    /* Cancelling a request can complete another connection's, which then frees that connection or
+     * moves it back to server->conns. The search is therefore repeated. */
+    for (bool has_found = true; has_found;) {
+        struct err_text why;
+        struct list blocked;
+        list_init(&blocked);
+        LIST_FOREACH_ENTRY(conn, &server->conns, struct conn, node) {
+            if (!conn->closed && authentication_is_blocked(conn, &why)) {
+                list_remove(&conn->node);
+                list_push(&blocked, &conn->node);
+            }
+        }
+        has_found = !list_empty(&blocked);
+        LIST_DRAIN(conn, &blocked, struct conn, node) {
+            (void)authentication_is_blocked(conn, &why);
+            conn_close(conn, LOGGER_WARN, why.text, false);
+        }
     }
 }
 

@@ -55,14 +55,14 @@ struct socket_server {
     /* Called when a broker has closed the connection on which it sent its heartbeats. */
     void (*heartbeats_ended)(void *ctx, int32_t broker_id, int64_t broker_epoch);
     void *ctx;
-    /* The SCRAM credentials that were on disk at startup, or NULL once the metadata has been
-     * replayed. Controllers need them to authenticate each other before they have a quorum. The
-     * owner sets and frees the image. */
+    /* The SCRAM credentials and blocks that were on disk at startup, or NULL once the metadata has
+     * been replayed. Controllers need them to authenticate each other before they have a quorum.
+     * The owner sets and frees the image. */
     struct image *startup_credentials;
     struct node_listener listeners[NODE_LISTENERS_MAX]; /* Read-only. */
     int listener_count;
-    int queued_requests;  /* Read-only: the requests that wait only for a turn. */
-    int queued_responses; /* Read-only: the responses that wait for an earlier one. */
+    int queued_requests;             /* Read-only: the requests that wait only for a turn. */
+    int queued_responses;            /* Read-only: the responses that wait for an earlier one. */
     struct host_limits *host_limits; /* The owner stops it before socket_server_free(). */
     /* Private to the module. */
     bool tls_loaded; /* Every TLS listener has its certificates. */
@@ -87,6 +87,8 @@ void socket_server_set_callbacks(const struct socket_server *server);
  * On an error, `text` names the listener and the remedy. */
 enum err socket_server_listen(struct socket_server *server, struct err_text *text);
 void socket_server_serve(struct socket_server *server);
+/* Closes the connections of blocked principals, and discards their requests and unsent output. */
+void socket_server_close_blocked(struct socket_server *server);
 /* Closes the listeners and the connections, and cancels their requests. */
 void socket_server_close(struct socket_server *server);
 /* Frees the connections and cancels their requests, without closing any socket. */

@@ -124,6 +124,7 @@ void controller_free(struct controller *controller)
         image_free(controller->discarded[--controller->discarded_count]);
     }
     mem_free((void *)controller->discarded);
+    mem_free(controller->reports);
     mem_free(controller);
 }
 

@@ -18,6 +18,8 @@ static const struct controller_api apis[] = {
     {API(WIRE_DELETE_TOPICS, delete_topics), .appended = deleted_topics_review},
     {API(WIRE_LIST_DELETED_TOPICS, list_deleted_topics)},
     {API(WIRE_ALTER_DELETED_TOPIC, alter_deleted_topic)},
+    {API(WIRE_BLOCK_PRINCIPAL, block_principal)},
+    {API(WIRE_LIST_BLOCKED_PRINCIPALS, list_blocked_principals)},
     {API(WIRE_CREATE_ACLS, create_acls)},
     {API(WIRE_DELETE_ACLS, delete_acls)},
     {API(WIRE_ALTER_CONFIGS, alter_configs), .appended = elect_after_config_change},

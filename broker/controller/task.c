@@ -10,6 +10,7 @@
  * cannot delay heartbeats for long. A request that may span batches instead returns to its queue
  * after each slice. */
 #include "broker/controller/controller_internal.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/metrics/counters.h"
 
 enum { ATOMIC_RECORDS_MAX = 2 * CONTROLLER_RECORDS_PER_CALL_MAX };
@@ -328,6 +329,15 @@ static void start_task(struct controller_task *task)
     ASSERT(controller->task == NULL);
     if (controller->epoch == -1 || controller->resigned) {
         reject_inactive(task);
+        return;
+    }
+    /* The block may have been ahead in the queue, as when two clients block each other. */
+    const char *principal = task->call->client_principal;
+    if (principal != NULL &&
+        stored_table_get(controller->image, STORED_BLOCKED_PRINCIPALS, principal) != NULL) {
+        reject_call(controller, task->api, task->call, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
+                    "an administrator has blocked the user");
+        task_free(task);
         return;
     }
     list_remove(&task->node);

@@ -28,3 +28,8 @@ bool env_tls_peer_subject(struct env *env, env_conn conn, struct bytes *out)
 {
     return env->ops->tls->peer_subject(env, conn, out);
 }
+
+bool env_tls_own_subject(struct env *env, const char *listener, struct bytes *out)
+{
+    return env->ops->tls->own_subject(env, listener, out);
+}

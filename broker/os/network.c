@@ -49,6 +49,7 @@ static void slot_release(struct os *os, struct os_conn *conn, bool flush_first)
     slot->generation = slot->generation == UINT32_MAX ? 1 : slot->generation + 1;
     slot->next_free = os->free_slot;
     os->free_slot = conn->handle.index + 1;
+    net_tls_chain_free(conn->peer_chain);
     mem_free(conn);
 }
 
@@ -77,7 +78,9 @@ static void on_connected(void *ctx, struct net_conn *net)
     struct os_conn *conn = ctx;
     ASSERT(conn->net == net);
     os_update_clock(conn->os);
-    if (conn->events->connected != NULL && !conn->os->stopping) {
+    conn->peer_chain = conn->tls != NULL ? net_tls_peer_chain(conn->tls) : NULL;
+    /* The revocation lists may have been reloaded during the handshake. */
+    if (!os_tls_close_if_revoked(conn) && conn->events->connected != NULL && !conn->os->stopping) {
         conn->events->connected(conn->ctx, conn->handle);
     }
 }

@@ -13,6 +13,7 @@
 #include "broker/metrics/timing.h"
 #include "broker/os/os.h"
 #include "common/net/net.h"
+#include "common/net/tls.h"
 
 enum {
     OS_SIGNALS = 3,
@@ -80,6 +81,8 @@ struct os_conn {
     int thread_count;                 /* The network threads that it may use. */
     struct frame_inspector inspector;
     struct net_layer *tls; /* Owned by `net`. NULL on a plaintext connection, and after a move. */
+    const struct os_tls_context *tls_context; /* NULL on a plaintext connection. */
+    net_tls_chain *peer_chain;                /* Kept for later revocation lists. May be NULL. */
     const struct env_conn_events *events;
     void *ctx;
     env_conn handle;
@@ -297,6 +300,8 @@ int64_t os_limit_memory_by_cgroup(int64_t bytes, const char *membership_path, co
 
 extern const struct env_tls_ops os_tls_ops;
 void os_tls_free(struct os *os); /* No job may be outstanding. */
+/* If the peer's certificate is revoked, frees `conn`, runs its `closed` event and returns true. */
+bool os_tls_close_if_revoked(const struct os_conn *conn);
 
 /* Raises the open file limit to the hard limit. Returns the resulting limit, or 0 if it is
  * unknown. */

@@ -24,6 +24,7 @@ struct os_tls_context {
         lock; /* The event loop holds it to change `tls`, and other threads to read it. */
     struct net_tls *tls;
     struct env_timer expiry_timer;
+    struct env_timer revocation_timer;
     struct env_queue *reload_queue;
     struct handshake_queue queues[1 + OS_THREADS_MAX / 2]; /* The first is for outbound use. */
     unsigned queue_count;
@@ -45,7 +46,37 @@ static void check_expiry(struct env_timer *timer)
                     "listener %s: %s: replace it and reload the broker (SIGHUP)", context->listener,
                     validity.text.text);
     }
+    if (net_tls_has_expired_crl(context->tls, &validity.text)) {
+        logger_warn(env_logger(context->env),
+                    "listener %s: %s, so later revocations are unknown: update ssl.crl.location "
+                    "and reload the broker (SIGHUP)",
+                    context->listener, validity.text.text);
+    }
     env_timer_after(context->env, timer, DAY_MS);
+}
+
+bool os_tls_close_if_revoked(const struct os_conn *conn)
+{
+    struct os_conn closed = *conn;
+    struct err_text why;
+    if (conn->peer_chain == NULL || conn->os->stopping ||
+        !net_tls_chain_is_revoked(conn->tls_context->tls, conn->peer_chain, &why)) {
+        return false;
+    }
+    env_close(&closed.os->env, closed.handle, false);
+    closed.events->closed(closed.ctx, closed.handle, ERR_ACCESS, why.text);
+    return true;
+}
+
+static void close_revoked(struct env_timer *timer)
+{
+    struct os_tls_context *context = CONTAINER_OF(timer, struct os_tls_context, revocation_timer);
+    const struct os *os = (struct os *)context->env;
+    for (size_t i = 0; i < os->slot_count; i++) {
+        if (os->slots[i].conn != NULL && os->slots[i].conn->tls_context == context) {
+            (void)os_tls_close_if_revoked(os->slots[i].conn);
+        }
+    }
 }
 
 void os_tls_add_samples(const struct os *os, struct samples *out)
@@ -79,6 +110,7 @@ static struct os_tls_context *add_context(struct os *os, const char *listener)
     context->listener = mem_strdup(listener);
     pthread_mutex_init(&context->lock, NULL);
     context->expiry_timer.fire = check_expiry;
+    context->revocation_timer.fire = close_revoked;
     context->reload_queue = env_queue_open(&os->env, ENV_WORKER_READ);
     context->queue_count = 1 + pool->size / 2;
     for (unsigned i = 0; i < context->queue_count; i++) {
@@ -96,6 +128,7 @@ static void install(struct os_tls_context *context, struct net_tls *tls)
     context->tls = tls;
     pthread_mutex_unlock(&context->lock);
     check_expiry(&context->expiry_timer);
+    env_timer_after(context->env, &context->revocation_timer, 0);
 }
 
 struct net_layer *os_tls_server_layer(struct os_tls_context *context)
@@ -195,6 +228,7 @@ static void tls_reload(struct env *env, const struct env_tls_config *config,
                               &copy->tls.truststore.pem,
                               &copy->tls.truststore.password,
                               &copy->tls.key_password,
+                              &copy->tls.crl_path,
                               &copy->tls.cipher_suites};
     for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++) {
         if (*strings[i] != NULL) {
@@ -241,6 +275,7 @@ static void tls_start(struct env *env, env_conn handle, const char *listener, co
     unsigned queue = host != NULL ? 0 : 1 + context->accepted_count++ % (context->queue_count - 1);
     conn->tls =
         host != NULL ? net_tls_layer(context->tls, host) : net_tls_server_layer(context->tls);
+    conn->tls_context = context;
     net_conn_layer(conn->net, conn->tls);
     net_conn_offload_handshake(conn->net, submit_handshake, &context->queues[queue]);
 }
@@ -251,8 +286,17 @@ static bool tls_peer_subject(struct env *env, env_conn handle, struct bytes *out
     return conn != NULL && conn->tls != NULL && net_tls_peer_subject(conn->tls, out);
 }
 
-const struct env_tls_ops os_tls_ops = {
-    .load = tls_load, .reload = tls_reload, .start = tls_start, .peer_subject = tls_peer_subject};
+static bool tls_own_subject(struct env *env, const char *listener, struct bytes *out)
+{
+    const struct os_tls_context *context = os_tls_find_context((struct os *)env, listener);
+    return context != NULL && net_tls_describe_own(context->tls, &(struct net_tls_expiry){0}, out);
+}
+
+const struct env_tls_ops os_tls_ops = {.load = tls_load,
+                                       .reload = tls_reload,
+                                       .start = tls_start,
+                                       .peer_subject = tls_peer_subject,
+                                       .own_subject = tls_own_subject};
 
 void os_tls_free(struct os *os)
 {
@@ -263,6 +307,7 @@ void os_tls_free(struct os *os)
             env_queue_close(&os->env, context->queues[i].queue);
         }
         env_queue_close(&os->env, context->reload_queue);
+        env_timer_cancel(&os->env, &context->revocation_timer);
         env_timer_cancel(&os->env, &context->expiry_timer);
         net_tls_free(context->tls);
         pthread_mutex_destroy(&context->lock);

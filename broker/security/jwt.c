@@ -337,3 +337,13 @@ enum err jwt_validate(const char *token, const struct jwks *keys, const struct o
     json_decref(jws);
     return error;
 }
+
+char *jwt_unverified_claim(const char *token, const char *name)
+{
+    json_t *jws = split_token(token);
+    json_t *claims = decode_part(jws, "payload");
+    char *value = mem_strdup(text_of(claims, name));
+    json_decref(claims);
+    json_decref(jws);
+    return value;
+}

@@ -24,3 +24,6 @@ struct jwt_identity {
  * `why` gives the cause and never contains the token. */
 enum err jwt_validate(const char *token, const struct jwks *keys, const struct oauth_config *config,
                       int64_t wall_ms, struct jwt_identity *out, struct err_text *why);
+/* Returns a string claim of this node's own token, or "", without any check. The caller frees it.
+ */
+char *jwt_unverified_claim(const char *token, const char *name);

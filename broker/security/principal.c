@@ -1,5 +1,6 @@
 #include "broker/security/principal.h"
 
+#include "broker/metadata/stored_tables.h"
 #include "common/base/utf8.h"
 #include "common/wire/messages.h"
 
@@ -36,8 +37,16 @@ struct principal *principal_ref(struct principal *principal)
 void principal_unref(struct principal *principal)
 {
     if (principal != NULL && --principal->refs == 0) {
+        mem_free(principal->token_requester);
         mem_free(principal);
     }
+}
+
+bool principal_is_blocked(const struct principal *principal, const struct image *image)
+{
+    return stored_table_get(image, STORED_BLOCKED_PRINCIPALS, principal->text) != NULL ||
+           (principal->token_requester != NULL &&
+            stored_table_get(image, STORED_BLOCKED_PRINCIPALS, principal->token_requester) != NULL);
 }
 
 struct wire_bytes principal_serialize(const struct principal *principal, struct arena *arena)

@@ -69,6 +69,8 @@ static bool find_token(struct sasl_exchange *exchange, const struct sasl_context
     }
     mem_free(exchange->user);
     exchange->user = mem_strdup(token->owner + strlen("User:"));
+    mem_free(exchange->token_requester);
+    exchange->token_requester = mem_strdup(token->requester);
     exchange->lifetime_ms =
         token->expiry_ms > context->wall_ms ? token->expiry_ms - context->wall_ms : 1;
     delegation_token_hmac(secret_key, token->id, scram->token_hmac);

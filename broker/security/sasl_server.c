@@ -94,5 +94,6 @@ void sasl_exchange_clear(struct sasl_exchange *exchange)
     }
     bytes_free(&exchange->reply);
     mem_free(exchange->user);
+    mem_free(exchange->token_requester);
     *exchange = (struct sasl_exchange){0};
 }

@@ -22,14 +22,15 @@ struct sasl_context {
  * It may be moved between two calls. */
 struct sasl_exchange {
     enum sasl_mechanism mechanism;
-    struct bytes reply;  /* the message for the client, which may be empty */
-    bool lacks_reply;    /* There is no last message, not even an empty one. */
-    char *user;          /* the user name, or NULL; it is proven only by SASL_SUCCESS */
-    int64_t lifetime_ms; /* the time until the credential expires, or 0 if it does not */
-    bool is_from_token;  /* The credential was a delegation token of `user`. */
-    struct err_text why; /* the cause of a failure, for the log; it contains no secret */
-    bool may_disclose;   /* `why` reveals nothing about the users, so the client may see it. */
-    void *state;         /* private to the mechanism */
+    struct bytes reply;    /* the message for the client, which may be empty */
+    bool lacks_reply;      /* There is no last message, not even an empty one. */
+    char *user;            /* the user name, or NULL; it is proven only by SASL_SUCCESS */
+    int64_t lifetime_ms;   /* the time until the credential expires, or 0 if it does not */
+    bool is_from_token;    /* The credential was a delegation token of `user`. */
+    char *token_requester; /* the principal that created that token, or NULL */
+    struct err_text why;   /* the cause of a failure, for the log; it contains no secret */
+    bool may_disclose;     /* `why` reveals nothing about the users, so the client may see it. */
+    void *state;           /* private to the mechanism */
 };
 
 enum sasl_outcome {

@@ -69,6 +69,8 @@ enum err tls_settings_read(const struct channel_config *listener, struct arena *
     if (tls_config_read(find_setting, listener, arena, &out->tls, text) != ERR_NONE) {
         return ERR_INVALID;
     }
+    const char *crl_path = find_setting(listener, "ssl.crl.location");
+    out->tls.crl_path = crl_path != NULL && crl_path[0] != '\0' ? crl_path : NULL;
     out->tls.request_client_certificate = strcmp(client_auth, "none") != 0;
     /* Health checks have no certificate, so the metrics endpoint requires one only for /metrics. */
     out->tls.require_client_certificate =

@@ -148,6 +148,7 @@ void broker_free(struct broker *broker)
     image_free(broker->image);
     image_free(broker->loading);
     image_free(broker->bootstrap);
+    arena_free(&broker->own_principals.arena);
     image_free(broker->sockets.startup_credentials);
     startup_check_free(broker);
     format_free(broker);

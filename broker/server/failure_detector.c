@@ -160,11 +160,11 @@ static void send_ping(struct broker *broker)
     }
     self->request =
         (struct ping_request){.cluster_id = wire_str(broker->cluster_id),
-                              .node_id = broker->node_id,
                               .leader_epoch = self->leader_epoch,
                               .broker_epoch = broker->registration.broker_epoch,
                               .timeout_ms = own_timeout_ms(broker),
                               .is_waiting_for_disk = quorum_is_waiting_for_disk(broker->quorum)};
+    own_principals_describe(broker, &self->request);
     self->is_in_flight = true;
     self->sent_ms = env_now_ms(broker->env);
     int32_t timeout_ms = allow_for_delays(broker, 2 * PING_TIMEOUT_MS) / 2;
@@ -194,6 +194,9 @@ static void on_timer(struct env_timer *timer)
     (void)follow_leader(broker);
     send_ping(broker);
     controller_check_pings(broker->controller);
+    struct ping_request own = {0};
+    own_principals_describe(broker, &own);
+    controller_node_reported(broker->controller, &own, own.principals.items[0].data);
 }
 
 static bool is_only_node(const struct broker *broker)
@@ -253,6 +256,7 @@ void failure_detector_handle_ping(void *ctx, struct request *request)
     if (response->error_code == KAFKA_NONE) {
         response->session_timeout_ms = controller_broker_pinged(
             broker->controller, ping->node_id, ping->broker_epoch, ping->timeout_ms);
+        controller_node_reported(broker->controller, ping, request->context.principal->text);
         response->broker_epoch = broker->registration.broker_epoch;
         response->timeout_ms = own_timeout_ms(broker);
         broker->failure_detector.pinged_ms = env_now_ms(broker->env);

@@ -75,6 +75,7 @@ static void retire_startup_credentials(struct broker *broker)
          image_offset(broker->image) >= image_offset(startup))) {
         image_free(startup);
         broker->sockets.startup_credentials = NULL;
+        socket_server_close_blocked(&broker->sockets);
     }
 }
 
@@ -141,6 +142,9 @@ static enum outcome switch_image(struct publication *p)
     p->is_published = broker->publishing && broker->phase < BROKER_STOPPING;
     if (p->is_published) {
         publish_image(broker, &p->changes);
+    }
+    if (stored_table_blocks_offset(p->old_image) != stored_table_blocks_offset(broker->image)) {
+        socket_server_close_blocked(&broker->sockets);
     }
     return DONE;
 }
@@ -478,6 +482,7 @@ struct controller_writer metadata_publisher_controller_writer(struct broker *bro
         .upgrade_kraft = upgrade_kraft,
         .voter_at = voter_at,
         .last_fetch_ms = last_fetch_ms,
+        .describe_self = own_principals_describe,
         .ctx = broker,
     };
 }

@@ -42,8 +42,11 @@ struct node_preflight {
 };
 
 /* Topics are left out of the image, because applying them would double the startup time. */
-static bool is_inspected(const struct record_type *type)
+static bool is_inspected(const struct record_type *type, struct wire_in body)
 {
+    if (type->key == RECORD_CONFIG) {
+        return wire_get_i8(&body) == IMAGE_RESOURCE_BROKER; /* for the blocked principals */
+    }
     return type->key == RECORD_FEATURE_LEVEL || type->key == RECORD_BEGIN_TRANSACTION ||
            type->key == RECORD_END_TRANSACTION || type->key == RECORD_ABORT_TRANSACTION ||
            type->key == RECORD_USER_SCRAM_CREDENTIAL ||
@@ -62,7 +65,7 @@ static void inspect_record(void *ctx, const void *data, size_t size_bytes, int64
     if (error == ERR_NONE && type->key == RECORD_FEATURE_LEVEL) {
         check->last_feature_offset = offset;
     }
-    if (error == ERR_NONE && is_inspected(type)) {
+    if (error == ERR_NONE && is_inspected(type, in)) {
         error = image_apply_record(check->image, NULL, data, size_bytes, offset, 0, 0, &text);
     }
     /* Report only the first record with an unsupported type or version. Malformed records are

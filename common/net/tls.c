@@ -12,7 +12,7 @@
 
 struct tls_layer {
     struct net_layer layer;
-    struct net_tls context; /* holds a reference to the SSL_CTX */
+    struct net_tls context; /* holds references to the SSL_CTX and, until open, the CRLs */
     SSL *ssl; /* created by the first handshake step, so that a silent client costs little */
     bool is_server;
     bool is_open;
@@ -119,6 +119,8 @@ static enum net_step tls_open(struct net_layer *l, int fd, enum err *reason, str
     t->verify_error = NULL;
     if (n == 1) {
         t->is_open = true;
+        sk_X509_CRL_pop_free(t->context.crls, X509_CRL_free); /* They can be large. */
+        t->context.crls = NULL;
         const X509 *peer = SSL_get0_peer_certificate(t->ssl);
         if (t->peer_expiry != NULL && peer != NULL) {
             net_tls_find_expiry(peer, SSL_get0_verified_chain(t->ssl), t->peer_expiry);
@@ -209,6 +211,7 @@ static void tls_free(struct net_layer *l)
         ERR_clear_error();
     }
     SSL_free(t->ssl);
+    sk_X509_CRL_pop_free(t->context.crls, X509_CRL_free);
     SSL_CTX_free(t->context.ctx);
     mem_free(t);
 }
@@ -227,6 +230,10 @@ struct net_layer *net_tls_layer(const struct net_tls *tls, const char *host)
     t->layer.ops = &ops;
     t->context = *tls;
     SSL_CTX_up_ref(tls->ctx);
+    t->context.crls = tls->crls != NULL ? sk_X509_CRL_dup(tls->crls) : NULL;
+    for (int i = 0; i < sk_X509_CRL_num(t->context.crls); i++) {
+        X509_CRL_up_ref(sk_X509_CRL_value(t->context.crls, i));
+    }
     memcpy(t->host, host, size);
     return &t->layer;
 }
@@ -247,6 +254,12 @@ bool net_tls_peer_subject(struct net_layer *layer, struct bytes *out)
         net_tls_append_subject(X509_get_subject_name(certificate), out);
     }
     return certificate != NULL;
+}
+
+net_tls_chain *net_tls_peer_chain(struct net_layer *layer)
+{
+    net_tls_chain *chain = SSL_get0_verified_chain(tls_layer_of(layer)->ssl);
+    return chain != NULL ? X509_chain_up_ref(chain) : NULL;
 }
 
 void net_tls_watch_peer(struct net_layer *layer, struct net_tls_expiry *out)

@@ -108,6 +108,10 @@ bool net_tls_validity(const struct net_tls *tls, struct net_tls_validity *out)
             : expired ? "expired on"
                       : "expires on",
             date);
+    STACK_OF(X509) *chain = NULL;
+    SSL_CTX_get_extra_chain_certs(tls->ctx, &chain);
+    out->is_valid &= !net_tls_is_revoked(tls, SSL_CTX_get0_certificate(tls->ctx), &out->text) &&
+                     !net_tls_chain_is_revoked(tls, chain, &out->text);
     return true;
 }
 

@@ -186,8 +186,12 @@ enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_fi
     if (e == ERR_NONE && tls_config_has_store(&config->keystore)) {
         e = load_store(&tls, config, true, read_file, ctx, text);
     }
+    if (e == ERR_NONE && config->crl_path != NULL) {
+        e = net_tls_load_crls(&tls, config->crl_path, read_file, ctx, text);
+    }
     ERR_clear_error();
     if (e != ERR_NONE) {
+        sk_X509_CRL_pop_free(tls.crls, X509_CRL_free);
         SSL_CTX_free(tls.ctx);
         return e;
     }
@@ -198,6 +202,7 @@ enum err net_tls_open(const struct tls_config *config, net_tls_read_file read_fi
 void net_tls_free(struct net_tls *tls)
 {
     if (tls != NULL) {
+        sk_X509_CRL_pop_free(tls->crls, X509_CRL_free);
         SSL_CTX_free(tls->ctx);
         mem_free(tls);
     }

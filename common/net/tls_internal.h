@@ -11,6 +11,7 @@
 
 struct net_tls {
     SSL_CTX *ctx;
+    STACK_OF(X509_CRL) * crls; /* NULL without revocation lists */
     bool any_name;
     bool has_truststore;
     bool allow_weak_certificates;
@@ -20,6 +21,12 @@ struct net_tls {
 /* Moves the usable keys of a keystore into the context. Returns ERR_INVALID if there are none. */
 enum err net_tls_use_keys(const struct net_tls *tls, struct tls_store *store,
                           struct err_text *text);
+
+/* Reads tls->crls from a file. Errors are as for net_tls_open(), and may leave some lists there. */
+enum err net_tls_load_crls(struct net_tls *tls, const char *path, net_tls_read_file read_file,
+                           void *ctx, struct err_text *text);
+/* Returns true, and says so in `why`, which may be NULL, if a list revokes the certificate. */
+bool net_tls_is_revoked(const struct net_tls *tls, X509 *certificate, struct err_text *why);
 
 /* Decides on the current certificate of `store` in a verification callback, given OpenSSL's
  * verdict, and sets the error of `store` accordingly. `host` is NULL for the chain of a client. */

@@ -134,6 +134,10 @@ static int find_java_objection(X509_STORE_CTX *store, const char *host)
 bool net_tls_review_certificate(const struct net_tls *tls, X509_STORE_CTX *store, bool verified,
                                 const char *host)
 {
+    if (net_tls_is_revoked(tls, X509_STORE_CTX_get_current_cert(store), NULL)) {
+        X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REVOKED);
+        return false;
+    }
     /* The system's CAs are public ones, for which OpenSSL's rules are made. */
     if (!tls->has_truststore || X509_STORE_CTX_get_current_cert(store) == NULL) {
         return verified;

@@ -7,7 +7,7 @@
 struct backup_listing {
     struct arena arena;
     struct catalog catalog; /* Its error is that of the whole listing. */
-    const struct list_deleted_topics_response *held;
+    const void *response;   /* Of a listing that takes one request. */
     int16_t api_key;
     bool continues;
     struct view view; /* Only its table and its fields are set. */
@@ -19,8 +19,8 @@ static void on_listed(void *ctx, const struct client_result *result)
     l->continues = false;
     if (result->response == NULL) {
         recovery_explain_failure(l->api_key, result, &l->catalog.error);
-    } else if (l->api_key == WIRE_LIST_DELETED_TOPICS) {
-        l->held =
+    } else if (l->api_key != WIRE_DESCRIBE_BACKUP) {
+        l->response =
             recovery_copy_response(l->api_key, result->response, &l->arena, &l->catalog.error);
     } else {
         l->continues = catalog_advance(&l->catalog, result->response);
@@ -138,8 +138,26 @@ int backup_list_deleted_topics(const struct options *o)
                       &held_topic_fields)) {
         return 3;
     }
-    FOR_EACH_ITEM(t, l.held->topics) {
+    const struct list_deleted_topics_response *held = l.response;
+    FOR_EACH_ITEM(t, held->topics) {
         table_add(&l.view.table, (struct row){{"", 0}, t, NULL});
     }
     return print_listing(&l, o, 0);
+}
+
+int backup_list_blocked_users(const struct options *o)
+{
+    struct backup_listing l = {.api_key = WIRE_LIST_BLOCKED_PRINCIPALS};
+    if (!read_listing(&l, o, &(struct list_blocked_principals_request){0}, &blocked_user_fields)) {
+        return 3;
+    }
+    const struct list_blocked_principals_response *list = l.response;
+    FOR_EACH_ITEM(p, list->principals) {
+        table_add(&l.view.table, (struct row){{"", 0}, p, NULL});
+    }
+    FOR_EACH_ITEM(id, list->unconfirmed_nodes) {
+        fprintf(stderr, "barnabas: node %d has not confirmed that it enforces this list\n",
+                (int)*id);
+    }
+    return print_listing(&l, o, list->unconfirmed_nodes.count > 0);
 }

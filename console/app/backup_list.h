@@ -6,3 +6,5 @@
 
 int backup_list_run(const struct options *o);
 int backup_list_deleted_topics(const struct options *o);
+/* `user list-blocked` returns 1 if a node has not confirmed the list. */
+int backup_list_blocked_users(const struct options *o);

@@ -16,7 +16,8 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_token_expire, action_token_renew, action_topic_config, action_topic_create,
     action_topic_delete, action_topic_grow, action_topic_replicas, action_topic_truncate,
     action_unclean, action_uncordon, action_undo, action_unregister, action_upgrade_feature,
-    action_user_create, action_user_delete, action_user_set_password;
+    action_user_block, action_user_unblock, action_user_create, action_user_delete,
+    action_user_set_password;
 
 extern const struct action_ops action_apply, action_elect_file, action_reassign_file,
     action_reset_file, action_unclean_file, action_backup_claim, action_backup_restore,
@@ -378,6 +379,13 @@ static const struct command commands[] = {
      .options = "new-password-file", .example = "alice --new-password-file alice.txt"},
     {"user delete", "USER [scram-sha-256|scram-sha-512]", "delete a user's SCRAM credentials",
      .action = &action_user_delete, .confirm = "USER", .example = "alice --confirm alice"},
+    {"user block", "USER",
+     "close a user's connections on all nodes, and refuse its passwords, tokens and certificates",
+     .action = &action_user_block, .example = "alice"},
+    {"user unblock", "USER", "let a blocked user log in again", .action = &action_user_unblock,
+     .example = "alice"},
+    {"user list-blocked", "", "list the blocked users", .run = backup_list_blocked_users,
+     .formats = "csv"},
 
     {"acl list", "[USER] [RESOURCE]...", "list all ACLs, or those that apply to a user or resource",
      .view = &view_acls, .example = "topic:orders"},

@@ -291,6 +291,8 @@ static bool only_validates(const struct client_request *request)
         return ((const struct restore_topic_request *)body)->validate_only;
     case WIRE_ALTER_DELETED_TOPIC:
         return ((const struct alter_deleted_topic_request *)body)->validate_only;
+    case WIRE_BLOCK_PRINCIPAL:
+        return ((const struct block_principal_request *)body)->validate_only;
     case WIRE_UPDATE_FEATURES:
         return ((const struct update_features_request *)body)->validate_only;
     case WIRE_ALTER_CLIENT_QUOTAS:
@@ -332,6 +334,7 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_SELF_HEALING,
         WIRE_DESCRIBE_BACKUP,
         WIRE_DESCRIBE_RESTORES,
+        WIRE_LIST_BLOCKED_PRINCIPALS,
         WIRE_LIST_DELETED_TOPICS,
         WIRE_DESCRIBE_STATISTICS,
         WIRE_DESCRIBE_TOPIC_PARTITIONS,

@@ -29,7 +29,11 @@ void recovery_explain_failure(int16_t api_key, const struct client_result *resul
                               struct err_text *error)
 {
     bool lacks_api = result->error == ERR_UNSUPPORTED && api_key >= WIRE_DESCRIBE_BACKUP;
-    err_set(error, "%s%s", result->error_message, lacks_api ? "; " BACKUP_UNSUPPORTED_TEXT : "");
+    const char *remedy =
+        api_key == WIRE_LIST_BLOCKED_PRINCIPALS
+            ? "; Apache Kafka and Barnabas 0.9.0 cannot block users; use `acl deny`"
+            : "; " BACKUP_UNSUPPORTED_TEXT;
+    err_set(error, "%s%s", result->error_message, lacks_api ? remedy : "");
 }
 
 /* Makes room for one more element. The capacity is the next power of two. */

@@ -272,6 +272,25 @@ static void check_restores(const struct survey *s)
     }
 }
 
+static void check_blocked_users(const struct survey *s)
+{
+    struct list_blocked_principals_request body = {0};
+    struct list_blocked_principals_response response;
+    struct survey_request r = {"cluster", "blocked users", -1,
+                               API(LIST_BLOCKED_PRINCIPALS, list_blocked_principals, &body)};
+    if (!survey_call(s, &r, &response) || response.error_code == KAFKA_UNSUPPORTED_VERSION ||
+        !survey_succeeded(s, &r, response.error_code)) {
+        return;
+    }
+    FOR_EACH_ITEM(p, response.principals) {
+        migration_report_add(
+            s->report, MIGRATION_WARNING, survey_name(s, "principal", p->name),
+            "Before going back, remove its credentials and tokens, or deny it everything with "
+            "ACLs.",
+            "Under Apache Kafka or Barnabas 0.9.0, a blocked user can log in again.");
+    }
+}
+
 static void check_held_topics(const struct survey *s)
 {
     struct list_deleted_topics_request body = {WIRE_STR_NULL};
@@ -351,6 +370,9 @@ static void check_cluster(const struct survey *s)
         }
         if (offers(&versions, WIRE_DESCRIBE_RESTORES, 0)) {
             check_restores(s);
+        }
+        if (offers(&versions, WIRE_LIST_BLOCKED_PRINCIPALS, 0)) {
+            check_blocked_users(s);
         }
         if (offers(&versions, WIRE_LIST_DELETED_TOPICS, 0)) {
             check_held_topics(s);

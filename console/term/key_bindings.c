@@ -126,6 +126,7 @@ static const struct key_binding table[] = {
     {INPUT_PAUSE_HEALING, "pause/resume", "pause or resume self-healing", {KEY_CTRL('p')}, 7},
     {INPUT_QUOTA, "quota", "set a quota for the client", {'Q'}, 3},
     {INPUT_ADD, "add", "add a user, an ACL or a quota", {'+'}, 0},
+    {INPUT_BLOCK, "block", "block the user, and close its connections", {KEY_CTRL('k')}, 7},
     {INPUT_DELETE,
      "delete",
      "delete the selected object, or unregister the broker",

@@ -100,6 +100,7 @@ enum input {
     INPUT_MUTE,
     INPUT_MEMBERS,
     INPUT_ABORT,
+    INPUT_BLOCK,
     INPUT_DELETE,
     INPUT_CHANGES,
     INPUT_UNDO,

@@ -590,6 +590,19 @@ static void list_or_skip_damage(struct ui *ui)
     }
 }
 
+static void block_user(struct ui *ui)
+{
+    const struct row *row = selected_row(ui);
+    LOCAL_ARENA(arena);
+    if (ui_view(ui)->id != VIEW_USERS || row == NULL) {
+        UI_INFORM(ui, "select one user first; press u for the list of users");
+    } else {
+        start_named(
+            ui, "user block",
+            (const char *const[]){security_escape(&arena, security_user_name(row->id.name))}, 1);
+    }
+}
+
 static void prompt_quota(struct ui *ui)
 {
     const struct view *v = ui_view(ui);
@@ -689,6 +702,7 @@ void action_dialog_start(struct ui *ui, enum input input)
         [INPUT_ABORT] = abort_transaction,
         [INPUT_DAMAGE] = list_or_skip_damage,
         [INPUT_DELETE] = prompt_delete,
+        [INPUT_BLOCK] = block_user,
         [INPUT_DRAIN] = drain_or_fill,
         [INPUT_EVACUATE] = evacuate_or_restore,
     };

@@ -355,8 +355,9 @@ static const struct hint *special_hints(const struct ui *ui)
                                           {"p", "produce"},  {"R", "republish"}, {"P", "replay"},
                                           {"?", "help"},     {"q", "quit"},      {0}};
     static const struct hint security[] = {
-        {"Enter", "ACLs"}, {"+", "add"},  {"Ctrl+D", "delete"}, {"u", "next list"},
-        {"/", "filter"},   {"?", "help"}, {"q", "quit"},        {0}};
+        {"Enter", "ACLs"},    {"Ctrl+K", "block"}, {"+", "add"},
+        {"Ctrl+D", "delete"}, {"u", "next list"},  {"/", "filter"},
+        {"?", "help"},        {"q", "quit"},       {0}};
     static const struct hint draft[] = {{"y", "produce"}, {"Esc", "cancel"}, {"f", "format"}, {0}};
     if (ui->interval_menu_open) {
         return interval;
@@ -372,7 +373,7 @@ static const struct hint *special_hints(const struct ui *ui)
     }
     if (ui->recorded == NULL && security_is_view(ui_view(ui)->id)) {
         /* Skip the leading hints that do not apply to this list. */
-        return security + (ui_view(ui)->ops->open != NULL ? 0 : ui_view(ui)->ops->deletes ? 1 : 3);
+        return security + (ui_view(ui)->id == VIEW_USERS ? 0 : ui_view(ui)->ops->deletes ? 2 : 4);
     }
     if (ui->recorded == NULL) {
         return ui_view(ui)->id == VIEW_MESSAGES ? records

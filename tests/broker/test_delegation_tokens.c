@@ -1,5 +1,6 @@
-/* Tests delegation tokens on three simulated nodes. Errors and times are those that Apache
- * Kafka 4.4.0 gave to the same requests, except where a test says otherwise. */
+/* Tests delegation tokens and blocked principals on three simulated nodes. Errors and times are
+ * those that Apache Kafka 4.4.0 gave to the same requests, except where a test says otherwise. */
+#include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/server/server_internal.h"
 #include "common/client/sasl_client.h"
@@ -332,6 +333,111 @@ static void the_limit_and_the_tokens_survive_a_failover(void **state)
     assert_int_equal(create(ann, NULL, long_name, 0)->error_code, KAFKA_NONE);
 }
 
+static int16_t block(struct raw_conn *c, const char *principal, bool unblock)
+{
+    const struct block_principal_response *response = raw_conn_call(
+        c, WIRE_BLOCK_PRINCIPAL, 0,
+        &(struct block_principal_request){wire_str(principal), unblock, false}, &arena);
+    brokers_run(t, 1000);
+    return response->error_code;
+}
+
+static const struct list_blocked_principals_response *list_blocked(struct raw_conn *c)
+{
+    return raw_conn_call(c, WIRE_LIST_BLOCKED_PRINCIPALS, 0,
+                         &(struct list_blocked_principals_request){0}, &arena);
+}
+
+static void a_block_ends_connections_and_tokens(void **state)
+{
+    (void)state;
+    allow("User:ann", ACL_ALTER, ACL_CLUSTER, "kafka-cluster");
+    allow("User:eve", ACL_CREATE_TOKENS, ACL_USER, "User:ann");
+    allow("User:eve", ACL_READ, ACL_TOPIC, "t");
+    brokers_create_topic(t, "t");
+    struct client_credentials_options logins[] = {
+        login_of(create(eve, "ann", NULL, 0), "SCRAM-SHA-256"),
+        login_of(create(eve, NULL, NULL, 0), "SCRAM-SHA-256"),
+        {.mechanism = "PLAIN", .user = "eve", .password = "p"}};
+    struct raw_conn *conns[3];
+    for (int i = 0; i < 3; i++) {
+        conns[i] = raw_conn_new_at(brokers_get(t, brokers_leader(t, "t")), SASL_PORT);
+        assert_int_equal(log_in(conns[i], logins[i])->error_code, KAFKA_NONE);
+    }
+    assert_int_equal(block(conns[0], "User:eve", false), KAFKA_POLICY_VIOLATION);
+    /* One connection is in the middle of a re-authentication, and one has a delayed request. */
+    raw_conn_call(conns[1], WIRE_SASL_HANDSHAKE, 1,
+                  &(struct sasl_handshake_request){wire_str("SCRAM-SHA-256")}, &arena);
+    raw_conn_send(conns[2], WIRE_FETCH, 12, new_fetch_request(&arena, 0, 20000, 1));
+    brokers_run(t, 100);
+    assert_int_equal(block(ann, "User:eve", false), KAFKA_NONE);
+    assert_true(eve->closed && !ann->closed && !bob->closed);
+    assert_non_null(strstr((const char *)lines.data, " blocked User:eve\n"));
+    assert_int_equal(list_blocked(ann)->unconfirmed_nodes.count, 0);
+    int32_t active = brokers_active_controller(t);
+    for (int i = 0; i < 3; i++) {
+        assert_true(conns[i]->closed && conns[i]->received == conns[i]->consumed);
+        raw_conn_free(conns[i]);
+    }
+    brokers_kill(t, active);
+    brokers_run(t, 10000);
+    assert_int_equal(list_blocked(ann)->unconfirmed_nodes.count, 1);
+    assert_int_equal(list_blocked(ann)->unconfirmed_nodes.items[0], active);
+    brokers_start(t, active);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(try_login(active, logins[i]), KAFKA_SASL_AUTHENTICATION_FAILED);
+    }
+    assert_int_equal(block(ann, "User:eve", true), KAFKA_NONE);
+    assert_int_equal(try_login(active, logins[0]), KAFKA_NONE);
+}
+
+static void a_block_needs_rights_and_spares_the_cluster(void **state)
+{
+    (void)state;
+    assert_int_equal(list_blocked(ann)->error_code, KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    allow("User:ann", ACL_DESCRIBE, ACL_CLUSTER, "kafka-cluster");
+    assert_int_equal(list_blocked(ann)->error_code, KAFKA_NONE);
+    assert_int_equal(block(ann, "User:eve", false), KAFKA_CLUSTER_AUTHORIZATION_FAILED);
+    allow("User:ann", ACL_ALTER, ACL_CLUSTER, "kafka-cluster");
+    assert_int_equal(block(ann, "User:ann", false), KAFKA_POLICY_VIOLATION);
+    assert_int_equal(block(ann, "User:ANONYMOUS", false), KAFKA_POLICY_VIOLATION);
+    assert_int_equal(block(ann, "User:*", false), KAFKA_INVALID_REQUEST);
+    assert_int_equal(block(ann, "eve", false), KAFKA_INVALID_REQUEST);
+    assert_int_equal(block(ann, "User:eve", false), KAFKA_NONE);
+    struct controller *controller =
+        brokers_get(t, brokers_active_controller(t))->broker->controller;
+    struct record_list records = {0};
+    struct register_broker_record older;
+    wire_defaults(&wire_register_broker_record, &older);
+    older.broker_id = 9;
+    record_list_add(&records, RECORD_REGISTER_BROKER,
+                    image_broker_record_version(controller->image), &older);
+    assert_int_equal(controller_append(controller, &records, true), ERR_NONE);
+    record_list_free(&records);
+    assert_int_equal(list_blocked(ann)->unconfirmed_nodes.count, 1);
+    assert_int_equal(block(ann, "User:bob", false), KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(block(ann, "User:eve", true), KAFKA_NONE);
+}
+
+static void a_block_stops_requests_that_are_on_their_way(void **state)
+{
+    (void)state;
+    allow("User:*", ACL_ALTER, ACL_CLUSTER, "kafka-cluster");
+    /* The broker of these users applies no more metadata, so only the controller can refuse them.
+     */
+    quorum_pause_delivery(brokers_get(t, via)->broker->quorum, true);
+    raw_conn_send(ann, WIRE_BLOCK_PRINCIPAL, 0,
+                  &(struct block_principal_request){.principal = wire_str("User:bob")});
+    block(bob, "User:ann", false);
+    assert_int_equal(list_blocked(eve)->principals.count, 1);
+    assert_int_equal(list_blocked(eve)->unconfirmed_nodes.count, 1);
+    struct raw_conn *admin = raw_conn_new(brokers_get(t, via));
+    assert_int_equal(block(admin, "User:eve", false), KAFKA_NONE);
+    assert_int_not_equal(block(eve, "User:eve", true), KAFKA_NONE);
+    assert_non_null(strstr((const char *)lines.data, "Envelope request: User:eve is blocked"));
+    raw_conn_free(admin);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -342,6 +448,9 @@ int main(void)
         cmocka_unit_test(forwarding_keeps_the_token_flag),
         TEST(rights_decide_what_a_client_creates_and_sees),
         TEST(the_limit_and_the_tokens_survive_a_failover),
+        TEST(a_block_ends_connections_and_tokens),
+        TEST(a_block_needs_rights_and_spares_the_cluster),
+        TEST(a_block_stops_requests_that_are_on_their_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -142,6 +142,11 @@ class Users(Case):
             terminal.keys(*keys)
             self.assertNotIn('hush', terminal.expect(expected).string)
         self.assert_login('erin', 'hush')
+        terminal = self.terminal()
+        for expected, *keys in (('Overview',), ('erin +SHA', 'u'), ('Every node will close', '/erin', 'Enter', 'C-k'), ('blocked on every node', 'y')):
+            terminal.keys(*keys)
+            terminal.expect(expected)
+        self.assert_login('erin', 'hush', 3)
 
 
 class Acls(Case):

@@ -309,6 +309,7 @@ ACTIONS = {
     'topic delete': Irreversible('old --confirm old', 'cannot be restored',
                                  commands('topic create old 1 1' + ('' if JARS else ' deleted.topic.retention.ms=0'))),
     **dict.fromkeys(['topic undelete', 'topic purge'], Elsewhere('tests/integration/test_undelete.py')),
+    **dict.fromkeys(['user block', 'user unblock'], Elsewhere('tests/integration/test_user_block.py')),
     **dict.fromkeys(['backup restore', 'backup take-over', 'backup claim'], Elsewhere('tests/console/test_backup.py')),
     'topic truncate': Irreversible('t-3 2 --confirm t', 'cannot be restored'),
     'group remove-member': Irreversible('readers one', 'only a consumer can join', join_group),

@@ -50,12 +50,14 @@ class Identity:
 class Authority:
     """A certificate authority. `certificate` is the path of its PEM certificate. The files are deleted at exit."""
 
-    def __init__(self, name='Test CA'):
+    def __init__(self, name='Test CA', parent=None):
         self.folder = tempfile.mkdtemp(prefix='barnabas-certificates.')
         atexit.register(shutil.rmtree, self.folder, ignore_errors=True)
         self.key, self.certificate = os.path.join(self.folder, 'ca.key'), os.path.join(self.folder, 'ca.pem')
         openssl('req', '-x509', *NEW_KEY['ec'], '-noenc', '-subj', '/CN=' + name, '-days', '3650',
-                '-addext', 'keyUsage=keyCertSign', '-keyout', self.key, '-out', self.certificate)
+                '-addext', 'keyUsage=keyCertSign', '-keyout', self.key, '-out', self.certificate,
+                *(['-CA', parent.certificate, '-CAkey', parent.key] if parent else []))
+        self.chain = read(self.certificate) if parent else ''
 
     def issue(self, subject='/CN=broker', names='DNS:localhost,IP:127.0.0.1', days=365, key_type='ec'):
         """Returns a new Identity for a client or a server. With days=-1, its certificate has expired."""
@@ -65,7 +67,7 @@ class Authority:
                 '-keyout', identity.key, '-out', request)
         self.sign(request, identity.certificate, days)
         with open(identity.keystore, 'w') as file:
-            file.write(read(identity.key) + read(identity.certificate))
+            file.write(read(identity.key) + read(identity.certificate) + self.chain)
         return identity
 
     def sign(self, request, certificate, days):
@@ -76,6 +78,17 @@ class Authority:
         start, end = (time.strftime('%y%m%d%H%M%SZ', time.gmtime(time.time() + offset * 86400)) for offset in (min(days - 1, 0), days))
         openssl('ca', '-batch', '-notext', '-preserveDN', '-rand_serial', '-config', os.path.join(folder, 'ca.cnf'), '-cert', self.certificate,
                 '-keyfile', self.key, '-startdate', start, '-enddate', end, '-in', request, '-out', certificate)
+
+    def revocation_list(self, *revoked, expired=False):
+        """Returns a list in PEM format of identities and authorities."""
+        folder = tempfile.mkdtemp(dir=self.folder)
+        Path(folder, 'index').touch()
+        Path(folder, 'ca.cnf').write_text(CA_CONFIG.format(folder=folder))
+        command = 'ca', '-config', folder + '/ca.cnf', '-cert', self.certificate, '-keyfile', self.key
+        for identity in revoked:
+            openssl(*command, '-revoke', identity.certificate)
+        openssl(*command, '-gencrl', '-out', folder + '/crl', *(['-crl_nextupdate', '200101000000Z'] if expired else ['-crldays', '30']))
+        return read(folder + '/crl')
 
     def settings(self, identity=None, prefix=''):
         """Returns KEY=VALUE settings for Barnabas, Kafka or a Java client that trusts this authority."""

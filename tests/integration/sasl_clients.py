@@ -52,6 +52,11 @@ class SaslConn(Conn):
         reply, self.lifetime_ms = response.take('%dsq' % response.take('i'))
         return reply
 
+    def block(self, user, validates=False):
+        """Sends BlockPrincipal, and returns the error code."""
+        name = b'User:' + user.encode()
+        return self.request(20016, 0, bytes([0, len(name) + 1]) + name + bytes([0, validates, 0])).take('bih')[2]
+
     def authenticate_raw(self, message):
         """Exchanges one message in the form that follows SaslHandshake version 0."""
         self.sock.sendall(struct.pack('>i', len(message)) + message)

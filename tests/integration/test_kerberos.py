@@ -22,12 +22,12 @@ def setUpModule():
     kdc.add(SERVICE, 'ann', 'Etl/Host', 'a/b/c', 'other/127.0.0.1')
 
 
-def console(address, *settings, **environment):
+def console(address, *settings, command='topic list', **environment):
     """Returns the result of a command that needs a login."""
     with tempfile.NamedTemporaryFile('w') as file:
         file.write('\n'.join(['security.protocol=SASL_PLAINTEXT', *settings]))
         file.flush()
-        return subprocess.run([BARNABAS, '-b', address, '--command-config', file.name, 'topic', 'list', '--format', 'json', '--timeout', '60'],
+        return subprocess.run([BARNABAS, '-b', address, '--command-config', file.name, *command.split(), '--format', 'json', '--timeout', '60'],
                               capture_output=True, text=True, env=dict(os.environ, **environment), timeout=120)
 
 
@@ -84,6 +84,12 @@ class OneBroker(unittest.TestCase):
         self.assert_fails('principal bob@%s from keytab .*ann.keytab: .*klist -k' % REALM, *login_of('bob', keytab=kdc.keytab('ann')))
         self.assert_fails('absent/127.0.0.1.* not found .*check sasl.kerberos.service.name', *login_of('ann', 'absent'))
         self.assert_fails('Cannot contact any KDC .*check that the KDC is running', *login_of('ann'), KRB5_CONFIG=kdc.write_config('down.conf', 1))
+
+    def test_block(self):
+        kdc.add('eve')
+        for user, expected in ('kafka', 'connects to other nodes as User:kafka'), ('eve', 'blocked on every node'):
+            self.assertIn(expected, console(self.broker.address, *login_of('ann'), command='user block ' + user, XDG_STATE_HOME=self.broker.root).stdout)
+        self.assert_fails('has blocked the user', *login_of('eve'))
 
     def test_refusals(self):
         self.assert_fails("cannot map 'a/b/c@%s'" % REALM, *login_of('a/b/c'))

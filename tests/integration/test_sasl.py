@@ -271,7 +271,7 @@ class Nodes(unittest.TestCase):
         self.addCleanup(cluster.close)
         first, second = cluster.brokers
         token_file = pathlib.Path(first.root, 'token')
-        token_file.write_text(key.token(sub='node'))
+        token_file.write_text(key.token(sub='replica'))
         for broker in cluster.brokers:
             broker.settings.append('sasl.oauthbearer.token.endpoint.url=' + token_file.as_uri())
             self.assertEqual(format_with(broker).returncode, 0)
@@ -288,6 +288,19 @@ class Nodes(unittest.TestCase):
             wait_for('a replicated write', lambda: any(error == 0 for error, _ in conn.produce(
                 't', {partition: batch_of([b'replicated']) for partition in (0, 1)}).values()))
         self.assertEqual(provider.grants, 2)  # All connections of a node share a token.
+        with SaslConn(first.address, 'OAUTHBEARER') as conn:
+            conn.authenticate(bearer_message(key.token()))
+            wait_for('POLICY_VIOLATION', lambda: conn.block('replica', validates=True) == 44)
+            self.assertEqual([conn.block(user) for user in ('node', 'bob')], [44, 0])
+
+        def is_refused():
+            with SaslConn(first.address, 'OAUTHBEARER') as bob:
+                try:
+                    bob.authenticate(bearer_message(key.token(sub='bob')))
+                    return False
+                except (PermissionError, ConnectionError) as error:
+                    return 'blocked' in str(error)
+        wait_for('a refusal', is_refused)
         for broker in cluster.brokers:
             self.assertNotRegex(broker.log(), 'hush|eyJ[a-zA-Z0-9]{22}')
 

@@ -1,4 +1,5 @@
 """TLS on client, inter-broker and controller listeners: stores, verification, principals and reloading."""
+import base64
 import os
 import shutil
 import signal
@@ -10,7 +11,7 @@ import unittest
 import certificates
 import cluster_fixture
 import record_batch_builder
-from cluster_fixture import Broker, Cluster, read, wait_for
+from cluster_fixture import Broker, Cluster, read, wait_for, write_volume
 from kafka_client import Conn
 
 # The fixtures name their client listener PLAINTEXT, whichever protocol it has.
@@ -91,10 +92,11 @@ class Tls(unittest.TestCase):
             self.assertEqual(self.served_certificate(broker), der(self.node))
 
     def test_check_config_reads_the_files(self):
-        def file_with(name, content):
+        def file_with(name, content, kind='keystore'):
             with open(os.path.join(self.ca.folder, name), 'wb') as file:
                 file.write(content.encode('latin-1'))
-            return 'ssl.keystore.location=' + file.name
+            return f'ssl.{kind}.location={file.name}'
+        own_crl = base64.b64decode(self.ca.revocation_list(self.node).split('-----')[2]).decode('latin-1')
         pipe = os.path.join(self.ca.folder, 'pipe')
         os.mkfifo(pipe)
         for settings, status, message in (
@@ -110,6 +112,11 @@ class Tls(unittest.TestCase):
                 ([file_with('c.pem', read(self.node.keystore) + read(self.ca.certificate)[:200])], 2, 'incomplete'),
                 (['ssl.keystore.location=' + self.node.pkcs12(), 'ssl.keystore.password=wrong'], 2, 'password is wrong'),
                 (['ssl.client.auth=required', 'ssl.truststore.location='], 2, 'needs a truststore'),
+                (['ssl.crl.location=/missing.crl'], 2, 'PLAINTEXT: ssl.crl.location: '),
+                (['ssl.crl.location=' + self.ca.certificate], 2, 'entry 1 is not'),
+                ([file_with('a.crl', '', 'crl')], 2, 'entry 1 is not'),
+                ([file_with('b.crl', own_crl + own_crl[:50], 'crl')], 2, 'entry 2 is not'),
+                ([file_with('c.crl', own_crl, 'crl')], 2, 'the certificate of broker is revoked'),
                 (['ssl.cipher.suites=TLS_TYPO'], 2, 'TLS_TYPO'),
                 (['ssl.enabled.protocols=TLSv1.1'], 2, 'no TLS version is usable'),
                 (['ssl.principal.mapping.rules=RULE:(/x/'], 2, 'rule 1')):
@@ -140,6 +147,50 @@ class Tls(unittest.TestCase):
         self.served_certificate(broker, self.ca.context(self.ca.issue('/O=Shop/CN=Alice')))
         self.assertIn('the certificate of User:alice\n', broker.log())
         self.assertEqual(broker.stop(), 0, broker.log())
+
+    def test_revocation_lists(self):
+        team = certificates.Authority('Team CA', self.ca)
+        ann, bob, cat, dan = self.ca.issue('/CN=ann'), self.other_ca.issue('/CN=bob'), team.issue('/CN=cat'), team.issue('/CN=dan')
+        volume = self.ca.folder + '/volume'
+        write_volume(volume, {'crl': team.revocation_list(dan)})
+        broker = self.start('ssl.client.auth=required', f'{PREFIX}ssl.crl.location={volume}/crl', 'ssl.truststore.location=',
+                            'ssl.truststore.certificates=' + read(self.ca.certificate) + read(self.other_ca.certificate))
+        self.assert_refused(broker, self.ca.context(dan), 'the certificate of dan was rejected: certificate revoked')
+        kept, *revoked = conns = [self.enterContext(Conn(broker.address, tls=self.ca.context(user))) for user in (ann, bob, cat)]
+        for conn in conns:
+            conn.leaders()
+            self.assertFalse(conn.sock.session.has_ticket)
+        late = self.enterContext(Conn(broker.address))  # Its handshake uses the first list.
+        self.served_certificate(broker, self.ca.context(ann))
+
+        def reload(lists, message):
+            write_volume(volume, {'crl': lists})
+            broker.process.send_signal(signal.SIGHUP)
+            broker.wait_log(message)
+        lists = self.ca.revocation_list(team) + self.other_ca.revocation_list(bob, expired=True)
+        reload(lists, 'the revocation list of Other CA expired on 2020')
+        with self.assertRaises(OSError):
+            late.sock = self.ca.context(bob).wrap_socket(late.sock, server_hostname='localhost')
+            late.leaders()
+        for conn in revoked:
+            self.assertRaises((ConnectionError, ssl.SSLError), conn.receive, 1)
+        reload(lists[:-100], 'entry 2 is not a complete revocation list')
+        reload(self.ca.revocation_list(self.node), 'previous TLS certificates: the certificate of broker is revoked')
+        self.assert_refused(broker, self.ca.context(bob), 'the certificate of bob was rejected')
+        self.assert_refused(broker, self.ca.context(cat), 'the certificate of Team CA was rejected')
+        kept.leaders()
+        self.assertEqual(broker.stop(), 0, broker.log())
+
+    def test_a_node_does_not_connect_to_a_revoked_node(self):
+        stolen = self.ca.issue('/CN=stolen')
+        cluster = Cluster(2, ALL_TLS, *self.ca.settings(self.node))
+        self.addCleanup(cluster.close)
+        write_volume(cluster.root + '/volume', {'crl': self.ca.revocation_list(stolen)})
+        cluster.broker(1).settings.append(f'ssl.crl.location={cluster.root}/volume/crl')
+        cluster.broker(2).settings += self.ca.settings(stolen)
+        for node in cluster.brokers:
+            node.start(wait=False)
+        cluster.broker(2).wait_log('alert certificate revoked')
 
     def test_distinguished_names_match_java(self):
         """The expected names come from X500Principal.getName in OpenJDK 17."""

@@ -164,7 +164,7 @@ static void review_users(struct action_plan *plan, const struct model *m)
     if (str_equal(principal, m->security.principal)) {
         warn(plan, "This console logs in as this user, and may be unable to reconnect.");
     }
-    warn(plan, "Open connections stay authenticated.");
+    warn(plan, "Open connections stay authenticated. `user block` closes them.");
     if (row->to_text == NULL) {
         warn(plan, "The user's ACLs and quotas are kept.");
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s",

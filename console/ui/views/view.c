@@ -47,6 +47,8 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_UNDO:
     case INPUT_RESUME:
         return ops->shows_changes;
+    case INPUT_BLOCK:
+        return ops == &view_users;
     case INPUT_CORDON:
         return ops == &view_log_dirs;
     case INPUT_DAMAGE:

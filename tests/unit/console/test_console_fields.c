@@ -110,6 +110,7 @@ static bool expand_marker(struct document *d, const char *line)
                                         : strcmp(name, "backup-partitions") == 0
                                             ? &catalog_partition_fields
                                         : strcmp(name, "deleted-topics") == 0 ? &held_topic_fields
+                                        : strcmp(name, "blocked-users") == 0  ? &blocked_user_fields
                                                                               : NULL;
     for (enum view_id id = 0; id < VIEW_COUNT; id++) {
         const struct field_table *t = listing != NULL ? listing : table_of(id);

@@ -30,6 +30,7 @@ public class SettingsTable {
         intend("extra", "logger.format", "logger.level", "java.security.auth.login.config");
         // Kafka takes its default truststore and the limits for certificates from the JVM.
         intend("extra", "javax.net.ssl.trustStore", "javax.net.ssl.trustStorePassword", "ssl.allow.weak.certificates");
+        intend("extra", "ssl.crl.location");
         // Kafka publishes its metrics through JMX.
         intend("extra", "metrics.listener", "metrics.detail");
         intend("extra", "metrics.security.protocol");

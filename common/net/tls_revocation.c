@@ -1,0 +1,97 @@
+/* Certificate revocation lists (RFC 5280, section 5) from a local file.
+ *
+ * A certificate is revoked if a list has its issuer's name and its serial number. OpenSSL's own
+ * check is not used, because it rejects every certificate of a CA whose list is missing or has
+ * expired, which would stop the cluster. Signatures are not verified: the file is trusted as the
+ * truststore is, and the certificate of an intermediate CA may be known only to its clients. */
+#include "common/net/tls_internal.h"
+#include "common/secrets/read_file.h"
+
+static bool parse_crls(struct net_tls *tls, const struct bytes *file)
+{
+    static const char BEGIN[] = "-----BEGIN";
+    bool is_pem = memmem(file->data, file->size, BEGIN, strlen(BEGIN)) != NULL;
+    BIO *in = BIO_new_mem_buf(file->data, (int)file->size);
+    X509_CRL *crl = NULL;
+    char *rest = NULL;
+    size_t left = 0;
+    do {
+        /* The empty password keeps OpenSSL from asking for one on the terminal. */
+        crl = is_pem ? PEM_read_bio_X509_CRL(in, NULL, NULL, (char[]){""})
+                     : d2i_X509_CRL_bio(in, NULL);
+        if (crl != NULL) {
+            /* Otherwise the first lookup would sort the list, while other threads read it. */
+            sk_X509_REVOKED_sort(X509_CRL_get_REVOKED(crl));
+            sk_X509_CRL_push(tls->crls, crl);
+        }
+        left = (size_t)BIO_get_mem_data(in, &rest);
+    } while (crl != NULL && left > 0 && (!is_pem || memmem(rest, left, "-----", 5) != NULL));
+    BIO_free(in);
+    return crl != NULL;
+}
+
+enum err net_tls_load_crls(struct net_tls *tls, const char *path, net_tls_read_file read_file,
+                           void *ctx, struct err_text *text)
+{
+    struct bytes file = {0};
+    enum err e = file_refuse_pipe(path, text);
+    e = e != ERR_NONE ? e : read_file(ctx, path, &file, text);
+    tls->crls = sk_X509_CRL_new_null();
+    if (e == ERR_NONE && (file.size == 0 || !parse_crls(tls, &file))) {
+        e = ERR_FAIL(text, ERR_INVALID,
+                     "%s: entry %d is not a complete revocation list in PEM or DER format: check "
+                     "it with `openssl crl`",
+                     path, sk_X509_CRL_num(tls->crls) + 1);
+    }
+    if (e != ERR_NONE) {
+        err_wrap(text, "ssl.crl.location");
+    }
+    bytes_free(&file);
+    return e;
+}
+
+bool net_tls_is_revoked(const struct net_tls *tls, X509 *certificate, struct err_text *why)
+{
+    for (int i = 0; certificate != NULL && i < sk_X509_CRL_num(tls->crls); i++) {
+        if (X509_CRL_get0_by_cert(sk_X509_CRL_value(tls->crls, i), NULL, certificate) == 1) {
+            char name[128];
+            net_tls_format_name(X509_get_subject_name(certificate), name);
+            err_set(why, "the certificate of %s is revoked in ssl.crl.location", name);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool net_tls_chain_is_revoked(const struct net_tls *tls, const net_tls_chain *chain,
+                              struct err_text *why)
+{
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        if (net_tls_is_revoked(tls, sk_X509_value(chain, i), why)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void net_tls_chain_free(net_tls_chain *chain)
+{
+    sk_X509_pop_free(chain, X509_free);
+}
+
+bool net_tls_has_expired_crl(const struct net_tls *tls, struct err_text *why)
+{
+    for (int i = 0; i < sk_X509_CRL_num(tls->crls); i++) {
+        const X509_CRL *crl = sk_X509_CRL_value(tls->crls, i);
+        const ASN1_TIME *due = X509_CRL_get0_nextUpdate(crl);
+        if (due != NULL && X509_cmp_current_time(due) <= 0) {
+            char name[128];
+            char date[32];
+            net_tls_format_name(X509_CRL_get_issuer(crl), name);
+            net_tls_format_date(due, date);
+            err_set(why, "the revocation list of %s expired on %s", name, date);
+            return true;
+        }
+    }
+    return false;
+}
