@@ -12,7 +12,8 @@ static const struct {
 } OPTION_KINDS[] = {
     /* Other modules implement these. */
     {"-Djava.net.preferIPv4Stack -Djava.security.auth.login.config -Djava.security.krb5.conf "
-     "-Djavax.net.ssl.trustStore* -Dhttp.nonProxyHosts "
+     "-Djavax.net.ssl.trustStore -Djavax.net.ssl.trustStorePassword -Djavax.net.ssl.trustStoreType "
+     "-Duser.home -Dhttp.nonProxyHosts "
      "-Dhttp*.proxyHost -Dhttp*.proxyPort -Dhttp*.proxyUser -Dhttp*.proxyPassword -DproxyHost "
      "-DproxyPort -DsocksProxyHost -DsocksProxyPort -Daws.accessKeyId -Daws.secretAccessKey "
      "-Daws.sessionToken -Daws.profile -Daws.*File -Daws.role* -Daws.region -Daws.container* "

@@ -166,13 +166,14 @@ class JvmOptions(Fixture):
     def test_ignored_options_are_reported_without_their_values(self):
         os.environ.update(JAVA_TOOL_OPTIONS='"-Djavax.net.ssl.keyStorePassword=hush hush"',
                           KAFKA_OPTS='-Xmx1g -XX:+UseG1GC -Djava.awt.headless=true -Dhttps.proxyHost=a -javaagent:/hush.jar=1 '
-                                     '-Dsun.net.inetaddr.ttl=1 -Dunknown=hush')
+                                     '-Dsun.net.inetaddr.ttl=1 -Dunknown=hush -Djavax.net.ssl.trustStoreProvider=a')
         done = run(*self.broker.arguments(), '--check-config')
         self.assertEqual(done.returncode, 0)
         self.assertEqual(re.findall('JVM option (.*?),', done.stderr),
-                         ['-Djavax.net.ssl.keyStorePassword', '-javaagent', '-Dsun.net.inetaddr.ttl', '-Dunknown'])
+                         ['-Djavax.net.ssl.keyStorePassword', '-javaagent', '-Dsun.net.inetaddr.ttl', '-Dunknown', '-Djavax.net.ssl.trustStoreProvider'])
         console = run(BARNABAS, '-b', self.broker.start().address, 'topic', 'list')
-        self.assertEqual(re.findall(r'JVM option (\S+)', console.stderr), ['-Djavax.net.ssl.keyStorePassword', '-Dsun.net.inetaddr.ttl'])
+        self.assertEqual(re.findall(r'JVM option (\S+)', console.stderr),
+                         ['-Djavax.net.ssl.keyStorePassword', '-Dsun.net.inetaddr.ttl', '-Djavax.net.ssl.trustStoreProvider'])
         self.assertIn('-Dunknown', self.broker.log())
         self.assertNotIn('hush', done.stderr + console.stderr + self.broker.log())
 

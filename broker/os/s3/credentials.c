@@ -1,7 +1,9 @@
 #include "broker/os/s3/credentials.h"
 
 #include <jansson.h>
+#include <pwd.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "broker/env/http.h"
 #include "broker/os/s3/profile.h"
@@ -244,11 +246,25 @@ static enum err search_web_identity(struct search *search)
         get_option(search, "aws.webIdentityTokenFile", "AWS_WEB_IDENTITY_TOKEN_FILE", NULL));
 }
 
+/* A service without User= has no HOME. The SDK then uses the JVM's user.home. */
+static const char *find_home(struct search *search)
+{
+    const char *home = get_option(search, "", "HOME", get_option(search, "user.home", "", NULL));
+    struct passwd entry;
+    struct passwd *found = NULL;
+    char strings[4096];
+    if (home == NULL && getpwuid_r(getuid(), &entry, strings, sizeof strings, &found) == 0 &&
+        found != NULL) {
+        home = arena_strdup(&search->arena, entry.pw_dir);
+    }
+    return home != NULL ? home : "";
+}
+
 /* A missing file is empty. So is one in a home directory that a service may not read. */
 static enum err read_profile_file(struct search *search, const char *path, const char **out)
 {
     bool is_in_home = starts_with(path, "~/");
-    const char *home = is_in_home ? get_option(search, "", "HOME", "") : "";
+    const char *home = is_in_home ? find_home(search) : "";
     enum err e =
         read_file(search, arena_printf(&search->arena, "%s%s", home, path + is_in_home), out);
     return e == ERR_NOT_FOUND || is_in_home ? ERR_NONE : e;
@@ -320,7 +336,8 @@ static enum err search_container(struct search *search)
     if (url == NULL) {
         return ERR_NOT_FOUND;
     }
-    enum err e = token_path != NULL ? read_file(search, token_path, &token) : ERR_NONE;
+    enum err e =
+        token == NULL && token_path != NULL ? read_file(search, token_path, &token) : ERR_NONE;
     const char *header =
         token != NULL ? arena_printf(&search->arena, "Authorization: %s", token) : NULL;
     return e != ERR_NONE ? e : download_json(search, url, header);

@@ -318,6 +318,21 @@ static void each_source_precedes_the_previous_ones(void **state)
            {"*=POD/*", 204, NULL, NULL});
     expect(delete_key(), ERR_NONE, "");
 
+    setenv("AWS_CONTAINER_AUTHORIZATION_TOKEN", "inline", 1);
+    reopen();
+    SCRIPT({"GET */pod Authorization: inline\n", 200, TEMPORARY("POD", "01:00:00"), NULL},
+           {"*=POD/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+
+    LOCAL_ARENA(paths);
+    write_file("[default]\naws_access_key_id = HOME\naws_secret_access_key = s\n");
+    unsetenv("HOME");
+    setenv("JAVA_TOOL_OPTIONS", "-Duser.home=/tmp", 1);
+    setenv("AWS_SHARED_CREDENTIALS_FILE", arena_printf(&paths, "~%s", strrchr(file_path, '/')), 1);
+    reopen();
+    SCRIPT({"*=HOME/*", 204, NULL, NULL});
+    expect(delete_key(), ERR_NONE, "");
+
     write_file("[default]\naws_access_key_id = OTHER\ns3 =\n  a = b\n"
                "[p]\naws_access_key_id = PROFILE\naws_secret_access_key = s\n");
     setenv("AWS_SHARED_CREDENTIALS_FILE", file_path, 1);
