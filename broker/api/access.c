@@ -5,6 +5,7 @@
 #include "broker/api/handlers.h"
 #include "broker/controller/controller.h"
 #include "broker/env/audit.h"
+#include "broker/memory/budget.h"
 #include "common/wire/acl_operations.h"
 
 /* The outcome of request_authorize(), which is applied to the response. */
@@ -80,10 +81,12 @@ bool api_may_write_any_topic(const struct request *request)
 
 int16_t api_admit_change(const struct request *request)
 {
-    bool is_refused =
-        audit_is_backlogged(false) &&
-        audit_is_backlogged(api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME));
-    return is_refused ? KAFKA_POLICY_VIOLATION : KAFKA_NONE;
+    bool is_exempt = audit_is_backlogged(false) && !audit_is_backlogged(true) &&
+                     api_is_allowed(request, ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    size_t bytes = request->frame != NULL ? request->frame->size : 0;
+    return is_exempt || memory_admit_audit(request->context.account, bytes)
+               ? KAFKA_NONE
+               : KAFKA_POLICY_VIOLATION;
 }
 
 int16_t api_authorize_idempotence(const struct request *request)

@@ -239,13 +239,15 @@ static struct session_owner *find_owner(const struct fetch_sessions *cache,
     return HASH_GET(cache->owners, &account, sizeof account);
 }
 
-/* Returns the number of slots that may be in use after the owner, which may be NULL, takes one. */
-static int32_t usable_slots(const struct fetch_sessions *cache, const struct session_owner *owner,
-                            struct priority candidate)
+/* `owner` may be NULL. Followers may use the whole reserve. */
+static bool has_session_slot(const struct fetch_sessions *cache, const struct session_owner *owner,
+                             struct priority candidate)
 {
-    int32_t reserve = cache->slots < 3 ? 0 : (cache->slots - 1) / 8 + 1;
-    bool has_few = owner == NULL || owner->count < reserve / 8;
-    return candidate.privileged || has_few ? cache->slots : cache->slots - reserve;
+    struct shared_limit_use use = {.all = fetch_sessions_count(cache),
+                                   .own =
+                                       owner != NULL && !candidate.privileged ? owner->count : 0};
+    return memory_limit_admits(cache->env, shared_limit_of(LIMIT_FETCH_SESSIONS, cache->slots), use,
+                               1);
 }
 
 static struct fetch_session *find_victim(struct fetch_sessions *cache,
@@ -276,7 +278,7 @@ static bool reserve_slot(struct fetch_sessions *cache, const struct memory_accou
 {
     int64_t now = env_now_ms(cache->env);
     struct session_owner *owner = find_owner(cache, account);
-    if (fetch_sessions_count(cache) < usable_slots(cache, owner, candidate)) {
+    if (has_session_slot(cache, owner, candidate)) {
         return true;
     }
     if (owner != NULL && now < owner->rejected_until_ms &&
@@ -294,7 +296,7 @@ static bool reserve_slot(struct fetch_sessions *cache, const struct memory_accou
     bool is_own = victim->owner == owner;
     counters_add(cache->env->counters, COUNTER_FETCH_SESSION_EVICTIONS, 1);
     fetch_session_end(cache, victim);
-    return is_own || fetch_sessions_count(cache) < usable_slots(cache, owner, candidate);
+    return is_own || has_session_slot(cache, owner, candidate);
 }
 
 static int32_t new_id(struct fetch_sessions *cache)

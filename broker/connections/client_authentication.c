@@ -247,7 +247,7 @@ static void begin_session(struct authentication *auth)
     }
     conn_set_principal(conn, principal);
     if (auth->session_mechanism == SASL_UNSUPPORTED && !connection_limits_admit_principal(conn)) {
-        conn_close(conn, LOGGER_DEBUG, "its principal has no memory for more connections", false);
+        conn_close(conn, LOGGER_DEBUG, "its principal has too many connections", false);
         return;
     }
     const char *mechanism = sasl_mechanism_name(exchange->mechanism);

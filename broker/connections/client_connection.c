@@ -16,6 +16,7 @@
 #include "broker/connections/client_authentication.h"
 #include "broker/connections/network_offload.h"
 #include "broker/connections/client_connection.h"
+#include "broker/memory/budget.h"
 #include "broker/share/share.h"
 
 enum {
@@ -526,7 +527,7 @@ static void on_tls_established(void *ctx, env_conn id)
         listener_tls_log_failure(conn, why.text);
         conn_close(conn, LOGGER_DEBUG, why.text, false);
     } else if (!connection_limits_admit_principal(conn)) {
-        conn_close(conn, LOGGER_DEBUG, "its principal has no memory for more connections", false);
+        conn_close(conn, LOGGER_DEBUG, "its principal has too many connections", false);
     }
 }
 
@@ -568,7 +569,7 @@ static bool can_accept(void *listener_ctx)
     /* TLS handshakes wait for the metadata, whose dynamic configs may change who is trusted. */
     bool early = !listener->server->serving && listener->kind == API_BROKER &&
                  security_protocol_uses_tls(listener->protocol);
-    return !early && connection_limits_can_accept(listener) && connection_rate_can_accept(listener);
+    return !early && connection_limits_can_accept(listener);
 }
 
 static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer *peer)
@@ -621,6 +622,7 @@ static void conn_free(struct conn *conn)
     client_backlog_detach(conn);
     connection_metrics_detach(conn);
     memory_charge_release(&conn->charge);
+    memory_count_slots(conn->slot_owner, LIMIT_CONNECTION_SLOTS, -1);
     connection_limits_count(conn->listener, &conn->peer, -1);
     list_remove(&conn->node);
     authentication_free(conn);

@@ -2,6 +2,7 @@
 
 #include "broker/connections/client_connection.h"
 #include "broker/connections/host_limits.h"
+#include "broker/memory/budget.h"
 #include "common/base/hash.h"
 
 enum {
@@ -38,13 +39,14 @@ bool conn_is_from_node(const struct conn *conn)
 /* The number of further connections that a listener may accept, and the limit that decides it. */
 struct capacity {
     int free;
+    int size;
     const char *limit;
 };
 
-static void restrict_capacity(struct capacity *capacity, int free, const char *limit)
+static void restrict_capacity(struct capacity *capacity, int size, int used, const char *limit)
 {
-    if (free < capacity->free) {
-        *capacity = (struct capacity){free, limit};
+    if (size - used < capacity->free) {
+        *capacity = (struct capacity){size - used, size, limit};
     }
 }
 
@@ -53,22 +55,22 @@ static struct capacity capacity_of(const struct node_listener *listener)
     static const char SETTING[] = "max.connections";
     const struct socket_server *server = listener->server;
     const struct settings *values = server->settings->values;
-    struct capacity capacity = {INT32_MAX, SETTING};
+    struct capacity capacity = {INT32_MAX, INT32_MAX, SETTING};
     int descriptors = env_conns_max(server->env);
     if (!listener_is_reserved_for_nodes(listener)) {
         int count = ARRAY_SUM(int, item, server->listeners, server->listener_count,
                               item->kind == API_BROKER ? item->conn_count : 0);
-        restrict_capacity(&capacity, settings_int(values, SETTING) - count, SETTING);
+        restrict_capacity(&capacity, settings_int(values, SETTING), count, SETTING);
         descriptors -= descriptors / NODE_RESERVE_DIVISOR;
     } else if (listener->kind == API_BROKER) {
         descriptors -= descriptors / NODE_RESERVE_DIVISOR / 2; /* Leave half to the controller. */
     }
     const char *key = listener_setting_key(server->settings, listener->name, NULL, SETTING);
     if (strcmp(key, SETTING) != 0) {
-        restrict_capacity(&capacity, settings_int(values, key) - listener->conn_count, key);
+        restrict_capacity(&capacity, settings_int(values, key), listener->conn_count, key);
     }
     if (descriptors > 0) {
-        restrict_capacity(&capacity, descriptors - env_conn_count(server->env),
+        restrict_capacity(&capacity, descriptors, env_conn_count(server->env),
                           "the open file limit (LimitNOFILE= in the systemd unit)");
     }
     return capacity;
@@ -110,10 +112,33 @@ static bool admit_anonymous(const struct node_listener *listener, const struct e
     return is_admitted;
 }
 
-bool connection_limits_admit_principal(const struct conn *conn)
+/* Anonymous clients are limited by their address instead. */
+static bool take_principal_slot(struct conn *conn)
+{
+    if (memory_owner_id(conn->account) == 0 || conn_is_from_node(conn)) {
+        return true;
+    }
+    struct capacity capacity = capacity_of(conn->listener);
+    if (!memory_has_slot(conn->account, shared_limit_of(LIMIT_CONNECTION_SLOTS, capacity.size),
+                         MIN(capacity.size - capacity.free, capacity.size) - 1)) {
+        logger_line(
+            env_logger(conn->server->env),
+            warning_limit_level(conn->server->env, &conn->server->conn_limit_warning, KAFKA_NONE),
+            "connection of %.200s rejected: the rest of listener %s is reserved for principals "
+            "with few connections. Check the client, or raise %s",
+            conn->principal->text, conn->listener->name, capacity.limit);
+        return false;
+    }
+    memory_count_slots(conn->slot_owner, LIMIT_CONNECTION_SLOTS, -1);
+    conn->slot_owner = conn->account;
+    memory_count_slots(conn->slot_owner, LIMIT_CONNECTION_SLOTS, 1);
+    return true;
+}
+
+bool connection_limits_admit_principal(struct conn *conn)
 {
     return (listener_is_reserved_for_nodes(conn->listener) && conn_is_from_node(conn)) ||
-           memory_admit(conn->account, MEMORY_CONNECTIONS, 1);
+           (memory_admit(conn->account, MEMORY_CONNECTIONS, 1) && take_principal_slot(conn));
 }
 
 const char *connection_limits_check_address(const struct node_listener *listener,

@@ -18,10 +18,8 @@ const char *connection_limits_check_address(const struct node_listener *listener
 /* Counts a connection that has opened (`change` is 1) or closed (-1). */
 void connection_limits_count(struct node_listener *listener, const struct env_peer *peer,
                              int change);
-/* Like connection_limits_can_accept(), for max.connection.creation.rate. */
-bool connection_rate_can_accept(struct node_listener *listener);
 /* Counts a new connection. Returns the milliseconds that it must wait before it is read, or -1 if
- * it must be closed. Unless the result is 0, *limit names the quota that was reached. */
+ * it must be closed. In that case, *limit names the quota that was reached. */
 int32_t connection_rate_admit(struct node_listener *listener, const struct env_peer *peer,
                               const char **limit);
 
@@ -40,5 +38,5 @@ bool conn_is_from_node(const struct conn *conn);
 /* Returns the memory that is charged for one connection. */
 int64_t connection_limits_bytes(const struct node_listener *listener);
 /* Returns false, and logs why, if a connection that has just authenticated must be closed because
- * its principal's connections use too much memory. */
-bool connection_limits_admit_principal(const struct conn *conn);
+ * its principal has too many. */
+bool connection_limits_admit_principal(struct conn *conn);

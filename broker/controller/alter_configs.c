@@ -2,14 +2,13 @@
  * Each resource succeeds or fails as a whole. Errors take precedence as in Kafka: a malformed
  * request, then an invalid value, then a missing topic. */
 #include "broker/controller/broker_failover.h"
+#include "broker/controller/group_config_limit.h"
 #include "common/wire/messages.h"
 #include "common/wire/string_codec.h"
 
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
 enum { REQUEST_CONFIG_BYTES_MAX = 2 << 20, ORDINARY_KEY_BYTES_MAX = 64 };
 enum { RESOURCE_CONFIGS_MAX = 1000, RESOURCE_CONFIG_BYTES_MAX = 1 << 20 };
-/* A group need not exist to have configs, so nothing else limits their total. */
-enum { GROUP_CONFIGS_MAX_MIB = 64 };
 
 enum operation { SET = 0, DELETE = 1, APPEND = 2, SUBTRACT = 3 };
 
@@ -83,6 +82,7 @@ struct change {
     struct record_list *records;
     /* the index in `records` of the first ConfigRecord generated for this resource */
     size_t first_record;
+    int64_t growth_bytes; /* for a group, the change of image_group_config_bytes() */
     struct err_text text;
     /* The config names already seen for this resource, to detect duplicates. Each is stored with
      * its terminating NUL, so that an empty name is a valid key too. */
@@ -223,6 +223,10 @@ static int16_t check_entry(struct change *change, struct wire_str key, enum oper
 /* `value` is NULL for a deletion. The audit log omits it, because it may be a password. */
 static void add_change(struct change *change, const char *key, const char *value)
 {
+    const char *old =
+        image_config_value(change->controller->image, change->type, change->name, key);
+    change->growth_bytes += (int64_t)image_group_config_cost(change->name, value) -
+                            (int64_t)image_group_config_cost(change->name, old);
     add_config_record(change->records, change->type, change->resource, wire_str(key),
                       wire_str(value));
     bytes_printf(&change->summary, "%s%s %s", change->summary.size > 0 ? ", " : "",
@@ -253,15 +257,6 @@ static int16_t apply_entry(struct change *change, struct wire_str key, enum oper
         image_config_value(change->controller->image, change->type, change->name, name);
     bool same =
         new_value == NULL ? current == NULL : current != NULL && strcmp(current, new_value) == 0;
-    bool grows = new_value != NULL && (current == NULL || strlen(new_value) > strlen(current));
-    if (grows && change->type == IMAGE_RESOURCE_GROUP &&
-        image_group_config_bytes(change->controller->image) >= GROUP_CONFIGS_MAX_MIB << 20) {
-        return ERR_FAIL(
-            &change->text, KAFKA_POLICY_VIOLATION,
-            "the configs of all groups have reached their limit of %d MiB; delete those of "
-            "groups that are no longer used",
-            GROUP_CONFIGS_MAX_MIB);
-    }
     /* As in Kafka, setting a store's location to its current value makes the broker reload it. */
     bool reloads = new_value != NULL && strstr(name, "store.location") != NULL;
     if (!same || reloads) {
@@ -437,6 +432,7 @@ struct progress {
     size_t bytes;
     int32_t counted;
     int32_t handled;
+    struct group_config_limit groups;
 };
 
 /* Returns false if the slice is full, or after rejecting a request that is too large. */
@@ -495,9 +491,16 @@ static void alter_resources(struct controller *controller, struct api_call *call
             error = delete_omitted_configs(&change);
         }
         error = error != 0 ? error : check_combination(&change);
+        if (error == 0 && change.type == IMAGE_RESOURCE_GROUP) {
+            error = group_config_limit_admit(&p->groups, controller, call, change.growth_bytes,
+                                             &change.text);
+        }
         *resource->error_code = error;
         *resource->error_message = finish_resource(&change, error, validate_only);
         task_count_items(controller, resource->entry_count);
+    }
+    if (p->handled == count && !validate_only) {
+        group_config_limit_store(&p->groups, controller->image, records);
     }
     const struct image *next_image =
         task_is_paused(controller) ? NULL : task_apply_records(controller);

@@ -78,3 +78,8 @@ bool audit_is_backlogged(bool is_administrator)
     return output != NULL &&
            output->backlog_bytes() >= output->backlog_max_bytes * (is_administrator ? 2 : 1);
 }
+
+size_t audit_backlog_max_bytes(void)
+{
+    return process_output->backlog_max_bytes;
+}

@@ -5,7 +5,7 @@
  * The module that makes a change collects the lines in a batch, which does not depend on the
  * client's connection, and writes the batch once the outcome is known. The lines are never
  * shortened, and neither the log level nor the limit on repeats applies to them. A slow reader
- * causes no loss: callers refuse further changes while audit_is_backlogged(). Event-loop thread
+ * causes no loss: callers ask memory_admit_audit() before a further change. Event-loop thread
  * only, except for audit_next_record() and audit_discard(). */
 #pragma once
 
@@ -39,9 +39,10 @@ void audit_vadd(struct audit_batch *batch, const char *subject, const char *fmt,
 void audit_write(struct env *env, struct audit_batch *batch, bool is_confirmed);
 void audit_discard(struct audit_batch *batch);
 
-/* Returns true if so much waits for the log's reader that no further change may begin. The limit is
+/* Returns true if so much waits for the log's reader that only the reserve is left. The limit is
  * twice as high for administrators, so that a tenant cannot keep them from revoking its rights. */
 bool audit_is_backlogged(bool is_administrator);
+size_t audit_backlog_max_bytes(void); /* Requires an output. */
 
 /* Formats the line at position *at, which starts as 0, and advances *at. The record's message is
  * stored in `buffer`. Returns false after the last line. */

@@ -1,6 +1,6 @@
 #include "broker/memory/budget.h"
 
-#include "broker/env/env.h"
+#include "broker/env/audit.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"
 
@@ -8,68 +8,57 @@ enum { WARNING_INTERVAL_MS = 30000, WARNINGS_PER_INTERVAL = 20 };
 /* However small the budget or the share is, a client can connect and read ordinary responses. */
 enum { BACKLOG_MIN_BYTES = 16 << 20, CONNECTIONS_MIN_BYTES = 4 << 20 };
 enum { ALLOWANCE_MIN_BYTES = 256 << 10 };
-
-enum pool_id {
-    POOL_PRODUCE,
-    POOL_OTHER,
-    POOL_LARGE,
-    POOL_NODE,
-    POOL_LOGIN,
-    POOL_OVERDRAFTS,
-    POOL_BACKLOG,
-    POOL_CONNECTIONS,
-    POOL_STATE_GROWTH,
-    POOL_STATE,
-    POOL_COUNT
-};
+enum { POOL_COUNT = LIMIT_STATE + 1 };
+enum { AUDIT_OVERHEAD_BYTES = 512 };
 
 static const struct use_spec {
     const char *name;
     const char *text;
-    enum pool_id pool;
+    enum shared_limit_id pool;
 } USES[MEMORY_USES] = {
-    [MEMORY_PRODUCE_REQUESTS] = {"produce_requests", "Produce requests", POOL_PRODUCE},
-    [MEMORY_OTHER_REQUESTS] = {"other_requests", "requests other than Produce", POOL_OTHER},
-    [MEMORY_LARGE_REQUESTS] = {"large_requests", "requests over 8 MiB", POOL_LARGE},
-    [MEMORY_NODE_REQUESTS] = {"node_requests", "requests from other nodes", POOL_NODE},
-    [MEMORY_LOGIN_REQUESTS] = {"login_requests", "requests before authentication", POOL_LOGIN},
-    [MEMORY_OVERDRAFTS] = {"overdrafts", "requests beyond a limit", POOL_OVERDRAFTS},
-    [MEMORY_DELAYED_REQUESTS] = {"delayed_requests", "delayed requests", POOL_BACKLOG},
-    [MEMORY_RESPONSES] = {"responses", "unread responses", POOL_BACKLOG},
-    [MEMORY_CONNECTIONS] = {"connections", "connections", POOL_CONNECTIONS},
+    [MEMORY_PRODUCE_REQUESTS] = {"produce_requests", "Produce requests", LIMIT_PRODUCE_REQUESTS},
+    [MEMORY_OTHER_REQUESTS] = {"other_requests", "requests other than Produce",
+                               LIMIT_OTHER_REQUESTS},
+    [MEMORY_LARGE_REQUESTS] = {"large_requests", "requests over 8 MiB", LIMIT_LARGE_REQUESTS},
+    [MEMORY_NODE_REQUESTS] = {"node_requests", "requests from other nodes", LIMIT_NODE_REQUESTS},
+    [MEMORY_LOGIN_REQUESTS] = {"login_requests", "requests before authentication",
+                               LIMIT_LOGIN_REQUESTS},
+    [MEMORY_OVERDRAFTS] = {"overdrafts", "requests beyond a limit", LIMIT_OVERDRAFTS},
+    [MEMORY_DELAYED_REQUESTS] = {"delayed_requests", "delayed requests", LIMIT_BACKLOG},
+    [MEMORY_RESPONSES] = {"responses", "unread responses", LIMIT_BACKLOG},
+    [MEMORY_CONNECTIONS] = {"connections", "connections", LIMIT_CONNECTION_MEMORY},
     [MEMORY_STATE_GROWTH] = {"state_growth", "existing members and transactions",
-                             POOL_STATE_GROWTH},
-    [MEMORY_FETCH_SESSIONS] = {"fetch_sessions", "fetch sessions", POOL_STATE},
-    [MEMORY_GROUPS] = {"groups", "groups", POOL_STATE},
-    [MEMORY_MEMBERS] = {"members", "group members", POOL_STATE},
-    [MEMORY_OFFSETS] = {"offsets", "committed offsets", POOL_STATE},
-    [MEMORY_TRANSACTIONAL_IDS] = {"transactional_ids", "transactional ids", POOL_STATE},
-    [MEMORY_SHARE_SESSIONS] = {"share_sessions", "share sessions", POOL_STATE},
-    [MEMORY_SHARE_PARTITIONS] = {"share_partitions", "share partitions", POOL_STATE},
-    [MEMORY_SHARE_STATE] = {"share_state", "share-group state", POOL_STATE},
-    [MEMORY_PRODUCER_STATE] = {"producer_state", "producer state", POOL_STATE},
-    [MEMORY_TELEMETRY] = {"telemetry", "client metrics", POOL_STATE},
-    [MEMORY_REMOTE_SEGMENTS] = {"remote_segments", "metadata of remote segments", POOL_STATE},
-    [MEMORY_ACCOUNTS] = {"accounts", "accounts", POOL_STATE},
+                             LIMIT_STATE_GROWTH},
+    [MEMORY_FETCH_SESSIONS] = {"fetch_sessions", "fetch sessions", LIMIT_STATE},
+    [MEMORY_GROUPS] = {"groups", "groups", LIMIT_STATE},
+    [MEMORY_MEMBERS] = {"members", "group members", LIMIT_STATE},
+    [MEMORY_OFFSETS] = {"offsets", "committed offsets", LIMIT_STATE},
+    [MEMORY_TRANSACTIONAL_IDS] = {"transactional_ids", "transactional ids", LIMIT_STATE},
+    [MEMORY_SHARE_SESSIONS] = {"share_sessions", "share sessions", LIMIT_STATE},
+    [MEMORY_SHARE_PARTITIONS] = {"share_partitions", "share partitions", LIMIT_STATE},
+    [MEMORY_SHARE_STATE] = {"share_state", "share-group state", LIMIT_STATE},
+    [MEMORY_PRODUCER_STATE] = {"producer_state", "producer state", LIMIT_STATE},
+    [MEMORY_TELEMETRY] = {"telemetry", "client metrics", LIMIT_STATE},
+    [MEMORY_REMOTE_SEGMENTS] = {"remote_segments", "metadata of remote segments", LIMIT_STATE},
+    [MEMORY_ACCOUNTS] = {"accounts", "accounts", LIMIT_STATE},
 };
 
 struct pool {
-    int64_t limit_bytes;
-    int64_t share_bytes;
-    /* The reserve admits the first `allowance_bytes` of each client's account. */
-    int64_t reserve_bytes;
-    int64_t allowance_bytes;
-    int64_t used_bytes;
+    int64_t used;
+    int64_t refusals;
+    int64_t period; /* See memory_spend_reserve(). */
+    /* The remaining fields are only for memory. Each account's first bytes count as the reserve. */
+    struct shared_limit limit;
     int64_t reserve_used_bytes;
 };
 
 struct memory_budget {
     struct env *env; /* NULL once the budget is closed. It is freed with its last account. */
     struct memory_limits limits;
-    struct pool pools[POOL_COUNT];
+    struct pool pools[SHARED_LIMIT_COUNT];
     int64_t use_bytes[MEMORY_USES];
     int64_t refusals[MEMORY_USES];
-    struct memory_account *accounts; /* A hash table keyed by name. It includes `unowned`. */
+    struct memory_account *accounts; /* A hash table keyed by id. It includes `unowned`. */
     struct memory_account *unowned;
     struct logger_limit warnings;
 };
@@ -77,52 +66,94 @@ struct memory_budget {
 struct memory_account {
     struct memory_budget *budget;
     int64_t refs;
-    int64_t pool_bytes[POOL_COUNT];
+    int64_t used[SHARED_LIMIT_COUNT];
     int64_t use_bytes[MEMORY_USES];
     struct logger_limit warnings[POOL_COUNT];
     UT_hash_handle hh;
-    char name[];
+    int64_t id;
+    bool is_named; /* False while only stored records have referred to the account. */
+    char *name;
 };
 
 static bool is_unowned(const struct memory_account *account)
 {
-    return account->name[0] == '\0';
+    return account->id == 0;
 }
 
-static int64_t reserve_used_by(const struct memory_account *account, enum pool_id id)
+static int64_t reserve_used_by(const struct memory_account *account, enum shared_limit_id id)
 {
-    return is_unowned(account)
-               ? 0
-               : MIN(account->pool_bytes[id], account->budget->pools[id].allowance_bytes);
+    return is_unowned(account) ? 0
+                               : MIN(account->used[id], account->budget->pools[id].limit.allowance);
 }
 
 static void add_bytes(struct memory_account *account, enum memory_use use, int64_t bytes)
 {
-    enum pool_id id = USES[use].pool;
+    enum shared_limit_id id = USES[use].pool;
     struct pool *pool = &account->budget->pools[id];
     pool->reserve_used_bytes -= reserve_used_by(account, id);
-    account->pool_bytes[id] += bytes;
+    account->used[id] += bytes;
     pool->reserve_used_bytes += reserve_used_by(account, id);
-    pool->used_bytes += bytes;
+    pool->used += bytes;
     account->use_bytes[use] += bytes;
     account->budget->use_bytes[use] += bytes;
     ASSERT(account->use_bytes[use] >= 0);
 }
 
-static struct memory_account *account_named(struct memory_budget *budget, const char *name)
+static void set_account_name(struct memory_account *account, const char *name)
 {
-    struct memory_account *account = NULL;
-    size_t length = strlen(name);
-    HASH_FIND(hh, budget->accounts, name, length, account);
+    mem_free(account->name);
+    account->name = mem_strdup(name);
+    add_bytes(account, MEMORY_ACCOUNTS,
+              memory_block_bytes(sizeof *account) + memory_block_bytes(strlen(name) + 1) +
+                  MEMORY_HASH_ITEM_BYTES - account->use_bytes[MEMORY_ACCOUNTS]);
+}
+
+static struct memory_account *account_with_id(struct memory_budget *budget, int64_t id)
+{
+    struct memory_account *account = HASH_GET(budget->accounts, &id, sizeof id);
     if (account == NULL) {
-        size_t size = sizeof *account + length + 1;
-        account = mem_zalloc(size);
+        char name[32];
+        snprintf(name, sizeof name, "owner %016llx", (unsigned long long)id);
+        account = mem_zalloc(sizeof *account);
         account->budget = budget;
-        memcpy(account->name, name, length + 1);
-        HASH_ADD_KEYPTR(hh, budget->accounts, account->name, length, account);
-        add_bytes(account, MEMORY_ACCOUNTS, memory_block_bytes(size) + MEMORY_HASH_ITEM_BYTES);
+        account->id = id;
+        HASH_ADD(hh, budget->accounts, id, sizeof id, account);
+        set_account_name(account, id != 0 ? name : "");
     }
-    return memory_account_ref(account);
+    return account;
+}
+
+/* The id is part of stored records. It is the name's FNV-1a hash with the top bits 01, or 11 for an
+ * address. A name whose id is taken gets the next one. */
+static struct memory_account *account_named(struct memory_budget *budget, const char *name,
+                                            bool is_address)
+{
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+    for (const char *at = name; *at != '\0'; at++) {
+        hash = (hash ^ (uint8_t)*at) * UINT64_C(0x100000001b3);
+    }
+    uint64_t top = (uint64_t)(is_address ? 3 : 1) << 62;
+    for (;; hash++) {
+        struct memory_account *account = account_with_id(budget, (int64_t)(hash << 2 >> 2 | top));
+        if (!account->is_named) {
+            account->is_named = true;
+            set_account_name(account, name);
+        }
+        if (strcmp(account->name, name) == 0) {
+            return memory_account_ref(account);
+        }
+    }
+}
+
+int64_t memory_owner_id(const struct memory_account *account)
+{
+    return account != NULL ? MAX(account->id, 0) : 0;
+}
+
+struct memory_account *memory_account_of_owner(const struct env *env, int64_t owner_id)
+{
+    bool exists = env->memory != NULL && owner_id > 0;
+    return exists ? memory_account_ref(account_with_id(env->memory, owner_id)) : NULL;
 }
 
 struct memory_account *memory_unowned(const struct env *env)
@@ -138,10 +169,10 @@ struct memory_account *memory_account_of(const struct env *env, const char *prin
         return NULL;
     }
     if (strcmp(principal, "User:ANONYMOUS") != 0) {
-        return account_named(env->memory, principal);
+        return account_named(env->memory, principal, false);
     }
     snprintf(name, sizeof name, "User:ANONYMOUS at %s", host);
-    return account_named(env->memory, name);
+    return account_named(env->memory, name, true);
 }
 
 struct memory_account *memory_account_ref(struct memory_account *account)
@@ -160,6 +191,7 @@ void memory_account_unref(struct memory_account *account)
     struct memory_budget *budget = account->budget;
     add_bytes(account, MEMORY_ACCOUNTS, -account->use_bytes[MEMORY_ACCOUNTS]);
     HASH_DEL(budget->accounts, account);
+    mem_free(account->name);
     mem_free(account);
     if (budget->accounts == NULL) {
         ASSERT(budget->env == NULL);
@@ -172,49 +204,117 @@ int64_t memory_account_bytes(const struct memory_account *account, enum memory_u
     return account != NULL ? account->use_bytes[use] : 0;
 }
 
-static bool fits_share(const struct memory_account *account, enum pool_id id, int64_t bytes)
+bool memory_limit_admits(const struct env *env, struct shared_limit limit,
+                         struct shared_limit_use use, int64_t amount)
 {
-    return is_unowned(account) ||
-           bytes <= account->budget->pools[id].share_bytes - account->pool_bytes[id];
+    bool is_admitted = shared_limit_admits(limit, use, amount);
+    if (!is_admitted && env != NULL && env->memory != NULL) {
+        env->memory->pools[limit.id].refusals++;
+    }
+    return is_admitted;
 }
 
-static bool fits_pool(const struct memory_account *account, enum pool_id id, int64_t bytes)
+int64_t memory_limit_refusals(const struct env *env, enum shared_limit_id id)
 {
-    const struct pool *pool = &account->budget->pools[id];
-    return bytes <= pool->limit_bytes - pool->reserve_bytes - pool->used_bytes ||
-           (!is_unowned(account) && bytes <= pool->allowance_bytes - account->pool_bytes[id] &&
-            bytes <= pool->reserve_bytes - pool->reserve_used_bytes);
+    return env->memory->pools[id].refusals;
 }
 
 bool memory_has_room(const struct memory_account *account, enum memory_use use, int64_t bytes)
 {
-    enum pool_id id = USES[use].pool;
-    return account == NULL || bytes <= 0 ||
-           (fits_share(account, id, bytes) && fits_pool(account, id, bytes));
+    if (account == NULL) {
+        return true;
+    }
+    const struct pool *pool = &account->budget->pools[USES[use].pool];
+    struct shared_limit limit = pool->limit;
+    if (is_unowned(account)) {
+        limit.share = limit.total;
+        limit.allowance = 0;
+    }
+    struct shared_limit_use used = {pool->used, account->used[limit.id],
+                                    limit.reserve - pool->reserve_used_bytes};
+    return memory_limit_admits(account->budget->env, limit, used, bytes);
+}
+
+void memory_count_slots(struct memory_account *account, enum shared_limit_id id, int64_t change)
+{
+    if (account != NULL) {
+        ASSERT(id > LIMIT_STATE && account->used[id] + change >= 0);
+        account->refs += account->used[id] == 0;
+        account->used[id] += change;
+        account->budget->pools[id].used += change;
+        memory_account_unref(account->used[id] == 0 ? account : NULL);
+    }
+}
+
+bool memory_has_slot(const struct memory_account *account, struct shared_limit limit, int64_t used)
+{
+    return account == NULL ||
+           memory_limit_admits(account->budget->env, limit,
+                               (struct shared_limit_use){used, account->used[limit.id], 0}, 1);
+}
+
+static void renew_allowances(struct memory_budget *budget, enum shared_limit_id id)
+{
+    if (budget->pools[id].used > 0) {
+        HASH_FOREACH(account, budget->accounts) {
+            memory_count_slots(account, id, -account->used[id]);
+        }
+    }
+}
+
+bool memory_spend_reserve(struct memory_account *account, struct shared_limit limit, int64_t period,
+                          int64_t amount)
+{
+    if (account == NULL) {
+        return true;
+    }
+    struct pool *pool = &account->budget->pools[limit.id];
+    if (pool->period != period) {
+        pool->period = period;
+        renew_allowances(account->budget, limit.id);
+    }
+    struct shared_limit_use use = {limit.total, account->used[limit.id],
+                                   limit.reserve - pool->used};
+    bool is_admitted = memory_limit_admits(account->budget->env, limit, use, amount);
+    memory_count_slots(account, limit.id, is_admitted ? amount : 0);
+    return is_admitted;
+}
+
+bool memory_admit_audit(struct memory_account *account, size_t request_bytes)
+{
+    if (audit_is_backlogged(false)) {
+        int64_t size = (int64_t)audit_backlog_max_bytes();
+        return memory_spend_reserve(account, shared_limit_of(LIMIT_AUDIT_BACKLOG, size), 0,
+                                    AUDIT_OVERHEAD_BYTES + (int64_t)request_bytes);
+    }
+    if (account != NULL) {
+        renew_allowances(account->budget, LIMIT_AUDIT_BACKLOG);
+    }
+    return true;
 }
 
 static void log_refusal(struct memory_account *account, enum memory_use use, int64_t bytes)
 {
     struct memory_budget *budget = account->budget;
-    enum pool_id id = USES[use].pool;
+    enum shared_limit_id id = USES[use].pool;
     const struct pool *pool = &budget->pools[id];
     int64_t now_ms = env_now_ms(budget->env);
     if (!logger_limit_is_first(&account->warnings[id], now_ms, WARNING_INTERVAL_MS)) {
         return;
     }
     (void)logger_limit_is_first(&budget->warnings, now_ms, WARNING_INTERVAL_MS);
-    bool is_share = !fits_share(account, id, bytes);
+    bool is_share = !is_unowned(account) && bytes > pool->limit.share - account->used[id];
     logger_line(env_logger(budget->env),
                 budget->warnings.count <= WARNINGS_PER_INTERVAL ? LOGGER_WARN : LOGGER_DEBUG,
                 "%.200s cannot have %lld more bytes of memory for %s: %s %lld of the %lld bytes "
                 "for %s. Check the client, or raise %s%s",
                 is_unowned(account) ? "the broker" : account->name, (long long)bytes,
                 USES[use].text, is_share ? "it uses" : "all clients together use",
-                (long long)(is_share ? account->pool_bytes[id] : pool->used_bytes),
-                (long long)(is_share ? pool->share_bytes : pool->limit_bytes - pool->reserve_bytes),
-                id == POOL_STATE ? "groups, transactions, producers and fetch sessions" : "that",
+                (long long)(is_share ? account->used[id] : pool->used),
+                (long long)(is_share ? pool->limit.share : pool->limit.total - pool->limit.reserve),
+                id == LIMIT_STATE ? "groups, transactions, producers and fetch sessions" : "that",
                 is_share ? "client.memory.max.bytes.per.principal" : "client.memory.max.bytes",
-                id <= POOL_BACKLOG ? " and queued.max.request.bytes" : "");
+                id <= LIMIT_BACKLOG ? " and queued.max.request.bytes" : "");
 }
 
 bool memory_admit(struct memory_account *account, enum memory_use use, int64_t bytes)
@@ -258,19 +358,18 @@ void memory_charge_set(struct memory_charge *charge, struct memory_account *acco
     memory_charge_add(charge, bytes - charge->bytes);
 }
 
-static void set_pool_limit(struct memory_budget *budget, enum pool_id id, int64_t bytes,
+static void set_pool_limit(struct memory_budget *budget, enum shared_limit_id id, int64_t bytes,
                            int64_t min_bytes)
 {
     struct pool *pool = &budget->pools[id];
     double fraction = (double)budget->limits.share_bytes / (double)budget->limits.budget_bytes;
-    if (id < POOL_BACKLOG && fraction > 0.5) {
-        fraction = 0.5; /* Other accounts need memory for large requests too. */
+    if (id < LIMIT_BACKLOG) { /* Other accounts need memory for large requests too. */
+        fraction = MIN(fraction, shared_limits[id].share_percent / 100.0);
     }
-    pool->limit_bytes = MAX(bytes, 2 * min_bytes);
-    pool->share_bytes = MAX((int64_t)((double)bytes * fraction), min_bytes);
-    pool->reserve_bytes = pool->limit_bytes / 8;
-    pool->allowance_bytes =
-        MAX(pool->reserve_bytes / 32, MIN(pool->reserve_bytes / 4, ALLOWANCE_MIN_BYTES));
+    pool->limit = shared_limit_of(id, MAX(bytes, 2 * min_bytes));
+    pool->limit.share = MAX((int64_t)((double)bytes * fraction), min_bytes);
+    pool->limit.allowance =
+        MAX(pool->limit.allowance, MIN(pool->limit.reserve / 4, ALLOWANCE_MIN_BYTES));
     pool->reserve_used_bytes = 0;
     for (struct memory_account *each = budget->accounts; each != NULL; each = each->hh.next) {
         pool->reserve_used_bytes += reserve_used_by(each, id);
@@ -283,19 +382,20 @@ static void set_limits(struct memory_budget *budget, struct memory_limits limits
     int64_t queued = limits.request_bytes > 0 ? limits.request_bytes : total;
     int64_t requests = limits.request_bytes = MIN(queued, total / 4);
     int64_t backlog = MIN(queued, total / 8);
-    limits.share_bytes = limits.share_bytes > 0 ? MIN(limits.share_bytes, total) : total / 4 * 3;
+    limits.share_bytes = limits.share_bytes > 0 ? MIN(limits.share_bytes, total)
+                                                : shared_limit_of(LIMIT_STATE, total).share;
     budget->limits = limits;
     /* The last sixteenth is for the requests that network threads read ahead. */
-    set_pool_limit(budget, POOL_PRODUCE, requests / 32 * 15, 0);
-    set_pool_limit(budget, POOL_OTHER, requests / 32 * 4, 0);
-    set_pool_limit(budget, POOL_LARGE, requests / 32 * 6, 0);
-    set_pool_limit(budget, POOL_NODE, requests / 32 * 2, 0);
-    set_pool_limit(budget, POOL_LOGIN, requests / 32, 0);
-    set_pool_limit(budget, POOL_OVERDRAFTS, requests / 32 * 2, 0);
-    set_pool_limit(budget, POOL_BACKLOG, backlog, BACKLOG_MIN_BYTES);
-    set_pool_limit(budget, POOL_CONNECTIONS, total / 8, CONNECTIONS_MIN_BYTES);
-    set_pool_limit(budget, POOL_STATE_GROWTH, total / 16, 0);
-    set_pool_limit(budget, POOL_STATE, total - requests - backlog - total / 8 - total / 16, 0);
+    set_pool_limit(budget, LIMIT_PRODUCE_REQUESTS, requests / 32 * 15, 0);
+    set_pool_limit(budget, LIMIT_OTHER_REQUESTS, requests / 32 * 4, 0);
+    set_pool_limit(budget, LIMIT_LARGE_REQUESTS, requests / 32 * 6, 0);
+    set_pool_limit(budget, LIMIT_NODE_REQUESTS, requests / 32 * 2, 0);
+    set_pool_limit(budget, LIMIT_LOGIN_REQUESTS, requests / 32, 0);
+    set_pool_limit(budget, LIMIT_OVERDRAFTS, requests / 32 * 2, 0);
+    set_pool_limit(budget, LIMIT_BACKLOG, backlog, BACKLOG_MIN_BYTES);
+    set_pool_limit(budget, LIMIT_CONNECTION_MEMORY, total / 8, CONNECTIONS_MIN_BYTES);
+    set_pool_limit(budget, LIMIT_STATE_GROWTH, total / 16, 0);
+    set_pool_limit(budget, LIMIT_STATE, total - requests - backlog - total / 8 - total / 16, 0);
 }
 
 void memory_budget_configure(struct env *env, struct memory_limits limits)
@@ -304,7 +404,7 @@ void memory_budget_configure(struct env *env, struct memory_limits limits)
     if (env->memory == NULL) {
         env->memory = mem_zalloc(sizeof *env->memory);
         env->memory->env = env;
-        env->memory->unowned = account_named(env->memory, "");
+        env->memory->unowned = memory_account_ref(account_with_id(env->memory, 0));
     }
     set_limits(env->memory, limits);
 }
@@ -313,6 +413,8 @@ void memory_budget_close(struct env *env)
 {
     struct memory_budget *budget = env->memory;
     if (budget != NULL) {
+        renew_allowances(budget, LIMIT_CONNECTION_RATE);
+        renew_allowances(budget, LIMIT_AUDIT_BACKLOG);
         env->memory = NULL;
         budget->env = NULL;
         memory_account_unref(budget->unowned);
@@ -326,16 +428,14 @@ struct memory_limits memory_budget_limits(const struct env *env)
 
 struct memory_usage memory_budget_usage(const struct env *env, enum memory_use use)
 {
-    enum pool_id id = USES[use].pool;
+    enum shared_limit_id id = USES[use].pool;
     const struct memory_budget *budget = env->memory;
     return (struct memory_usage){.name = USES[use].name,
-                                 .pool_name = id == POOL_STATE     ? "state"
-                                              : id == POOL_BACKLOG ? "backlog"
-                                                                   : USES[use].name,
+                                 .pool_name = shared_limits[id].name,
                                  .bytes = budget->use_bytes[use],
                                  .refusals = budget->refusals[use],
-                                 .limit_bytes = budget->pools[id].limit_bytes,
-                                 .share_bytes = budget->pools[id].share_bytes};
+                                 .limit_bytes = budget->pools[id].limit.total,
+                                 .share_bytes = budget->pools[id].limit.share};
 }
 
 int memory_budget_largest(const struct env *env, struct memory_user *users, int capacity)
@@ -345,7 +445,7 @@ int memory_budget_largest(const struct env *env, struct memory_user *users, int 
          each = each->hh.next) {
         struct memory_user user = {.name = each->name};
         for (int id = 0; id < POOL_COUNT; id++) {
-            user.bytes += each->pool_bytes[id];
+            user.bytes += each->used[id];
         }
         if (count < capacity) {
             users[count++] = (struct memory_user){.bytes = -1};

@@ -12,6 +12,7 @@
 #pragma once
 
 #include "broker/memory/account.h"
+#include "broker/memory/shared_limits.h"
 
 struct memory_limits {
     int64_t budget_bytes;  /* client.memory.max.bytes; positive */
@@ -24,7 +25,27 @@ void memory_budget_configure(struct env *env, struct memory_limits limits);
 /* Removes the budget from `env`. Charges and accounts may still be released afterwards. */
 void memory_budget_close(struct env *env);
 
+/* Like shared_limit_admits(), but counts a refusal if `env` has a budget. */
+bool memory_limit_admits(const struct env *env, struct shared_limit limit,
+                         struct shared_limit_use use, int64_t amount);
+
+/* An account also counts its use of limits that are not memory. It exists while it has any. As in
+ * account.h, a NULL account admits everything. */
+void memory_count_slots(struct memory_account *account, enum shared_limit_id id, int64_t change);
+/* Returns true if the account may take another slot while all clients together have `used`. */
+bool memory_has_slot(const struct memory_account *account, struct shared_limit limit, int64_t used);
+/* For a limit of which only the reserve is left: takes `amount` from the account's allowance, or
+ * returns false. All allowances are renewed when `period` differs from that of the last call. */
+bool memory_spend_reserve(struct memory_account *account, struct shared_limit limit, int64_t period,
+                          int64_t amount);
+/* Returns true if the account may begin an audited change (broker/env/audit.h). Its lines do not
+ * exist yet, so `request_bytes` stands for their size. */
+bool memory_admit_audit(struct memory_account *account, size_t request_bytes);
+
 /* The following functions require a budget. */
+
+/* Returns how often the limit has had no room for a principal. */
+int64_t memory_limit_refusals(const struct env *env, enum shared_limit_id id);
 
 /* Returns the limits in effect, with the defaults filled in. */
 struct memory_limits memory_budget_limits(const struct env *env);
@@ -41,8 +62,8 @@ struct memory_usage {
 struct memory_usage memory_budget_usage(const struct env *env, enum memory_use use);
 
 struct memory_user {
-    /* "User:alice" or "User:ANONYMOUS at 10.0.0.7", or "" for unowned data. It is valid until a
-     * charge is released. */
+    /* "User:alice" or "User:ANONYMOUS at 10.0.0.7", or "" for unowned data, or "owner ID" for
+     * loaded data whose principal has not connected. It is valid until an account changes. */
     const char *name;
     int64_t bytes;
 };

@@ -7,14 +7,19 @@ static size_t size_of(struct wire_str s)
     return s.size < 0 ? 0 : (size_t)s.size;
 }
 
+size_t image_group_config_cost(const char *group, const char *value)
+{
+    enum { OVERHEAD_BYTES = 256 };
+    return value != NULL ? OVERHEAD_BYTES + 2 * strlen(group) + strlen(value) : 0;
+}
+
 /* Returns what one config adds to image_group_config_bytes(), or 0 if it is not set. */
 static size_t group_config_bytes(const struct configs_node *node, struct wire_str key)
 {
-    enum { OVERHEAD_BYTES = 256 };
     bool found = false;
     int32_t at = configs_find(&node->pub, key.data, size_of(key), &found);
     return found && node->pub.type == IMAGE_RESOURCE_GROUP
-               ? OVERHEAD_BYTES + 2 * strlen(node->pub.name) + strlen(node->items[at].value)
+               ? image_group_config_cost(node->pub.name, node->items[at].value)
                : 0;
 }
 

@@ -11,12 +11,12 @@
  * archived without dead letters, as in Kafka, which is logged and counted.
  *
  * Source: Kafka 4.4.0's ShareGroupDLQStateManager. */
+#include "broker/memory/budget.h"
 #include "broker/rpc/batch.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/share/share_internal.h"
 
 enum {
-    SLOT_COUNT = 16,
     RANGES_MAX = 512,
     BATCH_MAX_BYTES = 1 << 20,
     DECOMPRESSED_MAX_BYTES = 64 << 20,
@@ -68,24 +68,36 @@ struct produce_entry {
     struct produce_request_partition partition;
 };
 
-static void grant_slots(struct shares *shares)
+static bool grant_slot(struct shares *shares, struct dead_letters *letters)
 {
-    while (shares->used_letter_slots < SLOT_COUNT && !list_empty(&shares->waiting_letters)) {
-        struct dead_letters *letters =
-            CONTAINER_OF(list_pop(&shares->waiting_letters), struct dead_letters, node);
-        letters->has_slot = true;
+    struct memory_account *account = letters->partition->charge.account;
+    letters->has_slot =
+        memory_has_slot(account, shared_limit_of(LIMIT_DEAD_LETTERS, 0), shares->used_letter_slots);
+    if (letters->has_slot) {
+        list_remove(&letters->node);
         shares->used_letter_slots++;
+        memory_count_slots(account, LIMIT_DEAD_LETTERS, 1);
         env_timer_after(shares->env, &letters->timer, 0);
     }
+    return letters->has_slot;
 }
 
 static void release_slot(struct dead_letters *letters)
 {
     struct shares *shares = letters->partition->group->shares;
-    shares->used_letter_slots -= letters->has_slot;
-    letters->has_slot = false;
     list_remove(&letters->node);
-    grant_slots(shares);
+    if (!letters->has_slot) {
+        return;
+    }
+    letters->has_slot = false;
+    shares->used_letter_slots--;
+    memory_count_slots(letters->partition->charge.account, LIMIT_DEAD_LETTERS, -1);
+    const struct memory_account *refused = NULL;
+    LIST_FOREACH_ENTRY(waiting, &shares->waiting_letters, struct dead_letters, node) {
+        if (waiting->partition->charge.account != refused && !grant_slot(shares, waiting)) {
+            refused = waiting->partition->charge.account;
+        }
+    }
 }
 
 void dead_letter_cancel(struct share_partition *p)
@@ -509,5 +521,5 @@ void dead_letter_start(struct share_partition *p)
     list_init(&letters->jobs);
     list_init(&letters->entries);
     list_push(&p->group->shares->waiting_letters, &letters->node);
-    grant_slots(p->group->shares);
+    (void)grant_slot(p->group->shares, letters);
 }

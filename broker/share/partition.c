@@ -294,6 +294,7 @@ static void write_state(struct share_partition *p, const struct in_flight_summar
 {
     struct share_state state = {.state_epoch = p->state_epoch,
                                 .start_offset = p->records.start_offset,
+                                .owner_id = memory_owner_id(p->charge.account),
                                 .delivery_complete_count = summary->complete_count};
     state.batches = p->written = in_flight_begin_write(&p->records, &state.batch_count);
     list_splice(&p->sent, &p->queued);

@@ -183,6 +183,7 @@ void share_session_close(struct share_session *session)
     abort_request(session, KAFKA_SHARE_SESSION_NOT_FOUND);
     remove_parts(session, true);
     list_remove(&session->connection_node);
+    memory_count_slots(session->charge.account, LIMIT_SHARE_SESSIONS, -1);
     memory_charge_release(&session->charge);
     HASH_DEL(group->sessions, session);
     mem_free(session);
@@ -190,16 +191,11 @@ void share_session_close(struct share_session *session)
     share_group_free_if_unused(group);
 }
 
-/* One connection can open any number of sessions. So that it cannot lock out other principals, a
- * further eighth of the limit serves those that hold less than an eighth of the sessions' memory.
- */
 static bool has_free_slot(struct shares *shares, const struct memory_account *account)
 {
     int32_t limit = settings_int(shares->config.settings->values, "group.share.max.share.sessions");
-    int64_t excess = shares->statistics.sessions - limit;
-    if (excess < 0 || (excess < limit / 8 && account != NULL &&
-                       memory_account_bytes(account, MEMORY_SHARE_SESSIONS) <
-                           memory_budget_usage(shares->env, MEMORY_SHARE_SESSIONS).bytes / 8)) {
+    if (memory_has_slot(account, shared_limit_of(LIMIT_SHARE_SESSIONS, limit),
+                        shares->statistics.sessions)) {
         return true;
     }
     if (logger_limit_is_first(&shares->session_warnings, env_now_ms(shares->env),
@@ -231,6 +227,7 @@ static struct share_session *session_new(struct shares *shares, struct share_gro
     list_init(&session->due);
     memory_charge_set(&session->charge, key->account, MEMORY_SHARE_SESSIONS, bytes);
     HASH_ADD_KEYPTR(hh, session->group->sessions, session->member_id, size, session);
+    memory_count_slots(key->account, LIMIT_SHARE_SESSIONS, 1);
     shares->statistics.sessions++;
     return session;
 }
@@ -260,6 +257,8 @@ int16_t share_session_attach(struct shares *shares, const struct share_session_k
         remove_parts(session, false);
         list_remove(&session->connection_node);
         list_push(key->connection, &session->connection_node);
+        memory_count_slots(session->charge.account, LIMIT_SHARE_SESSIONS, -1);
+        memory_count_slots(key->account, LIMIT_SHARE_SESSIONS, 1);
         memory_charge_set(&session->charge, key->account, MEMORY_SHARE_SESSIONS,
                           session->charge.bytes);
     }

@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "broker/memory/budget.h"
 #include "common/base/hash.h"
 #include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
@@ -100,10 +101,10 @@ void telemetry_free(struct telemetry *telemetry)
 static bool has_room(const struct telemetry *telemetry, const struct memory_account *account,
                      int64_t bytes)
 {
-    return bytes <= 0 || (telemetry->bytes + bytes <= TELEMETRY_MAX_BYTES &&
-                          memory_account_bytes(account, MEMORY_TELEMETRY) + bytes <=
-                              TELEMETRY_ACCOUNT_MAX_BYTES &&
-                          memory_has_room(account, MEMORY_TELEMETRY, bytes));
+    struct shared_limit_use use = {telemetry->bytes,
+                                   memory_account_bytes(account, MEMORY_TELEMETRY), 0};
+    return memory_limit_admits(telemetry->env, shared_limit_of(LIMIT_TELEMETRY, 0), use, bytes) &&
+           memory_has_room(account, MEMORY_TELEMETRY, bytes);
 }
 
 static const char *put_text(char **at, const char *text)
@@ -234,7 +235,7 @@ static bool store_points(struct telemetry *telemetry, struct instance *instance,
     instance->point_bytes += growth;
     telemetry->bytes += growth;
     memory_charge_add(&instance->charge, growth);
-    ASSERT(telemetry->bytes <= TELEMETRY_MAX_BYTES);
+    ASSERT(telemetry->bytes <= shared_limits[LIMIT_TELEMETRY].fixed_size);
     return fits;
 }
 

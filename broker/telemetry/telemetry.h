@@ -13,8 +13,6 @@
 #include "broker/telemetry/payload.h"
 #include "broker/telemetry/subscription.h"
 
-enum { TELEMETRY_MAX_BYTES = 32 << 20, TELEMETRY_ACCOUNT_MAX_BYTES = 8 << 20 };
-
 struct telemetry;
 
 /* The sender of a request. The strings are copied where they are kept. */

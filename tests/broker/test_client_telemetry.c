@@ -10,6 +10,8 @@
 
 enum { INTERVAL_MS = 1000 };
 
+enum { TELEMETRY_ACCOUNT_MAX_BYTES = 8 << 20 };
+
 static struct one_broker *server;
 static struct raw_conn *conn;
 static struct arena arena;

@@ -70,6 +70,7 @@ void group_store_state(struct classic_group *group, void (*done)(struct group_wr
                                   .extra = extra};
     struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
     batch.already_applied = true;
+    batch.account = group->base->membership_charge.owned.account;
     add_group_record(group, &batch);
     int16_t error = coordinator_append(&batch);
     if (error != KAFKA_NONE) {

@@ -107,6 +107,11 @@ struct group *group_get_or_create(struct group_shard *shard, struct wire_str id)
         coordinator_charge_init(&group->offsets.charge, &shard->base, MEMORY_OFFSETS);
         coordinator_charge_add(&group->charge, group_bytes((size_t)id.size));
         group_mark_created(group);
+    } else if (shard->base.state == SHARD_LOADING) {
+        coordinator_charge_adopt(&group->charge, &shard->base, shard->base.replay_account);
+        coordinator_charge_adopt(&group->membership_charge, &shard->base,
+                                 shard->base.replay_account);
+        coordinator_charge_adopt(&group->offsets.charge, &shard->base, shard->base.replay_account);
     }
     return group;
 }

@@ -55,6 +55,7 @@ static bool restore_batch(struct group *group, const struct topic_offsets *alias
                           const struct image_topic *topic)
 {
     struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
+    batch.account = group->offsets.charge.owned.account;
     int64_t end_offset = coordinator_end_offset(batch.shard);
     for (int32_t i = alias->count - 1; i >= 0 && !coordinator_batch_is_full(&batch); i--) {
         const struct committed_offset *offset = alias->partitions[i];

@@ -2,7 +2,8 @@
  *
  * A charge covers one part of the state, such as a group's offsets. Replay keeps its size up to
  * date and never fails. A new charge belongs to the account of the batch that is being replayed,
- * and loaded state has no owner. A handler calls coordinator_admit before it adds to the state. */
+ * or to the owner that a loaded record names. A handler calls coordinator_admit before it adds to
+ * the state. */
 #pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"

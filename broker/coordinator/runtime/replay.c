@@ -20,7 +20,7 @@ bool coordinator_record_value(struct coordinator_record *record, const struct wi
 }
 
 static bool replay_record(struct coordinator_shard *shard, const struct batch *batch,
-                          const struct record *from, struct arena *arena)
+                          struct record *from, struct arena *arena)
 {
     const struct coordinator_machine *machine = shard->coordinator->machine;
     if (batch->attributes & BATCH_CONTROL) {
@@ -41,7 +41,18 @@ static bool replay_record(struct coordinator_shard *shard, const struct batch *b
         .value = wire_in_of(from->value.data, from->value.size > 0 ? (size_t)from->value.size : 0),
         .arena = arena};
     record.type = wire_get_i16(&record.key);
-    return machine->replay(shard, &record);
+    struct record_header header;
+    if (shard->state != SHARD_LOADING || from->header_count == 0 ||
+        !record_next_header(from, &header) || !wire_str_is(header.key, OWNER_HEADER) ||
+        header.value.size != sizeof(int64_t)) {
+        return machine->replay(shard, &record);
+    }
+    int64_t owner_id = (int64_t)wire_load_be(header.value.data, sizeof owner_id);
+    shard->replay_account = memory_account_of_owner(shard->coordinator->env, owner_id);
+    bool is_valid = machine->replay(shard, &record);
+    memory_account_unref(shard->replay_account);
+    shard->replay_account = NULL;
+    return is_valid;
 }
 
 int64_t shard_replay_batch(struct coordinator_shard *shard, const uint8_t *data, size_t size,

@@ -4,6 +4,9 @@
 #include "broker/coordinator/runtime/coordinator.h"
 #include "common/wire/kafka_error.h"
 
+/* The record header that holds a memory_owner_id(), as an int64. Kafka's coordinators ignore it. */
+#define OWNER_HEADER "owner"
+
 void shard_load_start(struct coordinator_shard *shard);
 /* Frees the loader, and cancels the load if it has not finished. */
 void shard_load_free(struct coordinator_shard *shard);

@@ -49,9 +49,14 @@ void coordinator_batch_add(struct coordinator_batch *batch, int16_t type,
         batch->encoding_failed |= wire_encode(value_schema, value_version, value, out) != ERR_NONE;
         value_size = (int32_t)out->bytes.size - key_size;
     }
+    uint8_t id[sizeof(int64_t)];
+    int64_t owner_id = value != NULL ? memory_owner_id(batch->account) : 0;
+    wire_store_be(id, (uint64_t)owner_id, sizeof id);
+    struct record_header owner = {wire_str(OWNER_HEADER), {id, sizeof id}};
     batch_builder_add(&batch->builder, env_wall_ms(batch->shard->coordinator->env),
                       (struct wire_bytes){out->bytes.data, key_size},
-                      (struct wire_bytes){out->bytes.data + key_size, value_size}, NULL, 0);
+                      (struct wire_bytes){out->bytes.data + key_size, value_size}, &owner,
+                      owner_id != 0);
 }
 
 bool coordinator_batch_is_full(const struct coordinator_batch *batch)

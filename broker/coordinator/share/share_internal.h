@@ -63,8 +63,9 @@ static inline struct share_shard *share_shard_of(struct coordinator_shard *base)
 
 /* stored_state.c */
 struct stored_state *stored_state_find(struct share_shard *shard, struct wire_str key);
-/* Returns the memory of a state with a key of `key_size` bytes. */
-int64_t stored_state_bytes(size_t key_size, int32_t batch_count);
+/* Returns the charge for a state. It covers only the batches, because the group coordinator has
+ * admitted and counted the rest (share_partitions_bytes). */
+int64_t stored_state_bytes(int32_t batch_count);
 bool stored_state_replay(struct coordinator_shard *base, struct coordinator_record *record);
 void stored_state_free(struct stored_state *state);
 /* Adds a snapshot that replaces `old`, which is NULL for a new state. A snapshot of old->value

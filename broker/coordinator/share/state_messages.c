@@ -33,6 +33,7 @@ static const struct {
     NUMBER("start_offset", start_offset),
     NUMBER("delivery_complete_count", delivery_complete_count),
     NUMBER("is_reset", is_reset),
+    NUMBER("owner_id", owner_id),
     NUMBER("error_code", error),
 };
 

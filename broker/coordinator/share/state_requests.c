@@ -12,7 +12,7 @@
 
 enum {
     ENCODED_BATCH_BYTES = 20,
-    SNAPSHOT_OVERHEAD_BYTES = 160, /* An upper bound for the record and its batch header. */
+    SNAPSHOT_OVERHEAD_BYTES = 176, /* An upper bound for the record and its batch header. */
     /* A request can name a large state many times. */
     RESPONSE_MAX_BYTES = 32 << 20,
 };
@@ -101,7 +101,6 @@ static int16_t check(struct operation *op)
 
 static int16_t append(struct operation *op, struct coordinator_batch *batch)
 {
-    batch->account = op->call->account;
     op->shard->has_new_records = true;
     int16_t error = share_shard_append(batch);
     return error == KAFKA_MESSAGE_TOO_LARGE ? KAFKA_UNKNOWN_SERVER_ERROR : error;
@@ -110,18 +109,12 @@ static int16_t append(struct operation *op, struct coordinator_batch *batch)
 static int16_t initialize_state(struct operation *op)
 {
     struct share_state value = op->requested;
-    struct memory_account *account = op->call->account;
     /* A delayed copy of the first initialization, which is at offset -1 or 0, must not erase the
      * acknowledgements since then. Kafka does not mark a reset, but its members have left before
      * one, which raises the epoch. */
     if (op->stored != NULL && op->stored->has_progress && !value.is_reset &&
         value.state_epoch == op->stored->value.state_epoch && value.start_offset <= 0) {
         return KAFKA_NONE;
-    }
-    if (op->stored == NULL &&
-        !memory_admit(account != NULL ? account : memory_unowned(op->shard->base.coordinator->env),
-                      MEMORY_SHARE_STATE, stored_state_bytes((size_t)op->key.size, 0))) {
-        return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     }
     value.leader_epoch = 0;
     value.delivery_complete_count = value.start_offset == -1 ? -1 : 0;
@@ -136,16 +129,18 @@ static int16_t admit_batches(struct operation *op, int32_t batch_count)
 {
     struct coordinator_shard *base = &op->shard->base;
     size_t key_size = (size_t)op->key.size;
-    int64_t growth = stored_state_bytes(key_size, batch_count) -
-                     stored_state_bytes(key_size, op->stored->batches.count);
+    int64_t growth =
+        stored_state_bytes(batch_count) - stored_state_bytes(op->stored->batches.count);
     if (growth > 0 &&
         SNAPSHOT_OVERHEAD_BYTES + key_size + (size_t)batch_count * ENCODED_BATCH_BYTES >
             coordinator_max_batch_bytes(base)) {
         return KAFKA_UNKNOWN_SERVER_ERROR;
     }
-    return coordinator_admit(&op->stored->charge, base, op->call->account, growth, ADMIT_GROWTH)
-               ? KAFKA_NONE
-               : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    struct memory_account *owner =
+        memory_account_of_owner(base->coordinator->env, op->requested.owner_id);
+    bool is_admitted = coordinator_admit(&op->stored->charge, base, owner, growth, ADMIT_GROWTH);
+    memory_account_unref(owner);
+    return is_admitted ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
 }
 
 /* Stores the new numbers in `value`, and adds its batches: as an update, or as a snapshot if enough

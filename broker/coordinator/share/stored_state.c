@@ -13,11 +13,10 @@ struct stored_state *stored_state_find(struct share_shard *shard, struct wire_st
     return HASH_GET(shard->states, key.data, key.size);
 }
 
-int64_t stored_state_bytes(size_t key_size, int32_t batch_count)
+int64_t stored_state_bytes(int32_t batch_count)
 {
     size_t batch_bytes = (size_t)batch_count * sizeof(struct share_state_batch);
-    return coordinator_item_bytes(sizeof(struct stored_state) + key_size) +
-           (batch_count > 0 ? memory_block_bytes(batch_bytes) : 0);
+    return batch_count > 0 ? memory_block_bytes(batch_bytes) : 0;
 }
 
 static struct stored_state *add_state(struct share_shard *shard, struct wire_str key,
@@ -61,7 +60,7 @@ static void set_value(struct stored_state *state, const struct share_state *valu
     state->value.batches = merged.items;
     state->value.batch_count = merged.count;
     state->fencing_leader_epoch = MAX(state->fencing_leader_epoch, value->leader_epoch);
-    coordinator_charge_resize(&state->charge, stored_state_bytes(state->hh.keylen, merged.count));
+    coordinator_charge_resize(&state->charge, stored_state_bytes(merged.count));
 }
 
 static void apply_snapshot(struct stored_state *state, struct share_snapshot_value *snapshot,
@@ -117,6 +116,7 @@ bool stored_state_replay(struct coordinator_shard *base, struct coordinator_reco
         return false;
     }
     state = state != NULL ? state : add_state(shard, key, &id, record->log_offset);
+    coordinator_charge_adopt(&state->charge, base, base->replay_account);
     if (is_snapshot) {
         apply_snapshot(state, &snapshot, record->log_offset);
     } else {
@@ -148,6 +148,7 @@ void stored_state_add_snapshot(struct coordinator_batch *batch, struct wire_str 
         .snapshot_epoch = old != NULL ? (int32_t)((uint32_t)old->snapshot_epoch + 1) : 0,
         .create_timestamp = old != NULL && value == &old->value ? old->create_timestamp_ms : now_ms,
         .write_timestamp = now_ms};
+    batch->account = old != NULL ? old->charge.owned.account : NULL;
     add_record(batch, RECORD_SHARE_SNAPSHOT, group_id, value, &wire_share_snapshot_value,
                &snapshot);
 }
@@ -156,6 +157,7 @@ void stored_state_add_update(struct coordinator_batch *batch, const struct store
                              const struct share_state *change)
 {
     struct share_update_value update = {.snapshot_epoch = state->snapshot_epoch};
+    batch->account = state->charge.owned.account;
     add_record(batch, RECORD_SHARE_UPDATE, stored_state_group_id(state), change,
                &wire_share_update_value, &update);
 }

@@ -8,6 +8,7 @@
  * CONCURRENT_TRANSACTIONS. A producer that names an outdated ID or epoch is fenced. */
 #include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
+#include "broker/memory/budget.h"
 
 /* Not a Kafka error code: the request must wait for producer IDs. */
 enum { NEEDS_PRODUCER_ID = INT16_MIN };
@@ -69,7 +70,7 @@ static int16_t init_transactional(struct txn_shard *shard, struct transaction *t
         return KAFKA_THROTTLING_QUOTA_EXCEEDED; /* Producers retry until their own timeout. */
     }
     bool was_ongoing = txn != NULL && txn->state.transaction_status == TXN_ONGOING;
-    if (was_ongoing && audit_is_backlogged(false)) {
+    if (was_ongoing && !memory_admit_audit(call->account, (size_t)id.size)) {
         return KAFKA_CONCURRENT_TRANSACTIONS; /* The transaction's timeout still aborts it. */
     }
     int64_t start_offset = coordinator_end_offset(&shard->base);
@@ -93,7 +94,9 @@ static int16_t init_transactional(struct txn_shard *shard, struct transaction *t
                                           .transaction_timeout_ms = request->transaction_timeout_ms,
                                           .transaction_status = TXN_EMPTY,
                                           .transaction_start_timestamp_ms = -1};
+    shard->initializer = call->account;
     error = txn_write(shard, id, state, (struct txn_partitions){0});
+    shard->initializer = NULL;
     struct transaction *stored = error == KAFKA_NONE ? txn_find(shard, id) : NULL;
     if (stored != NULL) {
         coordinator_charge_adopt(&stored->charge, &shard->base, call->account);

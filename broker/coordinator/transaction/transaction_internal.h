@@ -63,7 +63,8 @@ struct txn_sweep {
 struct txn_shard {
     struct coordinator_shard base;
     struct transactions *service;
-    struct transaction *txns; /* Keyed by transactional ID. */
+    struct transaction *txns;           /* Keyed by transactional ID. */
+    struct memory_account *initializer; /* Set while InitProducerId writes its record. */
     struct coordinator_timer timeout_check;
     struct coordinator_timer expiry_check;
     struct txn_sweep load_sweep;

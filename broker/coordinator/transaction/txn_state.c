@@ -183,6 +183,7 @@ bool txn_record_replay(struct coordinator_shard *base, struct coordinator_record
         txn->deadline_ms = deadline_of(shard->service->env, &value);
     }
     if (base->state == SHARD_LOADING) {
+        coordinator_charge_adopt(&txn->charge, base, base->replay_account);
         /* The previous epoch is not stored, but the end of a version 2 transaction implies it. */
         bool bumped = value.transaction_status > TXN_ONGOING &&
                       value.client_transaction_version >= TXN_VERSION_2;
@@ -258,6 +259,7 @@ int16_t txn_store(struct txn_shard *shard, struct wire_str id, struct transactio
     }
     struct transaction_log_key key = {id};
     struct coordinator_batch batch = coordinator_batch_of(&shard->base);
+    batch.account = txn != NULL ? txn->charge.owned.account : shard->initializer;
     coordinator_batch_add(&batch, RECORD_TRANSACTION, &wire_transaction_log_key, &key,
                           &wire_transaction_log_value, value_version(shard, &state), &state);
     arena_free(&arena);

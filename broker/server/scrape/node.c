@@ -134,6 +134,11 @@ static void add_client_memory(const struct env *env, struct samples *out)
         samples_add(out, METRIC_MEMORY_USED, labels, usage.bytes);
         samples_add(out, METRIC_MEMORY_REFUSALS, labels, usage.refusals);
     }
+    for (enum shared_limit_id id = 0; id < SHARED_LIMIT_COUNT; id++) {
+        samples_add(out, METRIC_LIMIT_REACHED,
+                    samples_label(out, NULL, "limit", shared_limits[id].name),
+                    memory_limit_refusals(env, id));
+    }
     struct memory_user users[LARGEST_USERS];
     int count = memory_budget_largest(env, users, LARGEST_USERS);
     for (int i = 0; i < count; i++) {

@@ -28,7 +28,7 @@ struct current_assignment share_read_current(struct modern_group *group, const v
 
 int64_t share_partitions_bytes(struct wire_str group_id, size_t count)
 {
-    /* The share coordinator cannot charge the client, because a broker sends it the request. */
+    /* This stands for the share coordinator's state, which is counted only here. */
     enum { STATE_BYTES = 250 };
     return (int64_t)count *
            (2 * (int64_t)sizeof(struct partition_entry) + STATE_BYTES + group_id.size);
