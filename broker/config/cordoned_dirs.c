@@ -20,18 +20,34 @@ static int compare_paths(const void *left, const void *right)
                                 : memcmp(a, b, a_length);
 }
 
-static bool has_path(struct setting_list list, const char *path)
+static bool has_path(const char *const *sorted, size_t count, const char *path)
 {
-    return ARRAY_ANY(item, list.items, list.count, compare_paths(item, &path) == 0);
+    return count > 0 && bsearch(&path, sorted, count, sizeof *sorted, compare_paths) != NULL;
+}
+
+void cordoned_dirs_refresh(struct broker_settings *bs)
+{
+    struct setting_list list = settings_list(bs->values, "cordoned.log.dirs");
+    bs->cordoned_count = 0;
+    if (list.count == 0 || bs->log_dirs.count == 0) {
+        return;
+    }
+    const char **sorted = mem_dup(list.items, list.count * sizeof *sorted);
+    qsort(sorted, list.count, sizeof *sorted, compare_paths);
+    for (size_t i = 0; i < bs->log_dirs.count; i++) {
+        if (has_path(sorted, list.count, "*") ||
+            has_path(sorted, list.count, bs->log_dirs.items[i]) ||
+            has_path(sorted, list.count, bs->log_dir_spellings.items[bs->log_dirs.count + i])) {
+            bs->cordoned_dirs[bs->cordoned_count++] = bs->log_dirs.items[i];
+        }
+    }
+    qsort(bs->cordoned_dirs, bs->cordoned_count, sizeof *sorted, compare_paths);
+    mem_free((void *)sorted);
 }
 
 bool cordoned_dirs_contain(const struct broker_settings *bs, const char *path)
 {
-    struct setting_list cordoned = settings_list(bs->values, "cordoned.log.dirs");
-    size_t count = cordoned.count > 0 ? bs->log_dirs.count : 0;
-    int at = FIND_INDEX(i, (int)count, compare_paths(&bs->log_dirs.items[i], &path) == 0);
-    return has_path(cordoned, "*") || has_path(cordoned, path) ||
-           (at >= 0 && has_path(cordoned, bs->log_dir_spellings.items[count + (size_t)at]));
+    return has_path(bs->cordoned_dirs, bs->cordoned_count, path);
 }
 
 enum err cordoned_dirs_check(struct setting_list cordoned, struct setting_list log_dirs,
@@ -42,9 +58,7 @@ enum err cordoned_dirs_check(struct setting_list cordoned, struct setting_list l
     enum err error = ERR_NONE;
     for (size_t i = 0; i < cordoned.count && error == ERR_NONE; i++) {
         const char *path = cordoned.items[i];
-        if (strcmp(path, "*") == 0
-                ? cordoned.count > 1
-                : bsearch(&path, sorted, log_dirs.count, sizeof *sorted, compare_paths) == NULL) {
+        if (strcmp(path, "*") == 0 ? cordoned.count > 1 : !has_path(sorted, log_dirs.count, path)) {
             err_set(
                 text,
                 "cannot cordon '%.200s': list entries of log.dirs, or give * alone for all of them",

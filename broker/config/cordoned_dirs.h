@@ -3,6 +3,8 @@
 
 #include "broker/config/broker_config.h"
 
+/* Matches the list against the log directories, for broker_settings_refresh(). */
+void cordoned_dirs_refresh(struct broker_settings *bs);
 /* Returns true if the effective value is "*" or lists the log directory `path`, in its absolute or
  * its configured form. Trailing slashes are ignored. */
 bool cordoned_dirs_contain(const struct broker_settings *bs, const char *path);

@@ -492,10 +492,11 @@ static enum err check_dirs(struct broker_settings *bs, struct err_text *text)
     const char **paths = arena_array(&bs->paths, 2 * given.count, sizeof *paths);
     for (size_t i = 0; i < given.count; i++) {
         paths[i] = absolute_path(bs, given.items[i]);
-        paths[given.count + i] = given.items[i];
+        paths[given.count + i] = arena_strdup(&bs->paths, given.items[i]);
     }
     bs->log_dirs = (struct setting_list){paths, given.count};
     bs->log_dir_spellings = (struct setting_list){paths, 2 * given.count};
+    bs->cordoned_dirs = arena_array(&bs->paths, given.count, sizeof *paths);
     if (bs->log_dirs.count == 0) {
         err_set(text, "no data directory is given");
         return at(bs, key, text);

@@ -2,6 +2,7 @@
  * corresponding broker setting, which takes precedence over the built-in default. */
 #include "broker/config/config_internal.h"
 #include "broker/config/memory_plan.h"
+#include "broker/config/cordoned_dirs.h"
 
 enum { MS_PER_MINUTE = 60 * 1000, MS_PER_HOUR = 60 * MS_PER_MINUTE };
 
@@ -89,6 +90,7 @@ static char *synonym_text(const struct broker_settings *bs, const struct topic_s
 void broker_settings_refresh(struct broker_settings *bs)
 {
     memory_plan_refresh(bs);
+    cordoned_dirs_refresh(bs);
     topic_defaults_free(bs);
     size_t count = settings_table_count(bs->topic_table);
     bs->topic_defaults = mem_array(count, sizeof *bs->topic_defaults);
