@@ -2,6 +2,9 @@
  * topology are authorized before the coordinator sees it, and the group's missing internal topics
  * are created afterwards, as the member. Source: Kafka's KafkaApis.handleStreamsGroupHeartbeat. */
 #include "broker/api/handlers.h"
+#include "broker/api/request_metrics.h"
+#include "broker/api/throttling.h"
+#include "broker/coordinator/group/streams/endpoints.h"
 #include "broker/coordinator/group/streams/internal_topics.h"
 #include "broker/rpc/topic_creator.h"
 
@@ -145,6 +148,32 @@ static void create_internal_topics(struct request *request, int64_t retry_ms,
     append_problems(detail, arena, "Creation failed:", failed);
 }
 
+static void respond_with_endpoints(struct request *request,
+                                   struct streams_group_heartbeat_response *response)
+{
+    const struct streams_group_heartbeat_request *body = request->body;
+    int32_t *epoch = &response->endpoint_information_epoch;
+    const struct slice *tail =
+        *epoch == ENDPOINT_EPOCH_PENDING && !request->has_too_many_denials
+            ? groups_encoded_endpoints(request->api->groups, body->group_id, epoch)
+            : NULL;
+    if (tail == NULL) {
+        request_respond(request, response);
+        return;
+    }
+    struct wire_out out;
+    struct api_range range = {.bytes = buf_ref(tail->owner),
+                              .at = tail->data - tail->owner->data,
+                              .size = (uint32_t)tail->size};
+    request_metrics_errors(request, response);
+    const char *invalid = request_encode_frame(request, throttling_finish(request, response), &out);
+    out.bytes.size -= ENDPOINTS_NULL_TAIL_BYTES;
+    out.spliced_bytes = (int64_t)tail->size;
+    *MEM_PUSH(out.splices, out.splice_count, out.splice_capacity) =
+        (struct wire_splice){out.bytes.size, &range, (int32_t)range.size};
+    request_send_encoded(request, &out, invalid);
+}
+
 static void on_done(struct coordinator_call *call)
 {
     struct streams_group_heartbeat_response *response = call->response;
@@ -155,7 +184,7 @@ static void on_done(struct coordinator_call *call)
                                    &response->status.items[i].status_detail);
         }
     }
-    request_respond(call->ctx, response);
+    respond_with_endpoints(call->ctx, response);
 }
 
 void api_streams_group_heartbeat(struct request *request)

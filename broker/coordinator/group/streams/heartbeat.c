@@ -396,7 +396,7 @@ static void fill_response(struct heartbeat *h, bool tasks_changed)
     response->endpoint_information_epoch = h->group->endpoint_epoch;
     if (h->request->endpoint_information_epoch != h->group->endpoint_epoch ||
         (is_joining && h->request->user_endpoint != NULL)) {
-        streams_endpoints_describe(h->group, h->arena, response);
+        streams_endpoints_describe(h->group, h->base.call);
     }
     add_statuses(h);
 }

@@ -204,6 +204,7 @@ static void apply_topology(struct modern_group *modern, struct wire_str name, vo
     modern->stored_bytes -= group->topology != NULL ? topology_bytes(group->topology) : 0;
     topology_free(group->topology);
     streams_description_free(group);
+    streams_endpoints_free(group);
     group->topology = value != NULL ? topology_new(value) : NULL;
     modern->stored_bytes += group->topology != NULL ? topology_bytes(group->topology) : 0;
 }

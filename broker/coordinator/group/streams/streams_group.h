@@ -38,6 +38,14 @@ struct assignment_inputs {
     char *rack_tags;                  /* Separated by commas, or NULL if there are none. */
 };
 
+/* A large group's list of endpoints in the current endpoint epoch. */
+struct encoded_endpoints {
+    struct client_job *job; /* NULL unless a worker is encoding the list. */
+    struct slice tail;      /* See groups_encoded_endpoints(). Zeroed until the list is ready. */
+    int64_t needed_bytes;   /* The list's memory, even if that was refused. 0 until it is known. */
+    struct memory_charge charge;
+};
+
 struct streams_group {
     struct modern_group modern;
     struct topology *topology;       /* NULL only until its record is replayed. */
@@ -52,6 +60,7 @@ struct streams_group {
     int32_t endpoint_epoch;                 /* Changes with the user endpoints and their tasks. */
     uint8_t *description;                   /* An encoded update request, or NULL. */
     size_t description_size;
+    struct encoded_endpoints endpoints;
     int32_t description_requests; /* How often a member has been asked for it. */
     int64_t next_description_request_ms;
 };
@@ -114,11 +123,12 @@ int64_t task_offsets_find(const struct task_offsets *offsets, struct partition_i
 
 /* endpoints.c */
 
+/* Raises the endpoint epoch, and frees the encoded list. */
 void streams_endpoints_changed(struct streams_group *group);
-/* Lists the partitions whose state each member with a user endpoint can serve to interactive
- * queries. The response is allocated from `arena`. */
-void streams_endpoints_describe(const struct streams_group *group, struct arena *arena,
-                                struct streams_group_heartbeat_response *response);
+void streams_endpoints_free(struct streams_group *group);
+/* Lists in a heartbeat's response the partitions whose state each member with a user endpoint can
+ * serve to interactive queries. For a large list, it sets ENDPOINT_EPOCH_PENDING instead. */
+void streams_endpoints_describe(struct streams_group *group, struct coordinator_call *call);
 
 /* topology_description.c */
 

@@ -273,7 +273,7 @@ struct topology *topology_new(const struct streams_group_topology_value *record)
 
 void topology_free(struct topology *topology)
 {
-    if (topology != NULL) {
+    if (topology != NULL && topology->extra_refs-- == 0) {
         arena_free(&topology->arena);
         mem_free(topology->status_detail);
         mem_free(topology);

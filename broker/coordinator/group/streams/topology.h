@@ -51,6 +51,7 @@ struct subtopology {
 };
 
 struct topology {
+    int32_t extra_refs; /* Each one makes a call of topology_free() keep the topology. */
     struct arena arena;
     struct wire_bytes encoded;
     struct streams_group_topology_value record;
