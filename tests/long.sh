@@ -16,6 +16,7 @@
 #   restarts     repeated failover of leaders, controllers and group coordinators
 #   maintenance  the console's rolling restart under traffic, its what-if against killed nodes, and its latency;
 #                the rebuild and the drain of a broker in a cluster with 1,000 partitions
+#   tenants      one tenant exhausts each shared limit of three nodes, across restarts, and another is still served
 #   upgrade      a rolling upgrade of a secured cluster from an older commit, under transactions and groups
 #   interop      all tests with other clients and Apache Kafka, including migrations
 #   kafka-tests  Apache Kafka's own clients and Streams integration tests
@@ -266,7 +267,7 @@ service() {
 }
 
 packages_need $PACKAGES_BUILD $PACKAGES_TEST $PACKAGES_TEST_ALL && packages_unpack_kerberos || exit 2
-[ $# -gt 0 ] || set -- fuzz sim exhaustive clang power power-cuts damage disaster namespaces kills restarts maintenance upgrade interop kafka-tests full memory overload image debian arm64 soak
+[ $# -gt 0 ] || set -- fuzz sim exhaustive clang power power-cuts damage disaster namespaces kills restarts maintenance tenants upgrade interop kafka-tests full memory overload image debian arm64 soak
 for suite in "$@"; do
     case $suite in
     fuzz) run_fuzzers ;;
@@ -282,6 +283,7 @@ for suite in "$@"; do
     kills) run_kills ;;
     restarts) run_restarts ;;
     maintenance) run_maintenance ;;
+    tenants) build release && integration test_tenants ALL_VARIANTS=1 ;;
     upgrade) run_upgrade ;;
     interop) run_interop ;;
     kafka-tests) run_kafka_tests ;;
@@ -291,7 +293,7 @@ for suite in "$@"; do
     image | arm64) service "$suite" ;;
     debian) for release in bookworm trixie; do service fresh_debian "$release"; done ;;
     *)
-        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, clang, power, power-cuts, damage, disaster, namespaces, kills, restarts, maintenance, upgrade, interop, kafka-tests, full, memory, overload, image, debian, arm64, soak" >&2
+        echo "tests/long.sh: unknown suite '$suite'; expected one of fuzz, sim, exhaustive, clang, power, power-cuts, damage, disaster, namespaces, kills, restarts, maintenance, tenants, upgrade, interop, kafka-tests, full, memory, overload, image, debian, arm64, soak" >&2
         exit 2
         ;;
     esac

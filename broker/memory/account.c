@@ -229,6 +229,9 @@ bool memory_has_room(const struct memory_account *account, enum memory_use use, 
     if (is_unowned(account)) {
         limit.share = limit.total;
         limit.allowance = 0;
+    } else if (use == MEMORY_STATE_GROWTH &&
+               account->used[LIMIT_STATE] > account->budget->limits.budget_bytes) {
+        limit.share = 0; /* Growth loads as state, so each restart would otherwise admit more. */
     }
     struct shared_limit_use used = {pool->used, account->used[limit.id],
                                     limit.reserve - pool->reserve_used_bytes};

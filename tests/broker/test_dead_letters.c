@@ -1,5 +1,6 @@
 /* Dead-letter topics (KIP-1191). The records, and the responses for a misconfigured topic, are
  * those observed on Apache Kafka 4.4.0. */
+#include "broker/memory/budget.h"
 #include "tests/broker/share_consumer_fixture.h"
 
 #define TOPIC "dlq.t"
@@ -162,6 +163,11 @@ static bool measure_backlog(void *ctx)
     return false;
 }
 
+static bool is_limit_reached(void *env)
+{
+    return memory_limit_refusals(env, LIMIT_DEAD_LETTERS) > 0;
+}
+
 /* Each batch in progress takes megabytes that are charged to no client. */
 static void test_partitions_wait_for_their_turn(void **state)
 {
@@ -180,16 +186,26 @@ static void test_partitions_wait_for_their_turn(void **state)
         initialize_state(f, &topics[i].topic_id, 1, -1);
         produce_batch(f, name, 1, 10);
     }
+    /* The last partition is charged to another principal, which therefore does not wait. */
+    struct share_consumer *b = consumer_new(f, "b");
+    disconnect(b);
+    b->conn = raw_conn_new_as(brokers_get(f->cluster, 1), 9092, "bob");
+    b->request.topics.items = &topics[COUNT - 1];
+    b->request.topics.count = 1;
+    EXPECT(fetch(b), "0-0x1");
     a->request.topics.items = topics;
-    a->request.topics.count = COUNT;
+    a->request.topics.count = COUNT - 1;
     while (fetch(a)[0] != '\0') {
     }
     partition.acknowledgement_batches.count = 1;
     send_fetch(a, "");
+    sim_run_until(f->cluster->sim, is_limit_reached, sim_node_env(brokers_get(f->cluster, 1)->node),
+                  2000, 0);
+    send_fetch(b, "");
     struct backlog backlog = {brokers_replica(f->cluster, 1, TOPIC), 0};
     sim_run_until(f->cluster->sim, measure_backlog, &backlog, 2000, 0);
     assert_int_equal(leader_statistics(f)->dead_letters_written, COUNT);
-    assert_in_range(backlog.largest, 1, 16);
+    assert_int_equal(backlog.largest, 16 + 1);
     share_fixture_free(f);
 }
 

@@ -122,12 +122,27 @@ static void run_case(struct populated_broker *b, struct recipe recipe)
     arena_free(&arena);
 }
 
+/* Gives cordoned.log.dirs as many entries as the broker has objects. None of them matches. */
+static void cordon_other_dirs(struct populated_broker *b)
+{
+    struct broker_settings *settings = b->node->settings;
+    const char *list = "/other";
+    for (int32_t i = 1; i < b->size; i++) {
+        list = arena_printf(&b->arena, "%s,/other%d", list, i);
+    }
+    enum err error =
+        settings_override(settings->values, "cordoned.log.dirs", SETTING_LAYER_BROKER, list, NULL);
+    ASSERT(error == ERR_NONE);
+    broker_settings_refresh(settings);
+}
+
 /* Reads pairs of a case and a size from stdin, and prints the process id of each measurement. */
 static int run_worker(void)
 {
     struct populated_broker *brokers[SIZES];
     for (int i = 0; i < SIZES; i++) {
         brokers[i] = populated_broker_new(sizes[i]);
+        cordon_other_dirs(brokers[i]);
         /* Formatting messages would take half of the test's time. */
         env_set_log_level(sim_node_env(brokers[i]->node->node), LOGGER_ERROR);
     }

@@ -375,8 +375,16 @@ static void state_is_bounded(void **state)
                             (struct memory_limits){.budget_bytes = 20000, .share_bytes = 20000});
     f->call.timeout_ms = 1000;
     f->group_id = "other";
-    assert_int_equal(CALL(f, INITIALIZE, .start_offset = 0), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    /* The group coordinator has admitted the state. Its batches are charged to the consumer. */
+    assert_int_equal(CALL(f, INITIALIZE, .start_offset = 0), KAFKA_NONE);
+    assert_int_equal(CALL(f, WRITE, .batches = batches, .batch_count = 100, .owner_id = 7),
+                     KAFKA_COORDINATOR_NOT_AVAILABLE);
     assert_int_equal(persister_timeout_count(broker_of(f, 1)->persister), 1);
+    assert_int_equal(CALL(f, WRITE, .batches = batches, .batch_count = 1, .owner_id = 7),
+                     KAFKA_NONE);
+    struct memory_account *owner = memory_account_of_owner(broker_of(f, 1)->env, 7);
+    assert_true(memory_account_bytes(owner, MEMORY_STATE_GROWTH) > 0);
+    memory_account_unref(owner);
     f->group_id = "g";
     assert_int_equal(CALL(f, WRITE, .start_offset = 2 * BATCHES), KAFKA_NONE);
     assert_stored(f, 2 * BATCHES, "");

@@ -632,6 +632,36 @@ static void test_endpoints(void **state)
     group_fixture_free(f);
 }
 
+static void test_large_list_of_endpoints(void **state)
+{
+    (void)state;
+    enum { MEMBERS = 6, HOST_BYTES = 30000 };
+    struct group_fixture *f = start(NULL);
+    struct streams_group_heartbeat_request_endpoint endpoint = {
+        wire_str(arena_printf(&f->arena, "%*s", HOST_BYTES, "h")), 80};
+    int32_t epoch = send_request(f, join_of(f, "b"))->member_epoch;
+    for (int i = 1; i <= MEMBERS; i++) {
+        request_t *join = join_of(f, arena_printf(&f->arena, "%d", i));
+        join->user_endpoint = &endpoint;
+        assert_int_equal(send_request(f, join)->error_code, KAFKA_NONE);
+    }
+    beat(f, "b", epoch, NO_LIST);
+    beat(f, "1", -1, NO_LIST);
+    beat_at_endpoint_epoch(f, epoch, MEMBERS + 1); /* The next one has no commit to wait for. */
+    const response_t *out = beat_at_endpoint_epoch(f, epoch, 0);
+    assert_int_equal(out->endpoint_information_epoch, -1); /* The heartbeat only starts the job. */
+    assert_int_equal(out->partitions_by_user_endpoint.count, -1);
+    wait_ms(f, 100);
+    for (int i = 0; i < 2; i++) {
+        out = beat_at_endpoint_epoch(f, epoch, -1);
+        assert_int_equal(out->partitions_by_user_endpoint.count, MEMBERS - 1);
+        assert_int_equal(out->partitions_by_user_endpoint.items[1].user_endpoint.port, 80);
+    }
+    out = beat_at_endpoint_epoch(f, epoch, out->endpoint_information_epoch);
+    assert_int_equal(out->partitions_by_user_endpoint.count, -1);
+    group_fixture_free(f);
+}
+
 static void test_static_member(void **state)
 {
     (void)state;
@@ -800,6 +830,7 @@ int main(void)
         cmocka_unit_test(test_shutdown_request),
         cmocka_unit_test(test_shutdown_request_ends_with_only_static_member),
         cmocka_unit_test(test_endpoints),
+        cmocka_unit_test(test_large_list_of_endpoints),
         cmocka_unit_test(test_static_member),
         cmocka_unit_test(test_client_tags),
         cmocka_unit_test(test_topology_description),

@@ -78,7 +78,7 @@ class ResourceLimits(unittest.TestCase):
         self.assertEqual(broker.stop(), 0, broker.log())
 
     def test_connections_over_the_rate_wait(self):
-        """As in Kafka 4.3.1's ConnectionQuotas, none is closed."""
+        """As in Kafka 4.3.1's ConnectionQuotas, a short wait closes none."""
         for key in 'max.connection.creation.rate', 'listener.name.plaintext.max.connection.creation.rate':
             broker = Broker(key + '=1').start()
             first, *others = (self.connect(broker.address) for _ in range(4))

@@ -225,7 +225,7 @@ static void test_offsets_at_the_share(void **state)
     finish(f);
 }
 
-static void test_loaded_state_has_no_owner(void **state)
+static void test_loaded_state_keeps_its_owner(void **state)
 {
     (void)state;
     struct fixture *f = start(SMALL_SHARE_BYTES, NULL);
@@ -233,10 +233,13 @@ static void test_loaded_state_has_no_owner(void **state)
     assert_string_equal(state_of(f, "g"), "Empty");
     int64_t charged = bytes_of(alice);
     set_share(f, 1);
+    client_account = NULL; /* These records name no owner, like those of Kafka. */
+    assert_int_equal(commit_wide(f, "h", PARTITIONS, "a"), PARTITIONS);
+    client_account = alice;
     reload_coordinator(f);
-    assert_int_equal(bytes_of(alice), 0);
+    assert_int_equal(bytes_of(alice), charged);
     assert_int_equal(bytes_of(memory_unowned(f->env)), charged);
-    assert_int_equal(commit_wide(f, "g", PARTITIONS, "b"), PARTITIONS);
+    assert_int_equal(commit_wide(f, "h", PARTITIONS, "b"), PARTITIONS);
     assert_int_equal(bytes_of(memory_unowned(f->env)), 0);
     finish(f);
 }
@@ -378,7 +381,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_charges_match_the_heap),
         cmocka_unit_test(test_offsets_at_the_share),
-        cmocka_unit_test(test_loaded_state_has_no_owner),
+        cmocka_unit_test(test_loaded_state_keeps_its_owner),
         cmocka_unit_test(test_classic_members_at_the_share),
         cmocka_unit_test(test_consumer_members_at_the_share),
         cmocka_unit_test(test_matches_of_a_pattern_need_admission),
