@@ -50,18 +50,16 @@ const char *reload_configuration(struct os *os, const struct options *options,
     logger_info(logger, "reloaded the configuration; the log level is %s",
                 logger_level_name(logger->level));
 
-    struct bytes names = {0};
+    LOCAL_BYTES(names);
     list_differences(loaded->values, running->values, true, &names);
     list_differences(running->values, loaded->values, false, &names);
     bool needs_restart = names.size > 0;
-    mem_free(running->restart_settings);
-    running->restart_settings = NULL;
+    MEM_FREE_AND_NULL(running->restart_settings);
     if (needs_restart) {
         running->restart_settings = mem_strdup((const char *)names.data + strlen(", "));
         logger_warn(logger, "restart the node to apply these changed settings: %s",
                     running->restart_settings);
     }
-    bytes_free(&names);
     broker_settings_free(loaded);
     return needs_restart ? "changed settings need a restart" : NULL;
 }

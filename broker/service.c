@@ -88,13 +88,10 @@ static void on_watchdog_due(struct env_timer *timer)
 
 struct service *service_new(struct os *os, const struct broker *broker)
 {
-    struct service *service = mem_alloc(sizeof *service);
-    *service = (struct service){.os = os,
-                                .broker = broker,
-                                .status_timer.fire = on_status_due,
-                                .logged_ms = env_now_ms(os_env(os)),
-                                .watchdog_timer.fire = on_watchdog_due,
-                                .watchdog_timeout_ms = os_watchdog_timeout_ms()};
+    struct service *service =
+        MEM_NEW(struct service, .os = os, .broker = broker, .status_timer.fire = on_status_due,
+                .logged_ms = env_now_ms(os_env(os)), .watchdog_timer.fire = on_watchdog_due,
+                .watchdog_timeout_ms = os_watchdog_timeout_ms());
     on_status_due(&service->status_timer);
     if (service->watchdog_timeout_ms > 0) {
         on_watchdog_due(&service->watchdog_timer);

@@ -31,13 +31,9 @@ struct listing {
     struct requested_partition current;
 };
 
-static int by_name(const void *a, const void *b)
-{
-    const struct requested_partition *x = a;
-    const struct requested_partition *y = b;
-    int order = x->topic == y->topic ? 0 : strcmp(x->topic->name, y->topic->name);
-    return order != 0 ? order : COMPARE(x->index, y->index);
-}
+DEFINE_ORDER(by_name, struct requested_partition,
+             a->topic == b->topic ? 0 : strcmp(a->topic->name, b->topic->name),
+             COMPARE(a->index, b->index))
 
 static void sort_requested(struct request *request, struct listing *listing)
 {

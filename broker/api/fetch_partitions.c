@@ -151,7 +151,7 @@ static void update_part(struct fetch_part *part, const struct fetch_request_part
 
 void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
 {
-    struct bytes buffer = {0};
+    LOCAL_BYTES(buffer);
     ASSERT(set->fetch == NULL);
     FOR_EACH_ITEM(topic, body->topics) {
         FOR_EACH_ITEM(requested, topic->partitions) {
@@ -161,7 +161,6 @@ void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
             update_part(part != NULL ? part : part_new(set, key, buffer.size), requested);
         }
     }
-    bytes_free(&buffer);
 }
 
 void fetch_set_recheck_all(struct fetch_set *set)
@@ -184,7 +183,7 @@ static void forget(struct fetch_part *part, struct replica_manager *replicas)
 void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
                       struct replica_manager *replicas)
 {
-    struct bytes buffer = {0};
+    LOCAL_BYTES(buffer);
     ASSERT(set->fetch == NULL);
     FOR_EACH_ITEM(topic, body->forgotten_topics_data) {
         for (int32_t k = 0; k < topic->partitions.count; k++) {
@@ -196,7 +195,6 @@ void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
             }
         }
     }
-    bytes_free(&buffer);
 }
 
 bool fetch_part_same_topic(const struct fetch_part *a, const struct fetch_part *b)

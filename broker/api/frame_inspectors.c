@@ -35,9 +35,8 @@ static void summarize_batches(struct buf *frame, const struct produce_request *r
     }
 }
 
-void inspect_produce_request(const struct env *env, struct buf *frame, int unused)
+void inspect_produce_request(const struct env *env, struct buf *frame, UNUSED int unused)
 {
-    (void)unused;
     struct wire_in in = wire_in_of(frame->data, frame->size);
     struct wire_request_header header;
     if (frame->size < FRAME_MIN_BYTES || wire_get_request_header(&in, &header) != ERR_NONE ||
@@ -70,11 +69,10 @@ static void verify_checksums(struct buf *frame, const struct wire_records *recor
     frame_summary_add(frame, &range);
 }
 
-void inspect_fetch_response(const struct env *env, struct buf *frame, int version)
+void inspect_fetch_response(UNUSED const struct env *env, struct buf *frame, int version)
 {
-    (void)env;
     struct wire_in in = wire_in_of(frame->data, frame->size);
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct fetch_response response;
     int32_t correlation_id;
     if (frame->size >= FRAME_MIN_BYTES &&
@@ -87,5 +85,4 @@ void inspect_fetch_response(const struct env *env, struct buf *frame, int versio
             }
         }
     }
-    arena_free(&arena);
 }

@@ -49,9 +49,7 @@ void long_poll_init(struct long_poll *poll, struct request *request,
                                .wait_expired = max_wait_ms <= 0};
     if (!poll->wait_expired) {
         poll->deadline_ms = request->arrived_ms + max_wait_ms;
-        if (poll->deadline_ms > request->session_end_ms) {
-            poll->deadline_ms = request->session_end_ms;
-        }
+        poll->deadline_ms = MIN(poll->deadline_ms, request->session_end_ms);
         poll->wait_until_ms = poll->deadline_ms;
         env_timer_set(request->api->env, &poll->timer, poll->wait_until_ms);
     }

@@ -492,10 +492,7 @@ static int16_t check_part(struct produce_part *part, const struct image_topic *t
     if (topic == NULL || part->in->index < 0 || part->in->index >= topic->partition_count) {
         return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     }
-    int16_t error = check_records_field(request, &part->in->records, &part->append.message);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(check_records_field(request, &part->in->records, &part->append.message));
     if (body->acks < -1 || body->acks > 1) {
         return KAFKA_INVALID_REQUIRED_ACKS;
     }

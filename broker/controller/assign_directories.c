@@ -42,12 +42,11 @@ static void put_directory(struct assignment *assignment, const struct image_topi
                           const struct image_partition *partition, int32_t index)
 {
     ASSERT(index >= 0 && index < partition->replicas.count);
-    struct partition_change_record record;
-    wire_defaults(&wire_partition_change_record, &record);
+    WIRE_MESSAGE(partition_change_record, record);
     record.partition_id = partition->partition;
     record.topic_id = topic->id;
     size_t count = (size_t)partition->replicas.count;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct uuid *directories =
         arena_dup(&arena, partition->directories, count * sizeof *directories);
     directories[index] = *assignment->directory;
@@ -55,7 +54,6 @@ static void put_directory(struct assignment *assignment, const struct image_topi
     record.directories.count = partition->replicas.count;
     record_list_add(assignment->records, RECORD_PARTITION_CHANGE,
                     image_partition_record_version(assignment->controller->image), &record);
-    arena_free(&arena);
 }
 
 /* Returns true if assigning a new log directory to this replica could make it the leader with an
@@ -96,14 +94,13 @@ static struct image_partition with_new_directory(const struct assignment *assign
 static void retry_election(struct assignment *assignment, const struct image_topic *topic,
                            const struct image_partition *partition, int32_t index)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct image_partition placed = with_new_directory(assignment, partition, index, &arena);
     struct partition_change change =
         partition_change_of(assignment->controller, topic, &placed, &arena,
                             "a replica was assigned to an online log directory");
     struct image_partition after;
     (void)partition_change_add(&change, assignment->records, &after);
-    arena_free(&arena);
 }
 
 /* Removes the broker from the ISR because its replica is in an offline directory. */
@@ -111,14 +108,13 @@ static void remove_from_isr(struct assignment *assignment, const struct image_to
                             const struct image_partition *partition, int32_t index)
 {
     struct controller *controller = assignment->controller;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct image_partition placed = with_new_directory(assignment, partition, index, &arena);
     struct partition_change change = partition_change_of(
         controller, topic, &placed, &arena, "a replica is in an offline log directory");
     partition_change_exclude(&change, assignment->broker->id);
     struct image_partition after;
     (void)partition_change_add(&change, assignment->records, &after);
-    arena_free(&arena);
 }
 
 /* Removes the broker from the ELR (KIP-966) because its replica restarts empty in a new
@@ -126,14 +122,13 @@ static void remove_from_isr(struct assignment *assignment, const struct image_to
 static void remove_from_elr(struct assignment *assignment, const struct image_topic *topic,
                             const struct image_partition *partition)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct partition_change change =
         partition_change_of(assignment->controller, topic, partition, &arena,
                             "a replica restarts empty in another log directory");
     change.unclean = assignment->broker->id;
     struct image_partition after;
     (void)partition_change_add(&change, assignment->records, &after);
-    arena_free(&arena);
 }
 
 static int16_t assign(struct assignment *assignment, const struct image_topic *topic, int32_t id)

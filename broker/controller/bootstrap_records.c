@@ -5,8 +5,7 @@
 
 static void abort_open_transaction(const struct controller *controller, struct record_list *records)
 {
-    struct abort_transaction_record abort;
-    wire_defaults(&wire_abort_transaction_record, &abort);
+    WIRE_MESSAGE(abort_transaction_record, abort);
     abort.reason = wire_str("the controller changed");
     record_list_add(records, RECORD_ABORT_TRANSACTION, 0, &abort);
     logger_warn(controller_logger(controller),
@@ -28,16 +27,14 @@ void bootstrap_records(struct controller *controller, struct record_list *record
     if (image_feature_level(image, "metadata.version") > 0) {
         return;
     }
-    struct begin_transaction_record begin;
-    wire_defaults(&wire_begin_transaction_record, &begin);
+    WIRE_MESSAGE(begin_transaction_record, begin);
     begin.name = wire_str("Bootstrap records");
     record_list_add(records, RECORD_BEGIN_TRANSACTION, 0, &begin);
     FOR_EACH(feature, controller->config.features, controller->config.feature_count) {
         if (feature->bootstrap_level == 0) {
             continue;
         }
-        struct feature_level_record level;
-        wire_defaults(&wire_feature_level_record, &level);
+        WIRE_MESSAGE(feature_level_record, level);
         level.name = wire_str(feature->name);
         level.feature_level = feature->bootstrap_level;
         record_list_add(records, RECORD_FEATURE_LEVEL, 0, &level);
@@ -55,7 +52,6 @@ void bootstrap_records(struct controller *controller, struct record_list *record
     char id[UUID_TEXT_BYTES];
     stored_table_put(records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
                      uuid_format(&controller->config.incarnation_id, id));
-    struct end_transaction_record end;
-    wire_defaults(&wire_end_transaction_record, &end);
+    WIRE_MESSAGE(end_transaction_record, end);
     record_list_add(records, RECORD_END_TRANSACTION, 0, &end);
 }

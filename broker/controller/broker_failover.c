@@ -74,7 +74,7 @@ static void update_partition(struct failover *failover, const struct image_topic
 {
     enum failover_kind kind = failover->request.kind;
     int32_t id = failover->request.broker_id;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const struct logger *logger = controller_logger(failover->controller);
     bool is_logged = failover->changed < LOGGED_MAX || (logger && logger->level == LOGGER_DEBUG);
     struct partition_change change = partition_change_of(
@@ -95,7 +95,6 @@ static void update_partition(struct failover *failover, const struct image_topic
         failover->blocked += partition_change_blocked_by_directory(&change, &after);
         failover->empty += partition_change_leader_is_empty(&change, &after);
     }
-    arena_free(&arena);
 }
 
 static bool visit_partition(void *ctx, const struct image_topic *topic,
@@ -348,7 +347,7 @@ static bool clear_where_unsafe(void *ctx, const struct image_topic *topic,
                                const struct image_partition *partition)
 {
     struct clearing *clearing = ctx;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct partition_change change = partition_change_of(clearing->controller, topic, partition,
                                                          &arena, "min.insync.replicas changed");
     change.min_isr = elr_min_isr(clearing->controller, clearing->image, topic->name);
@@ -356,7 +355,6 @@ static bool clear_where_unsafe(void *ctx, const struct image_topic *topic,
     if (elr_high_watermark_can_advance(&change, partition)) {
         clearing->cleared += partition_change_add(&change, clearing->records, &after);
     }
-    arena_free(&arena);
     return true;
 }
 

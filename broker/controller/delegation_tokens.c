@@ -96,10 +96,10 @@ static const char *describe_principals(struct api_call *call)
     return principal_text_join(call->arena, response->principal_type, response->principal_name);
 }
 
-void create_delegation_token_reject(struct api_call *call, int16_t error, const char *message)
+void create_delegation_token_reject(struct api_call *call, int16_t error,
+                                    UNUSED const char *message)
 {
     struct create_delegation_token_response *response = call->response;
-    (void)message;
     describe_principals(call);
     response->error_code = error;
     response->issue_timestamp_ms = response->expiry_timestamp_ms = response->max_timestamp_ms = -1;
@@ -155,7 +155,7 @@ static struct image_token build_token(struct controller *controller, struct api_
 static void audit_creation(struct controller *controller, const struct api_call *call,
                            const struct image_token *token)
 {
-    struct bytes renewers = {0};
+    LOCAL_BYTES(renewers);
     bytes_printf(&renewers, "%s", token->renewer_count > 0 ? "" : "none");
     for (int32_t i = 0; i < token->renewer_count; i++) {
         bytes_printf(&renewers, "%s%s", i > 0 ? ", " : "", token->renewers[i]);
@@ -165,7 +165,6 @@ static void audit_creation(struct controller *controller, const struct api_call 
                      " ms and can be renewed for %" PRId64 " ms (renewers: %s)",
                      token->id, token->owner, token->expiry_ms - token->issue_ms,
                      token->max_ms - token->issue_ms, (const char *)renewers.data);
-    bytes_free(&renewers);
 }
 
 void create_delegation_token_handle(struct controller *controller, struct api_call *call,
@@ -231,9 +230,8 @@ static int64_t set_expiry(struct controller *controller, struct api_call *call,
     return changed.expiry_ms;
 }
 
-void renew_delegation_token_reject(struct api_call *call, int16_t error, const char *message)
+void renew_delegation_token_reject(struct api_call *call, int16_t error, UNUSED const char *message)
 {
-    (void)message;
     *(struct renew_delegation_token_response *)call->response =
         (struct renew_delegation_token_response){.error_code = error, .expiry_timestamp_ms = -1};
 }
@@ -258,9 +256,9 @@ void renew_delegation_token_handle(struct controller *controller, struct api_cal
     }
 }
 
-void expire_delegation_token_reject(struct api_call *call, int16_t error, const char *message)
+void expire_delegation_token_reject(struct api_call *call, int16_t error,
+                                    UNUSED const char *message)
 {
-    (void)message;
     *(struct expire_delegation_token_response *)call->response =
         (struct expire_delegation_token_response){.error_code = error, .expiry_timestamp_ms = -1};
 }

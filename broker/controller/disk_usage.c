@@ -13,13 +13,9 @@ struct usage_entry {
     UT_hash_handle hh;
 };
 
-static int compare_partitions(const void *left, const void *right)
-{
-    const struct replica_size *a = left;
-    const struct replica_size *b = right;
-    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : COMPARE(a->partition, b->partition);
-}
+DEFINE_ORDER(compare_partitions, struct replica_size,
+             memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id),
+             COMPARE(a->partition, b->partition))
 
 void replica_sizes_sort(struct replica_sizes *sizes)
 {

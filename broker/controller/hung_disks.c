@@ -32,11 +32,9 @@ static bool scan_partition(void *ctx, const struct image_topic *topic,
     return true;
 }
 
-static bool note_isr_partition(void *ctx, const struct image_topic *topic,
-                               const struct image_partition *partition)
+static bool note_isr_partition(void *ctx, UNUSED const struct image_topic *topic,
+                               UNUSED const struct image_partition *partition)
 {
-    (void)topic;
-    (void)partition;
     *(bool *)ctx = true;
     return false;
 }

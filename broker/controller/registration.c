@@ -103,13 +103,10 @@ static void check_directories(struct check *check)
 static bool listens_at(const struct broker_registration_request *request,
                        const struct image_endpoint *endpoint)
 {
-    FOR_EACH_ITEM(listener, request->listeners) {
-        if (wire_str_is(listener->name, endpoint->listener) &&
-            wire_str_is(listener->host, endpoint->host) && listener->port == endpoint->port) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(listener, request->listeners.items, request->listeners.count,
+                     wire_str_is(listener->name, endpoint->listener) &&
+                         wire_str_is(listener->host, endpoint->host) &&
+                         listener->port == endpoint->port);
 }
 
 /* Returns true if the new incarnation has the same listeners as the registered one and shares a log
@@ -310,8 +307,7 @@ void unregister_broker_handle(struct controller *controller, struct api_call *ca
     if (!failover_retire(controller, retirement, records)) {
         return;
     }
-    struct unregister_broker_record record;
-    wire_defaults(&wire_unregister_broker_record, &record);
+    WIRE_MESSAGE(unregister_broker_record, record);
     record.broker_id = broker->id;
     record.broker_epoch = broker->epoch;
     record_list_add(records, RECORD_UNREGISTER_BROKER, 0, &record);
@@ -329,8 +325,7 @@ void controller_registration_handle(struct controller *controller, struct api_ca
                                     struct record_list *records)
 {
     const struct controller_registration_request *request = call->request;
-    struct register_controller_record record;
-    wire_defaults(&wire_register_controller_record, &record);
+    WIRE_MESSAGE(register_controller_record, record);
     record.controller_id = request->controller_id;
     record.incarnation_id = request->incarnation_id;
     int32_t count = request->listeners.count;

@@ -46,13 +46,8 @@ void scram_upsertion_record(const struct alter_user_scram_credentials_request_up
     explicit_bzero(&keys, sizeof keys);
 }
 
-static int compare_changes(const void *left, const void *right)
-{
-    const struct user_change *a = left;
-    const struct user_change *b = right;
-    int order = strcmp(a->user, b->user);
-    return order != 0 ? order : a->position - b->position;
-}
+DEFINE_ORDER(compare_changes, struct user_change, strcmp(a->user, b->user),
+             a->position - b->position)
 
 /* Gives the response one result per user, and returns each user's first change in the same order.
  */

@@ -34,9 +34,7 @@ struct token_index {
 
 struct token_index *token_index_new(const char *secret_key)
 {
-    struct token_index *index = mem_zalloc(sizeof *index);
-    index->secret_key = secret_key;
-    return index;
+    return MEM_NEW(struct token_index, .secret_key = secret_key);
 }
 
 int64_t token_index_weigh(const struct image_token *token)

@@ -45,8 +45,7 @@ static struct replica_position *find_position(const struct session *session,
                                               int32_t leader_epoch)
 {
     struct position_key key = {*topic_id, partition};
-    struct replica_position *position = NULL;
-    HASH_FIND(hh, session->positions, &key, sizeof key, position);
+    struct replica_position *position = HASH_GET(session->positions, &key, sizeof key);
     return position != NULL && position->leader_epoch == leader_epoch ? position : NULL;
 }
 
@@ -113,8 +112,7 @@ void unclean_recovery_on_heartbeat(struct controller *controller, struct session
         return;
     }
     unclean_recovery_drop_positions(session, controller->image);
-    for (int32_t i = 0; i < request->log_positions.count; i++) {
-        const struct broker_heartbeat_request_log_position *log = &request->log_positions.items[i];
+    FOR_EACH_ITEM(log, request->log_positions) {
         struct replica_position *position =
             find_position(session, &log->topic_id, log->partition, log->leader_epoch);
         if (position != NULL) {

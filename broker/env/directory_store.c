@@ -179,7 +179,7 @@ static enum err delete_file(const struct object_call *call, const char *key, con
 static enum err put_object(const struct object_call *call, const char *key,
                            const struct object_source *source, struct err_text *text)
 {
-    char *upload_path = make_path(call, key, UPLOAD_SUFFIX);
+    AUTO_FREE char *upload_path = make_path(call, key, UPLOAD_SUFFIX);
     struct env_file *file = NULL;
     enum err e = create_file(call, upload_path, &file, text);
     if (e == ERR_NONE) {
@@ -192,7 +192,6 @@ static enum err put_object(const struct object_call *call, const char *key,
     if (e != ERR_NONE) { /* If this fails too, object_store_abort_uploads() remains. */
         (void)delete_file(call, key, UPLOAD_SUFFIX, NULL);
     }
-    mem_free(upload_path);
     return e;
 }
 
@@ -277,10 +276,9 @@ static enum err list_folder(const struct object_call *call, const char *folder,
                             struct object_listing *listing, struct err_text *text)
 {
     struct folder_walk walk = {call, folder, listing, text, ERR_NONE};
-    char *path = make_path(call, folder, "");
+    AUTO_FREE char *path = make_path(call, folder, "");
     path[strlen(path) - 1] = '\0';
     enum err e = explain_error(call, env_fs_list(call->fs, path, add_file, &walk, text), text);
-    mem_free(path);
     return e == ERR_NONE || e == ERR_NOT_FOUND ? walk.error : e;
 }
 
@@ -301,8 +299,7 @@ struct object_store *directory_store_open(const char *root)
                                                 .abort_uploads = abort_uploads,
                                                 .list = list_folder,
                                                 .close = close_store};
-    struct directory_store *self = mem_zalloc(sizeof *self);
-    self->root = mem_strdup(root);
+    struct directory_store *self = MEM_NEW(struct directory_store, .root = mem_strdup(root));
     bytes_printf(&self->location, "directory %s", root);
     self->store.ops = &ops;
     self->store.location = (const char *)self->location.data;

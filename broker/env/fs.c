@@ -146,12 +146,9 @@ enum err env_fs_read_file(struct env_fs *fs, const char *path, size_t limit, str
                           struct err_text *text)
 {
     struct env_file *file = NULL;
-    enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &file, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(env_fs_open(fs, path, ENV_OPEN_READ, &file, text));
     int64_t size = 0;
-    e = env_fs_size(fs, file, &size, text);
+    enum err e = env_fs_size(fs, file, &size, text);
     if (e == ERR_NONE && (uint64_t)size > limit) {
         err_set(text, "file %s is too large: it has %lld bytes, and the limit is %zu", path,
                 (long long)size, limit);
@@ -175,19 +172,17 @@ static enum err sync_parent(struct env_fs *fs, const char *path, struct err_text
         return env_fs_sync_dir(fs, ".", text);
     }
     size_t length = slash == path ? 1 : (size_t)(slash - path);
-    char *dir = mem_alloc(length + 1);
+    AUTO_FREE char *dir = mem_alloc(length + 1);
     memcpy(dir, path, length);
     dir[length] = '\0';
-    enum err e = env_fs_sync_dir(fs, dir, text);
-    mem_free(dir);
-    return e;
+    return env_fs_sync_dir(fs, dir, text);
 }
 
 enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, size_t size,
                         struct err_text *text)
 {
     size_t length = strlen(path) + sizeof ".tmp";
-    char *tmp = mem_alloc(length);
+    AUTO_FREE char *tmp = mem_alloc(length);
     snprintf(tmp, length, "%s.tmp", path);
     struct env_file *file = NULL;
     enum err e =
@@ -210,6 +205,5 @@ enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, s
     if (e == ERR_NONE) {
         e = sync_parent(fs, path, text);
     }
-    mem_free(tmp);
     return e;
 }

@@ -140,9 +140,8 @@ enum err object_store_put(const struct object_call *call, const char *key,
     return end_call(call, e, "write", key, text);
 }
 
-static enum err read_memory(void *ctx, uint8_t *to, size_t size, struct err_text *text)
+static enum err read_memory(void *ctx, uint8_t *to, size_t size, UNUSED struct err_text *text)
 {
-    (void)text;
     const uint8_t **next = ctx;
     memcpy(to, *next, size);
     *next += size;
@@ -233,10 +232,7 @@ enum err object_listing_add(struct object_listing *listing, const char *name, in
     return ERR_NONE;
 }
 
-static int compare_object_entries(const void *a, const void *b)
-{
-    return strcmp(((const struct object_entry *)a)->name, ((const struct object_entry *)b)->name);
-}
+DEFINE_ORDER(compare_object_entries, struct object_entry, strcmp(a->name, b->name))
 
 const struct object_entry *object_listing_find(const struct object_listing *listing,
                                                const char *name)
@@ -287,7 +283,7 @@ static enum err check_round_trip(const struct object_call *call, const char *key
 {
     static const char CONTENT[] = "barnabasd writes and deletes this object when it starts.\n";
     const size_t size = sizeof CONTENT - 1;
-    struct bytes copy = {0};
+    LOCAL_BYTES(copy);
     enum err e = object_store_put_bytes(call, key, CONTENT, size, text);
     if (e == ERR_NONE) {
         e = object_store_get(call, key, 1, size, &copy, text);
@@ -297,7 +293,6 @@ static enum err check_round_trip(const struct object_call *call, const char *key
                       "proxy in front of it");
         e = end_call(call, ERR_CORRUPT, "read", key, text);
     }
-    bytes_free(&copy);
     return e;
 }
 

@@ -35,7 +35,7 @@ struct index_dump {
 static void open_segment(struct index_dump *index)
 {
     struct dump *dump = index->dump;
-    struct bytes path = {0};
+    LOCAL_BYTES(path);
     struct err_text text = {""};
     bytes_printf(&path, "%.*s.log", (int)(strrchr(dump->path, '.') - dump->path), dump->path);
     if (env_fs_open(dump->fs, (const char *)path.data, ENV_OPEN_READ, &index->segment, &text) !=
@@ -47,7 +47,6 @@ static void open_segment(struct index_dump *index)
         index->segment = NULL;
         index->segment_size = INT64_MAX;
     }
-    bytes_free(&path);
 }
 
 static void print_offset_entries(struct index_dump *index)
@@ -175,7 +174,7 @@ void dump_time_index(struct dump *dump)
 
 void dump_txn_index(struct dump *dump)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     struct txns decoded = {0};
     struct err_text text = {""};
     if (read_content(dump, &content)) {
@@ -192,7 +191,6 @@ void dump_txn_index(struct dump *dump)
         }
     }
     txns_free(&decoded);
-    bytes_free(&content);
 }
 
 static void print_producer(struct wire_in *in)
@@ -222,7 +220,7 @@ static void print_producer(struct wire_in *in)
 
 void dump_producer_snapshot(struct dump *dump)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     struct producers decoded = {0};
     struct err_text text = {""};
     if (read_content(dump, &content)) {
@@ -236,5 +234,4 @@ void dump_producer_snapshot(struct dump *dump)
         }
     }
     producers_free(&decoded);
-    bytes_free(&content);
 }

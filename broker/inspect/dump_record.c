@@ -41,18 +41,16 @@ static struct message decode(const struct wire_message *schema, int64_t version,
     return message;
 }
 
-static void append_base64(const char *name, struct wire_bytes value, struct bytes *out)
+static void append_base64(UNUSED const char *name, struct wire_bytes value, struct bytes *out)
 {
-    (void)name;
     bytes_printf(out, "\"");
     scram_append_base64(out, value.data, (size_t)value.size);
     bytes_printf(out, "\"");
 }
 
-static void append_redacted(const char *name, struct wire_bytes value, struct bytes *out)
+static void append_redacted(UNUSED const char *name, UNUSED struct wire_bytes value,
+                            struct bytes *out)
 {
-    (void)name;
-    (void)value;
     bytes_printf(out, "\"" REDACTED "\"");
 }
 
@@ -67,7 +65,7 @@ static void append_consumer_protocol(const char *name, struct wire_bytes value, 
     const struct wire_message *schema = strcmp(name, "subscription") == 0
                                             ? &wire_consumer_protocol_subscription
                                             : &wire_consumer_protocol_assignment;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct wire_in in = input_of(value);
     int16_t version = wire_get_i16(&in);
     /* Later versions only add fields at the end. */
@@ -79,7 +77,6 @@ static void append_consumer_protocol(const char *name, struct wire_bytes value, 
     } else {
         append_base64(name, value, out);
     }
-    arena_free(&arena);
 }
 
 static void append_text(struct bytes *out, const void *data, int32_t size)
@@ -155,7 +152,7 @@ static void append_transaction(struct message value, struct bytes *line)
                                         "Dead",         "PrepareEpochFence"};
     static const char field[] = "\"transactionStatus\":";
     int8_t status = ((const struct transaction_log_value *)value.body)->transaction_status;
-    struct bytes json = {0};
+    LOCAL_BYTES(json);
     append_json(value, append_base64, &json);
     const char *text = (const char *)json.data;
     const char *found = strstr(text, field);
@@ -164,7 +161,6 @@ static void append_transaction(struct message value, struct bytes *line)
         text = found + strlen(field) + 1; /* The number has one digit. */
     }
     bytes_printf(line, "%s", text);
-    bytes_free(&json);
 }
 
 static void append_coordinator_record(enum dump_decoder decoder, const struct record *record,
@@ -330,7 +326,7 @@ void dump_record(struct dump *dump, const struct batch *batch, const struct reco
                  struct bytes *line)
 {
     const struct dump_log_options *options = dump->options;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     if (options->skip_record_metadata) {
         bytes_printf(line, "|");
     } else {
@@ -351,5 +347,4 @@ void dump_record(struct dump *dump, const struct batch *batch, const struct reco
     if (line->size == strlen("|")) {
         line->size = 0; /* Kafka prints an empty line if nothing follows the bar. */
     }
-    arena_free(&arena);
 }

@@ -59,13 +59,8 @@ static enum err parse_checkpoint(const void *data, size_t size, void *out, struc
     return e;
 }
 
-static int compare_lines(const void *left, const void *right)
-{
-    const struct checkpoint_line *a = left;
-    const struct checkpoint_line *b = right;
-    int order = COMPARE(a->partition, b->partition);
-    return order != 0 ? order : strcmp(a->topic, b->topic);
-}
+DEFINE_ORDER(compare_lines, struct checkpoint_line, COMPARE(a->partition, b->partition),
+             strcmp(a->topic, b->topic))
 
 int64_t verify_checkpointed_offset(const struct checkpoint *checkpoint, const char *partition)
 {
@@ -113,29 +108,23 @@ static bool read_top_level_file(struct verify *v, const char *name, struct bytes
 
 /* Kafka leaves the clean shutdown marker in a directory that holds only the metadata log, so the
  * manifest may be out of date for that log. */
-static void on_manifest_entry(void *ctx, const char *name, const struct uuid *topic_id,
+static void on_manifest_entry(void *ctx, const char *name, UNUSED const struct uuid *topic_id,
                               const struct manifest_entry *segment)
 {
     struct verify *v = ctx;
-    (void)topic_id;
     if (strcmp(name, QUORUM_TOPIC "-0") != 0) {
         *MEM_PUSH(v->manifest, v->manifest_count, v->manifest_capacity) =
             (struct listed_segment){mem_strdup(name), *segment};
     }
 }
 
-static int compare_listed(const void *left, const void *right)
-{
-    const struct listed_segment *a = left;
-    const struct listed_segment *b = right;
-    int order = strcmp(a->partition, b->partition);
-    return order != 0 ? order : COMPARE(a->entry.base_offset, b->entry.base_offset);
-}
+DEFINE_ORDER(compare_listed, struct listed_segment, strcmp(a->partition, b->partition),
+             COMPARE(a->entry.base_offset, b->entry.base_offset))
 
 static void read_shutdown_state(struct verify *v)
 {
-    struct bytes marker = {0};
-    struct bytes manifest = {0};
+    LOCAL_BYTES(marker);
+    LOCAL_BYTES(manifest);
     v->clean = read_top_level_file(v, DIR_CLEAN_FILE, &marker);
     if (v->clean && read_top_level_file(v, DIR_MANIFEST_FILE, &manifest)) {
         if (!manifest_has_valid_checksum(manifest.data, manifest.size)) {
@@ -146,14 +135,12 @@ static void read_shutdown_state(struct verify *v)
                        v);
     }
     ARRAY_SORT(v->manifest, v->manifest_count, compare_listed);
-    bytes_free(&marker);
-    bytes_free(&manifest);
 }
 
 static void verify_journal(struct verify *v)
 {
     struct verify_file file = {NULL, JOURNAL_FILE};
-    struct bytes bytes = {0};
+    LOCAL_BYTES(bytes);
     struct journal_content content = {0};
     if (read_top_level_file(v, JOURNAL_FILE, &bytes) &&
         journal_parse(&bytes, &content) != ERR_NONE) {
@@ -170,7 +157,6 @@ static void verify_journal(struct verify *v)
                       "the segments may lack %zu append(s) that the journal holds", content.count);
     }
     mem_free(content.entries);
-    bytes_free(&bytes);
 }
 
 static void find_missing_partitions(struct verify *v, const struct listing *dirs)
@@ -225,11 +211,10 @@ static void verify_partitions(struct verify *v)
         find_missing_partitions(v, &dirs);
     }
     for (size_t i = 0; i < dirs.count; i++) {
-        char *path = path_join(v->path, dirs.names[i]);
+        AUTO_FREE char *path = path_join(v->path, dirs.names[i]);
         if (is_partition(dirs.names[i])) {
             (void)env_fs_list(v->fs, path, count_segment, &(struct size_count){v, path}, NULL);
         }
-        mem_free(path);
     }
     verify_progress(v, 0);
     for (size_t i = 0; i < dirs.count; i++) {

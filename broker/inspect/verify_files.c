@@ -56,25 +56,24 @@ struct env_file *verify_open(struct verify *v, struct verify_file file, int64_t 
 {
     struct env_file *handle = NULL;
     struct err_text text = {""};
-    char *path = verify_path(v, file);
+    AUTO_FREE char *path = verify_path(v, file);
     if (env_fs_open(v->fs, path, ENV_OPEN_READ, &handle, &text) != ERR_NONE ||
         env_fs_size(v->fs, handle, size, &text) != ERR_NONE) {
         verify_report(v, INSPECT_FAILED, file, NULL, "%s", text.text);
         env_file_unref(handle);
         handle = NULL;
     }
-    mem_free(path);
     return handle;
 }
 
 enum checked_state verify_text_file(struct verify *v, struct verify_file file,
                                     struct text_file kind)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     struct err_text text = {""};
     enum checked_state state = CHECKED_ABSENT;
     enum inspect_status if_lost = kind.remedy != NULL ? INSPECT_DAMAGED : INSPECT_REBUILDABLE;
-    char *path = verify_path(v, file);
+    AUTO_FREE char *path = verify_path(v, file);
     if (checked_file_read(v->fs, path, &content, &state, &text) != ERR_NONE) {
         verify_report(v, INSPECT_FAILED, file, NULL, "%s", text.text);
         state = CHECKED_LOST;
@@ -88,7 +87,5 @@ enum checked_state verify_text_file(struct verify *v, struct verify_file file,
         verify_report(v, INSPECT_REBUILDABLE, file, NULL, "the file %s",
                       checked_state_damage(state));
     }
-    mem_free(path);
-    bytes_free(&content);
     return state;
 }

@@ -43,7 +43,7 @@ enum err apply_remove_topic(struct apply_ctx *ctx, const void *msg)
     if (topic == NULL) {
         return topic_not_found(ctx, &record->topic_id);
     }
-    char *name = mem_strdup(topic->name);
+    AUTO_FREE char *name = mem_strdup(topic->name);
     for (int32_t i = 0; i < topic->partition_count; i++) {
         if (topic->partitions[i] != NULL) {
             image->partition_count--;
@@ -58,7 +58,6 @@ enum err apply_remove_topic(struct apply_ctx *ctx, const void *msg)
     if (configs_remove(image, IMAGE_RESOURCE_TOPIC, name, strlen(name))) {
         delta_configs(ctx->delta, IMAGE_RESOURCE_TOPIC, name);
     }
-    mem_free(name);
     return ERR_NONE;
 }
 
@@ -239,10 +238,7 @@ static enum err clear_elr(struct apply_ctx *ctx, const struct image_topic *topic
             continue;
         }
         struct image_partition partition = *old;
-        enum err error = increment_epoch(ctx, &partition.partition_epoch);
-        if (error != ERR_NONE) {
-            return error;
-        }
+        RETURN_IF_ERROR(increment_epoch(ctx, &partition.partition_epoch));
         partition.elr.count = 0;
         partition.last_known_elr.count = 0;
         struct topic_node *writable = topic_unshare(ctx->image, &topic->id);

@@ -73,34 +73,30 @@ bool held_topic_get(const struct image *image, const struct uuid *id, struct are
 bool held_topic_get_state(const struct image *image, const struct held_topic *topic,
                           struct arena *arena, struct held_topic_state *state)
 {
-    struct bytes hex = {0};
+    LOCAL_BYTES(hex);
     for (int32_t i = 0; i < topic->part_count; i++) {
         char key[PART_KEY_BYTES];
         const char *part = stored_table_get(image, STORED_HELD_PARTS, part_key(topic, i, key));
         bytes_printf(&hex, "%s", part != NULL ? part : "-");
     }
-    bool is_valid =
-        hex.size > 0 && decode_hex(&wire_held_topic_state, (const char *)hex.data, arena, state);
-    bytes_free(&hex);
-    return is_valid;
+    return hex.size > 0 && decode_hex(&wire_held_topic_state, (const char *)hex.data, arena, state);
 }
 
 static void put_hex(struct record_list *records, enum stored_table table, const char *key,
                     const uint8_t *data, size_t size)
 {
-    char *hex = mem_zalloc(2 * size + 1);
+    AUTO_FREE char *hex = mem_zalloc(2 * size + 1);
     for (size_t i = 0; i < 2 * size; i++) {
         hex[i] = hex_digits[i % 2 == 0 ? data[i / 2] >> 4 : data[i / 2] & 15];
     }
     stored_table_put(records, table, key, hex);
-    mem_free(hex);
 }
 
 bool held_topic_put(struct record_list *records, struct held_topic *topic,
                     const struct held_topic_state *state, int64_t parts_max)
 {
     char key[PART_KEY_BYTES];
-    struct wire_out out = {0};
+    LOCAL_WIRE_OUT(out);
     bool fits = wire_encode(&wire_held_topic_state, 0, state, &out) == ERR_NONE;
     size_t size = out.bytes.size;
     topic->part_count = (int32_t)howmany(size, PART_BYTES);
@@ -114,7 +110,6 @@ bool held_topic_put(struct record_list *records, struct held_topic *topic,
         put_hex(records, STORED_HELD_PARTS, part_key(topic, (int32_t)(at / PART_BYTES), key),
                 out.bytes.data + at, MIN(size - at, PART_BYTES));
     }
-    wire_out_free(&out);
     return fits;
 }
 

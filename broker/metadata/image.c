@@ -5,10 +5,7 @@
 
 struct image *image_new(void)
 {
-    struct image *image = mem_zalloc(sizeof *image);
-    image->offset = -1;
-    image->epoch = -1;
-    image->timestamp_ms = -1;
+    struct image *image = MEM_NEW(struct image, .offset = -1, .epoch = -1, .timestamp_ms = -1);
     return image;
 }
 
@@ -364,9 +361,8 @@ void image_each_configs_of(const struct image *image, enum image_resource type,
                            bool (*each)(void *ctx, const struct image_configs *configs), void *ctx)
 {
     struct iterator iterator = {.configs = each, .ctx = ctx, .type = type};
-    struct bytes scratch = {0};
+    LOCAL_BYTES(scratch);
     pmap_each(&image->configs, configs_key(type, "", 0, &scratch), visit_configs, &iterator);
-    bytes_free(&scratch);
 }
 
 void image_each_feature(const struct image *image,

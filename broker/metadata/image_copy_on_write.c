@@ -297,10 +297,8 @@ void configs_unset(struct configs_node *node, const char *key, size_t key_size)
 
 bool configs_remove(struct image *image, enum image_resource type, const char *name, size_t size)
 {
-    struct bytes scratch = {0};
-    bool removed = pmap_remove(&image->configs, configs_key(type, name, size, &scratch));
-    bytes_free(&scratch);
-    return removed;
+    LOCAL_BYTES(scratch);
+    return pmap_remove(&image->configs, configs_key(type, name, size, &scratch));
 }
 
 static void broker_free(struct pmap_value *value)

@@ -55,8 +55,7 @@ static void *copy(struct writer *w, const void *items, int32_t count, size_t siz
 
 static bool put_level(struct writer *w, const char *name, int16_t level)
 {
-    struct feature_level_record record;
-    wire_defaults(&wire_feature_level_record, &record);
+    WIRE_MESSAGE(feature_level_record, record);
     record.name = wire_str(name);
     record.feature_level = level;
     return put(w, RECORD_FEATURE_LEVEL, 0, &record);
@@ -121,8 +120,7 @@ static bool write_broker(void *ctx, const struct image_broker *broker)
 static bool write_controller(void *ctx, const struct image_controller *controller)
 {
     struct writer *w = ctx;
-    struct register_controller_record record;
-    wire_defaults(&wire_register_controller_record, &record);
+    WIRE_MESSAGE(register_controller_record, record);
     record.controller_id = controller->id;
     record.incarnation_id = controller->incarnation_id;
     record.end_points.count = controller->endpoint_count;
@@ -156,8 +154,7 @@ static bool put_partition(struct writer *w, const struct uuid *topic_id,
                           const struct image_partition *partition)
 {
     int16_t version = image_partition_record_version(w->image);
-    struct partition_record record;
-    wire_defaults(&wire_partition_record, &record);
+    WIRE_MESSAGE(partition_record, record);
     record.partition_id = partition->partition;
     record.topic_id = *topic_id;
     PUT_IDS(record.replicas, partition->replicas);
@@ -188,8 +185,7 @@ static bool put_partition(struct writer *w, const struct uuid *topic_id,
 static bool write_topic(void *ctx, const struct image_topic *topic)
 {
     struct writer *w = ctx;
-    struct topic_record record;
-    wire_defaults(&wire_topic_record, &record);
+    WIRE_MESSAGE(topic_record, record);
     record.name = wire_str(topic->name);
     record.topic_id = topic->id;
     bool ok = put(w, RECORD_TOPIC, 0, &record);
@@ -206,8 +202,7 @@ static bool write_configs(void *ctx, const struct image_configs *configs)
     struct writer *w = ctx;
     bool ok = true;
     for (int32_t i = 0; ok && i < configs->count; i++) {
-        struct config_record record;
-        wire_defaults(&wire_config_record, &record);
+        WIRE_MESSAGE(config_record, record);
         record.resource_type = (int8_t)configs->type;
         record.resource_name = wire_str(configs->name);
         record.name = wire_str(configs->items[i].key);
@@ -229,8 +224,7 @@ static void write_producer_ids(struct writer *w)
     if (w->image->next_producer_id <= 0) {
         return;
     }
-    struct producer_ids_record record;
-    wire_defaults(&wire_producer_ids_record, &record);
+    WIRE_MESSAGE(producer_ids_record, record);
     /* The image does not track which broker received the last block of producer ids. */
     record.broker_id = -1;
     record.broker_epoch = -1;

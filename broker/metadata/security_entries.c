@@ -141,10 +141,9 @@ const struct image_entry *entry_find(const struct image *image, const struct ima
 /* Adds or replaces an entry. Takes over the reference to `node`. */
 static void entry_put(struct apply_ctx *ctx, struct entry_node *node)
 {
-    struct bytes key = {0};
+    LOCAL_BYTES(key);
     delta_entry(ctx->delta, entry_find(ctx->image, &node->pub), &node->pub);
     pmap_put(&ctx->image->entries[node->pub.kind], key_of(&node->pub, &key), &node->value);
-    bytes_free(&key);
 }
 
 /* Removing an absent entry is harmless, so it does not stop the replay of the metadata log. */
@@ -152,10 +151,9 @@ static void entry_remove(struct apply_ctx *ctx, const struct image_entry *like)
 {
     const struct image_entry *before = entry_find(ctx->image, like);
     if (before != NULL) {
-        struct bytes key = {0};
+        LOCAL_BYTES(key);
         delta_entry(ctx->delta, before, NULL);
         pmap_remove(&ctx->image->entries[like->kind], key_of(like, &key));
-        bytes_free(&key);
     }
 }
 

@@ -71,8 +71,7 @@ void counters_add_topic(struct counters *counters, const struct uuid *topic_id,
             image_topic_by_id(counters->image, topic_id) == NULL) {
             return;
         }
-        topic = mem_zalloc(sizeof *topic);
-        topic->id = *topic_id;
+        topic = MEM_NEW(struct topic_counters, .id = *topic_id);
         HASH_ADD_BYHASHVALUE(hh, counters->topics, id, sizeof topic->id, hash_of(topic_id), topic);
     }
     topic->values[counter] += amount;

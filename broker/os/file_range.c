@@ -33,10 +33,8 @@ static void range_unref(void *owner)
 static enum err load_window(struct os_file_range *range, struct env_fs *fs, struct err_text *text)
 {
     size_t size = (size_t)(range->window_end - range->window_at);
-    uint8_t *unused = mem_alloc(size);
-    enum err e = env_fs_read(fs, range->part.file, unused, size, range->window_at, &size, text);
-    mem_free(unused);
-    return e;
+    AUTO_FREE uint8_t *unused = mem_alloc(size);
+    return env_fs_read(fs, range->part.file, unused, size, range->window_at, &size, text);
 }
 
 static void recheck_run(struct env_job *job, struct env_fs *fs)

@@ -85,9 +85,8 @@ static enum err errno_error(struct err_text *text, const char *verb, const char 
     return err_from_errno(errnum);
 }
 
-static void close_run(struct env_job *job, struct env_fs *fs)
+static void close_run(struct env_job *job, UNUSED struct env_fs *fs)
 {
-    (void)fs;
     struct os_file *f = CONTAINER_OF(job, struct os_file, close);
     ASSERT(f->fd >= 0);
     close(f->fd);
@@ -227,10 +226,9 @@ static enum err read_all(const struct os_file *f, uint8_t *to, size_t size, int6
     return ERR_NONE;
 }
 
-static enum err fs_read(struct env_fs *fs, struct env_file *file, void *to, size_t size, int64_t at,
-                        size_t *got, struct err_text *text)
+static enum err fs_read(UNUSED struct env_fs *fs, struct env_file *file, void *to, size_t size,
+                        int64_t at, size_t *got, struct err_text *text)
 {
-    (void)fs;
     const struct os_file *f = os_file(file);
     struct os_page_loads *loads = f->direct == NULL ? os_page_load_begin(file, at, size) : NULL;
     enum err e = read_all(f, to, size, at, got, text);
@@ -271,7 +269,7 @@ static enum err write_synced(const struct os_file *f, const struct env_iov *iov,
                              struct err_text *text)
 {
     ASSERT(at % ENV_BLOCK_BYTES == 0 && iov->size % ENV_BLOCK_BYTES == 0);
-    uint8_t *space = mem_alloc(iov->size + ENV_BLOCK_BYTES);
+    AUTO_FREE uint8_t *space = mem_alloc(iov->size + ENV_BLOCK_BYTES);
     struct iovec aligned = {space + (-(uintptr_t)space & (ENV_BLOCK_BYTES - 1U)), iov->size};
     memcpy(aligned.iov_base, iov->data, iov->size);
     int64_t start_us = env_stopwatch_us(&f->os->env);
@@ -280,14 +278,12 @@ static enum err write_synced(const struct os_file *f, const struct env_iov *iov,
         e = write_all(f, &aligned, 1, &at, text);
     }
     os_sync_record_duration(f->os, start_us);
-    mem_free(space);
     return e;
 }
 
-static enum err fs_write(struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
+static enum err fs_write(UNUSED struct env_fs *fs, struct env_file *file, const struct env_iov *iov,
                          int iov_count, int64_t at, struct err_text *text)
 {
-    (void)fs;
     struct os_file *f = os_file(file);
     if (f->syncs_writes) {
         ASSERT(iov_count == 1);
@@ -351,10 +347,9 @@ static enum err fs_sync_data(struct env_fs *fs, struct env_file *file, struct er
     return os_sync(fs, SYNC_FILE, f->fd, f->path, text);
 }
 
-static enum err fs_truncate(struct env_fs *fs, struct env_file *file, int64_t size,
+static enum err fs_truncate(UNUSED struct env_fs *fs, struct env_file *file, int64_t size,
                             struct err_text *text)
 {
-    (void)fs;
     const struct os_file *f = os_file(file);
     /* The kernel reads the new last page in order to clear its end. */
     struct os_page_loads *loads = size > 0 ? os_page_load_begin(file, size - 1, 1) : NULL;
@@ -367,10 +362,9 @@ static enum err fs_truncate(struct env_fs *fs, struct env_file *file, int64_t si
     return e;
 }
 
-static enum err fs_size(struct env_fs *fs, struct env_file *file, int64_t *size,
+static enum err fs_size(UNUSED struct env_fs *fs, struct env_file *file, int64_t *size,
                         struct err_text *text)
 {
-    (void)fs;
     const struct os_file *f = os_file(file);
     struct stat st;
     if (fstat(f->fd, &st) != 0) {
@@ -380,10 +374,9 @@ static enum err fs_size(struct env_fs *fs, struct env_file *file, int64_t *size,
     return ERR_NONE;
 }
 
-static enum err fs_modified(struct env_fs *fs, struct env_file *file, int64_t *wall_ms,
+static enum err fs_modified(UNUSED struct env_fs *fs, struct env_file *file, int64_t *wall_ms,
                             struct err_text *text)
 {
-    (void)fs;
     const struct os_file *f = os_file(file);
     struct stat st;
     if (fstat(f->fd, &st) != 0) {
@@ -393,10 +386,9 @@ static enum err fs_modified(struct env_fs *fs, struct env_file *file, int64_t *w
     return ERR_NONE;
 }
 
-static enum err fs_rename(struct env_fs *fs, const char *from, const char *to,
+static enum err fs_rename(UNUSED struct env_fs *fs, const char *from, const char *to,
                           struct err_text *text)
 {
-    (void)fs;
     if (rename(from, to) != 0) {
         int errnum = errno;
         err_set(text, "rename %s to %s: %s", from, to, strerror(errnum));
@@ -440,9 +432,8 @@ static enum err fs_relink(struct env_fs *fs, struct env_file *file, bool *was_re
     return e;
 }
 
-static enum err fs_unlink(struct env_fs *fs, const char *path, struct err_text *text)
+static enum err fs_unlink(UNUSED struct env_fs *fs, const char *path, struct err_text *text)
 {
-    (void)fs;
     return unlink(path) == 0 ? ERR_NONE : errno_error(text, "delete", path);
 }
 
@@ -458,9 +449,8 @@ static enum err fs_mkdir(struct env_fs *fs, const char *path, struct err_text *t
     return ERR_NONE;
 }
 
-static enum err fs_rmdir(struct env_fs *fs, const char *path, struct err_text *text)
+static enum err fs_rmdir(UNUSED struct env_fs *fs, const char *path, struct err_text *text)
 {
-    (void)fs;
     return rmdir(path) == 0 ? ERR_NONE : errno_error(text, "delete directory", path);
 }
 
@@ -492,10 +482,7 @@ struct entry {
     bool is_dir;
 };
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(((const struct entry *)a)->name, ((const struct entry *)b)->name);
-}
+DEFINE_ORDER(by_name, struct entry, strcmp(a->name, b->name))
 
 static bool is_directory(int fd, const struct dirent64 *d)
 {
@@ -507,16 +494,15 @@ static bool is_directory(int fd, const struct dirent64 *d)
 }
 
 /* Uses getdents64, because the overhead of readdir slows startup with thousands of partitions. */
-static enum err fs_list(struct env_fs *fs, const char *path,
+static enum err fs_list(UNUSED struct env_fs *fs, const char *path,
                         void (*each)(void *ctx, const char *name, bool is_dir), void *ctx,
                         struct err_text *text)
 {
-    (void)fs;
     int fd = open_with_retry(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) {
         return errno_error(text, "open directory", path);
     }
-    struct entry *entries = NULL;
+    AUTO_FREE struct entry *entries = NULL;
     size_t count = 0;
     size_t capacity = 0;
     _Alignas(struct dirent64) char buffer[LIST_BYTES];
@@ -541,13 +527,11 @@ static enum err fs_list(struct env_fs *fs, const char *path,
         }
         mem_free(entries[i].name);
     }
-    mem_free(entries);
     return e;
 }
 
-static enum err fs_lock(struct env_fs *fs, struct env_file *file, struct err_text *text)
+static enum err fs_lock(UNUSED struct env_fs *fs, struct env_file *file, struct err_text *text)
 {
-    (void)fs;
     const struct os_file *f = os_file(file);
     bool is_read_only = (fcntl(f->fd, F_GETFL) & O_ACCMODE) == O_RDONLY;
     struct flock whole = {.l_type = is_read_only ? F_RDLCK : F_WRLCK, .l_whence = SEEK_SET};
@@ -560,10 +544,9 @@ static enum err fs_lock(struct env_fs *fs, struct env_file *file, struct err_tex
     return errno_error(text, "lock", f->path);
 }
 
-static enum err fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
+static enum err fs_space(UNUSED struct env_fs *fs, const char *path, int64_t *free_bytes,
                          int64_t *total_bytes, struct err_text *text)
 {
-    (void)fs;
     struct statvfs v;
     if (statvfs(path, &v) != 0) {
         return errno_error(text, "get the free space of", path);

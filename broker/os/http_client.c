@@ -293,17 +293,15 @@ static enum err send_request(struct env_fs *fs, const struct http_request *reque
     return translate_error(code);
 }
 
-static int64_t get_wall_ms(struct env_fs *fs)
+static int64_t get_wall_ms(UNUSED struct env_fs *fs)
 {
-    (void)fs;
     struct timespec now;
     clock_gettime(CLOCK_REALTIME, &now);
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
-static void sleep_for(struct env_fs *fs, int64_t duration_ms)
+static void sleep_for(UNUSED struct env_fs *fs, int64_t duration_ms)
 {
-    (void)fs;
     uv_sleep((unsigned)duration_ms);
 }
 

@@ -41,8 +41,7 @@ int64_t log_repeats_expire(struct log_repeats *repeats, int64_t now_ms)
 static struct log_window *window_of(struct log_repeats *repeats, const struct logger_record *record,
                                     int64_t now_ms)
 {
-    for (size_t i = 0; i < repeats->count; i++) {
-        struct log_window *window = &repeats->windows[i];
+    FOR_EACH_MUTABLE(window, repeats->windows, repeats->count) {
         if (window->statement.line == record->context.line && window->level == record->level &&
             strcmp(window->statement.file, record->context.file) == 0) {
             return window;
@@ -80,7 +79,6 @@ bool log_repeats_admit(struct log_repeats *repeats, const struct logger_record *
 void log_repeats_close(struct log_repeats *repeats)
 {
     (void)log_repeats_expire(repeats, INT64_MAX);
-    mem_free(repeats->windows);
-    repeats->windows = NULL;
+    MEM_FREE_AND_NULL(repeats->windows);
     repeats->capacity = 0;
 }

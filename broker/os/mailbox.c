@@ -14,10 +14,8 @@ struct mailbox {
     struct list messages;
 };
 
-static void on_readable(uv_poll_t *poll, int status, int events)
+static void on_readable(uv_poll_t *poll, UNUSED int status, UNUSED int events)
 {
-    (void)status;
-    (void)events;
     struct mailbox *mailbox = poll->data;
     eventfd_t count;
     int rc = eventfd_read(mailbox->fd, &count);

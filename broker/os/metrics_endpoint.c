@@ -75,10 +75,8 @@ struct metrics_endpoint *metrics_endpoint_open(struct os *os,
     if (http == NULL) {
         return NULL;
     }
-    struct metrics_endpoint *endpoint = mem_zalloc(sizeof *endpoint);
-    endpoint->os = os;
-    endpoint->config = *config;
-    endpoint->http = http;
+    struct metrics_endpoint *endpoint =
+        MEM_NEW(struct metrics_endpoint, .os = os, .config = *config, .http = http);
     endpoint->started_wall_ms = env_wall_ms(&os->env);
     endpoint->started_us = env_stopwatch_us(&os->env);
     endpoint->tick.fire = on_tick;

@@ -121,11 +121,10 @@ static enum MHD_Result respond_text(struct MHD_Connection *connection, unsigned 
                    MHD_create_response_from_buffer(strlen(line), line, MHD_RESPMEM_MUST_COPY));
 }
 
-static ssize_t read_exposition(void *ctx, uint64_t position, char *to, size_t capacity)
+static ssize_t read_exposition(void *ctx, UNUSED uint64_t position, char *to, size_t capacity)
 {
     struct client *client = ctx;
     struct bytes *unsent = &client->unsent;
-    (void)position;
     samples_render(&client->snapshot->samples, &client->cursor, unsent, capacity);
     if (unsent->size == 0) {
         return MHD_CONTENT_READER_END_OF_STREAM;
@@ -196,11 +195,10 @@ static enum MHD_Result handle_metrics(struct metrics_http *http, struct MHD_Conn
 }
 
 static enum MHD_Result on_request(void *ctx, struct MHD_Connection *connection, const char *path,
-                                  const char *method, const char *version, const char *body,
+                                  const char *method, UNUSED const char *version, const char *body,
                                   size_t *body_size, void **state)
 {
     struct metrics_http *http = ctx;
-    (void)version;
     (void)body;
     if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
         return respond_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "use GET");
@@ -389,9 +387,7 @@ struct metrics_http *metrics_http_start(struct env *env,
     if (net_listen_socket(config->host, config->port, &fd, text) != ERR_NONE) {
         return NULL;
     }
-    struct metrics_http *http = mem_zalloc(sizeof *http);
-    http->env = env;
-    http->config = *config;
+    struct metrics_http *http = MEM_NEW(struct metrics_http, .env = env, .config = *config);
     pthread_mutex_init(&http->lock, NULL);
     list_init(&http->clients);
     list_init(&http->snapshots);

@@ -23,8 +23,7 @@ enum {
 static struct network_event *add_event(struct network_thread *thread, enum network_event_kind kind,
                                        struct offloaded_conn *conn)
 {
-    struct network_event *event = mem_alloc(sizeof *event);
-    *event = (struct network_event){.kind = kind, .conn = conn};
+    struct network_event *event = MEM_NEW(struct network_event, .kind = kind, .conn = conn);
     list_push(&thread->unsent_events, &event->node);
     return event;
 }
@@ -83,10 +82,9 @@ static void on_progress_timer(uv_timer_t *timer)
     }
 }
 
-static bool on_partial_frame(void *ctx, struct net_conn *net, const struct buf *received,
+static bool on_partial_frame(void *ctx, UNUSED struct net_conn *net, const struct buf *received,
                              uint32_t size)
 {
-    (void)net;
     struct offloaded_conn *conn = ctx;
     struct network_thread *thread = conn->thread;
     uint32_t previous = conn->on_thread.progress.received;
@@ -116,9 +114,8 @@ static bool on_partial_frame(void *ctx, struct net_conn *net, const struct buf *
     return conn->on_thread.admission == FRAME_ALLOCATED;
 }
 
-static void on_frame(void *ctx, struct net_conn *net, struct buf *frame)
+static void on_frame(void *ctx, UNUSED struct net_conn *net, struct buf *frame)
 {
-    (void)net;
     struct offloaded_conn *conn = ctx;
     struct network_thread *thread = conn->thread;
     struct frame_inspector inspector = conn->on_thread.inspector;
@@ -155,9 +152,8 @@ static void on_dequeued(void *ctx, size_t bytes)
     }
 }
 
-static void on_input_ended(void *ctx, struct net_conn *net, enum err reason, const char *why)
+static void on_input_ended(void *ctx, UNUSED struct net_conn *net, enum err reason, const char *why)
 {
-    (void)net;
     struct offloaded_conn *conn = ctx;
     conn->thread->all->read_ahead_bytes -= (int64_t)end_frame(conn);
     struct network_event *event = add_event(conn->thread, EVENT_ENDED, conn);

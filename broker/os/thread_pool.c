@@ -92,9 +92,8 @@ void os_wake_loop(const struct os *os)
     ASSERT(size == sizeof one);
 }
 
-struct running_job *os_running_job(struct env_fs *fs)
+struct running_job *os_running_job(UNUSED struct env_fs *fs)
 {
-    (void)fs;
     return current_run != NULL ? &current_run->job : NULL;
 }
 
@@ -224,9 +223,8 @@ struct env_queue *os_pool_queue_open(struct os_thread_pool *pool)
     return queue;
 }
 
-void os_queue_close(struct env *env, struct env_queue *queue)
+void os_queue_close(UNUSED struct env *env, struct env_queue *queue)
 {
-    (void)env;
     ASSERT(!queue->closed);
     queue->closed = true;
     if (queue->outstanding == 0) {
@@ -335,8 +333,7 @@ static void pools_init(struct os *os, struct os_thread_pool *pools, int count, c
 
 static void pools_end(struct os_thread_pool *pools, int count)
 {
-    for (int i = 0; i < count; i++) {
-        struct os_thread_pool *pool = &pools[i];
+    FOR_EACH_MUTABLE(pool, pools, count) {
         pthread_mutex_lock(&pool->lock);
         pool->stopping = true;
         pthread_cond_broadcast(&pool->work);

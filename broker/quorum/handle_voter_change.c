@@ -161,10 +161,7 @@ static int16_t validate_add(const struct quorum *quorum, const struct quorum_vot
                 quorum->config.listener);
         return KAFKA_INVALID_REQUEST;
     }
-    int16_t error = check_change_allowed(quorum, why);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(check_change_allowed(quorum, why));
     if (quorum_set_find(quorum_voters(quorum), voter->id) != NULL ||
         voter->id == quorum->config.node_id) {
         err_set(why,
@@ -215,8 +212,7 @@ static void send_api_versions(struct quorum *quorum)
     if (!quorum_may_send(quorum, peer)) {
         return;
     }
-    struct api_versions_request request;
-    wire_defaults(&wire_api_versions_request, &request);
+    WIRE_MESSAGE(api_versions_request, request);
     request.client_software_name = wire_str("barnabas");
     request.client_software_version = wire_str("1");
     quorum_send(quorum, peer, WIRE_API_VERSIONS, 3, 4, &request);
@@ -282,14 +278,13 @@ void quorum_on_api_versions(struct quorum *quorum, struct quorum_peer *peer, con
                           "the new voter has not caught up with the metadata log");
         return;
     }
-    struct quorum_voter_set *set = mem_zalloc(sizeof *set);
+    AUTO_FREE struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     *set = *quorum_voters(quorum);
     bool added = quorum_set_add(set, &change->voter);
     ASSERT(added);
     if (append_voter_set(quorum, set) && change->ack_on_append) {
         respond_to_change(quorum, KAFKA_NONE, NULL);
     }
-    mem_free(set);
 }
 
 /* Returns true if a majority of the remaining voters is alive and has replicated records of this
@@ -347,11 +342,10 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
     begin_change(quorum, pending, request->voter_id);
     logger_info(env_logger(quorum->env),
                 "quorum: node %" PRId32 " is being removed from the voter set", request->voter_id);
-    struct quorum_voter_set *set = mem_zalloc(sizeof *set);
+    AUTO_FREE struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     *set = *quorum_voters(quorum);
     quorum_set_remove(set, request->voter_id);
     (void)append_voter_set(quorum, set);
-    mem_free(set);
 }
 
 static int16_t validate_update(const struct quorum *quorum,
@@ -361,10 +355,7 @@ static int16_t validate_update(const struct quorum *quorum,
     if (!quorum_cluster_id_matches(quorum, request->cluster_id)) {
         return KAFKA_INCONSISTENT_CLUSTER_ID;
     }
-    int16_t error = quorum_validate_leader_epoch(quorum, request->current_leader_epoch);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(quorum_validate_leader_epoch(quorum, request->current_leader_epoch));
     if (voter->id < 0 || uuid_is_zero(&voter->directory_id) || !listeners_valid ||
         voter->port == 0 || voter->min_version < 0 || voter->max_version < voter->min_version) {
         return KAFKA_INVALID_REQUEST;

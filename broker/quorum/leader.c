@@ -26,11 +26,9 @@ static enum err append_batch(struct quorum *quorum, struct batch_builder *batch,
     }
     ASSERT(!result.duplicate && result.last_offset >= result.base_offset);
     ASSERT(result.last_offset < log_assigned_end(quorum->log));
-    struct quorum_cached_batch *cached = mem_zalloc(sizeof *cached);
-    cached->buf = buf;
-    cached->base_offset = result.base_offset;
-    cached->last_offset = result.last_offset;
-    cached->appended_us = quorum->env->callback_start_us;
+    struct quorum_cached_batch *cached =
+        MEM_NEW(struct quorum_cached_batch, .buf = buf, .base_offset = result.base_offset,
+                .last_offset = result.last_offset, .appended_us = quorum->env->callback_start_us);
     list_push(&quorum->listener.cache, &cached->node);
     counters_add(quorum->env->counters, COUNTER_QUORUM_APPENDED_RECORDS,
                  result.last_offset - result.base_offset + 1);
@@ -296,8 +294,7 @@ static void send_begin_epoch(struct quorum *quorum, struct quorum_peer *peer)
     struct begin_quorum_epoch_request_topic topic = {
         .topic_name = wire_str(QUORUM_TOPIC), .partitions = {.items = &partition, .count = 1}};
     struct begin_quorum_epoch_request_leader_endpoint endpoints[QUORUM_ENDPOINTS_MAX];
-    struct begin_quorum_epoch_request request;
-    wire_defaults(&wire_begin_quorum_epoch_request, &request);
+    WIRE_MESSAGE(begin_quorum_epoch_request, request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.voter_id = peer->voter.id;
     request.topics.items = &topic;
@@ -368,8 +365,7 @@ static void send_end_epoch(struct quorum *quorum, struct quorum_peer *peer)
     partition.preferred_candidates.count = count;
     struct end_quorum_epoch_request_topic topic = {.topic_name = wire_str(QUORUM_TOPIC),
                                                    .partitions = {.items = &partition, .count = 1}};
-    struct end_quorum_epoch_request request;
-    wire_defaults(&wire_end_quorum_epoch_request, &request);
+    WIRE_MESSAGE(end_quorum_epoch_request, request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.topics.items = &topic;
     request.topics.count = 1;

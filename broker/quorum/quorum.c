@@ -29,9 +29,9 @@ static void log_durable(void *ctx, struct log *log)
     quorum_poll(quorum);
 }
 
-static void on_log_failed(void *ctx, struct log *log, enum err error, const struct err_text *text)
+static void on_log_failed(void *ctx, UNUSED struct log *log, enum err error,
+                          const struct err_text *text)
 {
-    (void)log;
     quorum_fail(ctx, error, text);
 }
 

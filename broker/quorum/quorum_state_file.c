@@ -51,11 +51,9 @@ static bool parse_copy(const uint8_t *data, size_t size, struct quorum_election 
     if (state->epoch < 0 || !uuid_parse(directory, &state->voted_directory_id)) {
         return false;
     }
-    struct bytes expected = {0};
+    LOCAL_BYTES(expected);
     format_copy(state, &expected);
-    bool intact = expected.size <= size && memcmp(expected.data, data, expected.size) == 0;
-    bytes_free(&expected);
-    return intact;
+    return expected.size <= size && memcmp(expected.data, data, expected.size) == 0;
 }
 
 /* Searches the raw bytes, because damage elsewhere may have made the JSON invalid. */

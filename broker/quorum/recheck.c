@@ -36,11 +36,9 @@ static enum err recheck_run(struct quorum_task *task, struct env_fs *fs)
     struct recheck_job *job = CONTAINER_OF(task, struct recheck_job, task);
     struct env_file *file = NULL;
     struct buf *buf = NULL;
-    enum err e = env_fs_open(fs, job->path.path, ENV_OPEN_DIRECT, &file, &task->text);
-    if (e != ERR_NONE) {
-        return e;
-    }
-    e = snapshot_read(fs, file, job->snapshot.size_bytes, job->at, CHUNK_BYTES, &buf, &task->text);
+    RETURN_IF_ERROR(env_fs_open(fs, job->path.path, ENV_OPEN_DIRECT, &file, &task->text));
+    enum err e =
+        snapshot_read(fs, file, job->snapshot.size_bytes, job->at, CHUNK_BYTES, &buf, &task->text);
     if (e == ERR_NONE) {
         e = check_headers(job, buf);
     }

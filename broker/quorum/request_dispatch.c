@@ -126,9 +126,7 @@ bool quorum_handles(int16_t api_key)
 void quorum_submit(struct quorum *quorum, struct api_call *call)
 {
     ASSERT(call->done != NULL && call->request != NULL && call->response != NULL);
-    struct quorum_pending *pending = mem_zalloc(sizeof *pending);
-    pending->quorum = quorum;
-    pending->call = call;
+    struct quorum_pending *pending = MEM_NEW(struct quorum_pending, .quorum = quorum, .call = call);
     list_init(&pending->node);
     call->waiting = pending;
     call->records = NULL;

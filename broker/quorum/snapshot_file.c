@@ -224,11 +224,8 @@ enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum
 {
     struct env_file *file = NULL;
     struct buf *buf = NULL;
-    enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &file, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
-    e = env_fs_size(fs, file, &out->size_bytes, text);
+    RETURN_IF_ERROR(env_fs_open(fs, path, ENV_OPEN_READ, &file, text));
+    enum err e = env_fs_size(fs, file, &out->size_bytes, text);
     if (e == ERR_NONE && out->size_bytes == 0) {
         err_set(text, "the snapshot file is empty");
         e = ERR_CORRUPT;

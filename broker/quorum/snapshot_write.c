@@ -49,11 +49,9 @@ static enum err check_free_space(struct write_job *job, struct env_fs *fs)
 static enum err write_run(struct quorum_task *task, struct env_fs *fs)
 {
     struct write_job *job = CONTAINER_OF(task, struct write_job, task);
-    enum err e = check_free_space(job, fs);
-    if (e != ERR_NONE) {
-        return e;
-    }
-    e = snapshot_write(fs, job->part.path, &job->content, &job->snapshot.size_bytes, &task->text);
+    RETURN_IF_ERROR(check_free_space(job, fs));
+    enum err e =
+        snapshot_write(fs, job->part.path, &job->content, &job->snapshot.size_bytes, &task->text);
     if (e == ERR_NONE) {
         return snapshot_publish(fs, job->part.path, job->path.path, job->dir.path, &task->text);
     }

@@ -110,8 +110,7 @@ bool quorum_voter_add_listener(struct quorum_voter *voter, const char *listener,
 
 void quorum_put_version(struct wire_out *value, int16_t version)
 {
-    struct k_raft_version_record record;
-    wire_defaults(&wire_k_raft_version_record, &record);
+    WIRE_MESSAGE(k_raft_version_record, record);
     record.k_raft_version = version;
     enum err error = wire_encode(&wire_k_raft_version_record, 0, &record, value);
     ASSERT(error == ERR_NONE);
@@ -119,9 +118,8 @@ void quorum_put_version(struct wire_out *value, int16_t version)
 
 void quorum_put_voters(struct wire_out *value, const struct quorum_voter_set *set)
 {
-    struct arena arena = {0};
-    struct voters_record record;
-    wire_defaults(&wire_voters_record, &record);
+    LOCAL_ARENA(arena);
+    WIRE_MESSAGE(voters_record, record);
     ITEMS_NEW(&arena, record.voters, set->count);
     for (int32_t i = 0; i < set->count; i++) {
         const struct quorum_voter *voter = &set->voters[i];
@@ -139,7 +137,6 @@ void quorum_put_voters(struct wire_out *value, const struct quorum_voter_set *se
     }
     enum err error = wire_encode(&wire_voters_record, 0, &record, value);
     ASSERT(error == ERR_NONE);
-    arena_free(&arena);
 }
 
 enum err quorum_parse_voters(const char *listener, struct wire_bytes value,

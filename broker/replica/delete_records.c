@@ -9,10 +9,7 @@
 
 int16_t replica_delete_records(struct replica *replica, int64_t *offset)
 {
-    int16_t error = replica_check(replica, -1, true);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(replica_check(replica, -1, true));
     if (replica->settings->log.compacted && !replica->settings->log.cleanup_delete) {
         return KAFKA_POLICY_VIOLATION;
     }

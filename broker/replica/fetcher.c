@@ -553,9 +553,7 @@ struct fetch_activity fetchers_activity(const struct replica_manager *manager, i
         if (fetcher->source != source) {
             continue;
         }
-        if (fetcher->responded_ms > activity.responded_ms) {
-            activity.responded_ms = fetcher->responded_ms;
-        }
+        activity.responded_ms = MAX(activity.responded_ms, fetcher->responded_ms);
         if (rpc_progress_ms(&fetcher->current->rpc) > activity.progress_ms) {
             activity.progress_ms = rpc_progress_ms(&fetcher->current->rpc);
         }
@@ -669,12 +667,9 @@ static struct fetcher *find_or_create_fetcher(struct replica_manager *manager, i
             return fetcher;
         }
     }
-    struct fetcher *fetcher = mem_zalloc(sizeof *fetcher);
-    fetcher->manager = manager;
-    fetcher->source = source;
-    fetcher->channel = channel;
-    fetcher->retry_at_ms = INT64_MIN;
-    fetcher->responded_ms = INT64_MIN;
+    struct fetcher *fetcher =
+        MEM_NEW(struct fetcher, .manager = manager, .source = source, .channel = channel,
+                .retry_at_ms = INT64_MIN, .responded_ms = INT64_MIN);
     fetcher->timer.fire = on_timer;
     fetcher->supersede_timer.fire = on_supersede_timer;
     fetcher->current = &fetcher->calls[0];

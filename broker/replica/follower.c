@@ -197,9 +197,7 @@ static void handle_divergence(struct replica *replica, int32_t epoch, int64_t en
 struct probe *follower_probe_start(struct replica *replica)
 {
     ASSERT(replica->following->probe == NULL);
-    struct probe *probe = mem_zalloc(sizeof *probe);
-    probe->replica = replica;
-    probe->leader_end = -1;
+    struct probe *probe = MEM_NEW(struct probe, .replica = replica, .leader_end = -1);
     replica->following->probe = probe;
     fetcher_mark_changed(replica);
     return probe;

@@ -32,10 +32,7 @@ static struct follower initial_state(const struct replica *replica, int32_t id)
 
 struct session_clock *session_clock_new(void)
 {
-    struct session_clock *clock = mem_zalloc(sizeof *clock);
-    clock->refs = 1;
-    clock->last_fetch_ms = long_ago_ms;
-    return clock;
+    return MEM_NEW(struct session_clock, .refs = 1, .last_fetch_ms = long_ago_ms);
 }
 
 void session_clock_unref(struct session_clock *clock)

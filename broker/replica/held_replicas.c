@@ -37,11 +37,9 @@ void held_replicas_catch_up(struct replica_manager *manager)
     }
 }
 
-static bool is_still_held(void *ctx, const struct log_dir *dir, const struct uuid *topic_id,
-                          int32_t partition)
+static bool is_still_held(void *ctx, UNUSED const struct log_dir *dir, const struct uuid *topic_id,
+                          UNUSED int32_t partition)
 {
-    (void)dir;
-    (void)partition;
     return held_topic_exists(((const struct replica_manager *)ctx)->image, topic_id);
 }
 

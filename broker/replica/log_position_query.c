@@ -150,10 +150,8 @@ static struct position_query *find_or_create_query(struct replica_manager *manag
             return query;
         }
     }
-    struct position_query *query = mem_zalloc(sizeof *query);
-    query->manager = manager;
-    query->broker_id = id;
-    query->retry_at_ms = INT64_MIN;
+    struct position_query *query = MEM_NEW(struct position_query, .manager = manager,
+                                           .broker_id = id, .retry_at_ms = INT64_MIN);
     list_push(&manager->recoveries.queries, &query->node);
     return query;
 }

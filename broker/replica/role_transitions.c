@@ -92,9 +92,7 @@ void replica_clamp_high_watermark(struct replica *replica)
 {
     replica_mark_changed(replica);
     int64_t end = log_end(replica->log);
-    if (replica->high_watermark > end) {
-        replica->high_watermark = end;
-    }
+    replica->high_watermark = MIN(replica->high_watermark, end);
     if (replica->high_watermark < log_start(replica->log)) {
         replica->high_watermark = log_start(replica->log);
     }

@@ -46,10 +46,7 @@ bool throttle_exceeded(struct replica_throttle *throttle, int64_t now_ms)
     return mean > (double)throttle->rate;
 }
 
-static int compare_partitions(const void *left, const void *right)
-{
-    return COMPARE(*(const long *)left, *(const long *)right);
-}
+DEFINE_ORDER(compare_partitions, long, COMPARE(*a, *b))
 
 void throttle_parse_list(const char *text, int32_t broker_id, struct throttled_partitions *out)
 {

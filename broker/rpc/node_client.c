@@ -209,10 +209,9 @@ static void on_connected(void *ctx, env_conn conn)
     arm_timer(client);
 }
 
-static void on_frame(void *ctx, env_conn conn, struct buf *frame)
+static void on_frame(void *ctx, UNUSED env_conn conn, struct buf *frame)
 {
     struct node_client *client = ctx;
-    (void)conn;
     struct err_text text = {""};
     client->received_bytes = 0;
     enum err error = client_conn_frame(client->protocol, frame, env_now_ms(client->env), &text);
@@ -227,18 +226,17 @@ static void on_frame(void *ctx, env_conn conn, struct buf *frame)
     send_waiting(client);
 }
 
-static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why)
+static void on_closed(void *ctx, UNUSED env_conn conn, enum err reason, const char *why)
 {
     struct node_client *client = ctx;
-    (void)conn;
     fail_connection(client, reason, why);
 }
 
 /* Allocates a response at its full size, so that fetched records are not copied as it grows. */
-static bool on_partial_frame(void *ctx, env_conn conn, const struct env_partial_frame *progress)
+static bool on_partial_frame(void *ctx, UNUSED env_conn conn,
+                             const struct env_partial_frame *progress)
 {
     struct node_client *client = ctx;
-    (void)conn;
     if (progress->received != client->received_bytes) {
         client->received_bytes = progress->received;
         client->received_ms = env_now_ms(client->env);
@@ -320,12 +318,9 @@ static void on_post(struct env_post *post)
 struct node_client *node_client_new(struct env *env, const struct channel_config *channel,
                                     const char *name, const char *host, uint16_t port)
 {
-    struct node_client *client = mem_zalloc(sizeof *client);
-    client->env = env;
-    client->channel = *channel;
-    client->name = mem_strdup(name);
-    client->host = mem_strdup(host);
-    client->port = port;
+    struct node_client *client =
+        MEM_NEW(struct node_client, .env = env, .channel = *channel, .name = mem_strdup(name),
+                .host = mem_strdup(host), .port = port);
     list_init(&client->waiting);
     list_init(&client->in_flight);
     list_init(&client->failed);
@@ -363,8 +358,7 @@ void node_client_free(struct node_client *client)
 void node_client_send(struct node_client *client, const struct client_request *request)
 {
     ASSERT(request->done != NULL && request->timeout_ms > 0);
-    struct queued_request *queued = mem_zalloc(sizeof *queued);
-    queued->original = *request;
+    struct queued_request *queued = MEM_NEW(struct queued_request, .original = *request);
     list_push(&client->waiting, &queued->node);
     if (client->protocol != NULL && client_conn_ready(client->protocol)) {
         env_post(client->env, &client->post);

@@ -108,11 +108,8 @@ enum err node_tokens_get(const struct channel_config *channel, const struct jaas
     if (token != NULL) {
         free_token(token);
     }
-    token = mem_alloc(sizeof *token);
-    *token = (struct node_token){.settings = channel->settings,
-                                 .listener = mem_strdup(channel->listener),
-                                 .options = options,
-                                 .login = login};
+    token = MEM_NEW(struct node_token, .settings = channel->settings,
+                    .listener = mem_strdup(channel->listener), .options = options, .login = login);
     list_push(&tokens, &token->node);
     return oauth_login_token(login, out, text);
 }

@@ -57,8 +57,7 @@ static void clear_request(struct peer *peer)
     peer->token = 0;
     wire_out_free(&peer->encoded);
     arena_free(&peer->arena);
-    mem_free(peer->body);
-    peer->body = NULL;
+    MEM_FREE_AND_NULL(peer->body);
 }
 
 static struct err_text name_of(int32_t id, const char *host, uint16_t port)

@@ -30,16 +30,10 @@ static void add_assignment(void *ctx, const struct replica_dir_assignment *assig
     self->items[self->count++] = *assignment;
 }
 
-static int by_directory(const void *a, const void *b)
-{
-    const struct replica_dir_assignment *x = a;
-    const struct replica_dir_assignment *y = b;
-    int order = memcmp(&x->directory, &y->directory, sizeof x->directory);
-    if (order == 0) {
-        order = memcmp(&x->topic_id, &y->topic_id, sizeof x->topic_id);
-    }
-    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
-}
+DEFINE_ORDER(by_directory, struct replica_dir_assignment,
+             memcmp(&a->directory, &b->directory, sizeof a->directory),
+             memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id),
+             COMPARE(a->partition, b->partition))
 
 /* Builds the AssignReplicasToDirs request. The assignments are sorted first, because the request
  * groups partitions by directory and then by topic. */

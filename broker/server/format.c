@@ -90,7 +90,7 @@ static bool parse_voter(struct node_format *format, char *item)
 
 static bool parse_voters(struct node_format *format, const char *text)
 {
-    char *copy = mem_strdup(text);
+    AUTO_FREE char *copy = mem_strdup(text);
     char *rest = copy;
     bool valid = true;
     while (valid && rest != NULL) {
@@ -105,7 +105,6 @@ static bool parse_voters(struct node_format *format, const char *text)
                         shown);
         }
     }
-    mem_free(copy);
     return valid;
 }
 
@@ -309,6 +308,5 @@ void format_free(struct broker *broker)
     if (broker->format != NULL) {
         record_list_free(&broker->format->records);
     }
-    mem_free(broker->format);
-    broker->format = NULL;
+    MEM_FREE_AND_NULL(broker->format);
 }

@@ -77,10 +77,8 @@ static void on_timer(struct env_timer *timer)
     probe_free(probe);
 }
 
-static void on_frame(void *ctx, env_conn conn, struct buf *frame)
+static void on_frame(UNUSED void *ctx, UNUSED env_conn conn, struct buf *frame)
 {
-    (void)ctx;
-    (void)conn;
     buf_unref(frame);
 }
 

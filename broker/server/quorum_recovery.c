@@ -70,7 +70,7 @@ static void parse_lost(struct recovery *r)
 
 static bool read_identity(struct recovery *r, const char *dir, struct log_dir_meta *out)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     r->error =
         env_fs_read_file(r->fs, join(r, dir, "meta.properties"), META_BYTES_MAX, &content, r->text);
     if (r->error == ERR_NONE) {
@@ -79,7 +79,6 @@ static bool read_identity(struct recovery *r, const char *dir, struct log_dir_me
     if (r->error != ERR_NONE) {
         err_wrap(r->text, "cannot identify the node that owns %s", dir);
     }
-    bytes_free(&content);
     return r->error == ERR_NONE;
 }
 
@@ -102,8 +101,7 @@ static void load_image(struct recovery *r, const char *dir, struct quorum_log_po
     }
     if (r->error == ERR_NONE && image_in_transaction(r->loading)) {
         struct record_list list = {0};
-        struct abort_transaction_record abort_record;
-        wire_defaults(&wire_abort_transaction_record, &abort_record);
+        WIRE_MESSAGE(abort_transaction_record, abort_record);
         record_list_add(&list, RECORD_ABORT_TRANSACTION, 0, &abort_record);
         struct wire_bytes record = record_list_at(&list, 0);
         apply_record(r, record.data, (size_t)record.size, end->end_offset);
@@ -149,10 +147,9 @@ static void read_survivor(struct recovery *r, const char *dir)
     image_free(r->loading);
 }
 
-static void read_copy(void *ctx, const char *name, bool is_dir)
+static void read_copy(void *ctx, const char *name, UNUSED bool is_dir)
 {
     struct recovery *r = ctx;
-    (void)is_dir;
     read_survivor(r, join(r, r->options->survivors, name));
 }
 
@@ -246,7 +243,7 @@ static void back_up_file(void *ctx, const char *name, bool is_dir)
         e = env_fs_open(r->fs, join(r, r->options->backup, name), ENV_OPEN_WRITE | ENV_OPEN_CREATE,
                         &to, r->text);
     }
-    uint8_t *buffer = mem_alloc(COPY_BYTES);
+    AUTO_FREE uint8_t *buffer = mem_alloc(COPY_BYTES);
     size_t got = COPY_BYTES;
     for (int64_t at = 0; e == ERR_NONE && got == COPY_BYTES; at += COPY_BYTES) {
         e = env_fs_read(r->fs, from, buffer, COPY_BYTES, at, &got, r->text);
@@ -256,7 +253,6 @@ static void back_up_file(void *ctx, const char *name, bool is_dir)
         }
     }
     r->error = e == ERR_NONE ? env_fs_sync_data(r->fs, to, r->text) : e;
-    mem_free(buffer);
     env_file_unref(from);
     env_file_unref(to);
 }
@@ -328,7 +324,7 @@ static enum err rewrite_record(void *ctx, const void *record, size_t size_bytes)
     if (type->key != RECORD_PARTITION) {
         return out->put(out->to, record, size_bytes);
     }
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct partition_record partition;
     error = wire_decode(&wire_partition_record, version, &in, &partition, &arena);
     if (error == ERR_NONE) {
@@ -337,7 +333,6 @@ static enum err rewrite_record(void *ctx, const void *record, size_t size_bytes)
         partition.partition_epoch += QUORUM_RECOVERY_EPOCH_GAP;
         error = put_message(out, RECORD_PARTITION, version, &partition);
     }
-    arena_free(&arena);
     return error;
 }
 

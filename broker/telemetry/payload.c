@@ -40,10 +40,8 @@ static void *allocate(void *ctx, size_t size)
 }
 
 /* The arena is freed as a whole. */
-static void keep(void *ctx, void *block)
+static void keep(UNUSED void *ctx, UNUSED void *block)
 {
-    (void)ctx;
-    (void)block;
 }
 
 static bool is_subscribed(const char *name, struct setting_list prefixes)
@@ -169,11 +167,7 @@ static void add_metric(struct telemetry_payload *out, const Otlp__Metric *metric
     }
 }
 
-static int by_key(const void *a, const void *b)
-{
-    return strcmp(((const struct telemetry_point *)a)->key,
-                  ((const struct telemetry_point *)b)->key);
-}
+DEFINE_ORDER(by_key, struct telemetry_point, strcmp(a->key, b->key))
 
 static void collect_points(const Otlp__MetricsData *data, struct setting_list prefixes,
                            struct telemetry_payload *out)
@@ -204,7 +198,7 @@ enum err telemetry_payload_decode(enum batch_codec codec, struct wire_bytes data
                                   size_t limit_bytes, struct setting_list prefixes,
                                   struct telemetry_payload *out)
 {
-    struct bytes plain = {0};
+    LOCAL_BYTES(plain);
     struct decoder_memory memory = {.left_bytes = DECODED_BYTES_PER_BYTE * limit_bytes};
     enum err error =
         batch_decompress(codec, data.data, (size_t)data.size, limit_bytes, &plain, NULL);
@@ -218,6 +212,5 @@ enum err telemetry_payload_decode(enum batch_codec codec, struct wire_bytes data
         }
     }
     arena_free(&memory.arena);
-    bytes_free(&plain);
     return error;
 }

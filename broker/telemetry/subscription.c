@@ -2,9 +2,8 @@
 
 #include "common/base/crc32c.h"
 
-static bool note_existence(void *ctx, const struct image_configs *configs)
+static bool note_existence(void *ctx, UNUSED const struct image_configs *configs)
 {
-    (void)configs;
     *(bool *)ctx = true;
     return false;
 }
@@ -51,7 +50,7 @@ static bool add_subscription(void *ctx, const struct image_configs *configs)
 static int32_t id_of(const struct telemetry_subscription *subscription,
                      const struct uuid *instance_id)
 {
-    struct bytes text = {0};
+    LOCAL_BYTES(text);
     bytes_printf(&text, "[");
     for (size_t i = 0; i < subscription->metrics.count; i++) {
         bytes_printf(&text, "%s%s", i > 0 ? ", " : "", subscription->metrics.items[i]);
@@ -61,7 +60,6 @@ static int32_t id_of(const struct telemetry_subscription *subscription,
     for (size_t i = 0; i < sizeof instance_id->bytes; i++) {
         id ^= (uint32_t)instance_id->bytes[i] << (24 - 8 * (i % 4));
     }
-    bytes_free(&text);
     return (int32_t)id;
 }
 

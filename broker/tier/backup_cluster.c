@@ -119,13 +119,9 @@ static void save_offsets(struct cluster_description *cluster, struct saved_group
     mem_free(replaced);
 }
 
-static int compare_saved_offsets(const void *left, const void *right)
-{
-    const struct backup_cluster_offset *a = left;
-    const struct backup_cluster_offset *b = right;
-    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : COMPARE(a->partition, b->partition);
-}
+DEFINE_ORDER(compare_saved_offsets, struct backup_cluster_offset,
+             memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id),
+             COMPARE(a->partition, b->partition))
 
 /* Saves and frees `current`, and keeps the `old` offsets that it lacks for some rounds. OffsetFetch
  * hides a held topic, and the coordinator may learn of a deletion earlier, or of an undelete later,

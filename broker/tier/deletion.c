@@ -137,8 +137,7 @@ static void delete_run(void *ctx, struct env_fs *fs)
         is_store_failing = true;
         task->errors++;
     }
-    for (size_t i = 0; i < deletion->count; i++) {
-        struct deleted_segment *item = &deletion->items[i];
+    FOR_EACH_MUTABLE(item, deletion->items, deletion->count) {
         item->is_skipped |= is_store_failing;
         if (item->is_skipped) {
             continue;
@@ -173,9 +172,8 @@ static void delete_finished(void *ctx)
     write_states(task->deletion, REMOTE_DELETE_FINISHED);
 }
 
-static void delete_release(void *ctx)
+static void delete_release(UNUSED void *ctx)
 {
-    (void)ctx;
 }
 
 static void on_states_written(struct segment_deletion *deletion)
@@ -208,8 +206,7 @@ static void on_state_written(struct remote_request *request, enum err error, con
 
 static void write_states(struct segment_deletion *deletion, enum remote_segment_state state)
 {
-    for (size_t i = 0; i < deletion->count; i++) {
-        struct deleted_segment *item = &deletion->items[i];
+    FOR_EACH_MUTABLE(item, deletion->items, deletion->count) {
         if (!item->is_skipped && item->segment->state != state) {
             deletion->pending_writes++;
             item->request.done = on_state_written;
@@ -243,8 +240,7 @@ static void on_image_synced(struct image_wait *wait)
 
 void deletion_apply_image(struct tier *tier)
 {
-    LIST_FOREACH(node, &tier->deletions.running) {
-        struct segment_deletion *deletion = CONTAINER_OF(node, struct segment_deletion, node);
+    LIST_FOREACH_ENTRY(deletion, &tier->deletions.running, struct segment_deletion, node) {
         if (deletion->is_for_orphan && deletion->step <= DELETION_STARTING &&
             !retention_is_orphan(tier, deletion->partition->remote)) {
             end_deletion(deletion);

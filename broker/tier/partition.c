@@ -21,9 +21,7 @@ struct tiered_partition *tier_find_partition(const struct tier *tier, const stru
                                              int32_t partition)
 {
     struct tiered_key key = {*topic_id, partition};
-    struct tiered_partition *found = NULL;
-    HASH_FIND(hh, tier->by_key, &key, sizeof key, found);
-    return found;
+    return HASH_GET(tier->by_key, &key, sizeof key);
 }
 
 static void on_timer(struct env_timer *timer)

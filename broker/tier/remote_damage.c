@@ -204,20 +204,15 @@ void remote_damage_review(struct tiered_partition *partition)
 bool remote_damage_has_local_copy(const struct tiered_partition *partition)
 {
     const struct remote_damage *damage = &partition->damage;
-    for (size_t i = 0; i < damage->count; i++) {
-        if (damage->ranges[i].state == LOG_DAMAGE_REPAIRING &&
-            damage->ranges[i].first_offset < log_end(partition->log)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(range, damage->ranges, damage->count,
+                     range->state == LOG_DAMAGE_REPAIRING &&
+                         range->first_offset < log_end(partition->log));
 }
 
 const struct remote_segment *remote_damage_next_lost(const struct tiered_partition *partition,
                                                      int64_t *offset)
 {
-    for (size_t i = 0; i < partition->damage.count; i++) {
-        const struct log_damage *range = &partition->damage.ranges[i];
+    FOR_EACH(range, partition->damage.ranges, partition->damage.count) {
         for (int64_t at = MAX(*offset, range->first_offset);
              range->state == LOG_DAMAGE_NO_COPY && at < range->next_offset;
              at = remote_log_next_start(partition->remote, at)) {
@@ -237,14 +232,9 @@ const struct remote_segment *remote_damage_next_lost(const struct tiered_partiti
 bool remote_damage_overlaps(const struct tiered_partition *partition,
                             const struct remote_segment *segment)
 {
-    for (size_t i = 0; i < partition->damage.count; i++) {
-        const struct log_damage *range = &partition->damage.ranges[i];
-        if (range->first_offset <= segment->end_offset &&
-            range->next_offset > segment->start_offset) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(range, partition->damage.ranges, partition->damage.count,
+                     range->first_offset <= segment->end_offset &&
+                         range->next_offset > segment->start_offset);
 }
 
 size_t tiered_partition_damage(const struct tiered_partition *partition,

@@ -242,12 +242,8 @@ bool retention_owns_orphan(const struct tiered_partition *partition)
 static const struct unfinished_copy *find_unfinished(const struct tiered_partition *partition,
                                                      const struct uuid *id)
 {
-    for (size_t i = 0; i < partition->unfinished_count; i++) {
-        if (uuid_equal(&partition->unfinished[i].id, id)) {
-            return &partition->unfinished[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(item, partition->unfinished, partition->unfinished_count,
+                      uuid_equal(&item->id, id));
 }
 
 /* A broker that is not fenced learns of a leader change within moments, and ends its upload. */

@@ -27,8 +27,7 @@ struct settings {
 
 struct settings *settings_new(const struct settings_table *table)
 {
-    struct settings *s = mem_zalloc(sizeof *s);
-    s->table = table;
+    struct settings *s = MEM_NEW(struct settings, .table = table);
     s->count = s->capacity = settings_table_count(table);
     s->slots = mem_array(s->count, sizeof *s->slots);
     for (size_t i = 0; i < s->count; i++) {
@@ -157,10 +156,7 @@ enum err settings_override(struct settings *s, const char *name, enum setting_la
     ASSERT(layer < SETTING_LAYERS);
     size_t index;
     struct layer next = {0};
-    enum err error = prepare_slot(s, name, value, &index, &next.value, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(prepare_slot(s, name, value, &index, &next.value, text));
     next.text = value != NULL ? mem_strdup(value) : NULL;
     struct slot *slot = &s->slots[index];
     setting_value_free(&slot->layers[layer].value);

@@ -174,10 +174,7 @@ struct coordinator *discovery_get_coordinator(struct cluster *c, const char *gro
 {
     struct coordinator *co = HASH_GET(c->coordinators, group, strlen(group));
     if (co == NULL) {
-        co = mem_zalloc(sizeof *co);
-        co->cluster = c;
-        co->group = mem_strdup(group);
-        co->broker_id = -1;
+        co = MEM_NEW(struct coordinator, .cluster = c, .group = mem_strdup(group), .broker_id = -1);
         HASH_ADD_KEYPTR(hh, c->coordinators, co->group, strlen(co->group), co);
     }
     return co;
@@ -281,9 +278,8 @@ static void coordinator_done(void *ctx, const struct client_result *result)
     int at = discovery_find_broker(c, found.node_id);
     struct wire_str rack = at >= 0 ? wire_str(c->nodes[at].rack) : WIRE_STR_NULL;
     /* Copy the rack name, because put_broker frees the broker's old entry. */
-    char *rack_copy = dup_str(rack);
+    AUTO_FREE char *rack_copy = dup_str(rack);
     put_broker(c, found.node_id, found.host, found.port, wire_str(rack_copy));
-    mem_free(rack_copy);
 }
 
 static void request_coordinator(struct coordinator *co, int64_t now_ms)

@@ -83,13 +83,10 @@ void pending_new(struct cluster *c, struct cluster_target target,
 {
     ASSERT(request->timeout_ms > 0 && request->done != NULL);
     ASSERT(request->body != NULL || request->build_body != NULL);
-    struct pending_request *pending = mem_zalloc(sizeof *pending);
-    pending->cluster = c;
-    pending->request = *request;
-    pending->kind = target.kind;
-    pending->broker_id = target.broker_id;
-    pending->deadline_ms = now_ms + request->timeout_ms;
-    pending->lookups_seen = c->lookups;
+    struct pending_request *pending =
+        MEM_NEW(struct pending_request, .cluster = c, .request = *request, .kind = target.kind,
+                .broker_id = target.broker_id, .deadline_ms = now_ms + request->timeout_ms,
+                .lookups_seen = c->lookups);
     if (target.kind == CLUSTER_COORDINATOR) {
         ASSERT(target.group != NULL);
         pending->coordinator = discovery_get_coordinator(c, target.group);

@@ -38,11 +38,9 @@ struct client_conn *client_conn_new(const char *peer, const char *client_id,
 {
     ASSERT(peer != NULL && events != NULL && events->send != NULL);
     ASSERT(client_id == NULL || strlen(client_id) <= INT16_MAX);
-    struct client_conn *c = mem_zalloc(sizeof *c);
-    c->peer = mem_strdup(peer);
-    c->client_id = client_id != NULL ? mem_strdup(client_id) : NULL;
-    c->events = events;
-    c->ctx = ctx;
+    struct client_conn *c = MEM_NEW(struct client_conn, .peer = mem_strdup(peer),
+                                    .client_id = client_id != NULL ? mem_strdup(client_id) : NULL,
+                                    .events = events, .ctx = ctx);
     list_init(&c->calls);
     list_init(&c->acks_zero_calls);
     list_init(&c->held_calls);
@@ -194,10 +192,7 @@ static enum err encode(struct client_conn *c, const struct call *call, const voi
                                          .client_id = wire_str(c->client_id)};
     wire_put_i32(out, 0);
     wire_put_request_header(out, &header);
-    enum err e = wire_encode(call->api->request, call->version, body, out);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(wire_encode(call->api->request, call->version, body, out));
     ASSERT(out->splice_count == 0); /* requests never use zero-copy file data */
     if (out->bytes.size > INT32_MAX) {
         return ERR_TOO_LARGE;
@@ -309,21 +304,17 @@ enum err client_conn_send(struct client_conn *c, const struct client_request *re
     }
     ASSERT(c->state == CLIENT_READY);
     int16_t version = 0;
-    enum err e = client_conn_version(c, request->api_key, request->min_version,
-                                     request->max_version, &version, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(client_conn_version(c, request->api_key, request->min_version,
+                                        request->max_version, &version, text));
     if (c->sasl == NULL && now_ms >= c->session_end_ms) {
         reauthenticate(c, now_ms);
     }
-    struct call *call = mem_zalloc(sizeof *call);
-    call->request = *request;
+    struct call *call = MEM_NEW(struct call, .request = *request);
     call->api = wire_api_of(request->api_key);
     call->version = version;
     const void *body =
         request->build_body != NULL ? request->build_body(request->ctx, version) : request->body;
-    e = client_call_send(c, call, body, now_ms + request->timeout_ms, now_ms);
+    enum err e = client_call_send(c, call, body, now_ms + request->timeout_ms, now_ms);
     if (e != ERR_NONE) {
         err_set(text, "%s: %s version %d cannot encode this request: %s", c->peer, call->api->name,
                 version, err_name(e));

@@ -21,10 +21,8 @@ struct cluster_link *link_get(struct cluster *c, const char *host, uint16_t port
             return link;
         }
     }
-    struct cluster_link *link = mem_zalloc(sizeof *link);
-    link->cluster = c;
-    link->host = mem_strdup(host);
-    link->port = port;
+    struct cluster_link *link =
+        MEM_NEW(struct cluster_link, .cluster = c, .host = mem_strdup(host), .port = port);
     size_t size = strlen(host) + sizeof "[]:65535";
     link->name = mem_alloc(size);
     snprintf(link->name, size, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
@@ -125,7 +123,7 @@ void cluster_link_connected(struct cluster_link *link, int64_t now_ms)
 
 void links_describe_errors(const struct cluster *c, struct err_text *text)
 {
-    struct bytes all = {0};
+    LOCAL_BYTES(all);
     int count = 0;
     LIST_FOREACH_ENTRY(link, &c->links, const struct cluster_link, node) {
         if (!is_candidate(link)) {
@@ -141,7 +139,6 @@ void links_describe_errors(const struct cluster *c, struct err_text *text)
     }
     err_set(text, count > 1 ? "no broker is reachable: %.*s" : "%.*s", (int)all.size,
             (char *)all.data);
-    bytes_free(&all);
 }
 
 /* Once connecting has failed at every known address, fails the requests that are waiting for any

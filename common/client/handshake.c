@@ -40,8 +40,7 @@ static enum err finish_handshake(struct client_conn *c)
 
 static void send_api_versions(struct client_conn *c, int16_t version, int64_t now_ms)
 {
-    struct api_versions_request body;
-    wire_defaults(&wire_api_versions_request, &body);
+    WIRE_MESSAGE(api_versions_request, body);
     body.client_software_name = wire_str("barnabas");
     body.client_software_version = wire_str(version_release());
     send_request(c, WIRE_API_VERSIONS, version, &body, now_ms);
@@ -58,7 +57,7 @@ void client_handshake_start(struct client_conn *c, int64_t now_ms)
  * The broker's error response may list the versions that it supports. */
 static int16_t fallback_version(struct wire_in in, int16_t tried)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct api_versions_response r;
     int16_t version = 0;
     if (wire_decode(&wire_api_versions_response, 0, &in, &r, &arena) == ERR_NONE) {
@@ -69,7 +68,6 @@ static int16_t fallback_version(struct wire_in in, int16_t tried)
             }
         }
     }
-    arena_free(&arena);
     return version;
 }
 
@@ -126,7 +124,7 @@ static enum err send_sasl_handshake(struct client_conn *c, int64_t now_ms, struc
 enum err client_handshake_continue_sasl(struct client_conn *c, struct slice challenge,
                                         int64_t now_ms, struct err_text *text)
 {
-    struct bytes reply = {0};
+    LOCAL_BYTES(reply);
     struct err_text why;
     int16_t version = 0;
     enum client_sasl_step step = c->sasl->step(c->sasl, challenge, &reply, &why);
@@ -153,7 +151,6 @@ enum err client_handshake_continue_sasl(struct client_conn *c, struct slice chal
     if (reply.size > 0) {
         explicit_bzero(reply.data, reply.size);
     }
-    bytes_free(&reply);
     return e;
 }
 
@@ -208,7 +205,7 @@ static enum err handle_sasl_response(struct client_conn *c, const struct call *c
         struct sasl_handshake_response handshake;
         struct sasl_authenticate_response authenticate;
     } r;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     enum err e = wire_decode(call->api->response, call->version, &in, &r, &arena);
     if (e != ERR_NONE || wire_in_left(&in) != 0) {
         struct err_text why;
@@ -219,7 +216,6 @@ static enum err handle_sasl_response(struct client_conn *c, const struct call *c
     } else {
         e = handle_sasl_authenticate(c, &r.authenticate, now_ms, text);
     }
-    arena_free(&arena);
     return e;
 }
 

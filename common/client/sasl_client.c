@@ -9,12 +9,10 @@ struct simple_exchange {
     bool sent;
 };
 
-static enum client_sasl_step plain_step(struct client_sasl *s, struct slice challenge,
-                                        struct bytes *reply, struct err_text *why)
+static enum client_sasl_step plain_step(struct client_sasl *s, UNUSED struct slice challenge,
+                                        struct bytes *reply, UNUSED struct err_text *why)
 {
     struct simple_exchange *p = CONTAINER_OF(s, struct simple_exchange, sasl);
-    (void)challenge;
-    (void)why;
     if (p->sent) {
         return CLIENT_SASL_DONE;
     }
@@ -61,10 +59,9 @@ static const struct {
     [SASL_GSSAPI] = {client_gssapi_start, NULL},
 };
 
-static struct client_sasl *start_simple(struct client_credentials *l, const char *host)
+static struct client_sasl *start_simple(struct client_credentials *l, UNUSED const char *host)
 {
     struct simple_exchange *p = mem_zalloc(sizeof *p);
-    (void)host;
     p->sasl = (struct client_sasl){sasl_mechanism_name(l->mechanism), l->user,
                                    mechanisms[l->mechanism].simple_step, simple_free};
     p->login = l;
@@ -90,8 +87,7 @@ enum err client_credentials_new(const struct client_credentials_options *o,
         err_set(text, "%s requires a non-empty user name and password", o->mechanism);
         return ERR_INVALID;
     }
-    struct client_credentials *l = mem_zalloc(sizeof *l);
-    l->mechanism = mechanism;
+    struct client_credentials *l = MEM_NEW(struct client_credentials, .mechanism = mechanism);
     l->user = mem_strdup(or_empty(o->user));
     l->password = mem_strdup(or_empty(o->password));
     l->kerberos = kerberos_login_copy(&o->kerberos, &l->arena);

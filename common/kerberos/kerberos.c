@@ -180,11 +180,10 @@ static enum kerberos_step send_layer(struct kerberos_session *session, step_fn *
 
 /* As in Kafka, an authorization id after a client's selection is ignored. */
 static enum kerberos_step receive_layer(struct kerberos_session *session, gss_buffer_t message,
-                                        struct bytes *reply, struct err_text *why)
+                                        UNUSED struct bytes *reply, struct err_text *why)
 {
     OM_uint32 minor = 0;
     gss_buffer_desc plain = GSS_C_EMPTY_BUFFER;
-    (void)reply;
     OM_uint32 major = gss_unwrap(&minor, session->context, message, &plain, NULL, NULL);
     if (GSS_ERROR(major)) {
         return fail(session, major, minor, why);
@@ -449,10 +448,9 @@ enum err kerberos_check_keytab(const struct kerberos_login *login, struct err_te
 
 void kerberos_apply_java_options(void)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *path = jvm_find_property(&arena, jvm_options(&arena), "java.security.krb5.conf");
     if (path != NULL) {
         setenv("KRB5_CONFIG", path, 0);
     }
-    arena_free(&arena);
 }

@@ -86,10 +86,8 @@ static void accept_connection(struct net_listener *l, int fd, const struct socka
     }
 }
 
-static void on_acceptable(uv_poll_t *poll, int status, int events)
+static void on_acceptable(uv_poll_t *poll, UNUSED int status, UNUSED int events)
 {
-    (void)status;
-    (void)events;
     struct net_socket *s = poll->data;
     /* s->owner becomes NULL if a callback closes the listener. */
     for (int i = 0; i < NET_ROUND_ACCEPTS && s->owner != NULL; i++) {

@@ -6,9 +6,8 @@
 #include "common/net/net_internal.h"
 
 /* Does nothing. An active idle handle only keeps the event loop from blocking in poll. */
-static void on_idle(uv_idle_t *idle)
+static void on_idle(UNUSED uv_idle_t *idle)
 {
-    (void)idle;
 }
 
 void net_schedule(struct net_conn *c)

@@ -99,8 +99,7 @@ void net_output_drop(struct net_conn *c)
         c->wait->conn = NULL;
         c->wait = NULL;
     }
-    mem_free(c->out);
-    c->out = NULL;
+    MEM_FREE_AND_NULL(c->out);
     c->out_capacity = 0;
 }
 
@@ -142,8 +141,7 @@ static bool start_prefetch(struct net_conn *c)
     }
     c->prefetched_ms = now_ms;
     size_t window = (size_t)(c->prefetched_until - p->at);
-    struct net_wait *wait = mem_alloc(sizeof *wait);
-    *wait = (struct net_wait){.loop = c->net->loop, .conn = c};
+    struct net_wait *wait = MEM_NEW(struct net_wait, .loop = c->net->loop, .conn = c);
     if (!p->prefetch(p->owner, p->at, window, wait)) {
         mem_free(wait);
         return false;

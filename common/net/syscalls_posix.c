@@ -27,21 +27,16 @@ int net_sys_accept(int fd, struct sockaddr *from, socklen_t *size)
 }
 
 /* POSIX has no TCP_USER_TIMEOUT, so the system's default timeout applies. */
-void net_sys_set_user_timeout(int fd, unsigned unacked_ms)
+void net_sys_set_user_timeout(UNUSED int fd, UNUSED unsigned unacked_ms)
 {
-    (void)fd;
-    (void)unacked_ms;
 }
 
-void net_sys_cork(int fd, bool corked)
+void net_sys_cork(UNUSED int fd, UNUSED bool corked)
 {
-    (void)fd;
-    (void)corked;
 }
 
-ssize_t net_sys_send(int fd, const struct msghdr *msg, bool more)
+ssize_t net_sys_send(int fd, const struct msghdr *msg, UNUSED bool more)
 {
-    (void)more;
     return sendmsg(fd, msg, 0);
 }
 

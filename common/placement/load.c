@@ -8,12 +8,7 @@ enum {
     LARGE_TOPIC = 24    /* A topic with this many partitions has its own counts per broker. */
 };
 
-static int compare_ids(const void *a, const void *b)
-{
-    int32_t x = ((const struct node *)a)->broker->id;
-    int32_t y = ((const struct node *)b)->broker->id;
-    return COMPARE(x, y);
-}
+DEFINE_ORDER(compare_ids, struct node, COMPARE(a->broker->id, b->broker->id))
 
 static int index_of(const struct planner *p, int32_t id)
 {

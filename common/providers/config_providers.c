@@ -70,11 +70,9 @@ static const char *read_allowed_file(struct variable *v, const char *path, struc
     return v->config->read_text(v->config->ctx, path, text);
 }
 
-static enum err match_property(void *ctx, int line, const char *key, const char *value,
-                               struct err_text *text)
+static enum err match_property(void *ctx, UNUSED int line, const char *key, const char *value,
+                               UNUSED struct err_text *text)
 {
-    (void)line;
-    (void)text;
     struct variable *v = ctx;
     if (strcmp(key, v->key) == 0) {
         v->found = arena_strdup(v->config->arena, value);
@@ -252,7 +250,7 @@ const char *config_providers_resolve(const struct config_providers *providers,
                                      const struct setting_def *def, const char *name,
                                      const char *value, const char *origin, struct err_text *text)
 {
-    struct bytes out = {0};
+    LOCAL_BYTES(out);
     const char *rest = value;
     size_t size;
     for (const char *start; (start = find_variable(rest, &size)) != NULL; rest = start + size) {
@@ -260,13 +258,10 @@ const char *config_providers_resolve(const struct config_providers *providers,
             providers, def, origin, arena_printf(providers->arena, "%.*s", (int)size, start), text);
         if (replacement == NULL) {
             err_wrap(text, "%s: %.*s", origin, (int)strcspn(name, " \t"), name);
-            bytes_free(&out);
             return NULL;
         }
         bytes_printf(&out, "%.*s%s", (int)(start - rest), rest, replacement);
     }
     bytes_printf(&out, "%s", rest);
-    const char *resolved = arena_strdup(providers->arena, (const char *)out.data);
-    bytes_free(&out);
-    return resolved;
+    return arena_strdup(providers->arena, (const char *)out.data);
 }

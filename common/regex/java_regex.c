@@ -100,13 +100,10 @@ static enum err substitute(const struct java_regex *regex, const void *replaceme
 enum err java_regex_replace(const struct java_regex *regex, const char *replacement, int flags,
                             char name[JAVA_REGEX_NAME_BYTES], struct err_text *text)
 {
-    struct bytes translated = {0};
+    LOCAL_BYTES(translated);
     translate_replacement(regex, replacement, flags & JAVA_REGEX_LENIENT, &translated);
-    enum err error =
-        substitute(regex, translated.data,
-                   flags & JAVA_REGEX_EVERY_MATCH ? PCRE2_SUBSTITUTE_GLOBAL : 0, name, text);
-    bytes_free(&translated);
-    return error;
+    return substitute(regex, translated.data,
+                      flags & JAVA_REGEX_EVERY_MATCH ? PCRE2_SUBSTITUTE_GLOBAL : 0, name, text);
 }
 
 enum err java_regex_change_case(char letter, char name[JAVA_REGEX_NAME_BYTES],

@@ -201,9 +201,8 @@ static void repeat_item(struct rewriter *r, long min, long max)
     } else {
         /* For x+, the matcher keeps a state for each length so far. For xx*, it keeps two. */
         size_t size = r->out.size - r->item_start;
-        char *item = mem_dup(r->out.data + r->item_start, size);
+        AUTO_FREE char *item = mem_dup(r->out.data + r->item_start, size);
         bytes_printf(&r->out, "{%ld}%.*s*", min, (int)size, item);
-        mem_free(item);
     }
     r->states += r->item_states * (max > 0 ? max - 1 : min);
     r->item_states = 0;
@@ -271,10 +270,9 @@ bool regex_matches(const struct regex *regex, const char *text, size_t size)
 {
     int status = PCRE2_ERROR_DFA_WSSIZE;
     for (size_t count = 256; status == PCRE2_ERROR_DFA_WSSIZE; count *= 8) {
-        int *workspace = mem_array(count, sizeof *workspace);
+        AUTO_FREE int *workspace = mem_array(count, sizeof *workspace);
         status = pcre2_dfa_match(regex->code, (PCRE2_SPTR)text, size, 0, 0, regex->match, NULL,
                                  workspace, count);
-        mem_free(workspace);
     }
     return status >= 0;
 }

@@ -242,9 +242,8 @@ bool jaas_has_password(const char *text)
     return found;
 }
 
-static bool names_property(const char *name, const char *value)
+static bool names_property(UNUSED const char *name, const char *value)
 {
-    (void)name;
     const char *start = strstr(value, "${");
     return start != NULL && strchr(start, '}') != NULL;
 }
@@ -307,7 +306,7 @@ static const char *expand_string(const char *at, const char *options, struct byt
 
 char *jaas_expand_properties(const char *file, const char *java_options)
 {
-    struct bytes out = {0};
+    LOCAL_BYTES(out);
     for (struct parser p = {file, NULL}; *p.at != '\0';) {
         const char *start = p.at;
         char next = peek(&p);
@@ -322,7 +321,6 @@ char *jaas_expand_properties(const char *file, const char *java_options)
     bytes_append(&out, "", 1);
     char *expanded = mem_strdup((const char *)out.data);
     explicit_bzero(out.data, out.size);
-    bytes_free(&out);
     return expanded;
 }
 

@@ -57,10 +57,9 @@ static void put_string(struct encoder *e, const struct wire_field *f, struct wir
         put_bytes_of(e, f, s.data, s.size, 2);
         return;
     }
-    char *data = mem_array((size_t)s.size, 3);
+    AUTO_FREE char *data = mem_array((size_t)s.size, 3);
     size_t size = utf8_convert(UTF8_INTERNAL, s.data, (size_t)s.size, UTF8_STANDARD, data);
     put_bytes_of(e, f, data, (int32_t)size, 2);
-    mem_free(data);
 }
 
 static void put_records(struct encoder *e, const struct wire_field *f, const struct wire_records *r)
@@ -219,10 +218,9 @@ static const struct wire_field *next_tagged_field(const struct wire_struct *type
 
 static void put_tags(struct encoder *e, const struct wire_struct *type, const uint8_t *from)
 {
-    uint64_t count = 0;
-    FOR_EACH(f, type->fields, type->count) {
-        count += wire_field_is_tagged(f, e->version) && !wire_field_is_default(f, from + f->offset);
-    }
+    uint64_t count = ARRAY_SUM(uint64_t, f, type->fields, type->count,
+                               wire_field_is_tagged(f, e->version) &&
+                                   !wire_field_is_default(f, from + f->offset));
     wire_put_uvarint(e->out, count);
     for (int16_t tag = -1; count > 0;) {
         const struct wire_field *f = next_tagged_field(type, e->version, tag);

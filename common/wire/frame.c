@@ -98,10 +98,7 @@ enum err framer_advance(struct framer *f, size_t size, struct buf **out, struct 
         if (f->length_received < sizeof f->length_bytes) {
             return ERR_NONE;
         }
-        enum err error = length_complete(f, text);
-        if (error != ERR_NONE) {
-            return error;
-        }
+        RETURN_IF_ERROR(length_complete(f, text));
     } else {
         ASSERT(size <= f->frame->capacity - f->frame->size);
         f->frame->size += size;
@@ -126,10 +123,7 @@ enum err framer_push(struct framer *f, const uint8_t *data, size_t size, size_t 
         size_t step = size - *used < space ? size - *used : space;
         memcpy(at, data + *used, step);
         *used += step;
-        enum err error = framer_advance(f, step, out, text);
-        if (error != ERR_NONE) {
-            return error;
-        }
+        RETURN_IF_ERROR(framer_advance(f, step, out, text));
     }
     return ERR_NONE;
 }

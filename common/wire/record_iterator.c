@@ -379,9 +379,7 @@ bool batch_derive_max_timestamp(const void *data, struct batch *batch, size_t bu
         &walk, data, batch,
         (struct record_stream_options){.budget_bytes = budget_bytes, .any_offsets = true});
     while (record_iterator_next(&walk, &record)) {
-        if (record.timestamp > batch->max_timestamp) {
-            batch->max_timestamp = record.timestamp;
-        }
+        batch->max_timestamp = MAX(batch->max_timestamp, record.timestamp);
     }
     record_iterator_free(&walk);
     return walk.in.error != ERR_BUSY;

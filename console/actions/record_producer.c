@@ -349,11 +349,9 @@ struct record_producer *record_producer_new(struct uv_loop_s *loop, const struct
                                             const char *topic, int64_t timeout_ms,
                                             struct err_text *error)
 {
-    struct record_producer *p = mem_alloc(sizeof *p);
-    *p = (struct record_producer){.target = target,
-                                  .topic = mem_strdup(topic),
-                                  .producer_id = -1,
-                                  .max_batch_bytes = MAX_BATCH_BYTES};
+    struct record_producer *p =
+        MEM_NEW(struct record_producer, .target = target, .topic = mem_strdup(topic),
+                .producer_id = -1, .max_batch_bytes = MAX_BATCH_BYTES);
     if (topic_client_init(&p->client, loop, target, p->topic, timeout_ms, error) != ERR_NONE) {
         mem_free(p->topic);
         mem_free(p);

@@ -9,12 +9,10 @@
 static bool has_other_contents(const char *path, const char *contents)
 {
     struct stat status;
-    char *old = NULL;
+    AUTO_FREE char *old = NULL;
     size_t size = 0;
-    bool differs = stat(path, &status) == 0 && S_ISREG(status.st_mode) && status.st_size > 0 &&
-                   (file_read(path, &old, &size, NULL) != ERR_NONE || strcmp(old, contents) != 0);
-    mem_free(old);
-    return differs;
+    return stat(path, &status) == 0 && S_ISREG(status.st_mode) && status.st_size > 0 &&
+           (file_read(path, &old, &size, NULL) != ERR_NONE || strcmp(old, contents) != 0);
 }
 
 static bool write_file(const char *path, const char *contents)

@@ -70,9 +70,8 @@ static void report_gaps(const struct gaps *gaps)
     }
 }
 
-enum err print_view_prepare_details(struct options *o, struct err_text *text)
+enum err print_view_prepare_details(struct options *o, UNUSED struct err_text *text)
 {
-    (void)text;
     o->details = true;
     return ERR_NONE;
 }
@@ -153,9 +152,8 @@ static int count_undecided_groups(const struct model *m)
                      !group->muted && needs_samples(m, group, false));
 }
 
-enum err once_prepare_group_list(struct options *o, struct err_text *text)
+enum err once_prepare_group_list(struct options *o, UNUSED struct err_text *text)
 {
-    (void)text;
     if (o->sample_ms < 0 && o->format == FORMAT_TABLE && !o->details) {
         o->sample_ms = 0;
     }
@@ -357,7 +355,7 @@ static int load_last_snapshot(const struct options *options, const struct model 
     struct err_text text;
     struct recording *recording = NULL;
     char *folder = playback_folder();
-    char *path = playback_path(folder, options->replay);
+    AUTO_FREE char *path = playback_path(folder, options->replay);
     err_set(&text, "no recording found");
     if (path != NULL && recording_open(path, &recording, &text) == ERR_NONE) {
         recording_load(recording, recording_count(recording) - 1, m, &text);
@@ -366,7 +364,6 @@ static int load_last_snapshot(const struct options *options, const struct model 
         PRINT_ERROR("%s", text.text);
     }
     recording_close(recording);
-    mem_free(path);
     mem_free(folder);
     return *m == NULL ? 2 : 0;
 }

@@ -77,11 +77,10 @@ static bool fail(struct copy *c, const char *why)
 }
 
 /* The records in flight finish, so that their outcome is known, unless the operator insists. */
-static void on_signal(void *ctx, int number)
+static void on_signal(void *ctx, UNUSED int number)
 {
     struct copy *c = ctx;
     uint64_t now_ms = uv_now(&c->session.loop);
-    (void)number;
     fail(c, "interrupted");
     c->interrupted_ms = c->interrupted_ms == 0 ? now_ms : c->interrupted_ms;
     c->is_sending = c->is_sending && now_ms < c->interrupted_ms + SECOND_SIGNAL_MS;
@@ -506,9 +505,8 @@ static bool load_context(struct options *to, struct context *context, struct err
     return true;
 }
 
-enum err topic_copy_prepare(struct options *o, struct err_text *text)
+enum err topic_copy_prepare(struct options *o, UNUSED struct err_text *text)
 {
-    (void)text;
     o->records.read_only = o->target.read_only;
     return ERR_NONE;
 }

@@ -37,7 +37,7 @@ static char *recall_id(const struct target *t)
     LOCAL_ARENA(arena);
     struct err_text unused;
     const char *path = t->bootstrap == NULL ? NULL : id_path(t, &arena);
-    char *data = NULL;
+    AUTO_FREE char *data = NULL;
     char *id = NULL;
     size_t size = 0;
     if (path != NULL && file_read(path, &data, &size, &unused) == ERR_NONE) {
@@ -46,7 +46,6 @@ static char *recall_id(const struct target *t)
         id = size > skipped && memcmp(data, addresses, skipped) == 0 ? mem_strdup(data + skipped)
                                                                      : NULL;
     }
-    mem_free(data);
     return id;
 }
 
@@ -149,7 +148,7 @@ void identify_contexts(struct target *t, struct context *c)
     if (c->restriction_count == 0) {
         return;
     }
-    struct lookup *lookups = mem_array((size_t)c->restriction_count, sizeof *lookups);
+    AUTO_FREE struct lookup *lookups = mem_array((size_t)c->restriction_count, sizeof *lookups);
     session_open(&session, NULL, NULL);
     for (int i = 0; i < c->restriction_count; i++) {
         lookups[i] = (struct lookup){
@@ -173,5 +172,4 @@ void identify_contexts(struct target *t, struct context *c)
         connection_options_free(lookups[i].target.connection);
         context_free(&lookups[i].context);
     }
-    mem_free(lookups);
 }

@@ -229,9 +229,7 @@ void poll_send_probes(struct poll *p)
         const struct model_broker *b = &p->draft->brokers[i];
         struct probe *probe = find_probe(p, b->id);
         if (probe == NULL) {
-            probe = mem_zalloc(sizeof *probe);
-            probe->poll = p;
-            probe->broker = b->id;
+            probe = MEM_NEW(struct probe, .poll = p, .broker = b->id);
             list_push(&p->probes, &probe->link);
         }
         probe_fenced(probe, b);

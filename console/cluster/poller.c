@@ -421,8 +421,7 @@ static void start_round(struct poll *p)
         p->has_next_scope = false;
     }
     for (int i = 0; i < MODEL_PART_COUNT; i++) {
-        mem_free(p->part_errors[i]);
-        p->part_errors[i] = NULL;
+        MEM_FREE_AND_NULL(p->part_errors[i]);
         /* An error lasts only while requests keep failing. The data stays marked as failed. */
         if (p->draft->parts[i].state == MODEL_FAILED && (MODEL_HEALTH_PARTS >> i & 1) == 0 &&
             (i != MODEL_SETTINGS || !poll_part_in_scope(p, MODEL_SETTINGS))) {
@@ -608,10 +607,7 @@ enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
                   struct err_text *text)
 {
     struct admin_client *client = NULL;
-    enum err e = admin_client_new(loop, bootstrap, connection, &client, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(admin_client_new(loop, bootstrap, connection, &client, text));
     struct poll *p = mem_zalloc(sizeof *p);
     admin_client_set_read_only(client); /* Polling must never modify the cluster. */
     p->loop = loop;

@@ -14,10 +14,8 @@ static void add_partition(struct prospects *out, const struct model *m,
                           const struct model_partition *p, int32_t broker, int live_brokers)
 {
     const struct model_replica *own = model_find_replica(p, broker);
-    int live_replicas = 0;
-    FOR_EACH(r, p->replicas, p->replica_count) {
-        live_replicas += model_broker_is_alive(m, r->broker);
-    }
+    int live_replicas =
+        ARRAY_SUM(int, r, p->replicas, p->replica_count, model_broker_is_alive(m, r->broker));
     if (p->leader != MODEL_NO_BROKER) {
         out->can_move |= own != NULL && (live_replicas < live_brokers || model_is_reassigning(p));
     } else if (live_replicas > 0) {

@@ -48,7 +48,7 @@ static int64_t lightest_load(const struct model_client *clients, int count, int 
     if (total <= (size_t)max_partitions) {
         return -1;
     }
-    int64_t *loads = mem_array(total, sizeof *loads);
+    AUTO_FREE int64_t *loads = mem_array(total, sizeof *loads);
     int64_t *at = loads;
     for (int i = 0; i < count; i++) {
         for (int k = 0; k < clients[i].partition_count; k++) {
@@ -56,9 +56,7 @@ static int64_t lightest_load(const struct model_client *clients, int count, int 
         }
     }
     qsort(loads, total, sizeof *loads, by_descending_load);
-    int64_t lightest = loads[max_partitions - 1];
-    mem_free(loads);
-    return lightest;
+    return loads[max_partitions - 1];
 }
 
 static int count_heavier(const struct model_client *c, int64_t load)

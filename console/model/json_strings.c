@@ -9,11 +9,8 @@ json_t *json_text_encode(const char *text)
         return json_null();
     }
     size_t size = strlen(text);
-    char *data = mem_array(size + 1, 3);
-    json_t *value =
-        json_stringn(data, utf8_convert(UTF8_INTERNAL, text, size, UTF8_STANDARD, data));
-    mem_free(data);
-    return value;
+    AUTO_FREE char *data = mem_array(size + 1, 3);
+    return json_stringn(data, utf8_convert(UTF8_INTERNAL, text, size, UTF8_STANDARD, data));
 }
 
 const char *json_text_decode(struct arena *arena, const json_t *value)

@@ -283,14 +283,10 @@ struct model_group *model_find_group(const struct model *m, const char *group)
 struct model_settings *model_find_settings_of(const struct model *m,
                                               const struct model_settings *key)
 {
-    FOR_EACH_MUTABLE(s, m->settings, m->settings_count) {
-        if (str_equal(s->topic, key->topic) && str_equal(s->group, key->group) &&
-            s->loggers == key->loggers && s->subscription == key->subscription &&
-            (key->topic != NULL || key->group != NULL || s->broker == key->broker)) {
-            return s;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(s, m->settings, m->settings_count,
+                      str_equal(s->topic, key->topic) && str_equal(s->group, key->group) &&
+                          s->loggers == key->loggers && s->subscription == key->subscription &&
+                          (key->topic != NULL || key->group != NULL || s->broker == key->broker));
 }
 
 struct model_settings *model_find_settings(const struct model *m, const char *topic, int32_t broker)

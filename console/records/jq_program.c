@@ -105,9 +105,8 @@ struct jq_program *jq_program_compile(const char *expression, size_t max_output_
         jq_teardown(&jq);
         return NULL;
     }
-    struct jq_program *p = mem_zalloc(sizeof *p);
-    p->jq = jq;
-    p->max_output_bytes = max_output_bytes;
+    struct jq_program *p =
+        MEM_NEW(struct jq_program, .jq = jq, .max_output_bytes = max_output_bytes);
     p->computes = jq_numbers_add_expression(&p->literals, expression);
     jq_set_debug_cb(jq, on_debug, p);
     return p;
@@ -142,11 +141,10 @@ static void parse_part(struct record_parts *r, int part)
         return;
     }
     if (!record_is_text(text)) {
-        struct bytes hex = {0};
+        LOCAL_BYTES(hex);
         json_text_add_hex(&hex, text);
         r->values[part] = jv_string_sized((char *)hex.data + 1, (int)hex.size - 2);
         r->formats[part] = "hex";
-        bytes_free(&hex);
         return;
     }
     jv parsed = parse_json(text);

@@ -2,9 +2,7 @@
 
 struct record_list *record_list_new(struct query *query)
 {
-    struct record_list *list = mem_alloc(sizeof *list);
-    *list = (struct record_list){.refs = 1, .query = *query, .needs_scan = true};
-    return list;
+    return MEM_NEW(struct record_list, .refs = 1, .query = *query, .needs_scan = true);
 }
 
 void record_list_unref(struct record_list *list)

@@ -171,13 +171,9 @@ struct scanner *scanner_new(struct uv_loop_s *loop, const struct target *target,
                             const struct query *query, int64_t timeout_ms,
                             const struct scanner_events *events, void *ctx, struct err_text *error)
 {
-    struct scanner *s = mem_alloc(sizeof *s);
-    *s = (struct scanner){.query = query,
-                          .events = events,
-                          .ctx = ctx,
-                          .open_handles = 2,
-                          .started_ms = (int64_t)uv_now(loop),
-                          .fetch_bytes = SCAN_MIN_FETCH_BYTES};
+    struct scanner *s =
+        MEM_NEW(struct scanner, .query = query, .events = events, .ctx = ctx, .open_handles = 2,
+                .started_ms = (int64_t)uv_now(loop), .fetch_bytes = SCAN_MIN_FETCH_BYTES);
     if (topic_client_init(&s->client, loop, target, query->topic, timeout_ms, error) != ERR_NONE) {
         mem_free(s);
         return NULL;

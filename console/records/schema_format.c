@@ -8,10 +8,9 @@
 
 enum { MAX_JSON_BYTES = 16 << 20 };
 
-static enum err compile_avro(void **state, const struct schema_source *source, int64_t now_ms,
-                             struct err_text *error)
+static enum err compile_avro(void **state, const struct schema_source *source,
+                             UNUSED int64_t now_ms, struct err_text *error)
 {
-    (void)now_ms;
     const char *texts[SCHEMA_MAX_FILES];
     for (int i = 0; i < source->file_count; i++) {
         texts[i] = source->files[i].text;
@@ -38,10 +37,9 @@ static void free_avro(void *state)
 
 /* The payload is JSON already. It is not validated against the schema: an operator must be able to
  * see the record that a consumer rejects. */
-static enum err decode_json(const void *state, const struct schema_data *data, struct bytes *out,
-                            struct err_text *error)
+static enum err decode_json(UNUSED const void *state, const struct schema_data *data,
+                            struct bytes *out, struct err_text *error)
 {
-    (void)state;
     json_error_t failure;
     if (data->payload.size > MAX_JSON_BYTES) {
         return ERR_FAIL(error, ERR_TOO_LARGE, "it is larger than %d MiB", MAX_JSON_BYTES >> 20);

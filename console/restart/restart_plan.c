@@ -75,10 +75,7 @@ enum err restart_plan_select(struct restart_plan *plan, const struct model *m, c
         err_set(text, "cannot list the brokers and controllers: %.300s", TEXT_SAFE(unread));
         return ERR_UNREACHABLE;
     }
-    enum err e = outage_select(m, rack, ids, &plan->arena, &selected, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(outage_select(m, rack, ids, &plan->arena, &selected, text));
     bool is_all = rack == NULL && ids == NULL;
     plan->cluster_id =
         arena_strdup_or_null(&plan->arena, m->cluster_id == NULL ? "" : m->cluster_id);

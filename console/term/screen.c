@@ -246,15 +246,13 @@ int screen_fd(const struct screen *s)
     return fileno(tty_in(s->tty));
 }
 
-int screen_rows(const struct screen *s)
+int screen_rows(UNUSED const struct screen *s)
 {
-    (void)s;
     return getmaxy(stdscr);
 }
 
-int screen_columns(const struct screen *s)
+int screen_columns(UNUSED const struct screen *s)
 {
-    (void)s;
     return getmaxx(stdscr);
 }
 
@@ -437,9 +435,8 @@ enum target_kind screen_find_target(const struct screen *s, int row, int column,
     return TARGET_NONE;
 }
 
-void screen_bell(struct screen *s)
+void screen_bell(UNUSED struct screen *s)
 {
-    (void)s;
     beep();
 }
 

@@ -77,9 +77,8 @@ void prompt_commands_export(struct ui *ui, const struct command_call *call)
     snprintf(ui->write_to, sizeof ui->write_to, "%s", call->text);
 }
 
-void prompt_commands_show_urp(struct ui *ui, const struct command_call *call)
+void prompt_commands_show_urp(struct ui *ui, UNUSED const struct command_call *call)
 {
-    (void)call;
     view_stack_push(ui, &VIEW_TARGET(VIEW_PARTITIONS, .reason = MODEL_REASON_OUT_OF_SYNC));
 }
 
@@ -88,9 +87,8 @@ void prompt_commands_what_if(struct ui *ui, const char *rack, const char *nodes)
     view_stack_push(ui, &VIEW_TARGET(VIEW_WHAT_IF, .rack = rack, .nodes = nodes));
 }
 
-void prompt_commands_toggle_internal(struct ui *ui, const struct command_call *call)
+void prompt_commands_toggle_internal(struct ui *ui, UNUSED const struct command_call *call)
 {
-    (void)call;
     view_stack_toggle_internal(ui);
 }
 
@@ -99,15 +97,13 @@ void prompt_commands_sort(struct ui *ui, const struct command_call *call)
     sort_by_title(ui, call->text);
 }
 
-void prompt_commands_pause(struct ui *ui, const struct command_call *call)
+void prompt_commands_pause(struct ui *ui, UNUSED const struct command_call *call)
 {
-    (void)call;
     ui->paused = !ui->paused;
 }
 
-void prompt_commands_refresh(struct ui *ui, const struct command_call *call)
+void prompt_commands_refresh(struct ui *ui, UNUSED const struct command_call *call)
 {
-    (void)call;
     ui->refresh = true;
 }
 
@@ -122,8 +118,7 @@ void prompt_commands_help(struct ui *ui, const struct command_call *call)
     }
 }
 
-void prompt_commands_quit(struct ui *ui, const struct command_call *call)
+void prompt_commands_quit(struct ui *ui, UNUSED const struct command_call *call)
 {
-    (void)call;
     action_dialog_quit(ui);
 }

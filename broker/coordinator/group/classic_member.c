@@ -93,8 +93,7 @@ static bool on_session_expired(struct coordinator_timer *timer)
 
 struct member *member_add(struct classic_group *group, const char *id, const char *instance_id)
 {
-    struct member *member = mem_zalloc(sizeof *member);
-    member->group = group;
+    struct member *member = MEM_NEW(struct member, .group = group);
     set_id(member, id);
     if (instance_id != NULL) {
         member->instance_id = mem_strdup(instance_id);
@@ -147,8 +146,7 @@ static void count_protocols(struct member *member)
             continue;
         }
         if (count == NULL) {
-            count = mem_zalloc(sizeof *count);
-            count->name = mem_strdup(name);
+            count = MEM_NEW(struct protocol_count, .name = mem_strdup(name));
             HASH_ADD_KEYPTR(hh, group->protocols, count->name, (unsigned)strlen(name), count);
             group->member_bytes += protocol_count_bytes(wire_str(name));
         }
@@ -183,8 +181,7 @@ static void free_protocols(struct member *member)
         mem_free(member->protocols[i].name);
         mem_free(member->protocols[i].metadata);
     }
-    mem_free(member->protocols);
-    member->protocols = NULL;
+    MEM_FREE_AND_NULL(member->protocols);
     member->protocol_count = 0;
 }
 

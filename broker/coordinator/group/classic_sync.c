@@ -121,11 +121,8 @@ static bool admit_assignment(struct classic_group *group, const struct coordinat
 static int16_t check_sync(struct classic_group *group, const struct sync_group_request *request,
                           struct member **member)
 {
-    int16_t error = group_check_member(group, request->member_id, request->group_instance_id,
-                                       request->generation_id, member);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(group_check_member(group, request->member_id, request->group_instance_id,
+                                       request->generation_id, member));
     bool type_differs = request->protocol_type.size >= 0 && group->protocol_type != NULL &&
                         !wire_str_is(request->protocol_type, group->protocol_type);
     bool name_differs = request->protocol_name.size >= 0 && group->protocol_name != NULL &&

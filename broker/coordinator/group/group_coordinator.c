@@ -8,12 +8,9 @@
 const struct group_type *const group_types[] = {&classic_group_type, &consumer_protocol.type,
                                                 &share_protocol.type, &streams_protocol.type, NULL};
 
-static struct group_timing default_timing(void *ctx, enum heartbeat_protocol protocol,
-                                          const char *group_id)
+static struct group_timing default_timing(UNUSED void *ctx, UNUSED enum heartbeat_protocol protocol,
+                                          UNUSED const char *group_id)
 {
-    (void)protocol;
-    (void)ctx;
-    (void)group_id;
     return (struct group_timing){
         .session_timeout_ms = 45000, .heartbeat_interval_ms = 5000, .assignment_interval_ms = 1000};
 }
@@ -50,8 +47,7 @@ static bool on_expiry(struct coordinator_timer *timer)
 
 static struct coordinator_shard *create_shard(void *ctx)
 {
-    struct group_shard *shard = mem_zalloc(sizeof *shard);
-    shard->service = ctx;
+    struct group_shard *shard = MEM_NEW(struct group_shard, .service = ctx);
     shard->expiry.fire = on_expiry;
     list_init(&shard->pending_offsets.replicating);
     return &shard->base;
@@ -129,10 +125,8 @@ static const struct coordinator_machine machine = {.topic = "__consumer_offsets"
 
 struct groups *groups_new(struct env *env, const struct groups_config *config)
 {
-    struct groups *groups = mem_zalloc(sizeof *groups);
-    groups->env = env;
-    groups->config = *config;
-    groups->topics_version = 1;
+    struct groups *groups =
+        MEM_NEW(struct groups, .env = env, .config = *config, .topics_version = 1);
     group_changes_init(&groups->changes);
     groups->patterns = pattern_matcher_of(env);
     groups->coordinator = (struct coordinator){.env = env,

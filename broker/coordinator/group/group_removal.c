@@ -22,8 +22,7 @@ void group_removal_end(struct group *group)
     if (group->removal != NULL) {
         coordinator_timer_cancel(&group->removal->timer);
         mem_free(group->removal->requester);
-        mem_free(group->removal);
-        group->removal = NULL;
+        MEM_FREE_AND_NULL(group->removal);
         group->shard->removal_count--;
     }
 }
@@ -44,7 +43,7 @@ static bool continue_removal(struct coordinator_timer *timer)
     struct group *group = removal->group;
     struct coordinator_shard *shard = &group->shard->base;
     int64_t start_offset = coordinator_end_offset(shard);
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *requester = arena_strdup(&arena, removal->requester);
     const char *id = arena_strdup(&arena, group->id);
     bool finished;
@@ -58,7 +57,6 @@ static bool continue_removal(struct coordinator_timer *timer)
         audit_add(&audit, requester, "deleted group %s", id);
         coordinator_audit(shard, &audit, start_offset, KAFKA_NONE);
     }
-    arena_free(&arena);
     return true;
 }
 

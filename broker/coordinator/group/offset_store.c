@@ -282,9 +282,7 @@ void offsets_set(struct group_offsets *offsets, const struct offset_commit_key *
 
 static struct open_txn *find_txn(struct pending_offsets *pending, int64_t producer_id)
 {
-    struct open_txn *txn = NULL;
-    HASH_FIND(hh, pending->open_txns, &producer_id, sizeof producer_id, txn);
-    return txn;
+    return HASH_GET(pending->open_txns, &producer_id, sizeof producer_id);
 }
 
 void offsets_add_pending(struct pending_offsets *pending, struct group_offsets *offsets,
@@ -392,8 +390,7 @@ void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_i
     if (txn == NULL) {
         return;
     }
-    LIST_FOREACH(node, &txn->commits) {
-        struct pending_commit *commit = CONTAINER_OF(node, struct pending_commit, node);
+    LIST_FOREACH_ENTRY(commit, &txn->commits, struct pending_commit, node) {
         if (committed) {
             commit->log_offset = log_offset;
         } else if (commit->offset->has_value || commit->older != NULL || commit->newer != NULL) {
@@ -411,8 +408,7 @@ void pending_offsets_end_txn(struct pending_offsets *pending, int64_t producer_i
 
 void pending_offsets_advance(struct pending_offsets *pending, int64_t high_watermark)
 {
-    LIST_FOREACH(node, &pending->replicating) {
-        struct pending_commit *commit = CONTAINER_OF(node, struct pending_commit, node);
+    LIST_FOREACH_ENTRY(commit, &pending->replicating, struct pending_commit, node) {
         if (commit->log_offset >= high_watermark) {
             break;
         }

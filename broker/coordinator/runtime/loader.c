@@ -28,8 +28,6 @@ struct shard_load {
     bool replaying;
 };
 
-static void read_next_chunk(struct shard_load *load);
-
 static void finish_load(struct shard_load *load)
 {
     struct coordinator_shard *shard = load->shard;
@@ -153,8 +151,7 @@ void shard_load_start(struct coordinator_shard *shard)
 {
     struct log *log = replica_log(shard->replica);
     ASSERT(shard->load == NULL && log != NULL);
-    struct shard_load *load = mem_zalloc(sizeof *load);
-    load->shard = shard;
+    struct shard_load *load = MEM_NEW(struct shard_load, .shard = shard);
     load->started_ms = env_now_ms(shard->coordinator->env);
     load->next = log_start(log);
     load->end = log_assigned_end(log);

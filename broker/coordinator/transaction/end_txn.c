@@ -35,10 +35,7 @@ static int16_t prepare(struct transaction *txn, bool commit, int16_t version, bo
     }
     state.transaction_status = commit ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT;
     state.client_transaction_version = version;
-    int16_t error = txn_write(txn->shard, wire_str(txn->id), state, txn->partitions);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(txn_write(txn->shard, wire_str(txn->id), state, txn->partitions));
     if (bump_epoch) {
         txn->previous_epoch = version >= TXN_VERSION_2 ? epoch : -1;
     }

@@ -13,16 +13,9 @@ struct marker_target {
     int64_t added_ms; /* When a transaction last added the partition (monotonic). */
 };
 
-static int compare_targets(const void *left, const void *right)
-{
-    const struct marker_target *a = left;
-    const struct marker_target *b = right;
-    if (a->producer_id != b->producer_id) {
-        return a->producer_id < b->producer_id ? -1 : 1;
-    }
-    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : COMPARE(a->partition, b->partition);
-}
+DEFINE_ORDER(compare_targets, struct marker_target, COMPARE(a->producer_id, b->producer_id),
+             memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id),
+             COMPARE(a->partition, b->partition))
 
 int64_t marker_memory_bytes(const struct marker_targets *targets)
 {

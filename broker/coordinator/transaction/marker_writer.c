@@ -79,16 +79,14 @@ static int16_t check_epochs(const struct log *log,
 static struct buf *build_marker(const struct write_txn_markers_request_marker *marker,
                                 int64_t now_ms)
 {
-    struct bytes bytes = {0};
+    LOCAL_BYTES(bytes);
     txn_marker_build(&(struct txn_marker){.producer_id = marker->producer_id,
                                           .producer_epoch = marker->producer_epoch,
                                           .coordinator_epoch = marker->coordinator_epoch,
                                           .commits = marker->transaction_result,
                                           .timestamp_ms = now_ms},
                      &bytes);
-    struct buf *buf = buf_copy(bytes.data, bytes.size);
-    bytes_free(&bytes);
-    return buf;
+    return buf_copy(bytes.data, bytes.size);
 }
 
 /* Returns the error of a rejected marker. The result of an accepted one is stored in `out` later.

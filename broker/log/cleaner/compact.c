@@ -490,10 +490,8 @@ static enum err copy_step(struct compaction *c, struct env_fs *fs, int64_t budge
 static enum err write_index(struct compaction *c, struct env_fs *fs, const struct bytes *content,
                             const char *suffix, struct err_text *text)
 {
-    char *path = cleaned_path(c, suffix);
-    enum err e = file_put(fs, path, content->data, content->size, true, text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = cleaned_path(c, suffix);
+    return file_put(fs, path, content->data, content->size, true, text);
 }
 
 /* Writes the .txnindex of the merged segment directly under its final name. Until the old segments
@@ -501,13 +499,11 @@ static enum err write_index(struct compaction *c, struct env_fs *fs, const struc
  * batches left is harmless. */
 static enum err write_txns(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     int64_t base = c->sources[c->group].base_offset;
     txn_tracker_prune(&c->txns, &c->aborted);
     txns_encode(&c->aborted, base, c->sources[c->group_end - 1].end_offset, &content);
-    enum err e = txns_write_or_remove(fs, c->path, base, &content, text);
-    bytes_free(&content);
-    return e;
+    return txns_write_or_remove(fs, c->path, base, &content, text);
 }
 
 static enum err seal_step(struct compaction *c, struct env_fs *fs, struct err_text *text)
@@ -552,16 +548,12 @@ static enum err rename_one(struct compaction *c, struct env_fs *fs, int64_t base
                            const char *suffix, const char *from_end, const char *to_end,
                            struct err_text *text)
 {
-    char *plain_path = segment_path(c->path, base_offset, suffix);
-    struct bytes from = {0};
-    struct bytes to = {0};
+    AUTO_FREE char *plain_path = segment_path(c->path, base_offset, suffix);
+    LOCAL_BYTES(from);
+    LOCAL_BYTES(to);
     bytes_printf(&from, "%s%s", plain_path, from_end);
     bytes_printf(&to, "%s%s", plain_path, to_end);
-    enum err e = env_fs_rename(fs, (const char *)from.data, (const char *)to.data, text);
-    bytes_free(&from);
-    bytes_free(&to);
-    mem_free(plain_path);
-    return e;
+    return env_fs_rename(fs, (const char *)from.data, (const char *)to.data, text);
 }
 
 /* Renames a segment's files by replacing the suffix `from_end` with `to_end`, for example .cleaned
@@ -636,12 +628,10 @@ static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_te
 void compaction_remove_files(const struct compaction *c, struct env_fs *fs)
 {
     for (size_t i = 0; c->group < c->source_count && i < ARRAY_LENGTH(swap_suffixes); i++) {
-        struct bytes path = {0};
-        char *plain_path = cleaned_path(c, swap_suffixes[i]);
+        LOCAL_BYTES(path);
+        AUTO_FREE char *plain_path = cleaned_path(c, swap_suffixes[i]);
         bytes_printf(&path, "%s.cleaned", plain_path);
         (void)file_remove(fs, (const char *)path.data, NULL);
-        bytes_free(&path);
-        mem_free(plain_path);
     }
     if (c->group < c->source_count && !c->swap_committed) {
         (void)segment_remove_file(fs, c->path, c->sources[c->group].base_offset,

@@ -104,10 +104,9 @@ static void remove_run(struct task *task, struct env_fs *fs)
     compaction_remove_files(CONTAINER_OF(task, struct compaction_task, task)->clean, fs);
 }
 
-static void remove_finished(struct task *task)
+static void remove_finished(UNUSED struct task *task)
 {
     /* Errors are ignored: leftover .cleaned files are removed when the log is next opened. */
-    (void)task;
 }
 
 static void remove_release(struct task *task)
@@ -145,9 +144,8 @@ void cleaner_cancel(struct log *log)
     }
 }
 
-static void on_cancel(struct log *log, struct log_claim *claim)
+static void on_cancel(struct log *log, UNUSED struct log_claim *claim)
 {
-    (void)claim;
     cleaner_cancel(log);
 }
 

@@ -43,8 +43,7 @@ static struct removal_state *edit_state(struct log *log)
 
 void removal_destroy(struct log *log)
 {
-    mem_free(log->removal.state);
-    log->removal.state = NULL;
+    MEM_FREE_AND_NULL(log->removal.state);
 }
 
 /* Returns true if the record differs from the one that the log had. */
@@ -104,15 +103,13 @@ static bool decode_record(const struct bytes *content, struct removal_record *re
 enum err removal_read(struct env_fs *fs, const char *log_path, struct removal_record *record,
                       struct err_text *text)
 {
-    struct bytes content = {0};
-    char *path = path_join(log_path, REMOVAL_FILE);
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(log_path, REMOVAL_FILE);
     enum err e = env_fs_read_file(fs, path, FILE_LIMIT_BYTES, &content, text);
     if (e == ERR_TOO_LARGE || (e == ERR_NONE && !decode_record(&content, record))) {
         *record = (struct removal_record){.removed_offset = -1};
         e = ERR_NONE;
     }
-    bytes_free(&content);
-    mem_free(path);
     return e;
 }
 

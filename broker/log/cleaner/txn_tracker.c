@@ -12,15 +12,8 @@ struct producer_with_data {
 };
 
 /* One producer's transactions do not overlap, so an overlap means that an offset was found. */
-static int compare_aborts(const void *a, const void *b)
-{
-    const struct tracked_abort *x = a;
-    const struct tracked_abort *y = b;
-    if (x->producer_id != y->producer_id) {
-        return x->producer_id < y->producer_id ? -1 : 1;
-    }
-    return (x->first_offset > y->last_offset) - (x->last_offset < y->first_offset);
-}
+DEFINE_ORDER(compare_aborts, struct tracked_abort, COMPARE(a->producer_id, b->producer_id),
+             (a->first_offset > b->last_offset) - (a->last_offset < b->first_offset))
 
 void txn_tracker_init(struct txn_tracker *tracker, const struct txns *aborted)
 {

@@ -57,20 +57,18 @@ static enum err remove_segment(struct env_fs *fs, const char *path, struct err_t
 {
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < segment_file_kind_count; i++) {
-        struct bytes name = {0};
+        LOCAL_BYTES(name);
         bytes_printf(&name, "%s%s.deleted", path, segment_file_kinds[i].suffix);
         e = file_remove(fs, (const char *)name.data, text);
-        bytes_free(&name);
     }
     if (e != ERR_NONE) {
         return e;
     }
     /* Fsync the parent directory. The file system frees the disk space only once the deletion is
      * durable. */
-    char *dir = mem_strdup(path);
+    AUTO_FREE char *dir = mem_strdup(path);
     *strrchr(dir, '/') = '\0';
     e = env_fs_sync_dir(fs, dir, text);
-    mem_free(dir);
     return e;
 }
 
@@ -125,11 +123,8 @@ static void schedule_removal(struct log_dir *dir, const char *path, bool segment
     if (dir->close.state != DIR_CLOSE_NONE) {
         return;
     }
-    struct removal *removal = mem_zalloc(sizeof *removal);
-    removal->dir = dir;
-    removal->path = mem_strdup(path);
-    removal->segment = segment;
-    removal->bytes = bytes;
+    struct removal *removal = MEM_NEW(struct removal, .dir = dir, .path = mem_strdup(path),
+                                      .segment = segment, .bytes = bytes);
     dir->space.deleted_bytes += bytes;
     removal->timer.fire = removal_due;
     list_push(&dir->deletions, &removal->node);

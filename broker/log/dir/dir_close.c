@@ -51,10 +51,9 @@ static void close_run(struct task *task, struct env_fs *fs)
         task->error = file_remove_in(fs, task->dir->path, COMMIT_POINTS_FILE, &task->text);
     }
     if (task->error == ERR_NONE && t->clean) {
-        struct bytes marker = {0};
+        LOCAL_BYTES(marker);
         clean_shutdown_format(t->broker_epoch, &marker);
         task->error = file_replace_in(fs, task->dir->path, DIR_CLEAN_FILE, &marker, &task->text);
-        bytes_free(&marker);
     }
 }
 
@@ -82,11 +81,9 @@ static void list_markers(const struct log_dir *dir, struct bytes *out)
 {
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         if (entry->closed_marker != 0) {
-            char *log_path = path_join(dir->path, entry->name);
-            char *path = journal_marker_path(log_path, entry->closed_marker);
+            AUTO_FREE char *log_path = path_join(dir->path, entry->name);
+            AUTO_FREE char *path = journal_marker_path(log_path, entry->closed_marker);
             bytes_append(out, path, strlen(path) + 1);
-            mem_free(path);
-            mem_free(log_path);
         }
     }
 }

@@ -85,10 +85,9 @@ static enum err sync_parent(struct env_fs *fs, char *path, struct err_text *text
 static bool is_formatted(struct env_fs *fs, const char *path)
 {
     struct env_file *file = NULL;
-    char *meta = path_join(path, "meta.properties");
+    AUTO_FREE char *meta = path_join(path, "meta.properties");
     enum err e = env_fs_open(fs, meta, ENV_OPEN_READ, &file, NULL);
     env_file_unref(file);
-    mem_free(meta);
     return e == ERR_NONE;
 }
 
@@ -97,7 +96,7 @@ static enum err create_directories(struct env_fs *fs, const char *path, struct e
     if (is_formatted(fs, path)) {
         return ERR_NONE;
     }
-    char *part = mem_strdup(path);
+    AUTO_FREE char *part = mem_strdup(path);
     enum err e = ERR_NONE;
     for (char *at = part + 1; e == ERR_NONE; at++) {
         if (*at != '/' && *at != '\0') {
@@ -116,7 +115,6 @@ static enum err create_directories(struct env_fs *fs, const char *path, struct e
             break;
         }
     }
-    mem_free(part);
     return e;
 }
 
@@ -143,21 +141,17 @@ static void on_name(void *ctx, const char *name, bool is_dir)
 static enum err read_small(struct open_task *t, struct env_fs *fs, const char *dir_path,
                            const char *name)
 {
-    char *path = path_join(dir_path, name);
+    AUTO_FREE char *path = path_join(dir_path, name);
     t->content.size = 0;
-    enum err e = env_fs_read_file(fs, path, CHECKPOINT_LIMIT_BYTES, &t->content, &t->task.text);
-    mem_free(path);
-    return e;
+    return env_fs_read_file(fs, path, CHECKPOINT_LIMIT_BYTES, &t->content, &t->task.text);
 }
 
 /* Reads a file that has a checksummed copy into t->content. */
 static enum err read_checked(struct open_task *t, struct env_fs *fs, const char *dir_path,
                              const char *name, enum checked_state *state)
 {
-    char *path = path_join(dir_path, name);
-    enum err e = checked_file_read(fs, path, &t->content, state, &t->task.text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = path_join(dir_path, name);
+    return checked_file_read(fs, path, &t->content, state, &t->task.text);
 }
 
 /* Makes a file that read_checked has read, and its copy, hold t->content. */
@@ -251,10 +245,7 @@ static enum err remove_clean_marker(struct open_task *t, struct env_fs *fs)
 }
 
 /* Compares partition directories by name, the order in which env_fs_list returns them. */
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(((const struct open_entry *)a)->name, ((const struct open_entry *)b)->name);
-}
+DEFINE_ORDER(by_name, struct open_entry, strcmp(a->name, b->name))
 
 static void on_manifest_entry(void *ctx, const char *name, const struct uuid *topic_id,
                               const struct manifest_entry *segment)
@@ -271,14 +262,12 @@ static void on_manifest_entry(void *ctx, const char *name, const struct uuid *to
 
 static void read_manifest(struct open_task *t, struct env_fs *fs)
 {
-    struct bytes text = {0};
-    char *path = path_join(t->task.path, DIR_MANIFEST_FILE);
+    LOCAL_BYTES(text);
+    AUTO_FREE char *path = path_join(t->task.path, DIR_MANIFEST_FILE);
     if (t->entry_count > 0 &&
         env_fs_read_file(fs, path, CHECKPOINT_LIMIT_BYTES, &text, NULL) == ERR_NONE) {
         manifest_parse(&text, t->found.clean_shutdown_broker_epoch, on_manifest_entry, t);
     }
-    mem_free(path);
-    bytes_free(&text);
 }
 
 static enum err read_partitions(struct open_task *t, struct env_fs *fs)
@@ -298,7 +287,7 @@ static enum err read_topic_ids(struct open_task *t, struct env_fs *fs)
         if (!uuid_is_zero(&t->entries[i].topic_id)) {
             continue;
         }
-        char *path = path_join(t->task.path, t->entries[i].name);
+        AUTO_FREE char *path = path_join(t->task.path, t->entries[i].name);
         struct err_text ignored = {{0}};
         enum checked_state state = CHECKED_ABSENT;
         e = read_checked(t, fs, path, PARTITION_METADATA_FILE, &state);
@@ -311,7 +300,6 @@ static enum err read_topic_ids(struct open_task *t, struct env_fs *fs)
              * new partition with this name does not inherit its checkpoints. */
             t->entries[i].gone = env_fs_rmdir(fs, path, NULL) == ERR_NONE;
         }
-        mem_free(path);
     }
     return e;
 }
@@ -396,7 +384,7 @@ static enum err open_commit_points(struct open_task *t, struct env_fs *fs)
 
 static enum err lock_directory(struct open_task *t, struct env_fs *fs)
 {
-    char *path = path_join(t->task.path, DIR_LOCK_FILE);
+    AUTO_FREE char *path = path_join(t->task.path, DIR_LOCK_FILE);
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->lock, &t->task.text);
     if (e == ERR_NONE) {
         e = env_fs_lock(fs, t->lock, &t->task.text);
@@ -410,7 +398,6 @@ static enum err lock_directory(struct open_task *t, struct env_fs *fs)
     if (e == ERR_ACCESS) {
         err_wrap(&t->task.text, "log directory %s must be writable by this process", t->task.path);
     }
-    mem_free(path);
     return e;
 }
 
@@ -505,8 +492,7 @@ static void open_run(struct task *task, struct env_fs *fs)
 
 static void apply_checkpoint(struct log_dir *dir, const struct checkpoint *from, int which)
 {
-    for (size_t i = 0; i < from->count; i++) {
-        const struct checkpoint_line *line = &from->lines[i];
+    FOR_EACH(line, from->lines, from->count) {
         if (strlen(line->topic) + 16 > LOG_NAME_MAX) {
             continue;
         }

@@ -39,11 +39,10 @@ static enum err put_each(struct sync_round *round, struct env_fs *fs, bool commi
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
         const struct sync_item *item = &round->items[i];
-        char *path = path_join(item->path, EPOCH_CHECKPOINT_FILE);
+        AUTO_FREE char *path = path_join(item->path, EPOCH_CHECKPOINT_FILE);
         e = commit ? checked_file_commit(fs, path, text)
                    : checked_file_stage(fs, path, &item->content, false, text);
         e = e == ERR_NONE && !commit ? partition_put_id_copy(item, fs, false, text) : e;
-        mem_free(path);
     }
     return e == ERR_NONE ? sync_all(fs, round->lock, text) : e;
 }
@@ -53,13 +52,12 @@ static enum err put_each(struct sync_round *round, struct env_fs *fs, bool commi
 static void remove_temp_files(const struct sync_round *round, struct env_fs *fs)
 {
     for (size_t i = 0; i < round->item_count; i++) {
-        char *path = path_join(round->items[i].path, EPOCH_CHECKPOINT_FILE);
+        AUTO_FREE char *path = path_join(round->items[i].path, EPOCH_CHECKPOINT_FILE);
         checked_file_unstage(fs, path);
         if (!uuid_is_zero(&round->items[i].copied_id)) {
             (void)file_remove_in(fs, round->items[i].path,
                                  PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX, NULL);
         }
-        mem_free(path);
     }
 }
 
@@ -132,9 +130,7 @@ void epoch_checkpoint_truncate(struct log *log, int64_t offset)
         log->epoch_file.end_offset = in_file ? 0 : log->epoch_file.end_offset;
     }
     /* leader-epoch-checkpoint is now valid only up to the truncation offset. */
-    if (log->epoch_file.end_offset > offset) {
-        log->epoch_file.end_offset = offset;
-    }
+    log->epoch_file.end_offset = MIN(log->epoch_file.end_offset, offset);
 }
 
 void epoch_checkpoint_schedule(struct log *log)

@@ -17,13 +17,10 @@ enum err partition_put_id_copy(const struct sync_item *item, struct env_fs *fs, 
     if (uuid_is_zero(&item->copied_id)) {
         return ERR_NONE;
     }
-    struct bytes content = {0};
-    char *path = path_join(item->path, PARTITION_METADATA_FILE);
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(item->path, PARTITION_METADATA_FILE);
     partition_metadata_format(&item->copied_id, &content);
-    enum err e = checked_file_put_copy(fs, path, &content, sync, text);
-    bytes_free(&content);
-    mem_free(path);
-    return e;
+    return checked_file_put_copy(fs, path, &content, sync, text);
 }
 
 /* Creates a partition directory and its partition.metadata. An existing directory without segments
@@ -44,13 +41,12 @@ static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool
     if (e != ERR_NONE || item->has_segments) {
         return e;
     }
-    char *path = path_join(item->path, PARTITION_METADATA_FILE);
+    AUTO_FREE char *path = path_join(item->path, PARTITION_METADATA_FILE);
     e = file_put(fs, path, item->content.data, item->content.size, sync, text);
     e = e == ERR_NONE ? partition_put_id_copy(item, fs, sync, text) : e;
     if (e == ERR_NONE && sync) {
         e = env_fs_sync_dir(fs, item->path, text);
     }
-    mem_free(path);
     return e;
 }
 

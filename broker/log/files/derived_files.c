@@ -71,12 +71,10 @@ static enum err write_file(struct write_task *t, struct env_fs *fs, enum derived
     if (file == DERIVED_TXN_INDEX) {
         return txns_write_or_remove(fs, t->task.path, t->base_offset, content, text);
     }
-    char *path = segment_path(t->task.path, t->base_offset, derived_suffixes[file]);
-    enum err e = file == DERIVED_SNAPSHOT && content->size == 0
-                     ? file_remove(fs, path, text)
-                     : env_fs_replace(fs, path, content->data, content->size, text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = segment_path(t->task.path, t->base_offset, derived_suffixes[file]);
+    return file == DERIVED_SNAPSHOT && content->size == 0
+               ? file_remove(fs, path, text)
+               : env_fs_replace(fs, path, content->data, content->size, text);
 }
 
 static void write_run(struct task *task, struct env_fs *fs)

@@ -4,14 +4,10 @@
 struct segment *segment_new(int64_t base_offset, int64_t created_ms)
 {
     ASSERT(base_offset >= 0);
-    struct segment *segment = mem_zalloc(sizeof *segment);
-    segment->base_offset = base_offset;
-    segment->end_offset = base_offset;
-    segment->max_timestamp = -1;
-    segment->max_timestamp_offset = base_offset;
-    segment->first_timestamp = -1;
-    segment->created_ms = created_ms;
-    segment->modified_ms = created_ms;
+    struct segment *segment =
+        MEM_NEW(struct segment, .base_offset = base_offset, .end_offset = base_offset,
+                .max_timestamp = -1, .max_timestamp_offset = base_offset, .first_timestamp = -1,
+                .created_ms = created_ms, .modified_ms = created_ms);
     list_init(&segment->lru);
     list_init(&segment->pin_node);
     return segment;

@@ -21,9 +21,7 @@ static void update_header(struct rewriter *r, const struct record *record)
         r->header.base_timestamp = horizon_ms >= 0 ? horizon_ms : record->timestamp;
         r->header.max_timestamp = -1;
     }
-    if (record->timestamp > r->header.max_timestamp) {
-        r->header.max_timestamp = record->timestamp;
-    }
+    r->header.max_timestamp = MAX(r->header.max_timestamp, record->timestamp);
 }
 
 /* Writes one record to the new batch. Its leading fields are re-encoded with new offset and

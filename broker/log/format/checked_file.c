@@ -90,7 +90,7 @@ static enum checked_state compare(const struct bytes *file, const struct bytes *
 enum err checked_file_read(struct env_fs *fs, const char *path, struct bytes *content,
                            enum checked_state *state, struct err_text *text)
 {
-    struct bytes copy = {0};
+    LOCAL_BYTES(copy);
     bool exists = false;
     bool copy_exists = false;
     content->size = 0;
@@ -106,7 +106,6 @@ enum err checked_file_read(struct env_fs *fs, const char *path, struct bytes *co
     } else if (*state == CHECKED_LOST) {
         content->size = 0;
     }
-    bytes_free(&copy);
     return e;
 }
 
@@ -139,13 +138,11 @@ static enum err put_copy(struct env_fs *fs, const char *path, const char *suffix
                          const struct bytes *content, bool sync, struct err_text *text)
 {
     char header[HEADER_BYTES + 1];
-    struct bytes copy = {0};
+    LOCAL_BYTES(copy);
     format_header(content->data, content->size, header);
     bytes_append(&copy, header, HEADER_BYTES);
     bytes_append(&copy, content->data, content->size);
-    enum err e = put(fs, path, suffix, &copy, sync, text);
-    bytes_free(&copy);
-    return e;
+    return put(fs, path, suffix, &copy, sync, text);
 }
 
 enum err checked_file_put_copy(struct env_fs *fs, const char *path, const struct bytes *content,
@@ -208,9 +205,8 @@ enum err checked_file_repair(struct env_fs *fs, const char *dir_path, const char
     enum err e = ERR_NONE;
     if (state == CHECKED_UNVERIFIED) {
         /* The first start after Kafka does this for every partition, so it does not sync. */
-        char *path = path_join(dir_path, name);
+        AUTO_FREE char *path = path_join(dir_path, name);
         e = checked_file_put_copy(fs, path, content, false, text);
-        mem_free(path);
     } else if (state != CHECKED_INTACT) {
         e = checked_file_replace(fs, dir_path, name, content, text);
     }

@@ -78,9 +78,8 @@ static bool decode(const uint8_t cell[CELL_BYTES], struct commit_point *point)
 enum err commit_points_open(struct env_fs *fs, const char *dir_path, struct env_file **file,
                             struct err_text *text)
 {
-    char *path = path_join(dir_path, COMMIT_POINTS_FILE);
+    AUTO_FREE char *path = path_join(dir_path, COMMIT_POINTS_FILE);
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, file, text);
-    mem_free(path);
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
@@ -103,7 +102,7 @@ enum err commit_points_append(const struct commit_points *points, struct env_fs 
 {
     struct env_file *file = NULL;
     int64_t size = 0;
-    char *path = path_join(dir_path, COMMIT_POINTS_FILE);
+    AUTO_FREE char *path = path_join(dir_path, COMMIT_POINTS_FILE);
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text);
     e = e == ERR_NONE ? env_fs_size(fs, file, &size, text) : e;
     for (size_t i = 0; e == ERR_NONE && i < points->count; i++) {
@@ -113,14 +112,13 @@ enum err commit_points_append(const struct commit_points *points, struct env_fs 
     }
     e = e == ERR_NONE ? env_fs_sync_data(fs, file, text) : e;
     env_file_unref(file);
-    mem_free(path);
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
 enum err commit_points_replace(const struct commit_points *points, size_t log_count,
                                struct env_fs *fs, const char *dir_path, struct err_text *text)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     for (size_t i = 0; i < points->count * CELLS_PER_LOG; i++) {
         encode(&points->items[i / CELLS_PER_LOG], bytes_extend(&content, CELL_BYTES));
     }
@@ -136,21 +134,15 @@ enum err commit_points_replace(const struct commit_points *points, size_t log_co
         }
         env_file_unref(file);
     }
-    bytes_free(&content);
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
-static int by_name(const void *a, const void *b)
-{
-    uint32_t x = ((const struct commit_point *)a)->name_crc;
-    uint32_t y = ((const struct commit_point *)b)->name_crc;
-    return COMPARE(x, y);
-}
+DEFINE_ORDER(by_name, struct commit_point, COMPARE(a->name_crc, b->name_crc))
 
 void commit_points_read(struct commit_points *out, struct env_fs *fs, const char *dir_path)
 {
-    struct bytes content = {0};
-    char *path = path_join(dir_path, COMMIT_POINTS_FILE);
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(dir_path, COMMIT_POINTS_FILE);
     bool readable = env_fs_read_file(fs, path, FILE_LIMIT_BYTES, &content, NULL) == ERR_NONE;
     for (size_t at = 0; readable && at + CELL_BYTES <= content.size; at += CELL_BYTES) {
         struct commit_point point = {0};
@@ -159,8 +151,6 @@ void commit_points_read(struct commit_points *out, struct env_fs *fs, const char
         }
     }
     ARRAY_SORT(out->items, out->count, by_name);
-    bytes_free(&content);
-    mem_free(path);
 }
 
 static void merge(struct commit_point *into, const struct commit_point *point)
@@ -184,7 +174,7 @@ enum err commit_points_find(const struct commit_points *points, struct env_fs *f
         at--;
     }
     enum err e = ERR_NONE;
-    char *path = path_join(dir_path, partition);
+    AUTO_FREE char *path = path_join(dir_path, partition);
     for (; e == ERR_NONE && at < points->items + points->count && by_name(at, out) == 0; at++) {
         e = at->marker == out->marker ? ERR_NONE : journal_check_marker(fs, path, at->marker, text);
         if (e == ERR_NONE) {
@@ -192,6 +182,5 @@ enum err commit_points_find(const struct commit_points *points, struct env_fs *f
         }
         e = e == ERR_STALE ? ERR_NONE : e;
     }
-    mem_free(path);
     return e;
 }

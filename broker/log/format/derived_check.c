@@ -135,9 +135,7 @@ static void check_offset_entries(struct derived_check *check, const struct scann
 static void check_time_entries(struct derived_check *check, const struct batch *batch)
 {
     const struct segment_index *index = &check->index;
-    if (batch->max_timestamp > check->max_timestamp) {
-        check->max_timestamp = batch->max_timestamp;
-    }
+    check->max_timestamp = MAX(check->max_timestamp, batch->max_timestamp);
     for (; check->next_time_entry < index->time_count; check->next_time_entry++) {
         const struct index_time *entry = &index->times[check->next_time_entry];
         int64_t offset = check->base_offset + entry->relative_offset;
@@ -156,9 +154,8 @@ static struct checked_producer *find_or_add_producer(struct derived_check *check
 {
     struct checked_producer *producer = HASH_GET(check->producers, &id, sizeof id);
     if (producer == NULL) {
-        producer = mem_alloc(sizeof *producer);
-        *producer =
-            (struct checked_producer){.id = id, .marker_offset = -1, .txn_first_offset = -1};
+        producer =
+            MEM_NEW(struct checked_producer, .id = id, .marker_offset = -1, .txn_first_offset = -1);
         HASH_ADD(hh, check->producers, id, sizeof producer->id, producer);
     }
     return producer;

@@ -85,11 +85,9 @@ void index_encode(const struct segment_index *index, struct bytes *offsets, stru
 
 uint32_t index_checksum(const struct segment_index *index)
 {
-    struct bytes both = {0};
+    LOCAL_BYTES(both);
     index_encode(index, &both, &both);
-    uint32_t crc = both.size > 0 ? crc32c(both.data, both.size) : 0;
-    bytes_free(&both);
-    return crc;
+    return both.size > 0 ? crc32c(both.data, both.size) : 0;
 }
 
 static enum err decode_offsets(struct segment_index *index, const struct bytes *in,

@@ -12,9 +12,8 @@ enum {
 enum err index_file_read(struct env_fs *fs, const char *log_path, int64_t base_offset,
                          const char *suffix, struct bytes *out, struct err_text *text)
 {
-    char *path = segment_path(log_path, base_offset, suffix);
+    AUTO_FREE char *path = segment_path(log_path, base_offset, suffix);
     enum err e = env_fs_read_file(fs, path, INDEX_LIMIT_BYTES, out, text);
-    mem_free(path);
     return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
 }
 
@@ -125,7 +124,7 @@ static bool time_entry_matches_segment(struct index_search *search, const struct
 int64_t index_file_time_floor(struct index_search *search, int64_t timestamp_ms)
 {
     struct bytes none = {0};
-    struct bytes times = {0};
+    LOCAL_BYTES(times);
     struct segment_index index = {0};
     enum err e = index_file_read(search->fs, search->log_path, search->base_offset, ".timeindex",
                                  &times, NULL);
@@ -142,6 +141,5 @@ int64_t index_file_time_floor(struct index_search *search, int64_t timestamp_ms)
             index_file_floor(search, search->base_offset + index.times[count - 1].relative_offset);
     }
     index_free(&index);
-    bytes_free(&times);
     return position;
 }

@@ -163,12 +163,7 @@ static void add_entries(struct wire_in *in, struct journal_content *out)
     }
 }
 
-static int by_sequence(const void *a, const void *b)
-{
-    int64_t x = ((const struct commit *)a)->sequence;
-    int64_t y = ((const struct commit *)b)->sequence;
-    return (x > y) - (x < y);
-}
+DEFINE_ORDER(by_sequence, struct commit, COMPARE(a->sequence, b->sequence))
 
 enum err journal_parse(const struct bytes *file, struct journal_content *out)
 {
@@ -178,7 +173,7 @@ enum err journal_parse(const struct bytes *file, struct journal_content *out)
         out->damaged = true;
         return e == ERR_CORRUPT ? ERR_NONE : e;
     }
-    struct commit *commits = mem_array(file->size / ENV_BLOCK_BYTES, sizeof *commits);
+    AUTO_FREE struct commit *commits = mem_array(file->size / ENV_BLOCK_BYTES, sizeof *commits);
     size_t count = 0;
     for (size_t at = JOURNAL_RING_POSITION; at < file->size;) {
         size_t size = parse_commit(file, at, header.id, &commits[count]);
@@ -190,6 +185,5 @@ enum err journal_parse(const struct bytes *file, struct journal_content *out)
         out->damaged |= (uint64_t)commits[i].sequence != (uint64_t)header.first_sequence + i;
         add_entries(&commits[i].entries, out);
     }
-    mem_free(commits);
     return ERR_NONE;
 }

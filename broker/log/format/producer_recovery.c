@@ -75,7 +75,7 @@ static enum err replay_file(struct replay *replay, struct env_fs *fs, const char
 static enum err replay_segment(struct replay *replay, struct env_fs *fs, const char *path,
                                int64_t base, int64_t end_offset, struct err_text *text)
 {
-    char *file_path = segment_path(path, base, ".log");
+    AUTO_FREE char *file_path = segment_path(path, base, ".log");
     struct env_file *file = NULL;
     int64_t size = 0;
     enum err e = env_fs_open(fs, file_path, ENV_OPEN_READ, &file, text);
@@ -92,21 +92,18 @@ static enum err replay_segment(struct replay *replay, struct env_fs *fs, const c
         e = replay_file(replay, fs, path, file, 0, size, base, end_offset, text);
     }
     env_file_unref(file);
-    mem_free(file_path);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
 enum err producers_read_snapshot(struct producers *p, struct env_fs *fs, const char *path,
                                  int64_t offset, struct err_text *text)
 {
-    struct bytes content = {0};
-    char *file_path = segment_path(path, offset, ".snapshot");
+    LOCAL_BYTES(content);
+    AUTO_FREE char *file_path = segment_path(path, offset, ".snapshot");
     enum err e = env_fs_read_file(fs, file_path, SNAPSHOT_LIMIT_BYTES, &content, text);
     if (e == ERR_NONE) {
         e = producers_restore(p, content.data, content.size, text);
     }
-    bytes_free(&content);
-    mem_free(file_path);
     return e == ERR_UNSUPPORTED || e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
 }
 

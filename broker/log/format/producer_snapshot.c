@@ -64,13 +64,10 @@ enum err producer_table_write(const struct producer_table *table, struct env_fs 
                               const char *log_path, int64_t offset, bool sync,
                               struct err_text *text)
 {
-    struct bytes content = {0};
-    char *path = segment_path(log_path, offset, ".snapshot");
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = segment_path(log_path, offset, ".snapshot");
     encode(table, &content);
-    enum err e = file_put(fs, path, content.data, content.size, sync, text);
-    mem_free(path);
-    bytes_free(&content);
-    return e;
+    return file_put(fs, path, content.data, content.size, sync, text);
 }
 
 int64_t producers_snapshot_max_bytes(const struct producers *p)
@@ -116,10 +113,7 @@ static void restore_entry(struct producers *p, struct wire_in *in)
     (void)producer_table_edit(&p->table, id, is_bounded ? last_offset : INT64_MAX);
 }
 
-static int compare_offsets(const void *a, const void *b)
-{
-    return COMPARE(*(const int64_t *)a, *(const int64_t *)b);
-}
+DEFINE_ORDER(compare_offsets, int64_t, COMPARE(*a, *b))
 
 static void list_open_txns(struct producers *p)
 {

@@ -207,29 +207,20 @@ enum err segment_remove_indexes(struct env_fs *fs, const char *dir_path, int64_t
 enum err segment_write_indexes(struct env_fs *fs, const char *dir_path, int64_t base_offset,
                                const struct segment_index *index, bool sync, struct err_text *text)
 {
-    struct bytes offsets = {0};
-    struct bytes times = {0};
+    LOCAL_BYTES(offsets);
+    LOCAL_BYTES(times);
     index_encode(index, &offsets, &times);
-    char *offset_path = segment_path(dir_path, base_offset, ".index");
-    char *time_path = segment_path(dir_path, base_offset, ".timeindex");
-    enum err e = file_put(fs, offset_path, offsets.data, offsets.size, sync, text);
-    if (e == ERR_NONE) {
-        e = file_put(fs, time_path, times.data, times.size, sync, text);
-    }
-    mem_free(offset_path);
-    mem_free(time_path);
-    bytes_free(&offsets);
-    bytes_free(&times);
-    return e;
+    AUTO_FREE char *offset_path = segment_path(dir_path, base_offset, ".index");
+    AUTO_FREE char *time_path = segment_path(dir_path, base_offset, ".timeindex");
+    RETURN_IF_ERROR(file_put(fs, offset_path, offsets.data, offsets.size, sync, text));
+    return file_put(fs, time_path, times.data, times.size, sync, text);
 }
 
 enum err segment_remove_file(struct env_fs *fs, const char *dir_path, int64_t base_offset,
                              const char *suffix, struct err_text *text)
 {
-    char *path = segment_path(dir_path, base_offset, suffix);
-    enum err e = file_remove(fs, path, text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = segment_path(dir_path, base_offset, suffix);
+    return file_remove(fs, path, text);
 }
 
 enum err segment_remove_files(struct env_fs *fs, const char *dir_path, int64_t base_offset,
@@ -248,28 +239,22 @@ enum err segment_open_file(struct env_fs *fs, const char *dir_path, int64_t base
                            const char *suffix, int flags, struct env_file **file,
                            struct err_text *text)
 {
-    char *path = segment_path(dir_path, base_offset, suffix);
-    enum err e = env_fs_open(fs, path, flags, file, text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = segment_path(dir_path, base_offset, suffix);
+    return env_fs_open(fs, path, flags, file, text);
 }
 
 enum err file_remove_in(struct env_fs *fs, const char *dir_path, const char *name,
                         struct err_text *text)
 {
-    char *path = path_join(dir_path, name);
-    enum err e = file_remove(fs, path, text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = path_join(dir_path, name);
+    return file_remove(fs, path, text);
 }
 
 enum err file_replace_in(struct env_fs *fs, const char *dir_path, const char *name,
                          const struct bytes *content, struct err_text *text)
 {
-    char *path = path_join(dir_path, name);
-    enum err e = env_fs_replace(fs, path, content->data, content->size, text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = path_join(dir_path, name);
+    return env_fs_replace(fs, path, content->data, content->size, text);
 }
 
 void rebuilt_files_add(struct rebuilt_files *files, const char *name, const char *damage)

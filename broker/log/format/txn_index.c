@@ -142,10 +142,8 @@ enum err txns_read(struct env_fs *fs, const char *log_path, int64_t base_offset,
 static enum err replace_file(struct env_fs *fs, const char *log_path, int64_t base_offset,
                              const char *suffix, const struct bytes *content, struct err_text *text)
 {
-    char *path = segment_path(log_path, base_offset, suffix);
-    enum err e = env_fs_replace(fs, path, content->data, content->size, text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = segment_path(log_path, base_offset, suffix);
+    return env_fs_replace(fs, path, content->data, content->size, text);
 }
 
 enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset,
@@ -154,11 +152,10 @@ enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset
     if (content->size == 0) {
         return ERR_NONE;
     }
-    struct bytes checksum = {0};
+    LOCAL_BYTES(checksum);
     format_checksum(content, &checksum);
     enum err e = replace_file(fs, log_path, base_offset, ".txnindex", content, text);
     e = e == ERR_NONE ? replace_file(fs, log_path, base_offset, ".txnsum", &checksum, text) : e;
-    bytes_free(&checksum);
     return e;
 }
 

@@ -232,10 +232,8 @@ enum err journal_remove_marker(struct env_fs *fs, const char *log_path, uint32_t
     if (marker == 0) {
         return ERR_NONE;
     }
-    char *path = journal_marker_path(log_path, marker);
-    enum err e = file_remove(fs, path, text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = journal_marker_path(log_path, marker);
+    return file_remove(fs, path, text);
 }
 
 void journal_round_start(struct sync_round *round)

@@ -37,13 +37,8 @@ static int compare_segments(const struct journal_entry *a, const struct journal_
     return order != 0 ? order : COMPARE(a->base_offset, b->base_offset);
 }
 
-static int by_position(const void *left, const void *right)
-{
-    const struct journal_entry *a = left;
-    const struct journal_entry *b = right;
-    int order = compare_segments(a, b);
-    return order != 0 ? order : COMPARE(a->position, b->position);
-}
+DEFINE_ORDER(by_position, struct journal_entry, compare_segments(a, b),
+             COMPARE(a->position, b->position))
 
 static int by_partition(const void *name, const void *entry)
 {
@@ -98,10 +93,7 @@ static enum err compare_extent(const struct extent *extent, struct env_fs *fs,
                                struct env_file *file, int64_t *missing_bytes, struct err_text *text)
 {
     int64_t size = 0;
-    enum err e = env_fs_size(fs, file, &size, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(env_fs_size(fs, file, &size, text));
     size_t got = 0;
     size_t conflicts = 0;
     size_t first_conflict = 0;

@@ -42,9 +42,8 @@ static bool has_suffix(const char *name, const char *suffix)
     return length > tail && strcmp(name + length - tail, suffix) == 0;
 }
 
-static void add_name_checksum(void *sum, const char *name, bool is_dir)
+static void add_name_checksum(void *sum, const char *name, UNUSED bool is_dir)
 {
-    (void)is_dir;
     *(uint64_t *)sum += crc32c(name, strlen(name));
 }
 
@@ -107,10 +106,7 @@ static void on_name(void *ctx, const char *name, bool is_dir)
     }
 }
 
-static int by_offset(const void *a, const void *b)
-{
-    return COMPARE(*(const int64_t *)a, *(const int64_t *)b);
-}
+DEFINE_ORDER(by_offset, int64_t, COMPARE(*a, *b))
 
 static enum err list_names(struct load *load, struct env_fs *fs)
 {
@@ -130,12 +126,10 @@ static enum err list_names(struct load *load, struct env_fs *fs)
 /* Replaces partition.metadata durably. */
 static enum err write_metadata(struct load *load, struct env_fs *fs)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     partition_metadata_format(&load->topic_id, &content);
-    enum err e = checked_file_replace(fs, load->task.path, PARTITION_METADATA_FILE, &content,
-                                      &load->task.text);
-    bytes_free(&content);
-    return e;
+    return checked_file_replace(fs, load->task.path, PARTITION_METADATA_FILE, &content,
+                                &load->task.text);
 }
 
 /* Fsyncs the log directory, and then writes the partition's partition.metadata. In this order, the
@@ -152,8 +146,8 @@ static int compare_damaged_id(struct load *load, struct env_fs *fs, const char *
 {
     enum { LIMIT_BYTES = 4096 };
     static const char key[] = "id: ";
-    struct bytes content = {0};
-    char *path = path_join(load->task.path, name);
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(load->task.path, name);
     bool is_readable =
         env_fs_read_file(fs, path, LIMIT_BYTES, &content, NULL) == ERR_NONE && content.size > 0;
     const uint8_t *at = is_readable ? memmem(content.data, content.size, key, strlen(key)) : NULL;
@@ -162,8 +156,6 @@ static int compare_damaged_id(struct load *load, struct env_fs *fs, const char *
          i < content.size && content.data[i] != 0 && *id != '\0'; i++, id++) {
         balance += content.data[i] == (uint8_t)*id ? 1 : -1;
     }
-    bytes_free(&content);
-    mem_free(path);
     return balance;
 }
 
@@ -211,7 +203,7 @@ static void verify_without_copy(struct load *load, struct bytes *content, enum c
 static enum err check_metadata(struct load *load, struct env_fs *fs)
 {
     bool used = load->base_count > 0 || load->snapshot_count > 0;
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     struct uuid found = uuid_zero();
     enum checked_state state = CHECKED_ABSENT;
     char *path = path_join(load->task.path, PARTITION_METADATA_FILE);
@@ -245,7 +237,6 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
     if (used && damage != NULL) {
         rebuilt_files_add(&load->rebuilt, PARTITION_METADATA_FILE, damage);
     }
-    bytes_free(&content);
     return e;
 }
 
@@ -284,11 +275,9 @@ enum err load_remove_leading_indexes(struct load *load, struct env_fs *fs)
 }
 
 /* Only the end offset of a .swap file matters here. Other damage is found when it is read. */
-static bool is_followed_by_batch(void *ctx, struct segment_checker *checker,
-                                 const struct err_text *cause)
+static bool is_followed_by_batch(UNUSED void *ctx, struct segment_checker *checker,
+                                 UNUSED const struct err_text *cause)
 {
-    (void)ctx;
-    (void)cause;
     return checker->damage.next_offset != INT64_MAX || segment_checker_found_bit_flip(checker);
 }
 
@@ -314,8 +303,8 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     int64_t base = 0;
     bool named = segment_name_parse(name, ".log.swap", &base);
     ASSERT(named);
-    char *from = path_join(load->task.path, name);
-    char *to = segment_path(load->task.path, base, ".log");
+    AUTO_FREE char *from = path_join(load->task.path, name);
+    AUTO_FREE char *to = segment_path(load->task.path, base, ".log");
     struct env_file *file = NULL;
     struct segment_summary summary = {.base_offset = base};
     int64_t size = 0;
@@ -352,8 +341,6 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     }
     index_free(&summary.index);
     env_file_unref(file);
-    mem_free(from);
-    mem_free(to);
     return e;
 }
 
@@ -375,7 +362,7 @@ static enum err remove_orphaned_checksums(struct load *load, struct env_fs *fs)
  * have passed that point. */
 static void keep_commit_marker(struct load *load)
 {
-    char *path = journal_marker_path(load->task.path, load->commit.marker);
+    AUTO_FREE char *path = journal_marker_path(load->task.path, load->commit.marker);
     size_t i = 0;
     while (i < load->leftover_count && strcmp(load->leftovers[i], strrchr(path, '/') + 1) != 0) {
         i++;
@@ -386,7 +373,6 @@ static void keep_commit_marker(struct load *load)
     } else {
         load->commit = (struct commit_point){0};
     }
-    mem_free(path);
 }
 
 static enum err clean_up_directory(struct load *load, struct env_fs *fs)

@@ -13,8 +13,8 @@ enum { GAP_REBUILD_BYTES = 8 << 20, GAP_REBUILD_OVERHEAD_BYTES = 256 << 10 };
 enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t size,
                     struct segment_index *index)
 {
-    struct bytes offsets = {0};
-    struct bytes times = {0};
+    LOCAL_BYTES(offsets);
+    LOCAL_BYTES(times);
     enum err e = index_file_read(fs, load->task.path, base, ".index", &offsets, &load->task.text);
     if (e == ERR_NONE) {
         e = index_file_read(fs, load->task.path, base, ".timeindex", &times, &load->task.text);
@@ -27,8 +27,6 @@ enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t 
          * the caller rebuilds it. */
         e = ERR_NOT_FOUND;
     }
-    bytes_free(&offsets);
-    bytes_free(&times);
     return e;
 }
 
@@ -141,13 +139,12 @@ bool load_files_match_manifest(const struct load *load, struct env_fs *fs)
         const struct manifest_entry *k = &load->manifest[i];
         struct env_file *file = NULL;
         int64_t size = -1;
-        char *path = segment_path(load->task.path, load->bases[i], ".log");
+        AUTO_FREE char *path = segment_path(load->task.path, load->bases[i], ".log");
         same = k->base_offset == load->bases[i] &&
                env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL) == ERR_NONE &&
                env_fs_size(fs, file, &size, NULL) == ERR_NONE && size == k->size &&
                (i == 0 || load->manifest[i - 1].end_offset <= k->base_offset);
         env_file_unref(file);
-        mem_free(path);
     }
     return same;
 }
@@ -264,9 +261,9 @@ static void infer_kafka_log_start(struct load *load)
 
 enum err load_epochs(struct load *load, struct env_fs *fs)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     enum checked_state state = CHECKED_ABSENT;
-    char *path = path_join(load->task.path, EPOCH_CHECKPOINT_FILE);
+    AUTO_FREE char *path = path_join(load->task.path, EPOCH_CHECKPOINT_FILE);
     enum err e = checked_file_read(fs, path, &content, &state, &load->task.text);
     /* The recovery point passes a record only after its epoch has been written to the file. */
     bool required = load->base_count > 0 && load->recovery_point > load->bases[0] &&
@@ -301,8 +298,6 @@ enum err load_epochs(struct load *load, struct env_fs *fs)
         load->lost_epochs = !valid;
         rebuilt_files_add(&load->rebuilt, EPOCH_CHECKPOINT_FILE, damage);
     }
-    bytes_free(&content);
-    mem_free(path);
     return e;
 }
 
@@ -373,14 +368,13 @@ static enum err save_txns(struct load *load, struct env_fs *fs)
     enum err e = ERR_NONE;
     const struct txns *aborted = &load->producers.aborted;
     for (size_t i = 0; e == ERR_NONE && aborted->count > 0 && i < load->segment_count; i++) {
-        struct bytes content = {0};
+        LOCAL_BYTES(content);
         int64_t base = load->segments[i].base_offset;
         int64_t end = load->segments[i].end_offset;
         if (end > load->best_snapshot) {
             txns_encode(aborted, base, end, &content);
             e = txns_write(fs, load->task.path, base, &content, &load->task.text);
         }
-        bytes_free(&content);
     }
     return e;
 }

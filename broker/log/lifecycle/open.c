@@ -66,8 +66,7 @@ static void end_opening(struct log *log)
 {
     set_priority(log, LOAD_NORMAL);
     list_remove(&log->opening->node);
-    mem_free(log->opening);
-    log->opening = NULL;
+    MEM_FREE_AND_NULL(log->opening);
 }
 
 static void apply_load(struct log *log, struct load *load)
@@ -304,9 +303,7 @@ log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct
 {
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
     ASSERT(opened != NULL && partition >= 0);
-    struct log *log = mem_zalloc(sizeof *log);
-    log->dir = dir;
-    log->env = dir->env;
+    struct log *log = MEM_NEW(struct log, .dir = dir, .env = dir->env);
     log->entry = dir_find_or_add_entry(dir, topic, partition);
     ASSERT(log->entry->log == NULL);
     log->entry->log = log;

@@ -503,11 +503,8 @@ struct log_move *log_move_start(struct log *log, struct log_dir *destination,
     int32_t partition = log->entry->partition;
     ASSERT(log->state == LOG_OPEN && arbiter_admits(log, ACCESS_MOVE, NULL) &&
            destination != log->dir);
-    struct log_move *move = mem_zalloc(sizeof *move);
-    move->log = log;
-    move->destination = destination;
-    move->events = events;
-    move->ctx = ctx;
+    struct log_move *move = MEM_NEW(struct log_move, .log = log, .destination = destination,
+                                    .events = events, .ctx = ctx);
     move->files = (struct move_files){.source_dir = log->dir->path,
                                       .destination_dir = destination->path,
                                       .source = path_join(log->dir->path, log->entry->name),

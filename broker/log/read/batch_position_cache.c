@@ -129,9 +129,7 @@ void position_cache_truncate(struct position_cache *cache, int64_t end_offset)
     while (batches->count > 0 && ring_last(batches)->last_offset >= end_offset) {
         batches->count--;
     }
-    if (cache->expiring_offset > end_offset) {
-        cache->expiring_offset = end_offset;
-    }
+    cache->expiring_offset = MIN(cache->expiring_offset, end_offset);
     if (batches->count == 0) {
         /* A span cannot be split, and removing only that span would leave a hole in the cache. */
         position_cache_free(cache);

@@ -7,11 +7,8 @@ enum err log_inspect_file(struct env_fs *fs, const char *path, int64_t from_offs
 {
     struct env_file *file = NULL;
     int64_t size_bytes = 0;
-    enum err error = env_fs_open(fs, path, ENV_OPEN_READ, &file, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
-    error = env_fs_size(fs, file, &size_bytes, text);
+    RETURN_IF_ERROR(env_fs_open(fs, path, ENV_OPEN_READ, &file, text));
+    enum err error = env_fs_size(fs, file, &size_bytes, text);
     struct batch_scanner scan;
     batch_scanner_init(&scan, fs, file, 0, size_bytes);
     while (error == ERR_NONE && scan.at < size_bytes) {
@@ -33,12 +30,11 @@ enum err log_inspect_segments(struct env_fs *fs, const char *dir, int64_t from_o
     enum err error = segment_list_offsets(fs, dir, SEGMENT_RECORDS, &bases, text);
     for (size_t i = 0; error == ERR_NONE && i < bases.count; i++) {
         if (i + 1 == bases.count || bases.items[i + 1] > from_offset) {
-            char *path = segment_path(dir, bases.items[i], ".log");
+            AUTO_FREE char *path = segment_path(dir, bases.items[i], ".log");
             error = log_inspect_file(fs, path, from_offset, visit, ctx, text);
             if (error == ERR_CORRUPT) {
                 err_wrap(text, "%s", path);
             }
-            mem_free(path);
         }
     }
     mem_free(bases.items);

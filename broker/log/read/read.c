@@ -418,9 +418,7 @@ static bool dispatch(struct log *log, struct log_read *read, int64_t from_base)
     /* Cap the read at the current log end offset, and keep that cap for retries. Otherwise a read
      * that moves on to the next segment could skip records that were appended to the previous one
      * meanwhile. */
-    if (read->limit_offset > log->written) {
-        read->limit_offset = log->written;
-    }
+    read->limit_offset = MIN(read->limit_offset, log->written);
     int64_t limit = read->limit_offset;
     if (read->offset < log->local_start || read->offset > limit) {
         err_set(&read->text, "offset %lld of %s is outside the readable range [%lld, %lld]",

@@ -34,10 +34,8 @@ bool log_lacks_first_snapshot(const struct log *log)
 static enum err write_file(struct restore_task *t, struct env_fs *fs, const char *suffix,
                            const void *data, size_t size)
 {
-    char *path = segment_path(t->task.path, t->offset, suffix);
-    enum err e = env_fs_replace(fs, path, data, size, &t->task.text);
-    mem_free(path);
-    return e;
+    AUTO_FREE char *path = segment_path(t->task.path, t->offset, suffix);
+    return env_fs_replace(fs, path, data, size, &t->task.text);
 }
 
 static bool check_result(struct task *task)

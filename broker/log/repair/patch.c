@@ -125,13 +125,12 @@ static void add_restored_batch(struct patch *patch, const struct damage_entry *e
 {
     const struct log_damage *range = &entry->range;
     size_t got = 0;
-    uint8_t *data = mem_alloc((size_t)range->size);
+    AUTO_FREE uint8_t *data = mem_alloc((size_t)range->size);
     if (env_fs_read(checker->scan.fs, checker->scan.file, data, (size_t)range->size,
                     range->position, &got, NULL) == ERR_NONE &&
         got == (size_t)range->size) {
         restore_header(patch, entry, checker->context.epochs, &checker->gaps, data);
     }
-    mem_free(data);
 }
 
 enum err patch_from_file(struct patch *patch, const struct damage_entry *entry,
@@ -213,7 +212,7 @@ static void add_abort_marker(struct patch *patch, const struct epochs *epochs,
 {
     const struct producer *producer = producer_table_find(&producers->table, txn->producer_id);
     struct txn_marker marker = {.producer_id = txn->producer_id, .timestamp_ms = -1};
-    struct bytes bytes = {0};
+    LOCAL_BYTES(bytes);
     struct batch batch;
     if (producer != NULL && producer->epoch >= 0) {
         marker.producer_epoch = producer->epoch;
@@ -225,7 +224,6 @@ static void add_abort_marker(struct patch *patch, const struct epochs *epochs,
     enum err parsed = batch_parse(bytes.data, bytes.size, &batch, NULL);
     ASSERT(parsed == ERR_NONE);
     add_batch(patch, bytes.data, &batch);
-    bytes_free(&bytes);
 }
 
 void patch_for_skip(struct patch *patch, const struct log_damage *range,

@@ -54,7 +54,7 @@ static enum err copy_bytes(const struct source *from, int64_t from_at, struct en
                            int64_t to_at, int64_t size, struct err_text *text)
 {
     enum err e = ERR_NONE;
-    uint8_t *block = mem_alloc(COPY_BYTES);
+    AUTO_FREE uint8_t *block = mem_alloc(COPY_BYTES);
     for (int64_t done = 0; e == ERR_NONE && done < size; done += COPY_BYTES) {
         size_t count = size - done < COPY_BYTES ? (size_t)(size - done) : COPY_BYTES;
         if (read_or_zero(from, block, count, from_at + done)) {
@@ -64,7 +64,6 @@ static enum err copy_bytes(const struct source *from, int64_t from_at, struct en
             e = ERR_TRUNCATED;
         }
     }
-    mem_free(block);
     return e;
 }
 
@@ -201,8 +200,8 @@ enum err patch_write(const struct patch *patch, const struct damage_entry *entry
     }
     struct source from = {.fs = fs, .reader = reader};
     struct env_file *to = NULL;
-    char *copy_path = segment_path(log_path, range->segment_base_offset, ".log.cleaned");
-    char *path = segment_path(log_path, range->segment_base_offset, ".log");
+    AUTO_FREE char *copy_path = segment_path(log_path, range->segment_base_offset, ".log.cleaned");
+    AUTO_FREE char *path = segment_path(log_path, range->segment_base_offset, ".log");
     enum err e = open_source(&from, log_path, text);
     if (e == ERR_NONE) {
         e = env_fs_open(fs, copy_path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &to,
@@ -219,7 +218,5 @@ enum err patch_write(const struct patch *patch, const struct damage_entry *entry
     } else if (env_fs_sync_dir(fs, log_path, text) != ERR_NONE) {
         e = ERR_IO; /* The file has changed, so the error must not look retriable. */
     }
-    mem_free(copy_path);
-    mem_free(path);
     return e;
 }

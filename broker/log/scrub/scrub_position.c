@@ -30,36 +30,29 @@ static bool parse(char *content, size_t size, struct scrub_position *p)
         return false;
     }
     memcpy(p->partition, at, length);
-    struct bytes expected = {0};
+    LOCAL_BYTES(expected);
     format(p, &expected);
-    bool valid = expected.size == size && memcmp(expected.data, content, size) == 0;
-    bytes_free(&expected);
-    return valid;
+    return expected.size == size && memcmp(expected.data, content, size) == 0;
 }
 
 struct scrub_position scrub_position_read(struct env_fs *fs, const char *dir_path)
 {
     struct scrub_position position = {0};
-    struct bytes content = {0};
-    char *path = path_join(dir_path, SCRUB_POSITION_FILE);
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(dir_path, SCRUB_POSITION_FILE);
     enum err e = env_fs_read_file(fs, path, FILE_LIMIT_BYTES, &content, NULL);
     bytes_append(&content, "", 1);
     if (e != ERR_NONE || !parse((char *)content.data, content.size - 1, &position)) {
         position = (struct scrub_position){.last_completed_ms = -1};
     }
-    bytes_free(&content);
-    mem_free(path);
     return position;
 }
 
 enum err scrub_position_write(struct env_fs *fs, const char *dir_path,
                               const struct scrub_position *position, struct err_text *text)
 {
-    struct bytes content = {0};
-    char *path = path_join(dir_path, SCRUB_POSITION_FILE);
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = path_join(dir_path, SCRUB_POSITION_FILE);
     format(position, &content);
-    enum err e = file_put(fs, path, content.data, content.size, false, text);
-    bytes_free(&content);
-    mem_free(path);
-    return e;
+    return file_put(fs, path, content.data, content.size, false, text);
 }

@@ -34,16 +34,14 @@ static enum err rename_to_deleted(struct drop_task *t, struct env_fs *fs, int64_
 {
     char deleted[32];
     snprintf(deleted, sizeof deleted, "%s.deleted", suffix);
-    char *from = segment_path(t->task.path, base_offset, suffix);
-    char *to = segment_path(t->task.path, base_offset, deleted);
+    AUTO_FREE char *from = segment_path(t->task.path, base_offset, suffix);
+    AUTO_FREE char *to = segment_path(t->task.path, base_offset, deleted);
     enum err e = env_fs_rename(fs, from, to, &t->task.text);
     if (e == ERR_NO_SPACE) {
         /* The disk is too full even for a rename, so skip file.delete.delay.ms and delete at
          * once. */
         e = env_fs_unlink(fs, from, &t->task.text);
     }
-    mem_free(from);
-    mem_free(to);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 

@@ -48,7 +48,7 @@ static enum err continue_copy(struct env_fs *fs, const char *from_path, int64_t 
     }
     int64_t at = 0;
     int64_t initial_budget = *budget_bytes;
-    uint8_t *block = mem_alloc(COPY_BYTES);
+    AUTO_FREE uint8_t *block = mem_alloc(COPY_BYTES);
     struct env_iov iov = {.data = block, .size = COPY_BYTES};
     e = env_fs_open(fs, to_path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &to, text);
     e = e == ERR_NONE ? env_fs_size(fs, to, &at, text) : e;
@@ -63,7 +63,6 @@ static enum err continue_copy(struct env_fs *fs, const char *from_path, int64_t 
         }
     }
     e = e == ERR_NONE && *budget_bytes < initial_budget ? env_fs_sync_data(fs, to, text) : e;
-    mem_free(block);
     env_file_unref(from);
     env_file_unref(to);
     return e;
@@ -122,7 +121,7 @@ struct expire_task {
 static enum err expire_file(struct expire_task *t, struct env_fs *fs, const char *name)
 {
     struct set_aside_file file;
-    char *path = path_join(t->task.path, name);
+    AUTO_FREE char *path = path_join(t->task.path, name);
     enum err e = ERR_NONE;
     (void)set_aside_parse_name(name, &file);
     if (file.created_ms < 0) {
@@ -143,7 +142,6 @@ static enum err expire_file(struct expire_task *t, struct env_fs *fs, const char
     } else {
         t->kept++;
     }
-    mem_free(path);
     return e;
 }
 

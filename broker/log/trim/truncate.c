@@ -184,7 +184,7 @@ static enum err remove_snapshots(struct truncate_task *t, struct env_fs *fs, int
 static enum err truncate_txn_index(struct truncate_task *t, struct env_fs *fs)
 {
     struct txns kept = {0};
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     bool verified = false;
     int64_t base = t->summary.base_offset;
     enum err e = txns_read(fs, t->task.path, base, t->offset, &kept, &verified, &t->task.text);
@@ -193,7 +193,6 @@ static enum err truncate_txn_index(struct truncate_task *t, struct env_fs *fs)
         e = txns_write_or_remove(fs, t->task.path, base, &content, &t->task.text);
     }
     txns_free(&kept);
-    bytes_free(&content);
     return e == ERR_CORRUPT ? ERR_NONE : e;
 }
 
@@ -203,12 +202,11 @@ static enum err save_replayed_txns(struct truncate_task *t, struct env_fs *fs, i
 {
     enum err e = ERR_NONE;
     for (size_t i = 0; e == ERR_NONE && i + 1 < t->kept_count; i++) {
-        struct bytes content = {0};
+        LOCAL_BYTES(content);
         if (t->kept_bases[i + 1] > from) {
             txns_encode(&t->producers.aborted, t->kept_bases[i], t->kept_bases[i + 1], &content);
             e = txns_write(fs, t->task.path, t->kept_bases[i], &content, &t->task.text);
         }
-        bytes_free(&content);
     }
     return e;
 }

@@ -81,9 +81,7 @@ static void add_timestamp(struct batch_summary *summary, int64_t timestamp)
     if (timestamp < summary->min_timestamp && timestamp != -1) {
         summary->min_timestamp = timestamp;
     }
-    if (timestamp > summary->max_timestamp) {
-        summary->max_timestamp = timestamp;
-    }
+    summary->max_timestamp = MAX(summary->max_timestamp, timestamp);
 }
 
 /* Adds a run of records to the summary, or returns false if they must be checked one by one. */
@@ -190,7 +188,7 @@ static void rewrite(const uint8_t *data, const struct batch *batch, const struct
                                 .delete_horizon_ms = -1,
                                 .renumber = true,
                                 .max_bytes = config->max_message_bytes};
-    struct bytes out = {0};
+    LOCAL_BYTES(out);
     if (batch_rewrite(data, batch, &how, &out)) {
         result->rewritten = buf_copy(out.data, out.size);
     } else {
@@ -200,7 +198,6 @@ static void rewrite(const uint8_t *data, const struct batch *batch, const struct
             "conversion to the topic's compression.type; send smaller batches or raise the limit");
     }
     result->cost += summary->decompressed_bytes;
-    bytes_free(&out);
 }
 
 /* Returns how many decompressed bytes cost as little as uncompressed ones. lz4 and snappy are that

@@ -254,10 +254,8 @@ static enum err attempt_request(struct exchange *x, int64_t timeout_ms, struct e
     const struct s3_request *request = x->request;
     const struct s3_config *config = &x->store->config;
     x->may_retry = false;
-    enum err e = credentials_get(&x->store->credentials, config, x->call, &x->credentials, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(
+        credentials_get(&x->store->credentials, config, x->call, &x->credentials, text));
     x->clock_offset_ms = x->store->clock_offset_ms;
     struct signed_request signed_request = sign_request(x);
     struct http_request http = {
@@ -273,15 +271,14 @@ static enum err attempt_request(struct exchange *x, int64_t timeout_ms, struct e
         .max_response_bytes = request->out != NULL ? request->max_bytes : DOCUMENT_MAX_BYTES,
         .timeout_ms = timeout_ms,
         .cancelled = {&x->call->store->cancelled, x->call->cancelled}};
-    struct bytes document = {0};
+    LOCAL_BYTES(document);
     struct bytes *out = request->out != NULL ? request->out : &document;
     size_t size_before = out->size;
-    e = http_send(x->call->fs, &http, &x->response->http, out, text);
+    enum err e = http_send(x->call->fs, &http, &x->response->http, out, text);
     e = e == ERR_NONE ? check_response(x, &document, text) : explain_transport_error(x, e, text);
     if (e != ERR_NONE) {
         out->size = size_before;
     }
-    bytes_free(&document);
     return e;
 }
 

@@ -96,21 +96,18 @@ static enum err get_range(const struct object_call *call, const char *key, int64
 static enum err stat_object(const struct object_call *call, const char *key,
                             struct object_stat *stat, struct err_text *text)
 {
-    struct bytes first_byte = {0};
-    enum err e = read_range(call, key, 0, 1, &first_byte, stat, text);
-    bytes_free(&first_byte);
-    return e;
+    LOCAL_BYTES(first_byte);
+    return read_range(call, key, 0, 1, &first_byte, stat, text);
 }
 
 /* Succeeds if the store responds with `gone_code` too. */
 static enum err send_delete(const struct object_call *call, const struct s3_request *request,
                             const char *gone_code, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct s3_response response;
     enum err e = s3_request_send(call, request, &response, &arena, text);
     bool is_gone = strcmp(response.code, gone_code) == 0;
-    arena_free(&arena);
     return is_gone ? ERR_NONE : e;
 }
 
@@ -138,7 +135,7 @@ static enum err abort_upload(const struct object_call *call, const char *key, co
 static enum err abort_listed_uploads(const struct object_call *call, const char *key,
                                      bool *has_more, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct s3_response response;
     struct s3_request request = {
         .method = "GET",
@@ -166,7 +163,6 @@ static enum err abort_listed_uploads(const struct object_call *call, const char 
     }
     /* This is rclone's response for a bucket that has never had an upload. */
     bool has_no_uploads = strcmp(response.code, "NoSuchUpload") == 0;
-    arena_free(&arena);
     return has_no_uploads ? ERR_NONE : e;
 }
 
@@ -215,7 +211,7 @@ static enum err list_folder(const struct object_call *call, const char *folder,
     bool has_more = true;
     enum err e = ERR_NONE;
     for (int page = 1; e == ERR_NONE && has_more; page++) {
-        struct arena arena = {0};
+        LOCAL_ARENA(arena);
         struct s3_response response;
         struct s3_request request = {
             .method = "GET",
@@ -236,7 +232,6 @@ static enum err list_folder(const struct object_call *call, const char *folder,
         }
         token.size = 0;
         bytes_printf(&token, "continuation-token=%s&", signature_encode(next, "", &arena));
-        arena_free(&arena);
     }
     bytes_free(&token);
     /* MinIO, Garage and SeaweedFS list a key without its leading slash. */
@@ -281,7 +276,7 @@ static enum err add_to_part_list(struct upload *upload, int number, const char *
 /* Sends the next `size` bytes as a part, or as the whole object if `number` is 0. */
 static enum err send_part(struct upload *upload, int number, size_t size, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct s3_response response;
     struct s3_request request = {
         .method = "PUT",
@@ -300,7 +295,6 @@ static enum err send_part(struct upload *upload, int number, size_t size, struct
     if (e == ERR_NONE && number > 0) {
         e = add_to_part_list(upload, number, response.http.etag, text);
     }
-    arena_free(&arena);
     return e;
 }
 
@@ -311,10 +305,7 @@ static enum err send_parts_and_complete(struct upload *upload, struct err_text *
     int number = 1;
     for (int64_t left = upload->source->size; left > 0; left -= upload->part_bytes) {
         size_t size = (size_t)(left < upload->part_bytes ? left : upload->part_bytes);
-        enum err e = send_part(upload, number++, size, text);
-        if (e != ERR_NONE) {
-            return e;
-        }
+        RETURN_IF_ERROR(send_part(upload, number++, size, text));
     }
     bytes_printf(&upload->part_list, "</CompleteMultipartUpload>");
     struct s3_response response;
@@ -338,17 +329,14 @@ static enum err upload_in_parts(struct upload *upload, struct err_text *text)
                                  .permission = "s3:PutObject",
                                  .creates_object = true,
                                  .expected_root = "InitiateMultipartUpload"};
-    enum err e = s3_request_send(upload->call, &request, &response, &upload->arena, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(s3_request_send(upload->call, &request, &response, &upload->arena, text));
     const char *upload_id = xml_find(&response.xml, "UploadId");
     if (upload_id[0] == '\0' || strlen(upload_id) > UPLOAD_ID_MAX_BYTES) {
         err_set(text, "the response has no valid UploadId; check the store and any proxy");
         return ERR_IO;
     }
     upload->query = make_upload_query(upload_id, &upload->arena);
-    e = send_parts_and_complete(upload, text);
+    enum err e = send_parts_and_complete(upload, text);
     if (e == ERR_NONE) {
         return response.was_retried ? abort_uploads(upload->call, upload->key, text) : ERR_NONE;
     }

@@ -70,7 +70,7 @@ static const char *hash_request(struct signed_request *request, const char **nam
 {
     qsort(request->headers, (size_t)request->header_count, sizeof request->headers[0],
           compare_headers);
-    struct bytes canonical = {0};
+    LOCAL_BYTES(canonical);
     bytes_printf(&canonical, "%s\n%s\n%s\n", request->method, request->path, request->query);
     *names = "";
     for (int i = 0; i < request->header_count; i++) {
@@ -80,9 +80,7 @@ static const char *hash_request(struct signed_request *request, const char **nam
                               (int)strcspn(header, ":"), header);
     }
     bytes_printf(&canonical, "\n%s\n%s", *names, request->payload_hash);
-    const char *hash = signature_hash(canonical.data, canonical.size, arena);
-    bytes_free(&canonical);
-    return hash;
+    return signature_hash(canonical.data, canonical.size, arena);
 }
 
 void signature_sign(struct signed_request *request, const struct credentials *credentials,

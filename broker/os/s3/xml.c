@@ -11,9 +11,8 @@ struct reader {
     bool has_children;
 };
 
-static void on_start(void *ctx, const char *name, const char **attributes)
+static void on_start(void *ctx, const char *name, UNUSED const char **attributes)
 {
-    (void)attributes;
     struct reader *reader = ctx;
     if (reader->document.root[0] == '\0') {
         reader->document.root = arena_strdup(reader->arena, name);
@@ -41,13 +40,9 @@ static void on_end(void *ctx, const char *name)
     reader->has_children = true;
 }
 
-static void on_doctype(void *ctx, const char *name, const char *system_id, const char *public_id,
-                       int has_subset)
+static void on_doctype(void *ctx, UNUSED const char *name, UNUSED const char *system_id,
+                       UNUSED const char *public_id, UNUSED int has_subset)
 {
-    (void)name;
-    (void)system_id;
-    (void)public_id;
-    (void)has_subset;
     XML_StopParser(((struct reader *)ctx)->parser, XML_FALSE);
 }
 

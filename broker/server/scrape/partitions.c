@@ -80,9 +80,7 @@ static void add_follower(struct scrape *scrape, const struct image_partition *pa
         samples_add_partition(scrape->samples, METRIC_FETCHER_LAG, labels, partition->partition,
                               lag);
     }
-    if (lag > scrape->totals[METRIC_MAX_FETCHER_LAG]) {
-        scrape->totals[METRIC_MAX_FETCHER_LAG] = lag;
-    }
+    scrape->totals[METRIC_MAX_FETCHER_LAG] = MAX(scrape->totals[METRIC_MAX_FETCHER_LAG], lag);
 }
 
 /* Dashboards count these series, so only one broker of the cluster reports a topic. */

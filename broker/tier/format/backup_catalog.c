@@ -144,11 +144,9 @@ static enum err read_cluster(struct catalog_page *page, struct object_listing *f
     const char *folder = backup_folder(&page->location, BACKUP_OF_CLUSTER, arena);
     page->cluster = (struct backup_cluster){.time_ms = -1};
     page->request_count += DESCRIPTION_REQUESTS;
-    enum err e = object_store_list(call, folder, folders, &page->text);
-    if (e != ERR_NONE) {
-        return e;
-    }
-    e = backup_read(call, &page->location, &page->cluster, &page->problems, arena, &page->text);
+    RETURN_IF_ERROR(object_store_list(call, folder, folders, &page->text));
+    enum err e =
+        backup_read(call, &page->location, &page->cluster, &page->problems, arena, &page->text);
     if (e == ERR_NOT_FOUND && folders->count > 0) {
         report_description(page, BACKUP_MISSING, -1,
                            backup_folder(&page->location, BACKUP_OF_TOPIC, arena));

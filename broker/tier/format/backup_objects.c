@@ -26,7 +26,7 @@ enum {
 char *backup_folder(const struct backup_location *location, enum backup_level level,
                     struct arena *arena)
 {
-    struct bytes key = {0};
+    LOCAL_BYTES(key);
     char id[UUID_TEXT_BYTES];
     bool is_cluster = uuid_is_zero(&location->topic_id);
     bytes_printf(&key, "%s" BACKUP_FOLDER, location->key_prefix);
@@ -43,9 +43,7 @@ char *backup_folder(const struct backup_location *location, enum backup_level le
     if (level >= BACKUP_OF_DESCRIPTION && !is_cluster) {
         bytes_printf(&key, "%" PRId32 "/", location->partition);
     }
-    char *folder = arena_strdup(arena, (char *)key.data);
-    bytes_free(&key);
-    return folder;
+    return arena_strdup(arena, (char *)key.data);
 }
 
 /* Returns false for a name that no writer uses. Such objects are neither read nor deleted. */
@@ -159,7 +157,7 @@ static enum err put_description(const struct object_call *call, const char *key,
                                 const struct wire_message *type, const struct backup_header *header,
                                 const void *description, struct err_text *text)
 {
-    struct wire_out out = {0};
+    LOCAL_WIRE_OUT(out);
     wire_put_i32(&out, BACKUP_MAGIC);
     wire_put_i16(&out, BACKUP_VERSION);
     bool is_valid = is_valid_description(type, description, header->partition) &&
@@ -176,7 +174,6 @@ static enum err put_description(const struct object_call *call, const char *key,
     } else {
         e = object_store_put_version(call, key, out.bytes.data, out.bytes.size, text);
     }
-    wire_out_free(&out);
     return e;
 }
 
@@ -184,7 +181,7 @@ static enum err get_description(const struct object_call *call, const char *key,
                                 const struct wire_message *type, struct backup_header *header,
                                 void *description, struct arena *arena, struct err_text *text)
 {
-    struct bytes object = {0};
+    LOCAL_BYTES(object);
     enum err e = object_store_get(call, key, 0, BACKUP_OBJECT_MAX_BYTES, &object, text);
     if (e == ERR_NONE) {
         struct slice copy = {.data = arena_dup(arena, object.data, object.size),
@@ -199,7 +196,6 @@ static enum err get_description(const struct object_call *call, const char *key,
     } else if (e == ERR_CORRUPT) {
         e = ERR_IO; /* A bad response says nothing about the object. */
     }
-    bytes_free(&object);
     return e;
 }
 
@@ -276,14 +272,13 @@ enum err backup_write(const struct object_call *call, const struct backup_locati
 enum err backup_delete(const struct object_call *call, const struct backup_location *location,
                        int64_t max_epoch, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct object_listing listing;
     struct backup_cursor end = {.epoch = max_epoch, .slot = INT32_MAX};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
     enum err e = object_store_list(call, folder, &listing, text);
     e = e == ERR_NONE ? delete_versions(call, folder, &listing, &end, text) : e;
     object_listing_free(&listing);
-    arena_free(&arena);
     return e;
 }
 
@@ -409,10 +404,8 @@ enum err backup_read_owner(const struct object_call *call, const char *key_prefi
 enum err backup_write_owner(const struct object_call *call, const char *key_prefix,
                             const struct backup_owner *owner, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct backup_header header = {.cluster_id = owner->cluster_id};
     const char *key = arena_printf(&arena, "%s" BACKUP_OWNER_KEY, key_prefix);
-    enum err e = put_description(call, key, &wire_backup_owner, &header, owner, text);
-    arena_free(&arena);
-    return e;
+    return put_description(call, key, &wire_backup_owner, &header, owner, text);
 }

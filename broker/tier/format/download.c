@@ -103,10 +103,7 @@ static enum err decode_chunk(const struct remote_manifest *manifest, uint8_t *st
                              struct err_text *text)
 {
     if (manifest->encrypted) {
-        enum err e = encryption_decrypt(&manifest->key, stored, size, text);
-        if (e != ERR_NONE) {
-            return e;
-        }
+        RETURN_IF_ERROR(encryption_decrypt(&manifest->key, stored, size, text));
         stored += ENCRYPTION_IV_BYTES;
         size -= ENCRYPTION_OVERHEAD_BYTES;
     }
@@ -132,8 +129,8 @@ static enum err read_chunks(const struct remote_call *call, const char *key,
     int32_t last = (end - 1) / manifest->chunk_bytes;
     int64_t base = manifest_chunk_position(manifest, first);
     size_t old_size = out->size;
-    struct bytes stored = {0};
-    struct bytes scratch = {0};
+    LOCAL_BYTES(stored);
+    LOCAL_BYTES(scratch);
     size_t stored_size = (size_t)(manifest_chunk_position(manifest, last + 1) - base);
     enum err e = get_exactly(call, key, base, stored_size, &stored, text);
     for (int32_t chunk = first; e == ERR_NONE && chunk <= last; chunk++) {
@@ -155,8 +152,6 @@ static enum err read_chunks(const struct remote_call *call, const char *key,
             name_object(e, key, text);
         }
     }
-    bytes_free(&stored);
-    bytes_free(&scratch);
     return e;
 }
 
@@ -167,10 +162,7 @@ enum err remote_objects_read_log(const struct remote_call *call,
 {
     ASSERT(at >= 0 && size > 0 && size <= manifest->segment_bytes - at);
     char key[OBJECT_KEY_MAX_BYTES + 1];
-    enum err e = remote_objects_key(call->config, location, REMOTE_OBJECT_LOG, key, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(remote_objects_key(call->config, location, REMOTE_OBJECT_LOG, key, text));
     return manifest->compressed || manifest->encrypted
                ? read_chunks(call, key, manifest, at, at + size, out, text)
                : get_exactly(call, key, at, (size_t)size, out, text);

@@ -69,10 +69,7 @@ static enum err start_rsa(const struct remote_call *call, const char *key_pair_i
         return ERR_ACCESS;
     }
     EVP_PKEY *private_key;
-    enum err e = load_private_key(call->objects.fs, &config->key_pairs[i], &private_key, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(load_private_key(call->objects.fs, &config->key_pairs[i], &private_key, text));
     *out = EVP_PKEY_CTX_new(private_key, NULL);
     EVP_PKEY_free(private_key);
     bool ready = *out != NULL && init(*out) > 0 &&
@@ -147,9 +144,8 @@ enum err remote_objects_check_keys(const struct remote_call *call, struct err_te
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && i < call->config->key_pair_count; i++) {
         struct data_key key;
-        struct bytes wrapped = {0};
+        LOCAL_BYTES(wrapped);
         e = encryption_generate_key(call, call->config->key_pairs[i].id, &key, &wrapped, text);
-        bytes_free(&wrapped);
     }
     return e;
 }

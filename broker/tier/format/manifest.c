@@ -299,11 +299,9 @@ enum err remote_manifest_parse(const void *data, size_t size, struct remote_mani
 /* Returns `prefix` followed by the base64 form of `data`. */
 static json_t *base64_string(const char *prefix, const uint8_t *data, size_t size)
 {
-    uint8_t *encoded = mem_alloc(size * 2 + 4);
+    AUTO_FREE uint8_t *encoded = mem_alloc(size * 2 + 4);
     EVP_EncodeBlock(encoded, data, (int)size);
-    json_t *string = json_sprintf("%s%s%s", prefix, prefix[0] != '\0' ? ":" : "", encoded);
-    mem_free(encoded);
-    return string;
+    return json_sprintf("%s%s%s", prefix, prefix[0] != '\0' ? ":" : "", encoded);
 }
 
 /* No broker needs these fields, but they let a tool rebuild lost metadata from the objects. */

@@ -148,8 +148,8 @@ enum err remote_objects_copy(const struct remote_call *call, const struct remote
     }
     struct manifest_wrapped_key wrapped = {0};
     struct epochs epochs = {0};
-    struct bytes indexes = {0};
-    struct bytes json = {0};
+    LOCAL_BYTES(indexes);
+    LOCAL_BYTES(json);
     char keys[REMOTE_OBJECT_MANIFEST + 1][OBJECT_KEY_MAX_BYTES + 1];
     *file_failed = false;
 
@@ -185,7 +185,5 @@ enum err remote_objects_copy(const struct remote_call *call, const struct remote
     encryption_erase_key(&manifest.key);
     bytes_free(&wrapped.secret);
     epochs_free(&epochs);
-    bytes_free(&indexes);
-    bytes_free(&json);
     return e;
 }

@@ -130,7 +130,7 @@ static bool exceeds_budget(const struct remote_metadata *metadata, int64_t divis
 
 static void replay_record(struct metadata_partition *p, const struct record *record)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct remote_record decoded;
     struct wire_in in =
         wire_in_of(record->value.data, record->value.size > 0 ? (size_t)record->value.size : 0);
@@ -158,7 +158,6 @@ static void replay_record(struct metadata_partition *p, const struct record *rec
         skip_record(p, record->offset, fault);
     }
     p->metadata->status.replayed_records++;
-    arena_free(&arena);
 }
 
 static void pass_batch(struct metadata_partition *p, const struct batch *batch)
@@ -177,10 +176,7 @@ static enum err open_batch(struct metadata_partition *p)
 {
     const uint8_t *data = p->input.data + p->input_at;
     struct batch batch;
-    enum err error = batch_parse(data, p->input.size - p->input_at, &batch, NULL);
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(batch_parse(data, p->input.size - p->input_at, &batch, NULL));
     /* A damaged batch is fetched again, because another replica may have an intact copy. The CRC
      * does not cover the offset. Kafka may also report a high watermark that is a moment old. */
     if (!batch_crc_ok(data, &batch) || batch_next_offset(&batch) > p->high_watermark) {

@@ -12,7 +12,7 @@ static const char MALFORMED[] = "it is malformed";
 static enum err encode_segment(const struct remote_record *record, struct wire_out *out)
 {
     const struct remote_segment *segment = &record->segment;
-    struct remote_log_segment_metadata_record_epoch *epochs =
+    AUTO_FREE struct remote_log_segment_metadata_record_epoch *epochs =
         mem_array((size_t)segment->epoch_count, sizeof *epochs);
     for (int32_t i = 0; i < segment->epoch_count; i++) {
         epochs[i].leader_epoch = segment->epochs[i].epoch;
@@ -31,9 +31,7 @@ static enum err encode_segment(const struct remote_record *record, struct wire_o
         .custom_metadata = segment->custom_metadata,
         .remote_log_segment_state = (int8_t)segment->state,
         .txn_index_empty = segment->txn_index_is_empty};
-    enum err error = wire_encode(&wire_remote_log_segment_metadata_record, 0, &message, out);
-    mem_free(epochs);
-    return error;
+    return wire_encode(&wire_remote_log_segment_metadata_record, 0, &message, out);
 }
 
 static enum err encode_update(const struct remote_record *record, struct wire_out *out)

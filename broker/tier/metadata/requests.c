@@ -139,7 +139,7 @@ static struct wire_records build_batch(struct rpc_entry *const *entries, int32_t
                                        struct arena *arena)
 {
     struct batch_builder builder;
-    struct bytes batch = {0};
+    LOCAL_BYTES(batch);
     batch_builder_init(&builder);
     for (int32_t i = 0; i < count; i++) {
         struct write_entry *write = write_of(entries[i]);
@@ -154,7 +154,6 @@ static struct wire_records build_batch(struct rpc_entry *const *entries, int32_t
     struct wire_records records = {arena_dup(arena, batch.data, batch.size), (int32_t)batch.size,
                                    NULL};
     batch_builder_free(&builder);
-    bytes_free(&batch);
     return records;
 }
 
@@ -188,9 +187,7 @@ static int16_t produce_result(const struct rpc_entry *entry,
 {
     if (response != NULL && response->responses.count == 1) {
         const struct produce_response_response *topic = response->responses.items;
-        for (int32_t i = 0; i < topic->partition_responses.count; i++) {
-            const struct produce_response_partition_response *part =
-                &topic->partition_responses.items[i];
+        FOR_EACH_ITEM(part, topic->partition_responses) {
             if (part->index == entry->partition && part->base_offset < INT64_MAX / 2) {
                 *base_offset = part->base_offset;
                 return part->error_code;
@@ -386,8 +383,7 @@ static void on_timeout(struct env_timer *timer)
 static struct remote_wait *wait_new(struct remote_log *log, struct remote_request *request)
 {
     ASSERT(request->wait == NULL && request->done != NULL);
-    struct remote_wait *wait = mem_zalloc(sizeof *wait);
-    wait->request = request;
+    struct remote_wait *wait = MEM_NEW(struct remote_wait, .request = request);
     wait->log = stored_log_of(log);
     wait->timer.fire = on_timeout;
     list_init(&wait->node);

@@ -74,11 +74,9 @@ void remote_log_rewrite_lost_records(struct remote_log *log, int64_t log_start_o
     if (stored->is_rewriting || metadata->is_stopped || metadata->status.unrecorded_segments == 0) {
         return;
     }
-    struct rewrite *rewrite = mem_alloc(sizeof *rewrite);
-    *rewrite = (struct rewrite){.request.done = on_written,
-                                .log = log,
-                                .from_offset = log_start_offset,
-                                .until_offset = local_log_start_offset};
+    struct rewrite *rewrite =
+        MEM_NEW(struct rewrite, .request.done = on_written, .log = log,
+                .from_offset = log_start_offset, .until_offset = local_log_start_offset);
     list_push(&metadata->rewrites, &rewrite->node);
     stored->is_rewriting = true;
     stored->references++;
@@ -109,9 +107,8 @@ void remote_log_report_corruption(struct remote_log *log, const struct uuid *seg
         return;
     }
     entry->corruption_reports++;
-    struct rewrite *report = mem_alloc(sizeof *report);
-    *report = (struct rewrite){
-        .request.done = on_reported, .log = log, .segment_id = *segment_id, .is_report = true};
+    struct rewrite *report = MEM_NEW(struct rewrite, .request.done = on_reported, .log = log,
+                                     .segment_id = *segment_id, .is_report = true);
     list_push(&stored->metadata->rewrites, &report->node);
     stored->references++;
     remote_log_write(log, &entry->segment, REMOTE_COPY_FINISHED, &report->request);

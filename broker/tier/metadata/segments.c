@@ -35,8 +35,7 @@ static struct stored_log *find_log(struct remote_metadata *metadata, const struc
     memcpy(key, &of->topic_id, sizeof of->topic_id);
     memcpy(key + sizeof of->topic_id, &of->partition, sizeof of->partition);
     memcpy(key + KEY_HEAD_BYTES, of->topic, size - KEY_HEAD_BYTES + 1);
-    struct stored_log *log = NULL;
-    HASH_FIND(hh, metadata->logs, key, (unsigned)size, log);
+    struct stored_log *log = HASH_GET(metadata->logs, key, size);
     if (log == NULL && creates) {
         log = mem_zalloc(sizeof *log + size + 1);
         memcpy(log->key, key, size);
@@ -400,8 +399,7 @@ void remote_segments_update(struct metadata_partition *source, const struct remo
 int64_t remote_segments_lose_records(struct metadata_partition *source, int64_t offset)
 {
     int64_t count = 0;
-    LIST_FOREACH(node, &source->segments) {
-        struct stored_segment *entry = CONTAINER_OF(node, struct stored_segment, node);
+    LIST_FOREACH_ENTRY(entry, &source->segments, struct stored_segment, node) {
         if (entry->record_offset >= 0 && entry->record_offset < offset) {
             count += entry->segment.is_recorded;
             count_segment(entry, -1);

@@ -40,9 +40,7 @@ struct reader_client *fairness_find_client(const struct remote_reader *reader,
                                            const struct remote_requester *requester, bool searches)
 {
     struct reader_client_key key = {requester->id, requester->account, searches};
-    struct reader_client *client = NULL;
-    HASH_FIND(hh, reader->clients, &key, sizeof key, client);
-    return client;
+    return HASH_GET(reader->clients, &key, sizeof key);
 }
 
 static struct reader_principal *get_principal(struct remote_reader *reader,
@@ -274,13 +272,8 @@ static const struct cache_user *make_room(struct remote_reader *reader, struct s
 
 static bool is_downloading_for(const struct remote_reader *reader, const struct cache_user *client)
 {
-    LIST_FOREACH(node, &reader->tasks) {
-        const struct download *download = CONTAINER_OF(node, struct download, task.node);
-        if (download->client == client) {
-            return true;
-        }
-    }
-    return false;
+    return LIST_FIND(download, &reader->tasks, const struct download, task.node,
+                     download->client == client) != NULL;
 }
 
 /* Starts the stream's next download. Returns NULL, or the user whose streams must wait. */

@@ -31,9 +31,7 @@ static void notify(struct remote_reader *reader, struct waiting_partition *waiti
 static struct waiting_partition *find_waiting(const struct remote_reader *reader,
                                               const struct partition_key *key)
 {
-    struct waiting_partition *waiting = NULL;
-    HASH_FIND(hh, reader->waiting, key, sizeof *key, waiting);
-    return waiting;
+    return HASH_GET(reader->waiting, key, sizeof *key);
 }
 
 void reader_notify(const struct cached_segment *segment)
@@ -60,8 +58,7 @@ static void expire_idle_streams(struct remote_reader *reader, int64_t now_ms)
     LIST_FOREACH(node, &reader->idle_streams) {
         excess++;
     }
-    LIST_FOREACH(node, &reader->idle_streams) {
-        struct stream *stream = CONTAINER_OF(node, struct stream, node);
+    LIST_FOREACH_ENTRY(stream, &reader->idle_streams, struct stream, node) {
         if (excess-- <= 0 && now_ms - stream->asked_ms < EXPIRY_MS) {
             break;
         }
@@ -75,8 +72,7 @@ static void sweep(struct env_timer *timer)
 {
     struct remote_reader *reader = CONTAINER_OF(timer, struct remote_reader, sweep_timer);
     int64_t now_ms = env_now_ms(reader->env);
-    LIST_FOREACH(node, &reader->active_streams) {
-        struct stream *stream = CONTAINER_OF(node, struct stream, node);
+    LIST_FOREACH_ENTRY(stream, &reader->active_streams, struct stream, node) {
         if (now_ms - stream->asked_ms < IDLE_MS) {
             break;
         }
@@ -160,19 +156,13 @@ static struct stream *find_stream(const struct cached_segment *segment,
                                   const struct remote_requester *requester, bool searches)
 {
     const struct reader_client *client = fairness_find_client(segment->reader, requester, searches);
-    LIST_FOREACH(node, &segment->streams) {
-        struct stream *stream = CONTAINER_OF(node, struct stream, segment_node);
-        if (stream_client(stream) == client) {
-            return stream;
-        }
-    }
-    return NULL;
+    return LIST_FIND(stream, &segment->streams, struct stream, segment_node,
+                     stream_client(stream) == client);
 }
 
 static void forget_error(struct stream *stream)
 {
-    mem_free(stream->error_text);
-    stream->error_text = NULL;
+    MEM_FREE_AND_NULL(stream->error_text);
     stream->error = ERR_NONE;
 }
 
@@ -183,8 +173,7 @@ static enum err wait_for(struct stream *stream, struct err_text *text)
     int64_t now_ms = env_now_ms(stream->segment->reader->env);
     if (stream->error_text != NULL && now_ms < stream->retry_ms + ERROR_EXPIRY_MS) {
         err_set(text, "%s", stream->error_text);
-        mem_free(stream->error_text);
-        stream->error_text = NULL;
+        MEM_FREE_AND_NULL(stream->error_text);
         return stream->error;
     }
     if (stream->error != ERR_NONE && now_ms >= stream->retry_ms) {
@@ -521,8 +510,8 @@ enum err remote_find(struct remote_reader *reader, const struct remote_requester
 struct remote_reader *remote_reader_new(struct env *env, const struct remote_reader_config *config,
                                         struct remote_reader_limits limits)
 {
-    struct remote_reader *reader = mem_alloc(sizeof *reader);
-    *reader = (struct remote_reader){.env = env, .config = *config, .sweep_timer.fire = sweep};
+    struct remote_reader *reader =
+        MEM_NEW(struct remote_reader, .env = env, .config = *config, .sweep_timer.fire = sweep);
     list_init(&reader->segments_by_use);
     list_init(&reader->active_streams);
     list_init(&reader->idle_streams);

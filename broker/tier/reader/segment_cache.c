@@ -53,8 +53,7 @@ static void drop_aborted(struct cached_segment *segment)
 {
     segment->reader->aborted_bytes -= (int64_t)(segment->aborted.count * sizeof(struct txn));
     txns_free(&segment->aborted);
-    mem_free(segment->aborted_source);
-    segment->aborted_source = NULL;
+    MEM_FREE_AND_NULL(segment->aborted_source);
     segment->aborted_end_offset = -1;
     segment->stable_offset = -1;
 }
@@ -67,8 +66,7 @@ struct cached_segment *segment_cache_get(struct remote_reader *reader,
                                      metadata->id,
                                      epochs_last(range->lineage.epochs)};
     _Static_assert(sizeof key == 2 * sizeof key.segment_id + 8, "a hash key must have no padding");
-    struct cached_segment *segment = NULL;
-    HASH_FIND(hh, reader->segments, &key, sizeof key, segment);
+    struct cached_segment *segment = HASH_GET(reader->segments, &key, sizeof key);
     if (segment == NULL) {
         segment = mem_alloc(sizeof *segment);
         *segment = (struct cached_segment){.key = key,
@@ -134,8 +132,7 @@ bool segment_cache_may_load_aborted(const struct stream *stream)
     const struct cache_user *client = stream->user.parent;
     const struct cached_segment *held[ABORTED_SEGMENTS_PER_PRINCIPAL];
     size_t held_count = 0;
-    LIST_FOREACH(node, &reader->active_streams) {
-        const struct stream *other = CONTAINER_OF(node, struct stream, node);
+    LIST_FOREACH_ENTRY(other, &reader->active_streams, const struct stream, node) {
         if (other->user.parent->parent != client->parent || other->segment->aborted.count == 0 ||
             !has_batches_to_serve(other)) {
             continue;
@@ -156,8 +153,7 @@ bool segment_cache_may_load_aborted(const struct stream *stream)
 void segment_cache_trim(struct remote_reader *reader)
 {
     const struct remote_reader_limits *limits = &reader->limits;
-    LIST_FOREACH(node, &reader->segments_by_use) {
-        struct cached_segment *segment = CONTAINER_OF(node, struct cached_segment, node);
+    LIST_FOREACH_ENTRY(segment, &reader->segments_by_use, struct cached_segment, node) {
         if (reader->statistics.index_cache_bytes <= limits->index_cache_bytes &&
             (limits->index_ttl_ms < 0 ||
              env_now_ms(reader->env) - segment->used_ms < limits->index_ttl_ms)) {
@@ -196,8 +192,7 @@ static void end_load(struct download *download, enum stream_need need)
     struct cached_segment *segment = download->segment;
     segment->is_loading = false;
     update_memory(segment);
-    LIST_FOREACH(node, &segment->streams) {
-        struct stream *stream = CONTAINER_OF(node, struct stream, segment_node);
+    LIST_FOREACH_ENTRY(stream, &segment->streams, struct stream, segment_node) {
         stream_locate(stream);
         if (download->error != ERR_NONE && stream_need(stream) == need) {
             stream_fail(stream, download->error, download->text.text);
@@ -365,7 +360,7 @@ static void run_aborted_download(void *task, struct env_fs *fs)
     struct remote_call call = download_call(download, fs);
     struct remote_location location = segment_cache_location(segment, job->source);
     struct remote_manifest *other = NULL;
-    struct bytes index = {0};
+    LOCAL_BYTES(index);
     if (!uuid_equal(&job->source->id, &segment->metadata->id) ||
         remote_manifest_is_assumed(segment->manifest)) {
         download->error = remote_objects_read_manifest(&call, &location, job->source->size_bytes,
@@ -381,7 +376,6 @@ static void run_aborted_download(void *task, struct env_fs *fs)
     }
     download->downloaded_bytes = (int64_t)index.size;
     remote_manifest_free(other);
-    bytes_free(&index);
 }
 
 static void on_aborted(void *task)
@@ -401,8 +395,7 @@ static void on_aborted(void *task)
         }
         segment->stable_offset = larger_of(segment->stable_offset, job->stable_offset);
         segment->aborted_end_offset = job->end_offset;
-        mem_free(segment->aborted_source);
-        segment->aborted_source = NULL;
+        MEM_FREE_AND_NULL(segment->aborted_source);
     }
     end_load(&job->download, NEEDS_ABORTED);
 }

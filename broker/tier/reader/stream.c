@@ -119,8 +119,7 @@ static void mark_read(struct block *block)
 {
     struct stream *stream = block->stream;
     struct remote_reader *reader = stream->segment->reader;
-    LIST_FOREACH(node, &stream->blocks) {
-        struct block *other = CONTAINER_OF(node, struct block, node);
+    LIST_FOREACH_ENTRY(other, &stream->blocks, struct block, node) {
         if (other == block) {
             break;
         }
@@ -138,14 +137,9 @@ static void mark_read(struct block *block)
 
 struct block *stream_find_block(const struct stream *stream, int64_t offset)
 {
-    LIST_FOREACH(node, &stream->blocks) {
-        struct block *block = CONTAINER_OF(node, struct block, node);
-        if (block->state >= BLOCK_UNREAD && block->bytes.size > 0 &&
-            offset >= block->start.offset && offset < block->end_offset) {
-            return block;
-        }
-    }
-    return NULL;
+    return LIST_FIND(block, &stream->blocks, struct block, node,
+                     block->state >= BLOCK_UNREAD && block->bytes.size > 0 &&
+                         offset >= block->start.offset && offset < block->end_offset);
 }
 
 void stream_advance(struct stream *stream, int64_t from_offset, int64_t next_offset)
@@ -155,8 +149,7 @@ void stream_advance(struct stream *stream, int64_t from_offset, int64_t next_off
     }
     stream->offset = next_offset;
     stream->earlier_bytes = 0;
-    LIST_FOREACH(node, &stream->blocks) {
-        struct block *block = CONTAINER_OF(node, struct block, node);
+    LIST_FOREACH_ENTRY(block, &stream->blocks, struct block, node) {
         if (block->state == BLOCK_UNREAD && block->end_offset <= next_offset) {
             mark_read(block);
         }
@@ -494,15 +487,12 @@ struct stream *stream_new(struct cached_segment *segment, const struct remote_re
         !memory_admit(requester->account, MEMORY_FETCH_SESSIONS, bytes)) {
         return NULL;
     }
-    struct stream *stream = mem_alloc(sizeof *stream);
-    *stream = (struct stream){.segment = segment,
-                              .scheduler_client = scheduler_client_ref(requester->client),
-                              .max_batch_bytes =
-                                  larger_of(SCAN_BATCH_MAX_BYTES, range->max_message_bytes),
-                              .timestamp_ms = timestamp_ms,
-                              .match.offset = -1,
-                              .offset = offset,
-                              .cursor = scan_cursor_at_start(segment->metadata, offset)};
+    struct stream *stream =
+        MEM_NEW(struct stream, .segment = segment,
+                .scheduler_client = scheduler_client_ref(requester->client),
+                .max_batch_bytes = larger_of(SCAN_BATCH_MAX_BYTES, range->max_message_bytes),
+                .timestamp_ms = timestamp_ms, .match.offset = -1, .offset = offset,
+                .cursor = scan_cursor_at_start(segment->metadata, offset));
     list_init(&stream->blocks);
     list_init(&stream->node);
     list_push(&segment->streams, &stream->segment_node);

@@ -10,17 +10,14 @@ struct offsets_entry {
     struct restore_offsets_request request;
 };
 
-static const void *build_offsets(struct rpc_entry *const *entries, int32_t count,
-                                 struct arena *arena)
+static const void *build_offsets(struct rpc_entry *const *entries, UNUSED int32_t count,
+                                 UNUSED struct arena *arena)
 {
-    (void)count;
-    (void)arena;
     return &CONTAINER_OF(entries[0], struct offsets_entry, entry)->request;
 }
 
-static bool should_resend_offsets(struct rpc_entry *entry, const void *response)
+static bool should_resend_offsets(UNUSED struct rpc_entry *entry, const void *response)
 {
-    (void)entry;
     return kafka_error_retriable(((const struct restore_offsets_response *)response)->error_code);
 }
 

@@ -56,10 +56,8 @@ enum err action_parse(struct action_spec *spec, const struct action_ops *ops,
     return e;
 }
 
-enum err action_replan(struct action_spec *spec, struct err_text *text)
+enum err action_replan(UNUSED struct action_spec *spec, UNUSED struct err_text *text)
 {
-    (void)spec;
-    (void)text;
     return ERR_NONE;
 }
 

@@ -41,11 +41,9 @@ struct action_row *action_add_single_row(struct action_plan *plan, const struct 
     return row;
 }
 
-bool action_cluster_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                          char why[TEXT_MAX])
+bool action_cluster_fresh(UNUSED const struct action_spec *spec, const struct model *m,
+                          int64_t since_ms, UNUSED char why[TEXT_MAX])
 {
-    (void)spec;
-    (void)why;
     return m->parts[MODEL_CLUSTER].state == MODEL_READ &&
            m->parts[MODEL_CLUSTER].read_ms >= since_ms;
 }

@@ -343,10 +343,7 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
     ASSERT(a->state == ACTION_READY);
     if (!is_written(l, a)) {
         close_plan_file(l);
-        enum err e = open_plan_file(l, a, text);
-        if (e != ERR_NONE) {
-            return e;
-        }
+        RETURN_IF_ERROR(open_plan_file(l, a, text));
     }
     enum err e = append_audit(l, audit_line(l, a, "request", NULL), text);
     if (e == ERR_NONE) {
@@ -635,16 +632,14 @@ static struct journal_entry *find_newest(struct journal *l, const struct journal
     return found;
 }
 
-static bool is_unfinished(const struct journal_entry *r, const struct journal_entry *wanted)
+static bool is_unfinished(const struct journal_entry *r, UNUSED const struct journal_entry *wanted)
 {
-    (void)wanted;
     return r->status[0] == '\0' && r->parent[0] == '\0';
 }
 
 static bool is_unfinished_procedure(const struct journal_entry *r,
-                                    const struct journal_entry *wanted)
+                                    UNUSED const struct journal_entry *wanted)
 {
-    (void)wanted;
     return r->is_procedure && r->status[0] == '\0';
 }
 
@@ -736,10 +731,7 @@ enum err journal_load(struct journal *l, const char *id, struct journal_entry **
                       struct err_text *text)
 {
     char name[ACTION_ENTRY_ID_BYTES];
-    enum err e = journal_root(l->root, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(journal_root(l->root, text));
     snprintf(name, sizeof name, "%.*s", (int)sizeof name - 1, id);
     if (strcmp(id, "last") == 0) {
         find_last(l, may_have_changed, name);
@@ -751,11 +743,8 @@ enum err journal_forget(struct journal *l, const char *id, struct err_text *text
 {
     struct journal_entry *r = NULL;
     int fd = -1;
-    enum err e = journal_load(l, id, &r, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
-    e = journal_reopen(l->root, r->id, &fd, text);
+    RETURN_IF_ERROR(journal_load(l, id, &r, text));
+    enum err e = journal_reopen(l->root, r->id, &fd, text);
     if (e == ERR_NONE && r->status[0] == '\0') {
         json_t *o = new_event_line("ended", r->id);
         journal_set(o, "end", json_text_encode("forgotten"));

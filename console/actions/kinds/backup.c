@@ -82,10 +82,9 @@ static void read_catalog(struct action_query *q, const void *response, void *ite
 }
 
 static void query_catalog(struct action_query *q, const struct action_spec *spec,
-                          const struct model *m)
+                          UNUSED const struct model *m)
 {
     struct catalog *c = &((struct backup_spec *)spec->data)->catalog;
-    (void)m;
     if (q->action->query != NULL) {
         q->error = q->action->query->error;
         return;
@@ -478,11 +477,10 @@ static void query_owner(struct action_query *q, const struct action_spec *spec,
 }
 
 static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, struct err_text *text)
+                       const struct model *m, UNUSED struct err_text *text)
 {
     const char *owner = spec->queried == NULL ? "none, or a cluster without a backup"
                                               : catalog_format_cluster(spec->queried, TEXT_BUFFER);
-    (void)text;
     action_resource_begin(plan, 1);
     action_resource_row(plan, "owner", owner, m->cluster_id);
     text_add(plan->title, "Claim the key prefix");
@@ -493,10 +491,9 @@ static bool plan_claim(struct action_plan *plan, const struct action_spec *spec,
     return true;
 }
 
-static void send_claim(struct admin_request *r, const struct action *a)
+static void send_claim(struct admin_request *r, UNUSED const struct action *a)
 {
     static const struct claim_prefix_request body;
-    (void)a;
     admin_request_send(r, cluster_any(), WIRE_CLAIM_PREFIX, 0, &body);
 }
 
@@ -506,11 +503,10 @@ static void read_claim(struct admin_request *r, const void *body)
     admin_request_set_result(r, response->error_code, response->error_message);
 }
 
-static bool verify_claim(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify_claim(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
 {
     const struct describe_backup_response_cluster *owner = a->spec.queried;
     bool is_foreign = owner != NULL && !owner->is_own;
-    (void)m;
     text_add(now, "%s",
              is_foreign ? "another cluster is the owner"
                         : "brokers notice the claim within remote.backup.interval.ms");

@@ -2,9 +2,8 @@
 #include "console/actions/kinds/rebalance.h"
 
 static bool plan_leaders(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, struct err_text *text)
+                         const struct model *m, UNUSED struct err_text *text)
 {
-    (void)text;
     if (!rebalance_reuse(plan, m)) {
         text_add(plan->title, "Balance the brokers by leaders");
         rebalance_plan(plan, m,
@@ -37,9 +36,8 @@ static bool await_sizes(struct action_plan *plan, const struct model *m)
 }
 
 static bool plan_bytes(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, struct err_text *text)
+                       const struct model *m, UNUSED struct err_text *text)
 {
-    (void)text;
     if (!rebalance_reuse(plan, m)) {
         text_add(plan->title, "Balance the brokers by bytes");
         rebalance_plan(plan, m,

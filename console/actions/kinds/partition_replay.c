@@ -276,10 +276,9 @@ static void replay_healing(struct action_plan *plan, const struct action_spec *s
 }
 
 static bool plan_replay(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, struct err_text *text)
+                        const struct model *m, UNUSED struct err_text *text)
 {
     const struct journal_entry *entry = spec->entry;
-    (void)text;
     text_add(plan->title, "%s", TEXT_SAFE(entry->title));
     const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
     if (moves->state == MODEL_UNREAD && moves->error == NULL) {
@@ -356,9 +355,8 @@ static const struct action_ops replay = {
 };
 ACTION_REGISTER(replay);
 
-enum err partition_replay_begin(struct action_spec *spec, struct err_text *text)
+enum err partition_replay_begin(struct action_spec *spec, UNUSED struct err_text *text)
 {
-    (void)text;
     if (!spec->undo && spec->entry->has_healing &&
         spec->entry->healing.operation == HEALING_START) {
         /* To resume an intent is to repeat its command, which attaches to the controller's work. */

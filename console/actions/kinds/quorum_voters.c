@@ -68,11 +68,9 @@ static enum err undo(struct action_spec *spec, struct err_text *text)
     return ERR_NONE;
 }
 
-static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                     char why[TEXT_MAX])
+static bool is_fresh(UNUSED const struct action_spec *spec, const struct model *m, int64_t since_ms,
+                     UNUSED char why[TEXT_MAX])
 {
-    (void)spec;
-    (void)why;
     return m->parts[MODEL_QUORUM].state == MODEL_READ && m->parts[MODEL_QUORUM].read_ms >= since_ms;
 }
 
@@ -161,14 +159,13 @@ static void plan_removal(struct action_plan *plan, const struct action_spec *spe
 }
 
 static bool plan_change(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, struct err_text *text)
+                        const struct model *m, UNUSED struct err_text *text)
 {
     const struct model_part *part = &m->parts[MODEL_QUORUM];
     const struct model_feature *kraft = model_find_feature(m, "kraft.version");
     const char *name = arena_printf(&plan->arena, "node %d", (int)spec->broker);
     bool adds = ((const struct voter_change *)spec->data)->endpoints != NULL;
     int voters = model_count_voters(m).all;
-    (void)text;
     text_add(plan->title, adds ? "Add %s to the voters" : "Remove %s from the voters", name);
     action_resource_begin(plan, 1);
     if (part->state != MODEL_READ || m->features_read_ms == 0) {

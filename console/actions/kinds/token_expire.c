@@ -2,9 +2,8 @@
 #include "console/actions/kinds/token_lookup.h"
 
 static bool plan_removal(struct action_plan *plan, const struct action_spec *spec,
-                         const struct model *m, struct err_text *text)
+                         UNUSED const struct model *m, struct err_text *text)
 {
-    (void)m;
     text_add(plan->notice, "New logins with the token will fail. Open sessions will continue.");
     return token_lookup_plan(plan, spec, "Expire", NULL, text) != NULL;
 }
@@ -22,9 +21,8 @@ static void send_request(struct admin_request *r, const struct action *a)
                        arena_dup(&r->arena, &body, sizeof body));
 }
 
-static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
 {
-    (void)m;
     return token_lookup_describe(a, now) == NULL;
 }
 

@@ -4,9 +4,8 @@
 #include "console/model/time_format.h"
 #include "console/model/units.h"
 
-enum err token_lookup_parse(struct action_spec *spec, struct err_text *text)
+enum err token_lookup_parse(struct action_spec *spec, UNUSED struct err_text *text)
 {
-    (void)text;
     ((struct token_target *)spec->data)->id = arena_strdup(&spec->arena, spec->args[0]);
     return ERR_NONE;
 }
@@ -38,13 +37,12 @@ static void read_listing(struct action_query *q, const void *body, void *item)
 }
 
 void token_lookup_query(struct action_query *q, const struct action_spec *spec,
-                        const struct model *m)
+                        UNUSED const struct model *m)
 {
     /* A request for no tokens still shows whether the user may use them. */
     static const struct describe_delegation_token_request none = {.owners.count = 0};
     const char *id = ((const struct token_target *)spec->data)->id;
     struct token_lookup *lookup = q->data = arena_alloc(&q->arena, sizeof *lookup);
-    (void)m;
     lookup->id = id != NULL ? arena_strdup(&q->arena, id) : NULL;
     action_query_send(q, cluster_any(), WIRE_DESCRIBE_DELEGATION_TOKEN, INT16_MAX,
                       id != NULL ? &tokens_request_all : &none, read_listing, lookup);

@@ -12,9 +12,8 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 
 /* A cluster that reports self-healing to this user also answers ListDeletedTopics. */
 static enum err resolve_deletion(struct action_spec *spec, const struct model *m,
-                                 struct err_text *text)
+                                 UNUSED struct err_text *text)
 {
-    (void)text;
     if (m->healing != NULL) {
         action_spec_set_kind(spec, &action_topic_hold);
     }
@@ -27,10 +26,9 @@ static bool is_held(const struct list_deleted_topics_response *held, const struc
                      uuid_equal(&t->topic_id, &row->topic_id));
 }
 
-static void read_held_topics(struct action_query *q, const void *response, void *item)
+static void read_held_topics(struct action_query *q, const void *response, UNUSED void *item)
 {
     struct action *a = q->action;
-    (void)item;
     q->data = recovery_copy_response(WIRE_LIST_DELETED_TOPICS, response, &q->arena, &q->error);
     if (q->data != NULL && a->spec.ops == &action_topic_hold && a->touched &&
         q->started_ms >= a->response_ms && !is_held(q->data, a->plan.rows)) {
@@ -38,10 +36,10 @@ static void read_held_topics(struct action_query *q, const void *response, void 
     }
 }
 
-static void query(struct action_query *q, const struct action_spec *spec, const struct model *m)
+static void query(struct action_query *q, const struct action_spec *spec,
+                  UNUSED const struct model *m)
 {
     struct list_deleted_topics_request *body = arena_alloc(&q->arena, sizeof *body);
-    (void)m;
     q->is_optional = spec->ops == &action_topic_hold; /* The preview then promises nothing. */
     body->name = q->is_optional ? wire_str(arena_strdup(&q->arena, spec->topic)) : WIRE_STR_NULL;
     action_query_send(q, cluster_any(), WIRE_LIST_DELETED_TOPICS, 0, body, read_held_topics, NULL);
@@ -229,10 +227,9 @@ static void send_held(struct admin_request *r, const struct action *a)
     send_next_held(r, NULL);
 }
 
-static bool verify_purge(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify_purge(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
 {
     bool remains = ARRAY_ANY(row, a->plan.rows, a->plan.row_count, is_held(a->spec.queried, row));
-    (void)m;
     text_add(now, "%s", remains ? "still held" : "no longer held; the brokers erase its data");
     return !remains;
 }

@@ -49,10 +49,9 @@ static int32_t level_of(const char *text)
     return text == NULL ? 0 : (int32_t)strtol(text, NULL, 10);
 }
 
-static enum err undo(struct action_spec *spec, struct err_text *text)
+static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 {
     struct feature_update *u = spec->data;
-    (void)text;
     u->count = spec->entry->row_count;
     u->items = arena_array(&spec->arena, (size_t)u->count + 1, sizeof *u->items);
     for (int i = 0; i < u->count; i++) {
@@ -123,10 +122,9 @@ static void add_warnings(struct action_plan *plan, bool upgrades)
 }
 
 static bool plan_update(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, struct err_text *text)
+                        const struct model *m, UNUSED struct err_text *text)
 {
     const struct feature_update *u = spec->data;
-    (void)text;
     text_add(plan->title, "%s features", u->upgrades ? "Upgrade" : "Downgrade");
     if (m->features_read_ms == 0) {
         plan->pending = true;

@@ -44,9 +44,8 @@ static const char *find_setting(void *ctx, const char *name)
     return entry != NULL ? entry->value : NULL;
 }
 
-static const char *find_environment(void *ctx, const char *name)
+static const char *find_environment(UNUSED void *ctx, const char *name)
 {
-    (void)ctx;
     return getenv(name);
 }
 
@@ -72,10 +71,9 @@ static void warn(void *ctx, const char *message)
     }
 }
 
-static void found_secret(void *ctx, const char *path, const char *setting)
+static void found_secret(void *ctx, const char *path, UNUSED const char *setting)
 {
     struct loader *l = ctx;
-    (void)setting;
     if (path != NULL && secrets_file_is_exposed(path)) {
         warn(l, arena_printf(&l->arena, SECRETS_EXPOSED_FORMAT, path, "a secret"));
     }

@@ -126,7 +126,7 @@ static enum err apply_argument(struct settings *s, const struct target_option *s
                                struct err_text *text)
 {
     struct setting_info info;
-    struct bytes value = {0};
+    LOCAL_BYTES(value);
     char origin[64];
     settings_info_of(s, set->name, &info);
     if (info.def->type == SETTING_LIST && info.source == SETTING_FROM_ARGUMENT) {
@@ -134,10 +134,8 @@ static enum err apply_argument(struct settings *s, const struct target_option *s
     }
     bytes_append(&value, set->value, strlen(set->value) + 1);
     snprintf(origin, sizeof origin, "--%s", set->option);
-    enum err e =
-        settings_set(s, set->name, (const char *)value.data, SETTING_FROM_ARGUMENT, origin, text);
-    bytes_free(&value);
-    return e;
+    return settings_set(s, set->name, (const char *)value.data, SETTING_FROM_ARGUMENT, origin,
+                        text);
 }
 
 static const char *bootstrap_of(const struct settings *s)
@@ -240,7 +238,7 @@ static void inherit_all_restrictions(struct target *t, struct context *c)
 
 static void note_ignored_jvm_options(struct context *c)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct jvm_ignored_option option;
     for (char *rest = jvm_options(&arena); jvm_next_ignored_option(&rest, &option);) {
         if (option.affects_clients) {
@@ -248,7 +246,6 @@ static void note_ignored_jvm_options(struct context *c)
                          c->notice.size > 0 ? "; " : "", option.name, option.remedy);
         }
     }
-    arena_free(&arena);
 }
 
 enum err context_apply(struct target *t, struct context *c, struct err_text *text)
@@ -350,10 +347,9 @@ struct lister {
     int capacity;
 };
 
-static enum err on_name(void *ctx, const struct ini_entry *e, struct err_text *text)
+static enum err on_name(void *ctx, const struct ini_entry *e, UNUSED struct err_text *text)
 {
     struct lister *l = ctx;
-    (void)text;
     bool known = e->section[0] == '\0' ||
                  ARRAY_ANY(name, l->names, l->count, strcmp(*name, e->section) == 0);
     if (!known && l->count < l->capacity) {

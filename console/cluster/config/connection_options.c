@@ -74,9 +74,8 @@ static enum err read_tls(struct connection_options *c, const struct settings *s,
     return e;
 }
 
-static void random_bytes(void *ctx, uint8_t *to, size_t size)
+static void random_bytes(UNUSED void *ctx, uint8_t *to, size_t size)
 {
-    (void)ctx;
     int e = getentropy(to, size);
     ASSERT(e == 0); /* getentropy() does not fail for up to 256 bytes. */
 }
@@ -87,14 +86,11 @@ static enum err read_jaas_file(const char *path, enum jaas_module module, struct
 {
     char *data = NULL;
     size_t size = 0;
-    enum err e = file_read(path, &data, &size, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(file_read(path, &data, &size, text));
     struct arena arena = {0};
     char *expanded = jaas_expand_properties(data, jvm_options(&arena));
     arena_free(&arena);
-    e = jaas_read_section(expanded, "KafkaClient", module, out, text);
+    enum err e = jaas_read_section(expanded, "KafkaClient", module, out, text);
     if (e == ERR_NOT_FOUND) {
         err_set(text, "there is no KafkaClient section; add one, or set sasl.jaas.config");
     }
@@ -111,7 +107,7 @@ static enum err read_jaas_file(const char *path, enum jaas_module module, struct
 static enum err read_login(const struct settings *s, enum sasl_mechanism mechanism,
                            struct jaas *out, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *config = settings_string(s, "sasl.jaas.config");
     const char *path = jaas_find_file(&arena, jvm_options(&arena));
     enum err e = ERR_NONE;
@@ -127,7 +123,6 @@ static enum err read_login(const struct settings *s, enum sasl_mechanism mechani
             err_wrap(text, JAAS_FILE_PROPERTY " in KAFKA_OPTS");
         }
     }
-    arena_free(&arena);
     return e;
 }
 

@@ -279,10 +279,7 @@ enum err recorder_add(struct recorder *r, const struct model *m, struct err_text
     }
     if (new_cluster || r->file_bytes >= RECORDING_FILE_BYTES ||
         m->taken_ms - r->file_began_ms >= RECORDING_FILE_MS) {
-        enum err e = roll_file(r, m, text);
-        if (e != ERR_NONE) {
-            return e;
-        }
+        RETURN_IF_ERROR(roll_file(r, m, text));
     }
     if (!r->redacted) {
         return write_snapshot(r, m, text);

@@ -117,10 +117,8 @@ static void *allocate(void *ctx, size_t size)
     return memory->is_exhausted ? NULL : arena_alloc(&memory->arena, size);
 }
 
-static void keep(void *ctx, void *pointer)
+static void keep(UNUSED void *ctx, UNUSED void *pointer)
 {
-    (void)ctx;
-    (void)pointer;
 }
 
 /* Joins the occurrences of a message into the first, since their concatenation is their merger. */

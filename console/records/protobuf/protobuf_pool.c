@@ -123,8 +123,7 @@ static void free_parsing_state(struct protobuf_pool *pool)
 {
     HASH_CLEAR(hh, pool->files);
     arena_free(&pool->memory.arena);
-    mem_free(pool->declarations);
-    pool->declarations = NULL;
+    MEM_FREE_AND_NULL(pool->declarations);
     pool->declaration_count = pool->declaration_capacity = 0;
 }
 
@@ -423,15 +422,8 @@ static bool resolve_field(const struct protobuf_pool *pool, struct declaration *
     return missing == NULL;
 }
 
-static int compare_declarations(const void *left, const void *right)
-{
-    const struct declaration *a = left;
-    const struct declaration *b = right;
-    if (a->field.number != b->field.number) {
-        return a->field.number < b->field.number ? -1 : 1;
-    }
-    return a->position < b->position ? -1 : 1;
-}
+DEFINE_ORDER(compare_declarations, struct declaration, COMPARE(a->field.number, b->field.number),
+             a->position < b->position ? -1 : 1)
 
 /* Of several enum aliases or extensions with one number, the first is kept. */
 static void distribute_fields(struct protobuf_pool *pool)

@@ -206,9 +206,8 @@ static bool has_problem(const struct row *row)
                                              g->progress == MODEL_PROGRESS_UNKNOWN && o->lag > 0));
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+static bool open_row(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
-    (void)v;
     const struct line *l = row->item;
     if (l->offset == NULL) {
         return false;
@@ -312,11 +311,10 @@ void group_detail_head(const struct view *v, struct view_head *h)
     }
 }
 
-static const struct model_offset *group_offset(const struct view *v, const struct row *row)
+static const struct model_offset *group_offset(UNUSED const struct view *v, const struct row *row)
 {
     const struct line *l = row->item;
     int count;
-    (void)v;
     return l->offset != NULL && l->offset->progress == MODEL_BLOCKED
                ? l->offset
                : model_worst_offset(row->owner, &count);

@@ -209,10 +209,9 @@ static void header_line(const struct view *v, struct view_head *h)
     }
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+static bool open_row(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
     const struct participant *p = row->item;
-    (void)v;
     if (p->client != NULL && p->client->user != NULL) {
         to->id = VIEW_CLIENT;
         to->client = p->client->key;
@@ -223,9 +222,8 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
     return p->group != NULL;
 }
 
-static struct view_quota quota_of(const struct view *v, const struct row *row)
+static struct view_quota quota_of(UNUSED const struct view *v, const struct row *row)
 {
-    (void)v;
     return row == NULL ? (struct view_quota){0}
                        : (struct view_quota){participant_of(row)->client,
                                              participant_of(row)->writes ? CLIENT_BYTES_IN

@@ -5,8 +5,7 @@ enum { BALANCE_PASSES_MAX = 16 };
 
 void assign_range(struct assignor_topic *topics, size_t topic_count)
 {
-    for (size_t t = 0; t < topic_count; t++) {
-        struct assignor_topic *topic = &topics[t];
+    FOR_EACH_MUTABLE(topic, topics, topic_count) {
         int32_t next = 0;
         for (int32_t i = 0; i < topic->subscriber_count; i++) {
             int32_t end = next + topic->partition_count / topic->subscriber_count +
@@ -151,7 +150,7 @@ static bool balance(struct uniform *u, struct assignor_topic *topic)
         u->ranking[i]->highest = -1;
     }
     /* For each partition, the next lower one of the same owner. */
-    int32_t *lower = mem_array((size_t)topic->partition_count, sizeof *lower);
+    AUTO_FREE int32_t *lower = mem_array((size_t)topic->partition_count, sizeof *lower);
     for (int32_t p = 0; p < topic->partition_count; p++) {
         lower[p] = u->members[topic->owners[p]].highest;
         u->members[topic->owners[p]].highest = p;
@@ -172,7 +171,6 @@ static bool balance(struct uniform *u, struct assignor_topic *topic)
         }
         from = u->ranking[from - 1]->load == load ? from - 1 : count - 1;
     }
-    mem_free(lower);
     return moved;
 }
 

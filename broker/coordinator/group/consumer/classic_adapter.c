@@ -127,10 +127,7 @@ static int16_t check_member(const struct modern_group *group, struct wire_str me
                             struct wire_str instance_id, int32_t generation,
                             struct modern_member **member)
 {
-    int16_t error = modern_member_identify(group, member_id, instance_id, member);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(modern_member_identify(group, member_id, instance_id, member));
     if (!(*member)->profile.is_classic) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }

@@ -149,16 +149,13 @@ static int16_t prepare_regex(struct heartbeat *h)
 static int16_t execute(struct heartbeat *h)
 {
     const struct consumer_group_heartbeat_request *r = h->request;
-    int16_t error = modern_heartbeat_identify(&h->base);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(modern_heartbeat_identify(&h->base));
     if (r->member_epoch < 0) {
         h->response->member_id = r->member_id;
         h->response->member_epoch = r->member_epoch;
         return modern_heartbeat_leave(&h->base);
     }
-    error = prepare_regex(h);
+    int16_t error = prepare_regex(h);
     if (h->waits) {
         return KAFKA_NONE;
     }

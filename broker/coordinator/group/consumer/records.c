@@ -1,11 +1,10 @@
 /* The records whose values are particular to consumer groups. */
 #include "broker/coordinator/group/consumer/consumer_group.h"
 
-const void *consumer_epoch_value(const struct modern_group *group, int32_t epoch,
+const void *consumer_epoch_value(UNUSED const struct modern_group *group, int32_t epoch,
                                  int64_t metadata_hash, struct arena *arena)
 {
     struct consumer_group_metadata_value value = {epoch, metadata_hash};
-    (void)group;
     return arena_dup(arena, &value, sizeof value);
 }
 
@@ -32,14 +31,13 @@ write_with_epochs(const struct partition_set *set, struct arena *arena,
     return count;
 }
 
-const void *consumer_current_value(const struct modern_group *group,
+const void *consumer_current_value(UNUSED const struct modern_group *group,
                                    const struct current_assignment *current, struct arena *arena)
 {
     struct consumer_group_current_member_assignment_value value = {.member_epoch = current->epoch,
                                                                    .previous_member_epoch =
                                                                        current->previous_epoch,
                                                                    .state = (int8_t)current->state};
-    (void)group;
     value.assigned_partitions.count =
         write_with_epochs(&current->assigned, arena, &value.assigned_partitions.items);
     value.partitions_pending_revocation.count =
@@ -66,10 +64,10 @@ read_with_epochs(const struct consumer_group_current_member_assignment_value_top
     return set;
 }
 
-struct current_assignment consumer_read_current(struct modern_group *group, const void *value)
+struct current_assignment consumer_read_current(UNUSED struct modern_group *group,
+                                                const void *value)
 {
     const struct consumer_group_current_member_assignment_value *record = value;
-    (void)group;
     return (struct current_assignment){
         .epoch = record->member_epoch,
         .previous_epoch = record->previous_member_epoch,

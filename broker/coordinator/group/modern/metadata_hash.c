@@ -24,7 +24,7 @@ static void put_text(struct wire_out *out, struct wire_str text)
 
 static void put_racks(struct wire_out *out, const struct image *image, struct image_ids replicas)
 {
-    struct wire_str *racks = NULL;
+    AUTO_FREE struct wire_str *racks = NULL;
     size_t count = 0;
     size_t capacity = 0;
     for (int32_t i = 0; i < replicas.count; i++) {
@@ -38,12 +38,11 @@ static void put_racks(struct wire_out *out, const struct image *image, struct im
         put_number(out, (uint64_t)racks[i].size, 4);
         put_text(out, racks[i]);
     }
-    mem_free(racks);
 }
 
 static uint64_t hash_topic(const struct image *image, const struct image_topic *topic)
 {
-    struct wire_out out = {0};
+    LOCAL_WIRE_OUT(out);
     struct wire_in id = wire_in_of(topic->id.bytes, sizeof topic->id.bytes);
     put_number(&out, 0, 1); /* The version of the hash. */
     put_number(&out, (uint64_t)wire_get_i64(&id), 8);
@@ -56,9 +55,7 @@ static uint64_t hash_topic(const struct image *image, const struct image_topic *
             put_racks(&out, image, topic->partitions[i]->replicas);
         }
     }
-    uint64_t hash = XXH3_64bits(out.bytes.data, out.bytes.size);
-    wire_out_free(&out);
-    return hash;
+    return XXH3_64bits(out.bytes.data, out.bytes.size);
 }
 
 static int compare_topics(const void *left, const void *right)
@@ -72,12 +69,11 @@ int64_t metadata_hash_of(const struct image *image, const struct image_topic **t
     if (count == 0) {
         return 0;
     }
-    struct wire_out out = {0};
+    LOCAL_WIRE_OUT(out);
     qsort(topics, count, sizeof(const struct image_topic *), compare_topics);
     for (size_t i = 0; i < count; i++) {
         put_number(&out, hash_topic(image, topics[i]), 8);
     }
     uint64_t hash = XXH3_64bits(out.bytes.data, out.bytes.size);
-    wire_out_free(&out);
     return (int64_t)hash;
 }

@@ -1,12 +1,7 @@
 #include "broker/coordinator/group/modern/partition_set.h"
 
-static int compare(const void *left, const void *right)
-{
-    const struct partition_id *a = left;
-    const struct partition_id *b = right;
-    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : COMPARE(a->partition, b->partition);
-}
+DEFINE_ORDER(compare, struct partition_id, memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id),
+             COMPARE(a->partition, b->partition))
 
 void partition_set_add(struct partition_set *set, struct partition_id id, int32_t epoch)
 {

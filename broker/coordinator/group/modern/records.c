@@ -66,11 +66,10 @@ static struct modern_record assignment_epoch_record(const struct modern_protocol
 
 void modern_write_epoch(struct modern_batch *batch, int32_t epoch, int64_t metadata_hash)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     modern_write_record(
         batch, batch->protocol->epoch_record, WIRE_STR_NULL,
         batch->protocol->epoch_value(group_of(batch), epoch, metadata_hash, &arena));
-    arena_free(&arena);
 }
 
 void modern_write_assignment_epoch(struct modern_batch *batch, int32_t epoch, int64_t timestamp_ms)
@@ -82,10 +81,9 @@ void modern_write_assignment_epoch(struct modern_batch *batch, int32_t epoch, in
 void modern_write_current(struct modern_batch *batch, const char *member_id,
                           const struct current_assignment *current)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     modern_write_record(batch, batch->protocol->current_record, wire_str(member_id),
                         batch->protocol->current_value(group_of(batch), current, &arena));
-    arena_free(&arena);
 }
 
 void modern_write_member(struct modern_batch *batch, const char *member_id, const void *metadata,
@@ -93,12 +91,11 @@ void modern_write_member(struct modern_batch *batch, const char *member_id, cons
                          const struct current_assignment *current)
 {
     const struct modern_protocol *protocol = batch->protocol;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     modern_write_record(batch, protocol->member_record, wire_str(member_id), metadata);
     modern_write_record(batch, protocol->target_record, wire_str(member_id),
                         protocol->target_value(group_of(batch), target, &arena));
     modern_write_current(batch, member_id, current);
-    arena_free(&arena);
 }
 
 void modern_write_member_tombstones(struct modern_batch *batch, const char *member_id)
@@ -121,20 +118,18 @@ void modern_group_add_tombstones(const struct group *base, struct coordinator_ba
     *records = batch.records;
 }
 
-const void *modern_partitions_value(const struct modern_group *group,
+const void *modern_partitions_value(UNUSED const struct modern_group *group,
                                     const struct partition_set *target, struct arena *arena)
 {
     struct consumer_group_target_assignment_member_value *value = arena_alloc(arena, sizeof *value);
-    (void)group;
     PARTITION_SET_WRITE(target, arena, value->topic_partitions);
     return value;
 }
 
-struct partition_set modern_read_partitions(struct modern_group *group, const void *value)
+struct partition_set modern_read_partitions(UNUSED struct modern_group *group, const void *value)
 {
     const struct consumer_group_target_assignment_member_value *record = value;
     struct partition_set target = {0};
-    (void)group;
     PARTITION_SET_READ(&target, record->topic_partitions);
     return target;
 }

@@ -221,18 +221,16 @@ static bool replay_record(const struct modern_protocol *protocol, struct group_s
     if (record.tombstone) {
         apply_tombstone(group, record.type, key.member_id);
     } else {
-        struct arena arena = {0};
+        LOCAL_ARENA(arena);
         void *value = arena_alloc(&arena, wire_message_size(schema));
         size_t size = wire_in_left(&record.value);
         record.value = wire_in_of(arena_dup(&arena, record.value.at, size), size);
         record.arena = &arena;
         if (!coordinator_record_value(&record, schema, value)) {
-            arena_free(&arena);
             return false;
         }
         group = get_or_create_group(protocol, shard, key.group_id);
         apply_value(group, record.type, key.member_id, value, &arena);
-        arena_free(&arena);
     }
     modern_group_recharge(group);
     group_mark_membership_changed(group->base);

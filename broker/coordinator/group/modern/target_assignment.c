@@ -39,7 +39,7 @@ static bool is_large(const struct modern_group *group)
 static int64_t hash_topics(const struct modern_group *group)
 {
     size_t count = 0;
-    const struct image_topic **topics =
+    AUTO_FREE const struct image_topic **topics =
         mem_array(HASH_COUNT(group->topics), sizeof(const struct image_topic *));
     for (const struct multiset *name = group->topics; name != NULL; name = name->hh.next) {
         const struct image_topic *topic = groups_find_topic(group->service, wire_str(name->key));
@@ -47,9 +47,7 @@ static int64_t hash_topics(const struct modern_group *group)
             topics[count++] = topic;
         }
     }
-    int64_t hash = metadata_hash_of(group->service->image, topics, count);
-    mem_free(topics);
-    return hash;
+    return metadata_hash_of(group->service->image, topics, count);
 }
 
 static bool is_hashed(const struct modern_group *group)
@@ -127,10 +125,7 @@ static int16_t install(struct modern_group *group, struct assignment_plan *plan,
         }
     }
     modern_write_assignment_epoch(&batch, snapshot_epoch + raise, now_ms);
-    int16_t error = modern_append(&batch);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(modern_append(&batch));
     for (struct modern_member *m = group->members; m != NULL; m = m->hh.next) {
         struct planned_member *planned = change_for(plan, m);
         if (planned != NULL) {

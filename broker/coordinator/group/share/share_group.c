@@ -29,15 +29,13 @@ static struct group_summary summarize(const struct group *base)
                                   .retention_start_ms = INT64_MAX};
 }
 
-static int16_t check_offset_delete(const struct group *base)
+static int16_t check_offset_delete(UNUSED const struct group *base)
 {
-    (void)base;
     return KAFKA_GROUP_ID_NOT_FOUND;
 }
 
-static int16_t check_commit(struct group *base, const struct committer *committer)
+static int16_t check_commit(struct group *base, UNUSED const struct committer *committer)
 {
-    (void)committer;
     return check_offset_delete(base);
 }
 
@@ -58,10 +56,9 @@ static void free_group(struct modern_group *group, int16_t error)
     share_apply_partitions(group, WIRE_STR_NULL, NULL, NULL);
 }
 
-static const void *epoch_value(const struct modern_group *group, int32_t epoch,
+static const void *epoch_value(UNUSED const struct modern_group *group, int32_t epoch,
                                int64_t metadata_hash, struct arena *arena)
 {
-    (void)group;
     return arena_dup(arena, &(struct share_group_metadata_value){epoch, metadata_hash},
                      sizeof(struct share_group_metadata_value));
 }

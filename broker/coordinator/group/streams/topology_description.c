@@ -32,7 +32,7 @@ void streams_description_describe(const struct streams_group *group, struct aren
     if (group->description == NULL) {
         return;
     }
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     update_request stored;
     struct wire_in in = wire_in_of(group->description, group->description_size);
     enum err error = wire_decode(UPDATE_SCHEMA, 0, &in, &stored, &scratch);
@@ -44,15 +44,13 @@ void streams_description_describe(const struct streams_group *group, struct aren
         wire_value_field(wire_value_item(groups, 0), "topology_description"),
         wire_value_field(wire_value_of(UPDATE_SCHEMA, 0, &stored), "topology_description"), arena);
     out->topology_description_status = DESCRIPTION_AVAILABLE;
-    arena_free(&scratch);
 }
 
 void streams_description_free(struct streams_group *group)
 {
     if (group->description != NULL) {
         group->modern.stored_bytes -= memory_block_bytes(group->description_size);
-        mem_free(group->description);
-        group->description = NULL;
+        MEM_FREE_AND_NULL(group->description);
     }
 }
 
