@@ -20,7 +20,7 @@ const struct setting_def table_log[] = {
            "The compression level that the broker uses when compression.type is zstd."),
     TEXT("cordoned.log.dirs", LIST, "", IMPLEMENTED, PER_BROKER,
          "The entries of log.dirs that receive no new replicas, or * for all of them."),
-    TEXT("create.topic.policy.class.name", CLASS, NULL, UNSUPPORTED(NO_PLUGINS), 0,
+    TEXT("create.topic.policy.class.name", CLASS, NULL, UNSUPPORTED(USE_POLICIES), 0,
          "The Java class that checks CreateTopics requests against a custom policy."),
     NUMBER("default.replication.factor", INT, "1", 1, INT16_MAX, "", IMPLEMENTED, 0,
            "The replication factor of a new topic if the request to create the topic does not "

@@ -8,7 +8,7 @@ const struct setting_def table_server[] = {
          "The addresses that this node advertises to clients and other nodes, as a list of "
          "NAME://HOST:PORT. If this is not set, the value of the listeners setting is used. An "
          "empty host stands for the name of this host."),
-    TEXT("alter.config.policy.class.name", CLASS, NULL, UNSUPPORTED(NO_PLUGINS), 0,
+    TEXT("alter.config.policy.class.name", CLASS, NULL, UNSUPPORTED(USE_POLICIES), 0,
          "The Java class that approves or rejects configuration changes."),
     NUMBER("background.threads", INT, "10", 1, INT32_MAX, "", IGNORED, CLUSTER,
            "The number of threads that run the broker's background tasks."),

@@ -1,1 +1,1 @@
-module(controller FOLDERS . healing USES memory metrics metadata config env placement acl sasl wire base)
+module(controller FOLDERS . healing USES memory metrics metadata config env placement acl regex sasl wire base)

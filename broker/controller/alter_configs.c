@@ -3,6 +3,7 @@
  * request, then an invalid value, then a missing topic. */
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/group_config_limit.h"
+#include "broker/controller/policies.h"
 #include "common/wire/messages.h"
 #include "common/wire/string_codec.h"
 
@@ -88,6 +89,7 @@ struct change {
      * its terminating NUL, so that an empty name is a valid key too. */
     struct bytes summary; /* the changed keys, for the audit log */
     struct name_set keys;
+    struct bytes changed; /* an array of struct image_config, one for each record */
 };
 
 static int16_t check_broker(struct change *change)
@@ -229,6 +231,7 @@ static void add_change(struct change *change, const char *key, const char *value
                             (int64_t)image_group_config_cost(change->name, old);
     add_config_record(change->records, change->type, change->resource, wire_str(key),
                       wire_str(value));
+    bytes_append(&change->changed, &(struct image_config){key, value}, sizeof(struct image_config));
     bytes_printf(&change->summary, "%s%s %s", change->summary.size > 0 ? ", " : "",
                  value != NULL ? "set" : "deleted", key);
 }
@@ -344,6 +347,21 @@ static int16_t check_combination(struct change *change)
     return error;
 }
 
+/* This is the last check, because it charges the change to the policies' totals. */
+static int16_t apply_policies(struct change *change)
+{
+    const struct image *image = change->controller->image;
+    struct policy_topic before = policy_topic_of(image, image_topic_by_name(image, change->name));
+    struct policy_topic after = before;
+    after.changes.items = (void *)change->changed.data;
+    after.changes.count = (int32_t)(change->changed.size / sizeof *after.changes.items);
+    int16_t error = policies_check(change->controller, &before, &after, &change->text);
+    if (error == 0) {
+        policies_charge(change->controller, &before, &after);
+    }
+    return error;
+}
+
 static void log_result(const struct change *change, int16_t error, bool validate_only)
 {
     const char *kind = resource_noun(change->type);
@@ -385,6 +403,7 @@ static struct wire_str finish_resource(struct change *change, int16_t error, boo
 {
     log_result(change, error, validate_only);
     bytes_free(&change->summary);
+    bytes_free(&change->changed);
     if (error != 0 || validate_only) {
         record_list_truncate(change->records, change->first_record);
     }
@@ -494,6 +513,8 @@ static void alter_resources(struct controller *controller, struct api_call *call
         if (error == 0 && change.type == IMAGE_RESOURCE_GROUP) {
             error = group_config_limit_admit(&p->groups, controller, call, change.growth_bytes,
                                              &change.text);
+        } else if (error == 0 && change.type == IMAGE_RESOURCE_TOPIC) {
+            error = apply_policies(&change);
         }
         *resource->error_code = error;
         *resource->error_message = finish_resource(&change, error, validate_only);

@@ -3,6 +3,7 @@
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/healing/healing.h"
+#include "broker/controller/policies.h"
 
 /* metadata.version 33 (4.4-IV2) is the default of Kafka 4.4.0. It includes log directory ids,
  * eligible leader replicas (KIP-966) and cordoned directories. */
@@ -98,6 +99,7 @@ static void drop_active_state(struct controller *controller)
     sessions_end(controller);
     failovers_drop(controller);
     placement_reset(controller);
+    policies_reset(controller);
     leader_rebalance_stop(controller);
     delegation_tokens_stop(controller);
     healing_stop(controller);

@@ -6,7 +6,8 @@
  * 1. controller.c and request_dispatch.c;
  * 2. the handlers and the timers;
  * 3. broker_failover.c, then partition_change.c, then its rules, such as eligible_leaders.c;
- * 4. task.c, session.c and election.c, then append.c, evidence.c and image_queries.c. */
+ * 4. task.c, session.c and election.c, then policies.c, append.c, evidence.c and image_queries.c.
+ */
 #pragma once
 
 #include "broker/controller/controller.h"
@@ -142,7 +143,8 @@ struct controller {
     int32_t brokers_min_isr; /* the highest min_isr in the session of a registered broker */
     struct disk_usage disk_usage;
     struct broker_load *loads;
-    struct healing *healing; /* NULL unless self-healing runs */
+    struct policies *policies; /* NULL until a request needs them */
+    struct healing *healing;   /* NULL unless self-healing runs */
     struct env_timer session_timer;
     struct env_timer balance_timer;
     struct env_timer purge_timer; /* See deleted_topics.h. */
@@ -162,7 +164,8 @@ struct controller_api {
      * many partitions it affects. Other requests run between its slices, so the handler may keep no
      * pointer into the image. Otherwise the records must fit in one atomic batch. */
     bool may_span_batches;
-    bool is_from_node; /* It goes before the requests of clients, and runs during a removal. */
+    bool is_from_node;  /* It goes before the requests of clients, and runs during a removal. */
+    bool uses_policies; /* See policies.h. The request must not span batches. */
     void (*handle)(struct controller *controller, struct api_call *call,
                    struct record_list *records);
     void (*reject)(struct api_call *call, int16_t error, const char *message);

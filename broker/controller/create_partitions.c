@@ -1,5 +1,5 @@
 /* CreatePartitions, and the helpers for new partitions that CreateTopics also uses. */
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/policies.h"
 #include "broker/controller/cordons.h"
 #include "broker/metadata/internal_topics.h"
 
@@ -149,6 +149,8 @@ struct growth {
     struct api_call *call;
     struct record_list *records;
     int32_t *allowance; /* The number of partitions that the request may still try to add. */
+    struct policy_topic before;
+    struct policy_topic after;
     struct err_text text;
 };
 
@@ -212,6 +214,12 @@ static int16_t add_partitions(struct growth *growth,
                         "one request can add at most %" PRId32 " partitions",
                         controller->config.max_partitions_per_request);
     }
+    growth->before = growth->after = policy_topic_of(controller->image, topic);
+    growth->after.partition_count = requested->count;
+    growth->after.is_manual = requested->assignments.count >= 0;
+    if (policies_check(controller, &growth->before, &growth->after, &growth->text) != 0) {
+        return KAFKA_POLICY_VIOLATION;
+    }
     *growth->allowance -= requested->count - first;
     /* Placement also counts the existing partitions, which is much faster. */
     task_count_items(controller, requested->count - first + first / 64);
@@ -252,6 +260,9 @@ static void grow_topic(struct growth *growth, const struct duplicates *duplicate
         error =
             mutation_quota_charge(call, (int32_t)(growth->records->count - before), &growth->text);
     }
+    if (error == 0) {
+        policies_charge(growth->controller, &growth->before, &growth->after);
+    }
     if (error != 0 || request->validate_only) {
         record_list_truncate(growth->records, before);
     }
@@ -286,7 +297,7 @@ void create_partitions_handle(struct controller *controller, struct api_call *ca
            task_may_continue(controller, (size_t)topics[p->handled].name.size)) {
         const struct create_partitions_request_topic *requested = &topics[p->handled++];
         if (duplicates_take_first(&p->duplicates, requested->name)) {
-            struct growth growth = {controller, call, records, &p->allowance, {{0}}};
+            struct growth growth = {controller, call, records, .allowance = &p->allowance};
             grow_topic(&growth, &p->duplicates, requested);
         }
     }

@@ -1,6 +1,6 @@
 /* CreateTopics. Each topic succeeds or fails independently, and all successful topics are written
  * in one batch. */
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/policies.h"
 #include "broker/metadata/topic_collisions.h"
 
 #define METADATA_TOPIC "__cluster_metadata"
@@ -21,6 +21,7 @@ struct creation {
     const char *name;
     struct uuid id;
     int32_t leader_epoch;
+    struct policy_topic planned;
     struct err_text text;
 };
 
@@ -136,6 +137,8 @@ static int16_t add_configs(struct creation *creation)
     if (error != 0) {
         return error;
     }
+    struct image_config *configs =
+        ITEMS_NEW(creation->call->arena, creation->planned.changes, count);
     for (int32_t i = 0; i < count; i++) {
         struct wire_str key = creation->requested->configs.items[i].name;
         struct wire_str value = creation->requested->configs.items[i].value;
@@ -147,9 +150,10 @@ static int16_t add_configs(struct creation *creation)
             return ERR_FAIL(&creation->text, KAFKA_INVALID_CONFIG,
                             "config %.*s must not have a null value", (int)key.size, key.data);
         }
+        configs[i].key = wire_str_dup(creation->call->arena, key);
+        configs[i].value = wire_str_dup(creation->call->arena, value);
         error = config_check(creation->controller, IMAGE_RESOURCE_TOPIC, creation->name,
-                             wire_str_dup(creation->call->arena, key),
-                             wire_str_dup(creation->call->arena, value), &creation->text);
+                             configs[i].key, configs[i].value, &creation->text);
         if (error != 0) {
             return error;
         }
@@ -256,8 +260,17 @@ static int16_t create(struct creation *creation)
     if (error != 0) {
         return error;
     }
-    return creation->requested->assignments.count > 0 ? assign_manually(creation)
-                                                      : assign_by_placement(creation);
+    struct policy_topic *planned = &creation->planned;
+    planned->is_manual = creation->requested->assignments.count > 0;
+    error = planned->is_manual ? assign_manually(creation) : assign_by_placement(creation);
+    if (error != 0) {
+        return error;
+    }
+    planned->name = creation->name;
+    planned->partition_count = creation->result->num_partitions;
+    policy_topic_add_factor(planned, creation->result->replication_factor);
+    return policies_check(creation->controller, &(struct policy_topic){0}, planned,
+                          &creation->text);
 }
 
 int16_t create_topics_add(struct controller *controller, struct api_call *call,
@@ -273,6 +286,9 @@ int16_t create_topics_add(struct controller *controller, struct api_call *call,
                                 .first_record = records->count,
                                 .leader_epoch = leader_epoch};
     int16_t error = create(&creation);
+    if (error == 0) {
+        policies_charge(controller, &(struct policy_topic){0}, &creation.planned);
+    }
     *id = creation.id;
     *text = creation.text;
     return error;
@@ -342,6 +358,7 @@ static void create_one(struct creation *creation, const struct duplicates *dupli
         result->replication_factor = -1;
         return;
     }
+    policies_charge(creation->controller, &(struct policy_topic){0}, &creation->planned);
     result->topic_id = creation->id;
     fill_response_configs(creation);
 }

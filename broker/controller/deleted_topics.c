@@ -16,6 +16,7 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/controller/mixed_cluster.h"
+#include "broker/controller/policies.h"
 #include "broker/metadata/internal_topics.h"
 #include "broker/metadata/topic_collisions.h"
 
@@ -177,6 +178,8 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
                         struct record_list *records)
 {
     char key[UUID_TEXT_BYTES];
+    struct policy_topic removed = policy_topic_of(controller->image, topic);
+    policies_charge(controller, &removed, &(struct policy_topic){0});
     record_list_add(records, RECORD_REMOVE_TOPIC, 0,
                     &(struct remove_topic_record){.topic_id = topic->id});
     if (held_topic_undelete_epoch(controller->image, &topic->id) >= 0) {
@@ -473,6 +476,27 @@ void alter_deleted_topic_reject(struct api_call *call, int16_t error, const char
 #define REFUSE_UNDELETE(call, error, ...)                                                          \
     alter_deleted_topic_reject(call, KAFKA_##error, arena_printf((call)->arena, __VA_ARGS__))
 
+/* An undeleted topic must satisfy the policies like a new one. */
+static void admit_undeleted(struct controller *controller, struct api_call *call, const char *name,
+                            const struct held_topic_state *state)
+{
+    struct err_text text;
+    struct policy_topic topic = {name, .partition_count = state->partitions.count};
+    struct image_config *next = ITEMS_NEW(call->arena, topic.changes, state->configs.count);
+    FOR_EACH_ITEM(config, state->configs) {
+        *next++ = (struct image_config){wire_str_dup(call->arena, config->name),
+                                        wire_str_dup(call->arena, config->value)};
+    }
+    FOR_EACH_ITEM(partition, state->partitions) {
+        policy_topic_add_factor(&topic, partition->replicas.count - partition->removing.count);
+    }
+    if (policies_check(controller, &(struct policy_topic){0}, &topic, &text) != 0) {
+        REFUSE_UNDELETE(call, POLICY_VIOLATION, "%s", text.text);
+    } else {
+        policies_charge(controller, &(struct policy_topic){0}, &topic);
+    }
+}
+
 static void undelete_topic(struct controller *controller, struct api_call *call,
                            const struct held_topic *topic, struct record_list *records)
 {
@@ -508,6 +532,7 @@ static void undelete_topic(struct controller *controller, struct api_call *call,
                         name);
     } else {
         add_undeleted_topic(image, topic, &state, call->arena, records);
+        admit_undeleted(controller, call, name, &state);
     }
 }
 

@@ -8,8 +8,9 @@
  * - INVALID_REPLICA_ASSIGNMENT: a broker is unregistered or listed twice, or cancelling would lose
  *   acknowledged records and the topic does not allow unclean elections.
  * - INVALID_REPLICATION_FACTOR: the replica count changes and the request does not allow that.
+ * - POLICY_VIOLATION: a tenant policy forbids the new replica count.
  * - NO_REASSIGNMENT_IN_PROGRESS: there is nothing to cancel. */
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/policies.h"
 
 typedef struct alter_partition_reassignments_request_topic requested_topic;
 typedef struct alter_partition_reassignments_request_partition requested_partition;
@@ -86,7 +87,13 @@ static int16_t check_target(struct reassign_context *context, const struct image
                         ", which the request does not allow",
                         reassign_target_count(current), target.count);
     }
-    return 0;
+    struct policy_topic before = policy_topic_of(context->controller->image, context->topic);
+    struct policy_topic after = before;
+    policy_topic_add_factor(&before, reassign_target_count(current));
+    policy_topic_add_factor(&after, target.count);
+    return before.min_factor == after.min_factor
+               ? 0
+               : policies_check(context->controller, &before, &after, &context->text);
 }
 
 static int16_t start_reassignment(struct reassign_context *context,

@@ -2,6 +2,7 @@
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/healing/healing.h"
+#include "broker/controller/policies.h"
 #include "common/wire/messages.h"
 
 /* A config change may have enabled unclean leader election. */
@@ -11,27 +12,28 @@ static void elect_after_config_change(struct controller *controller)
 }
 
 #define API(key, name) .api_key = (key), .handle = name##_handle, .reject = name##_reject
+#define POLICIES       .uses_policies = true
 #define FROM_NODE      .is_from_node = true, .may_span_batches = true
 
 static const struct controller_api apis[] = {
-    {API(WIRE_CREATE_TOPICS, create_topics)},
-    {API(WIRE_DELETE_TOPICS, delete_topics), .appended = deleted_topics_review},
+    {API(WIRE_CREATE_TOPICS, create_topics), POLICIES},
+    {API(WIRE_DELETE_TOPICS, delete_topics), POLICIES, .appended = deleted_topics_review},
     {API(WIRE_LIST_DELETED_TOPICS, list_deleted_topics)},
-    {API(WIRE_ALTER_DELETED_TOPIC, alter_deleted_topic)},
+    {API(WIRE_ALTER_DELETED_TOPIC, alter_deleted_topic), POLICIES},
     {API(WIRE_BLOCK_PRINCIPAL, block_principal)},
     {API(WIRE_LIST_BLOCKED_PRINCIPALS, list_blocked_principals)},
     {API(WIRE_CREATE_ACLS, create_acls)},
     {API(WIRE_DELETE_ACLS, delete_acls)},
-    {API(WIRE_ALTER_CONFIGS, alter_configs), .appended = elect_after_config_change},
-    {API(WIRE_CREATE_PARTITIONS, create_partitions)},
+    {API(WIRE_ALTER_CONFIGS, alter_configs), POLICIES, .appended = elect_after_config_change},
+    {API(WIRE_CREATE_PARTITIONS, create_partitions), POLICIES},
     {API(WIRE_CREATE_DELEGATION_TOKEN, create_delegation_token)},
     {API(WIRE_RENEW_DELEGATION_TOKEN, renew_delegation_token)},
     {API(WIRE_EXPIRE_DELEGATION_TOKEN, expire_delegation_token)},
     {API(WIRE_ALTER_CLIENT_QUOTAS, alter_client_quotas)},
     {API(WIRE_ELECT_LEADERS, elect_leaders), .may_span_batches = true},
-    {API(WIRE_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs),
+    {API(WIRE_INCREMENTAL_ALTER_CONFIGS, incremental_alter_configs), POLICIES,
      .appended = elect_after_config_change},
-    {API(WIRE_ALTER_PARTITION_REASSIGNMENTS, alter_partition_reassignments)},
+    {API(WIRE_ALTER_PARTITION_REASSIGNMENTS, alter_partition_reassignments), POLICIES},
     {API(WIRE_LIST_PARTITION_REASSIGNMENTS, list_partition_reassignments)},
     {API(WIRE_ALTER_USER_SCRAM_CREDENTIALS, alter_user_scram_credentials)},
     {API(WIRE_ALTER_PARTITION, alter_partition), FROM_NODE},
@@ -44,8 +46,10 @@ static const struct controller_api apis[] = {
     {API(WIRE_CONTROLLER_REGISTRATION, controller_registration), FROM_NODE},
     {API(WIRE_ASSIGN_REPLICAS_TO_DIRS, assign_replicas_to_dirs), FROM_NODE},
     {API(WIRE_UNREGISTER_CONTROLLER, unregister_controller)},
-    {API(WIRE_UPDATE_RESTORE, update_restore)},
+    {API(WIRE_UPDATE_RESTORE, update_restore), POLICIES},
     {API(WIRE_TAKE_OVER_TOPIC, take_over_topic)},
+    {API(WIRE_DESCRIBE_POLICIES, describe_policies), POLICIES},
+    {API(WIRE_ALTER_POLICIES, alter_policies), .may_span_batches = true},
     {API(WIRE_DESCRIBE_SELF_HEALING, describe_self_healing)},
     {API(WIRE_ALTER_SELF_HEALING, alter_self_healing)},
 };

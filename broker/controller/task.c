@@ -9,7 +9,7 @@
  * While a node's request waits, every iteration of the loop runs a slice, so that busy clients
  * cannot delay heartbeats for long. A request that may span batches instead returns to its queue
  * after each slice. */
-#include "broker/controller/controller_internal.h"
+#include "broker/controller/policies.h"
 #include "broker/metadata/stored_tables.h"
 #include "broker/metrics/counters.h"
 
@@ -243,6 +243,8 @@ static bool append_records(struct controller_task *task)
     }
     if (error != ERR_NONE) {
         reject_failed_append(controller, task->api, task->call, error);
+    } else if (task->records.count > 0 && task->api->uses_policies) {
+        policies_end_request(controller);
     }
     return error == ERR_NONE;
 }
@@ -298,8 +300,10 @@ static void run_slice(struct controller_task *task)
     bool is_atomic = !task->api->may_span_batches;
     task->items_left = controller_slice_items(controller);
     task->is_deferred = false;
-    task->is_paused = false;
-    if (!task->is_handled) {
+    /* A handler relies on having room for its first item. */
+    task->is_paused = task->api->uses_policies &&
+                      (!policies_load(controller, &task->items_left) || task->items_left <= 0);
+    if (!task->is_handled && !task->is_paused) {
         task->api->handle(controller, task->call, &task->records);
         task->is_handled = !task->is_paused;
     }
@@ -345,6 +349,9 @@ static void start_task(struct controller_task *task)
     controller->task = task;
     if (task->state == NULL) {
         wire_defaults(wire_api_of(task->call->api_key)->response, task->call->response);
+    }
+    if (task->api->uses_policies) {
+        policies_begin_request(controller);
     }
     run_slice(task);
 }

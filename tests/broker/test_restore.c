@@ -667,9 +667,35 @@ static void a_restored_compacted_log_is_described_whole(void **state)
 
 #define RESTORE_TEST(test) cmocka_unit_test_setup_teardown(test, start_source, free_cluster)
 
+static void limit_topics(const char *count)
+{
+    struct alter_policies_request_rule rule = {wire_str(""), wire_str("total.topics"),
+                                               wire_str(count)};
+    call(1, WIRE_ALTER_POLICIES, 0, &(struct alter_policies_request){.rules = {&rule, 1}});
+}
+
+static void test_obeys_tenant_policies(void **state)
+{
+    (void)state;
+    brokers_produce(f.cluster, "t", 3);
+    replace_cluster(ONE_BROKER);
+    limit_topics("0");
+    assert_non_null(
+        strstr(wire_str_dup(&f.arena, send_restore(KAFKA_POLICY_VIOLATION)->error_message),
+               "total.topics"));
+    limit_topics("1");
+    request.validate_only = true;
+    send_restore(KAFKA_NONE);
+    request.validate_only = false;
+    send_restore(KAFKA_NONE);
+    request.name = wire_str("second");
+    send_restore(KAFKA_POLICY_VIOLATION);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(test_obeys_tenant_policies, start_source, free_cluster),
         RESTORE_TEST(borrows_segments_and_never_deletes_them),
         RESTORE_TEST(a_restored_topic_is_restorable_and_can_be_taken_over),
         RESTORE_TEST(a_download_survives_a_failover_while_clients_wait),

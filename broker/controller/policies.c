@@ -1,0 +1,215 @@
+#include "broker/controller/policies.h"
+
+#include "broker/metadata/stored_tables.h"
+
+enum { VIOLATORS_LISTED_MAX = 20, SCANNED_PARTITIONS_PER_ITEM = 64 };
+
+struct policy_scanner {
+    const struct image *image;
+    struct policy_rule *rule;
+    struct policy_scan *scan;
+    int64_t items_left;
+    const char *next;
+};
+
+static void preview_topic(struct policy_scanner *self, const struct image_topic *stored,
+                          struct policy_topic *topic)
+{
+    LOCAL_ARENA(scratch);
+    struct alter_policies_response_preview *preview = self->scan->preview;
+    struct arena *arena = self->scan->arena;
+    for (int32_t i = 0; self->rule->subject == POLICY_FACTOR && i < stored->partition_count; i++) {
+        const struct image_partition *partition = stored->partitions[i];
+        if (partition != NULL) {
+            policy_topic_add_factor(topic, partition->replicas.count - partition->removing.count);
+        }
+        self->items_left -= i % SCANNED_PARTITIONS_PER_ITEM == 0;
+    }
+    const char *value =
+        policy_rule_violation(self->rule, &(struct policy_topic){0}, topic, &scratch);
+    if (value != NULL && preview->violator_count++ < VIOLATORS_LISTED_MAX) {
+        if (preview->violators.count == 0) {
+            ITEMS_RESERVE(arena, preview->violators, VIOLATORS_LISTED_MAX);
+        }
+        preview->violators.items[preview->violators.count++] =
+            (struct alter_policies_response_violator){wire_str(arena_strdup(arena, topic->name)),
+                                                      wire_str(arena_strdup(arena, value))};
+    }
+}
+
+static bool scan_policy_topic(void *ctx, const struct image_topic *stored)
+{
+    struct policy_scanner *self = ctx;
+    if (!starts_with(stored->name, self->rule->prefix)) {
+        return false;
+    }
+    if (self->items_left-- <= 0) {
+        self->next = stored->name;
+        return false;
+    }
+    if (policy_topic_is_exempt(stored->name)) {
+        return true;
+    }
+    struct policy_topic topic = policy_topic_of(self->image, stored);
+    for (int32_t i = 0; topic.configs != NULL && i < topic.configs->count; i++) {
+        self->items_left -= image_slice_items(strlen(topic.configs->items[i].value)) - 1;
+    }
+    policy_amount amount = policy_rule_amount(self->rule, &topic);
+    self->rule->used += MAX(amount, 0);
+    if (self->scan->preview != NULL) {
+        preview_topic(self, stored, &topic);
+    }
+    return true;
+}
+
+bool policies_scan(const struct image *image, struct policy_rule *rule, struct policy_scan *scan,
+                   int64_t *items_left)
+{
+    struct policy_scanner self = {image, rule, scan, *items_left, ""};
+    image_each_topic_from(image, scan->next[0] != '\0' ? scan->next : rule->prefix,
+                          scan_policy_topic, &self);
+    *items_left = self.items_left;
+    snprintf(scan->next, sizeof scan->next, "%s", self.next);
+    return self.next[0] == '\0';
+}
+
+/* A space sorts before all characters of topic names, so the rows are in the order of prefixes. */
+static bool add_stored_rule(void *ctx, const struct stored_row *row)
+{
+    struct policies *all = ctx;
+    char *name = arena_strdup(&all->arena, row->key);
+    const char *prefix = strsep(&name, " ");
+    if (name != NULL) {
+        all->items[all->count++] =
+            (struct policy_rule){prefix, name, .value = arena_strdup(&all->arena, row->value)};
+    }
+    return true;
+}
+
+void policies_reset(struct controller *controller)
+{
+    struct policies *all = controller->policies;
+    if (all != NULL) {
+        FOR_EACH_MUTABLE(rule, all->items, all->count) {
+            policy_rule_free(rule);
+        }
+        arena_free(&all->arena);
+        mem_free(all);
+        controller->policies = NULL;
+    }
+}
+
+void policies_begin_request(struct controller *controller)
+{
+    const struct broker_settings *settings = controller->config.settings;
+    struct policies *all = controller->policies;
+    if (all != NULL && all->count > 0) {
+        const char *bytes = topic_setting_default(settings, "retention.bytes");
+        if (ARRAY_ANY(rule, all->items, all->count,
+                      rule->subject == POLICY_TOTAL_BYTES &&
+                          !str_equal(rule->default_bytes, bytes))) {
+            policies_reset(controller);
+            all = NULL;
+        }
+    }
+    if (all == NULL) {
+        all = controller->policies = mem_zalloc(sizeof *all);
+        ITEMS_RESERVE(&all->arena, *all, stored_table_count(controller->image, STORED_POLICIES));
+        stored_table_each(controller->image, STORED_POLICIES, "", add_stored_rule, all);
+    }
+    FOR_EACH_MUTABLE(rule, all->items, all->count) {
+        rule->planned = rule->used;
+    }
+}
+
+bool policies_load(struct controller *controller, int64_t *items_left)
+{
+    struct policies *all = controller->policies;
+    while (all->loaded_count<all->count && * items_left> 0) {
+        struct policy_rule *rule = &all->items[all->loaded_count];
+        struct err_text text;
+        if (rule->def == NULL &&
+            !policy_rule_parse(rule, controller->config.settings, &all->arena, &text)) {
+            /* A later release may have stored the rule. */
+            *rule = (struct policy_rule){rule->prefix, rule->name, .value = rule->value};
+            all->warning = arena_printf(&all->arena, "a rule of the policy %.249s* is ignored: %s",
+                                        rule->prefix, text.text);
+            logger_warn(controller_logger(controller), "controller: %s", all->warning);
+        }
+        all->loaded_count += rule->subject < POLICY_TOTAL_TOPICS ||
+                             policies_scan(controller->image, rule, &all->scan, items_left);
+        rule->planned = rule->used;
+        *items_left -= POLICY_PARSE_ITEMS;
+    }
+    return all->loaded_count == all->count;
+}
+
+void policies_end_request(struct controller *controller)
+{
+    FOR_EACH_MUTABLE(rule, controller->policies->items, controller->policies->count) {
+        ASSERT(rule->planned >= 0);
+        rule->used = rule->planned;
+    }
+}
+
+/* Iterates over the rules of a topic, from its longest prefix to its shortest. `last` is NULL at
+ * first, and so is the result at the end. */
+static struct policy_rule *next_rule_of(const struct policies *all, const char *topic,
+                                        const struct policy_rule *last)
+{
+    ASSERT(all->loaded_count == all->count);
+    int32_t end = last != NULL ? (int32_t)(last - all->items)
+                  : policy_topic_is_exempt(topic)
+                      ? 0
+                      : BISECT(i, all->count, strcmp(all->items[i].prefix, topic) <= 0);
+    while (end > 0) {
+        struct policy_rule *rule = &all->items[--end];
+        size_t shared = 0;
+        while (rule->prefix[shared] != '\0' && rule->prefix[shared] == topic[shared]) {
+            shared++;
+        }
+        if (rule->prefix[shared] != '\0') {
+            /* Any earlier prefix of the topic is also a prefix of the shared part. */
+            end = BISECT(i, end,
+                         strncmp(all->items[i].prefix, topic, shared) < 0 ||
+                             strlen(all->items[i].prefix) <= shared);
+        } else if (rule->def != NULL) {
+            return rule;
+        }
+    }
+    return NULL;
+}
+
+int16_t policies_check(const struct controller *controller, const struct policy_topic *before,
+                       const struct policy_topic *after, struct err_text *text)
+{
+    LOCAL_ARENA(arena);
+    const struct policy_rule *rule = NULL;
+    while ((rule = next_rule_of(controller->policies, after->name, rule)) != NULL) {
+        const char *value = policy_rule_violation(rule, before, after, &arena);
+        policy_amount old = policy_rule_amount(rule, before);
+        policy_amount total = rule->planned - old + policy_rule_amount(rule, after);
+        /* Any limit is an improvement on an unlimited topic. */
+        if (old >= 0 && total > rule->planned && (long double)total > rule->max) {
+            value = arena_printf(&arena, "%.0Lf", (long double)total);
+        }
+        if (value != NULL) {
+            return ERR_FAIL(text, KAFKA_POLICY_VIOLATION,
+                            "the policy %s* requires %s to be %s (got %s with topic %s)",
+                            rule->prefix, rule->name, rule->allowed, value, after->name);
+        }
+    }
+    return KAFKA_NONE;
+}
+
+void policies_charge(struct controller *controller, const struct policy_topic *before,
+                     const struct policy_topic *after)
+{
+    const char *name = after->name != NULL ? after->name : before->name;
+    struct policy_rule *rule = NULL;
+    while ((rule = next_rule_of(controller->policies, name, rule)) != NULL) {
+        policy_amount removed = policy_rule_amount(rule, before);
+        policy_amount added = policy_rule_amount(rule, after);
+        rule->planned += MAX(added, 0) - MAX(removed, 0);
+    }
+}
