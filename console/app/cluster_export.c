@@ -40,8 +40,9 @@ static void on_poll_end(void *ctx, const char *why)
 {
     struct exporter *x = ctx;
     const struct model *m = x->session.model;
-    bool is_done =
-        x->has_metadata && is_final(&m->parts[MODEL_ACLS]) && is_final(&m->parts[MODEL_QUOTAS]);
+    bool is_done = x->has_metadata && is_final(&m->parts[MODEL_ACLS]) &&
+                   is_final(&m->parts[MODEL_QUOTAS]) &&
+                   (is_final(&m->parts[MODEL_POLICIES]) || m->parts[MODEL_POLICIES].is_unsupported);
     for (int i = 0; is_done && i < m->topic_count; i++) {
         is_done = m->topics[i].overrides != NULL || m->topics[i].min_insync == MODEL_DENIED;
     }
@@ -122,7 +123,8 @@ int cluster_export_run(const struct options *o)
     struct session *s = &x.session;
     struct err_text why;
     struct poll_scope scope = {.parts = 1u << MODEL_CLUSTER | 1u << MODEL_CONFIGS |
-                                        1u << MODEL_ACLS | 1u << MODEL_QUOTAS,
+                                        1u << MODEL_ACLS | 1u << MODEL_QUOTAS |
+                                        1u << MODEL_POLICIES,
                                .topic_settings = true,
                                .standard_apis = true};
     int status = RUN_ACTION_USAGE;

@@ -10,14 +10,14 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
     action_cluster_config, action_cordon, action_create_share_group, action_downgrade_feature,
     action_drain, action_elect, action_empty_dir, action_evacuate, action_group_config,
     action_group_delete, action_group_remove_member, action_log_levels, action_move_dir,
-    action_quorum_voter, action_quota_delete, action_quota_set, action_reassign,
-    action_reset_matching, action_restore, action_resume, action_set_leader, action_skip_damage,
-    action_spread, action_subscription_config, action_throttle, action_token_create,
-    action_token_expire, action_token_renew, action_topic_config, action_topic_create,
-    action_topic_delete, action_topic_grow, action_topic_replicas, action_topic_truncate,
-    action_unclean, action_uncordon, action_undo, action_unregister, action_upgrade_feature,
-    action_user_block, action_user_unblock, action_user_create, action_user_delete,
-    action_user_set_password;
+    action_policy_delete, action_policy_set, action_quorum_voter, action_quota_delete,
+    action_quota_set, action_reassign, action_reset_matching, action_restore, action_resume,
+    action_set_leader, action_skip_damage, action_spread, action_subscription_config,
+    action_throttle, action_token_create, action_token_expire, action_token_renew,
+    action_topic_config, action_topic_create, action_topic_delete, action_topic_grow,
+    action_topic_replicas, action_topic_truncate, action_unclean, action_uncordon, action_undo,
+    action_unregister, action_upgrade_feature, action_user_block, action_user_unblock,
+    action_user_create, action_user_delete, action_user_set_password;
 
 extern const struct action_ops action_apply, action_elect_file, action_reassign_file,
     action_reset_file, action_unclean_file, action_backup_claim, action_backup_restore,
@@ -52,6 +52,7 @@ static const struct command_noun nouns[] = {
     {"user", "SCRAM credentials"},
     {"acl", "access rights"},
     {"quota", "limits for clients"},
+    {"policy", "rules and limits for topics"},
     {"token", "delegation tokens, with which jobs log in as their owner"},
     {"change", "past changes made from this machine: undo or resume them"},
     {.name = NULL},
@@ -86,7 +87,8 @@ static const struct command commands[] = {
      .action = &action_cluster_config, .confirm = "cluster when reducing retention",
      .example = "min.insync.replicas=2"},
     {"cluster export", "",
-     "print the topics, their settings, the ACLs and the quotas as YAML; exits with 3 if something "
+     "print the topics, their settings, ACLs, quotas and policies as YAML; exits with 3 if "
+     "something "
      "could not be read",
      .run = cluster_export_run, .options = "prefix", .example = "--prefix shop."},
     {"cluster apply", "FILE",
@@ -413,6 +415,16 @@ static const struct command commands[] = {
     {"quota delete", "ENTITY [QUOTA]...", "delete all quotas of an entity, or the named ones",
      .action = &action_quota_delete, .example = "user=alice produce"},
 
+    {"policy list", "[PREFIX]", "list the rules for topics, and each tenant's use of its totals",
+     .view = &view_policies, .example = "team-a."},
+    {"policy set", "PREFIX RULE=VALUE...",
+     "restrict the topics whose names start with PREFIX. RULE is partitions, replication.factor or "
+     "a topic config (MIN..MAX, A,B or not:A,B), name (a pattern), manual.assignment (false), "
+     "total.topics, total.partitions or total.retention.bytes",
+     .action = &action_policy_set, .example = "team-a. retention.ms=1h..7d total.partitions=500"},
+    {"policy delete", "PREFIX [RULE]...", "delete all rules of a prefix, or the named ones",
+     .action = &action_policy_delete, .example = "team-a. retention.ms"},
+
     {"token list", "", "list the delegation tokens that you may see, without their passwords",
      .view = &view_tokens},
     {"token create", "[owner=NAME] [renewer=NAME]... [lifetime=DURATION]",
@@ -497,6 +509,7 @@ static const struct command_alias aliases[] = {
     {"users", "user list"},
     {"acls", "acl list"},
     {"quotas", "quota list"},
+    {"policies", "policy list"},
     {"tokens", "token list"},
     {"q", "quit"},
     {.name = NULL},

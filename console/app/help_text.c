@@ -161,8 +161,7 @@ static void print_program_help(FILE *to)
         fprintf(to, "  %-13s%s\n", n->name, n->summary);
     }
     fprintf(to, "  -b, --bootstrap-server HOST:PORT   the cluster (default: 127.0.0.1:9092)\n"
-                "  -c, --context NAME                 a cluster in ~/.config/barnabas/console.ini\n"
-                "      --command-config FILE          Kafka client properties, for TLS and SASL\n"
+                "  -c NAME, --command-config FILE     a named cluster; TLS and SASL properties\n"
                 "      --format json, --dry-run       output for scripts; preview a change\n"
                 "More: barnabas NOUN --help, barnabas help options|completion, man barnabas\n");
 }

@@ -219,7 +219,8 @@ static const struct option_row rows[] = {
      "replication factor of 1",
      OFFSET(restart.allows_outage)},
     {"prune", 0, NULL,
-     "also delete the topics, topic settings, ACLs and quotas that the file's sections omit",
+     "also delete the topics, their settings, ACLs, quotas and policies that the file's sections "
+     "omit",
      OFFSET(prune)},
     {"prefix", 0, "PREFIX", "export or prune only the objects whose names start with PREFIX",
      OFFSET(prefix)},

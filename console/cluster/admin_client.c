@@ -293,6 +293,8 @@ static bool only_validates(const struct client_request *request)
         return ((const struct alter_deleted_topic_request *)body)->validate_only;
     case WIRE_BLOCK_PRINCIPAL:
         return ((const struct block_principal_request *)body)->validate_only;
+    case WIRE_ALTER_POLICIES:
+        return ((const struct alter_policies_request *)body)->validate_only;
     case WIRE_UPDATE_FEATURES:
         return ((const struct update_features_request *)body)->validate_only;
     case WIRE_ALTER_CLIENT_QUOTAS:
@@ -332,6 +334,7 @@ static bool is_read_only_api(int16_t api_key)
         WIRE_DESCRIBE_CLUSTER,
         WIRE_DESCRIBE_QUORUM,
         WIRE_DESCRIBE_SELF_HEALING,
+        WIRE_DESCRIBE_POLICIES,
         WIRE_DESCRIBE_BACKUP,
         WIRE_DESCRIBE_RESTORES,
         WIRE_LIST_BLOCKED_PRINCIPALS,
@@ -400,7 +403,7 @@ static struct cluster **forwarding_slot(struct admin_client *a, int16_t api_key)
         return NULL;
     }
     if (api_key == WIRE_LIST_PARTITION_REASSIGNMENTS || api_key == WIRE_DESCRIBE_QUORUM ||
-        api_key == WIRE_DESCRIBE_SELF_HEALING) {
+        api_key == WIRE_DESCRIBE_SELF_HEALING || api_key == WIRE_DESCRIBE_POLICIES) {
         return &a->forwarded[TO_CONTROLLER];
     }
     return api_key == WIRE_DESCRIBE_SHARE_GROUP_OFFSETS ? &a->forwarded[TO_SHARE_COORDINATOR]

@@ -1,5 +1,5 @@
-/* Polls SCRAM credentials, ACLs, quotas and tokens while a view or an action needs them, and
- * copies what the connections know about identities into the snapshot. */
+/* Polls SCRAM credentials, ACLs, quotas, policies and tokens while a view or an action needs them,
+ * and copies what the connections know about identities into the snapshot. */
 
 #include "common/sasl/scram.h"
 #include "common/wire/kafka_error.h"
@@ -108,6 +108,37 @@ static void on_quotas(struct call *c, const void *response)
     security_sort(&m->security.entries[SECURITY_QUOTA]);
 }
 
+static void on_policies_failed(struct call *c, enum err error)
+{
+    c->optional = error == ERR_UNSUPPORTED;
+    if (c->optional) {
+        c->poll->draft->security.entries[SECURITY_POLICY].count = 0;
+        c->poll->draft->parts[c->part] =
+            (struct model_part){.error = "this broker or the active controller runs Apache Kafka "
+                                         "or an older release, where policies are off",
+                                .is_unsupported = true};
+    }
+}
+
+static void on_policies(struct call *c, const void *response)
+{
+    const struct describe_policies_response *r = response;
+    struct model *m = c->poll->draft;
+    if (r->error_code == KAFKA_UNSUPPORTED_VERSION) {
+        on_policies_failed(c, ERR_UNSUPPORTED);
+    } else if (begin_listing(c, SECURITY_POLICY, r->error_code, (size_t)r->rules.count)) {
+        m->security.policy_warning = wire_str_dup(&m->arena, r->warning);
+        FOR_EACH_ITEM(rule, r->rules) {
+            add_entry(m, (struct security_entry){SECURITY_POLICY,
+                                                 .value = wire_str_dup(&m->arena, rule->value),
+                                                 .quota = wire_str_dup(&m->arena, rule->name),
+                                                 .prefix = wire_str_dup(&m->arena, rule->prefix),
+                                                 .used = rule->used < 0 ? MODEL_NONE : rule->used});
+        }
+        security_sort(&m->security.entries[SECURITY_POLICY]);
+    }
+}
+
 DEFINE_ORDER(by_owner_and_age, struct model_token, strcmp(a->owner, b->owner),
              COMPARE(a->issued_ms, b->issued_ms), strcmp(a->id, b->id));
 
@@ -133,6 +164,7 @@ void poll_request_security(struct poll *p)
 {
     static const struct describe_user_scram_credentials_request all_users = {.users.count = 0};
     static const struct describe_client_quotas_request all_quotas = {.strict = false};
+    static const struct describe_policies_request all_policies;
     static const struct describe_acls_request all_acls = {.resource_type_filter = ACL_ANY,
                                                           .resource_name_filter.size = -1,
                                                           .pattern_type_filter = ACL_ANY,
@@ -148,6 +180,7 @@ void poll_request_security(struct poll *p)
     } listings[] = {{WIRE_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &all_users, on_users},
                     {WIRE_DESCRIBE_ACLS, 1, &all_acls, on_acls},
                     {WIRE_DESCRIBE_CLIENT_QUOTAS, 0, &all_quotas, on_quotas},
+                    {WIRE_DESCRIBE_POLICIES, 0, &all_policies, on_policies},
                     {WIRE_DESCRIBE_DELEGATION_TOKEN, 1, &tokens_request_all, on_tokens}};
     struct model_security *s = &p->draft->security;
     for (int kind = 0; kind <= SECURITY_KINDS; kind++) {
@@ -157,6 +190,7 @@ void poll_request_security(struct poll *p)
         if (poll_part_in_scope(p, part)) {
             struct call *c = poll_call_new(p, ANY_BROKER, l->api_key, part, l->handler);
             memcpy(c->request, l->request, wire_message_size(c->api->request));
+            c->failed = kind == SECURITY_POLICY ? on_policies_failed : NULL;
             poll_call_send(c, l->min_version);
         } else {
             /* A later preview must not start from old entries. */

@@ -145,7 +145,7 @@ static void read_page(struct action_query *q, const void *response, void *item)
 {
     const struct describe_configs_response *r = response;
     struct config_pages *p = item;
-    struct model_settings *settings = q->data;
+    struct model_settings *settings = ((struct apply_queried *)q->data)->settings;
     FOR_EACH_ITEM(from, r->results) {
         int at = p->from;
         while (at < p->to && !wire_str_is(from->resource_name, p->wanted->topics[at].name)) {
@@ -173,8 +173,22 @@ static void query(struct action_query *q, const struct action_spec *spec, const 
 {
     struct config_pages *p = arena_alloc(&q->arena, sizeof *p);
     p->wanted = wanted_of(spec);
-    q->data =
+    struct apply_queried *queried = q->data = arena_alloc(&q->arena, sizeof *queried);
+    queried->settings =
         arena_array(&q->arena, (size_t)p->wanted->topic_count + 1, sizeof(struct model_settings));
+    struct security_list rules = {0};
+    ITEMS_RESERVE(&q->arena, rules,
+                  ARRAY_SUM(int, w, p->wanted->entries, p->wanted->entry_count,
+                            w->entry.kind == SECURITY_POLICY));
+    FOR_EACH(w, p->wanted->entries, p->wanted->entry_count) {
+        const struct security_entry *now =
+            security_find(m->security.entries[w->entry.kind], &w->entry);
+        if (w->entry.kind == SECURITY_POLICY &&
+            (now == NULL || !str_equal(now->value, w->entry.value))) {
+            rules.items[rules.count++] = w->entry;
+        }
+    }
+    policy_preview_query(q, m, rules, &queried->policies);
     /* Nothing uses the configs between two batches. */
     for (int i = 0; !action_is_running(q->action) && i < m->broker_count; i++) {
         int id = m->brokers[i].id;

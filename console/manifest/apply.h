@@ -2,13 +2,19 @@
  * apply_plan.c computes the difference, and apply_requests.c validates and sends it. */
 #pragma once
 
+#include "console/actions/kinds/policy_preview.h"
 #include "console/manifest/manifest.h"
 
 /* A row is named "topic NAME", "config TOPIC KEY", or like its ACL or quota. */
 #define APPLY_TOPIC_ROW  "topic "
 #define APPLY_CONFIG_ROW "config "
 
-/* spec->queried is an array of struct model_settings, parallel to wanted.topics. */
+/* spec->queried */
+struct apply_queried {
+    struct model_settings *settings; /* Parallel to wanted.topics. */
+    struct policy_preview policies;
+};
+
 struct apply_spec {
     /* An undo wants the journal's old values. A `line` is then an index of spec->entry->rows. */
     struct manifest wanted;
@@ -23,6 +29,7 @@ enum apply_step {
     APPLY_ALTER_CONFIGS,
     APPLY_ADD_PARTITIONS,
     APPLY_DELETE_TOPICS,
+    APPLY_POLICIES, /* After the topics, because an export may have topics that predate a rule. */
     APPLY_SET_QUOTAS,
     APPLY_DELETE_QUOTAS,
     APPLY_CREATE_DENY_ACLS,

@@ -14,6 +14,7 @@ struct planner {
     const struct manifest *wanted;
     const char *prune_prefix;
     const struct model *model;
+    const struct apply_queried *queried;
     enum apply_step step;
     const char *error; /* The first one, or NULL. */
 };
@@ -133,7 +134,7 @@ static void plan_config(struct planner *pl, const struct manifest_topic *w,
 static void plan_configs(struct planner *pl, const struct manifest_topic *w,
                          const struct model_topic *t)
 {
-    const struct model_settings *all = pl->spec->queried;
+    const struct model_settings *all = pl->queried->settings;
     const struct model_settings *s = &all[w - pl->wanted->topics];
     if (w->config_count == 0 && !prunes_topic(pl, t)) {
         return;
@@ -224,6 +225,9 @@ static void plan_deletion(struct planner *pl, const struct model_topic *t)
 
 static enum apply_step step_of(const struct security_entry *e, bool deletes)
 {
+    if (e->kind == SECURITY_POLICY) {
+        return APPLY_POLICIES;
+    }
     if (e->kind == SECURITY_QUOTA) {
         return deletes ? APPLY_DELETE_QUOTAS : APPLY_SET_QUOTAS;
     }
@@ -333,7 +337,7 @@ static void review_plan(struct planner *pl, int first_acl)
 static int count_possible_rows(const struct planner *pl)
 {
     enum { OTHER_ROWS_PER_TOPIC = 3 }; /* Its creation or new partitions, and errors. */
-    const struct model_settings *settings = pl->spec->queried;
+    const struct model_settings *settings = pl->queried->settings;
     int count = pl->model->topic_count + pl->wanted->entry_count;
     for (int kind = 0; kind < SECURITY_KINDS; kind++) {
         count += pl->model->security.entries[kind].count + 1;
@@ -351,7 +355,8 @@ bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const 
                 struct err_text *text)
 {
     const struct apply_spec *s = spec->data;
-    struct planner pl = {plan, spec, &s->wanted, s->prune_prefix, .model = m};
+    struct planner pl = {
+        plan, spec, &s->wanted, s->prune_prefix, .model = m, .queried = spec->queried};
     (void)text;
     text_add(plan->title, "Apply %s", spec->undo ? "" : TEXT_SAFE(s->wanted.path));
     action_resource_begin(plan, count_possible_rows(&pl));
@@ -366,6 +371,10 @@ bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const 
     for (int i = 0; i < m->topic_count; i++) {
         plan_deletion(&pl, &m->topics[i]);
     }
+    plan_entries(&pl, SECURITY_POLICY, APPLY_POLICIES);
+    plan->pending |= s->wanted.security_lines[SECURITY_POLICY] != 0 &&
+                     m->parts[MODEL_POLICIES].state == MODEL_READ &&
+                     !pl.queried->policies.is_requested;
     plan_entries(&pl, SECURITY_QUOTA, APPLY_DELETE_QUOTAS);
     int first_acl = plan->row_count;
     plan_entries(&pl, SECURITY_ACL, APPLY_STEPS - 1);
@@ -384,6 +393,7 @@ bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const 
         plan->is_drift = !spec->undo;
         plan->batch_rows = BATCH_ROWS;
         review_plan(&pl, first_acl);
+        policy_preview_show(plan, &pl.queried->policies);
     }
     if (s->prune_prefix != NULL) {
         action_warn_hidden_topics(plan, m);

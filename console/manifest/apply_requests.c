@@ -35,10 +35,10 @@ static int end_of_group(const struct admin_request *r, int first)
     return end;
 }
 
-/* A request has the rows of one step and, for quotas, of one entity. */
+/* A request has the rows of one step and, for quotas and policies, of one entity or prefix. */
 static bool may_share_request(const struct apply_row *a, const struct apply_row *b)
 {
-    bool shares = a->step == b->step;
+    bool shares = a->step == b->step && str_equal(a->entry.prefix, b->entry.prefix);
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
         shares = shares && str_equal(a->entry.entity[i], b->entry.entity[i]);
     }
@@ -158,7 +158,8 @@ static void read_entries(struct admin_request *r, const struct sequence *s, cons
                       check_right(response->cluster_authorized_operations, KAFKA_ALTER,
                                   KAFKA_CLUSTER_AUTHORIZATION_FAILED,
                                   "changing ACLs requires Alter on the cluster"));
-    } else if (s->security_api == WIRE_ALTER_CLIENT_QUOTAS) {
+    } else if (s->security_api == WIRE_ALTER_CLIENT_QUOTAS ||
+               s->security_api == WIRE_ALTER_POLICIES) {
         record_result(r, s->from, s->to, alter_security_result(s->security_api, body, 0));
     } else {
         for (int i = s->from; i < s->to; i++) {

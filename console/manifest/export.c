@@ -59,7 +59,7 @@ static json_t *encode_topic(const struct model_topic *t, json_t *gaps)
     return o;
 }
 
-/* Encodes an ACL without its operation, or a quota's entity. */
+/* Encodes an ACL without its operation, a quota's entity or a policy's prefix. */
 static json_t *encode_subject(const struct security_entry *e)
 {
     LOCAL_ARENA(arena);
@@ -69,6 +69,8 @@ static json_t *encode_subject(const struct security_entry *e)
         set_text(o, "resource", security_resource_word(&arena, &e->acl));
         set_text(o, "permission", e->acl.permission_type == ACL_ALLOW ? "allow" : "deny");
         set_text(o, "host", e->acl.host);
+    } else if (e->kind == SECURITY_POLICY) {
+        set_text(o, "prefix", e->prefix);
     }
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
         if (e->entity[i] != NULL) {
@@ -98,7 +100,9 @@ static json_t *encode_entries(struct security_list entries, const char *prefix)
             json_array_append_new(ensure_member(item, "operations", json_array),
                                   json_string(acl_operation_name(e->acl.operation)));
         } else {
-            set_text(ensure_member(item, "limits", json_object), e->quota, e->value);
+            set_text(
+                ensure_member(item, e->kind == SECURITY_QUOTA ? "limits" : "rules", json_object),
+                e->quota, e->value);
         }
     }
     json_decref(previous);
@@ -121,7 +125,9 @@ json_t *export_manifest(const struct model *m, const char *prefix, const char *k
             json_array_append_new(topics, encode_topic(&m->topics[i], gaps));
         }
     }
-    for (enum security_kind kind = SECURITY_ACL; kind <= SECURITY_QUOTA; kind++) {
+    enum security_kind last =
+        m->parts[MODEL_POLICIES].is_unsupported ? SECURITY_QUOTA : SECURITY_POLICY;
+    for (enum security_kind kind = SECURITY_ACL; kind <= last; kind++) {
         char why[TEXT_MAX];
         if (m->parts[security_kinds[kind].part].state != MODEL_READ) {
             if (security_unavailable(m, kind, why) == NULL) {
@@ -129,9 +135,16 @@ json_t *export_manifest(const struct model *m, const char *prefix, const char *k
             }
             json_array_append_new(gaps, json_text_encode(why));
         } else if (kind != SECURITY_ACL || !m->security.no_authorizer) {
-            json_object_set_new(root, kind == SECURITY_ACL ? "acls" : "quotas",
+            json_object_set_new(root,
+                                kind == SECURITY_ACL     ? "acls"
+                                : kind == SECURITY_QUOTA ? "quotas"
+                                                         : "policies",
                                 encode_entries(m->security.entries[kind], prefix));
         }
+    }
+    /* Without this key, the file also suits a cluster of Apache Kafka. */
+    if (json_array_size(json_object_get(root, "policies")) == 0) {
+        json_object_del(root, "policies");
     }
     if (json_array_size(gaps) == 0) {
         json_object_del(root, "incomplete");

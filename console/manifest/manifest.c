@@ -162,6 +162,24 @@ static void read_quotas(struct yaml_reader *r, const yaml_node_t *node, struct b
     }
 }
 
+static void read_policy(struct yaml_reader *r, const yaml_node_t *node, struct bytes *entries)
+{
+    struct yaml_mapping m;
+    struct yaml_mapping rules;
+    yaml_reader_mapping(r, node, "prefix rules", &m);
+    const char *prefix = yaml_reader_text(r, yaml_reader_require(r, &m, "prefix"), "");
+    yaml_reader_mapping(r, yaml_reader_require(r, &m, "rules").value, NULL, &rules);
+    FOR_EACH(rule, rules.members, rules.count) {
+        const char *words[] = {
+            "policy", "set", prefix[0] == '\0' ? "*" : prefix,
+            arena_printf(r->arena, "%s=%s", rule->key, yaml_reader_join(r, *rule))};
+        struct security_list parsed = parse_words(r, rule->line, words, 4);
+        if (parsed.count > 0) {
+            add_entry(r, entries, (struct manifest_entry){parsed.items[0], rule->line});
+        }
+    }
+}
+
 static void sort_and_reject_duplicates(struct yaml_reader *r, struct manifest *m)
 {
     qsort(m->topics, (size_t)m->topic_count, sizeof *m->topics, compare_topics);
@@ -188,16 +206,19 @@ bool manifest_read(struct manifest *out, struct arena *arena, const char *path,
     struct yaml_reader r = {.path = path, .arena = arena, .text = text};
     struct yaml_mapping root;
     LOCAL_BYTES(entries);
-    yaml_reader_mapping(&r, yaml_reader_open(&r), "topics acls quotas prefix incomplete", &root);
+    yaml_reader_mapping(&r, yaml_reader_open(&r), "topics acls quotas policies prefix incomplete",
+                        &root);
     struct yaml_member topics = yaml_reader_find(&root, "topics");
     struct yaml_member acls = yaml_reader_find(&root, "acls");
     struct yaml_member quotas = yaml_reader_find(&root, "quotas");
-    *out = (struct manifest){
-        .path = arena_strdup(arena, path),
-        .prefix = yaml_reader_text(&r, yaml_reader_find(&root, "prefix"), ""),
-        .incomplete_line = yaml_reader_find(&root, "incomplete").line,
-        .topics_line = topics.line,
-        .security_lines = {[SECURITY_ACL] = acls.line, [SECURITY_QUOTA] = quotas.line}};
+    struct yaml_member policies = yaml_reader_find(&root, "policies");
+    *out = (struct manifest){.path = arena_strdup(arena, path),
+                             .prefix = yaml_reader_text(&r, yaml_reader_find(&root, "prefix"), ""),
+                             .incomplete_line = yaml_reader_find(&root, "incomplete").line,
+                             .topics_line = topics.line,
+                             .security_lines = {[SECURITY_ACL] = acls.line,
+                                                [SECURITY_QUOTA] = quotas.line,
+                                                [SECURITY_POLICY] = policies.line}};
     out->topics =
         arena_array(arena, (size_t)yaml_reader_length(&r, topics) + 1, sizeof *out->topics);
     for (int i = 0; i < yaml_reader_length(&r, topics); i++) {
@@ -208,6 +229,9 @@ bool manifest_read(struct manifest *out, struct arena *arena, const char *path,
     }
     for (int i = 0; i < yaml_reader_length(&r, quotas); i++) {
         read_quotas(&r, yaml_reader_item(&r, quotas, i).value, &entries);
+    }
+    for (int i = 0; i < yaml_reader_length(&r, policies); i++) {
+        read_policy(&r, yaml_reader_item(&r, policies, i).value, &entries);
     }
     out->entry_count = (int)(entries.size / sizeof *out->entries);
     out->entries = entries.size == 0 ? arena_alloc(arena, sizeof *out->entries)
@@ -239,6 +263,8 @@ bool manifest_prefix_covers_entry(const char *prefix, const struct security_entr
     const char *name = e->entity[e->entity[QUOTA_USER] != NULL ? QUOTA_USER : QUOTA_CLIENT];
     if (e->kind == SECURITY_ACL && e->acl.resource_type != ACL_CLUSTER) {
         name = e->acl.resource_name;
+    } else if (e->kind == SECURITY_POLICY) {
+        name = e->prefix;
     }
     return manifest_prefix_covers(prefix, name == NULL ? "" : name);
 }

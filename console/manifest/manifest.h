@@ -1,5 +1,5 @@
 /* A manifest is the YAML file that `cluster export` writes and `cluster apply` reads: the wanted
- * topics, topic configs, ACLs and quotas. The guide describes its format. */
+ * topics, topic configs, ACLs, quotas and policies. The guide describes its format. */
 #pragma once
 
 #include "console/actions/kinds/config_list.h"
@@ -24,7 +24,7 @@ struct manifest_topic {
     int config_count;
 };
 
-/* One ACL with one operation, or one quota of one entity. */
+/* One ACL with one operation, one quota of one entity, or one rule of a policy. */
 struct manifest_entry {
     struct security_entry entry;
     int line;

@@ -61,6 +61,9 @@ struct limitation {
 static const struct limitation plugins = {
     MIGRATION_BLOCKER, "Java plug-ins cannot be loaded",
     "Switch to Kafka's built-in implementation, or remove the setting."};
+static const struct limitation policy_plugins = {
+    MIGRATION_BLOCKER, "Java plug-ins cannot be loaded",
+    "Remove the setting, and state its rules with `barnabas policy set` after the migration."};
 static const struct limitation reporters = {MIGRATION_WARNING, "Java metric reporters will not run",
                                             "Set metrics.listener, and scrape it with Prometheus. "
                                             "Cruise Control needs its Prometheus sampler."};
@@ -101,7 +104,7 @@ static const struct rule {
     const char *accepted; /* The supported values or list items, separated by commas. */
 } rules[] = {
     {"remote.backup.target.ms", &backups, "-1"},
-    {"*.policy.class.name", &plugins, ""},
+    {"*.policy.class.name", &policy_plugins, ""},
     {"authorizer.class.name", &plugins, KAFKA "metadata.authorizer.StandardAuthorizer"},
     {"client.quota.callback.class", &plugins, ""},
     {"config.providers", &providers, ""},

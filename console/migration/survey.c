@@ -309,6 +309,21 @@ static void check_held_topics(const struct survey *s)
     }
 }
 
+static void check_policies(const struct survey *s)
+{
+    struct describe_policies_request body = {0};
+    struct describe_policies_response response;
+    struct survey_request r = {"cluster", "policies", -1,
+                               API(DESCRIBE_POLICIES, describe_policies, &body)};
+    if (survey_call(s, &r, &response) && response.error_code != KAFKA_UNSUPPORTED_VERSION &&
+        survey_succeeded(s, &r, response.error_code) && response.rules.count > 0) {
+        migration_report_add(
+            s->report, MIGRATION_WARNING, "cluster",
+            "Before going back, replace the rules in `barnabas policy list` with plug-ins or ACLs.",
+            "Under Apache Kafka or Barnabas 0.9.0, tenant policies are kept but not enforced.");
+    }
+}
+
 static void check_brokers(const struct survey *s, const struct describe_cluster_response *cluster)
 {
     const char *static_voters = "";
@@ -373,6 +388,9 @@ static void check_cluster(const struct survey *s)
         }
         if (offers(&versions, WIRE_LIST_BLOCKED_PRINCIPALS, 0)) {
             check_blocked_users(s);
+        }
+        if (offers(&versions, WIRE_DESCRIBE_POLICIES, 0)) {
+            check_policies(s);
         }
         if (offers(&versions, WIRE_LIST_DELETED_TOPICS, 0)) {
             check_held_topics(s);

@@ -89,12 +89,13 @@ enum model_part_id {
     MODEL_TOKENS,       /* Delegation tokens. */
     MODEL_HEALING,
     MODEL_RESTORES,
+    MODEL_POLICIES,
     MODEL_PART_COUNT
 };
 /* These categories are polled only on demand, and are neither recorded nor part of the health. */
 enum {
-    MODEL_SECURITY_PARTS =
-        1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS | 1u << MODEL_TOKENS
+    MODEL_SECURITY_PARTS = 1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS |
+                           1u << MODEL_TOKENS | 1u << MODEL_POLICIES
 };
 
 /* Health conditions that the console reports, most severe first. */
@@ -517,7 +518,7 @@ struct model_event {
 };
 enum { MODEL_MAX_EVENTS = 256, MODEL_SPARK_POINTS = 200 };
 
-enum security_kind { SECURITY_USER, SECURITY_ACL, SECURITY_QUOTA, SECURITY_KINDS };
+enum security_kind { SECURITY_USER, SECURITY_ACL, SECURITY_QUOTA, SECURITY_POLICY, SECURITY_KINDS };
 
 struct security_list {
     struct security_entry *items; /* See security.h. */
@@ -547,6 +548,7 @@ struct model_token {
 struct model_security {
     struct security_list entries[SECURITY_KINDS]; /* Sorted by security_sort(). */
     const char *principal;                        /* The console's own, or NULL if it is unknown. */
+    const char *policy_warning;                   /* Why policies may not be enforced, or NULL. */
     bool no_authorizer;
     bool restricted; /* The console lacks an operation on the cluster, so it is no super user. */
     struct model_certificate *certificates;

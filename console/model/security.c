@@ -6,6 +6,7 @@ const struct security_kind_info security_kinds[SECURITY_KINDS] = {
     [SECURITY_USER] = {"user", "SCRAM credential", MODEL_USERS, "Describe"},
     [SECURITY_ACL] = {"acl", "ACL", MODEL_ACLS, "Describe"},
     [SECURITY_QUOTA] = {"quota", "quota", MODEL_QUOTAS, "DescribeConfigs"},
+    [SECURITY_POLICY] = {"policy", "policy rule", MODEL_POLICIES, "DescribeConfigs"},
 };
 
 static int compare_entries(const void *left, const void *right)
@@ -103,7 +104,8 @@ const char *security_hidden(const struct model *m, unsigned parts, char out[TEXT
         [MODEL_OFFSETS] = "offsets",   [MODEL_MEMBERS] = "members",
         [MODEL_LOG_DIRS] = "disk use", [MODEL_REASSIGNMENTS] = "reassignments",
         [MODEL_QUORUM] = "quorum",     [MODEL_USERS] = "SCRAM credentials",
-        [MODEL_ACLS] = "ACLs",         [MODEL_QUOTAS] = "quotas"};
+        [MODEL_ACLS] = "ACLs",         [MODEL_QUOTAS] = "quotas",
+        [MODEL_POLICIES] = "policies"};
     const char *separator = "hidden by ACLs: ";
     out[0] = '\0';
     for (int i = 0; i < MODEL_PART_COUNT; i++) {

@@ -1,6 +1,6 @@
-/* SCRAM credentials, ACLs and client quotas in a snapshot, and the console's own identity.
+/* SCRAM credentials, ACLs, quotas and policy rules in a snapshot, and the console's own identity.
  *
- * The three kinds of object share one representation, an entry with a unique name and a value, so
+ * The four kinds of object share one representation, an entry with a unique name and a value, so
  * that they also share their polling, previews, journal records and undo. */
 #pragma once
 
@@ -28,7 +28,9 @@ struct security_entry {
     enum sasl_mechanism mechanism;
     struct acl acl;
     const char *entity[QUOTA_ENTITIES]; /* An escaped name, "*" for the default, or NULL. */
-    const char *quota;                  /* Kafka's key, such as "producer_byte_rate". */
+    const char *quota;  /* Kafka's key, such as "producer_byte_rate", or a rule's name. */
+    const char *prefix; /* Of a policy's topics; "" for all. */
+    int64_t used;       /* The current amount of a policy's total, or MODEL_NONE. */
 };
 
 struct security_kind_info {
@@ -39,7 +41,8 @@ struct security_kind_info {
 };
 extern const struct security_kind_info security_kinds[SECURITY_KINDS];
 
-enum { SECURITY_ENTRY_PARTS = MODEL_SECURITY_PARTS & ~(1u << MODEL_TOKENS) };
+/* The entries that belong to principals. */
+enum { SECURITY_ENTRY_PARTS = 1u << MODEL_USERS | 1u << MODEL_ACLS | 1u << MODEL_QUOTAS };
 
 /* Sorts entries by principal and then by resource, and removes duplicates. */
 void security_sort(struct security_list *list);

@@ -2,6 +2,7 @@
 
 #include "common/sasl/scram.h"
 #include "common/wire/acl_operations.h"
+#include "console/model/config_value.h"
 #include "console/model/units.h"
 
 const struct quota_entity_info quota_entities[QUOTA_ENTITIES] = {
@@ -58,6 +59,39 @@ void quota_format(const char *key, const char *value, char out[TEXT_MAX])
     } else {
         text_add(out, "%s/s", TEXT_SIZE(bytes));
     }
+}
+
+/* Adds or removes the unit of each number in a rule's value. The controller judges the rest. */
+static const char *convert_units(struct arena *arena, const char *rule, const char *value,
+                                 bool adds)
+{
+    enum config_unit unit = config_value_unit(rule);
+    char out[TEXT_MAX] = "";
+    if (unit == CONFIG_UNIT_NONE || strlen(value) >= TEXT_MAX) {
+        return value;
+    }
+    while (*value != '\0') {
+        const char *dots = strstr(value, "..");
+        int size = (int)MIN(strcspn(value, ",:"), dots != NULL ? (size_t)(dots - value) : SIZE_MAX);
+        int separator = (int)strspn(value + size, ".,:");
+        const char *word = arena_printf(arena, "%.*s", size, value);
+        char readable[TEXT_MAX] = "";
+        int64_t n = config_value_number(word);
+        if (adds && n > 0 && config_value_format(rule, n, readable)) {
+            word = readable;
+        } else if (!adds &&
+                   (unit == CONFIG_UNIT_MS ? text_parse_duration : text_parse_size)(word, &n)) {
+            word = arena_printf(arena, "%lld", (long long)n);
+        }
+        text_add(out, "%s%.*s", word, separator, value + size);
+        value += size + separator;
+    }
+    return arena_strdup(arena, out);
+}
+
+const char *policy_format(struct arena *arena, const char *rule, const char *value)
+{
+    return convert_units(arena, rule, value, true);
 }
 
 /* Escapes spaces, control characters and the characters in `special`. */
@@ -142,6 +176,9 @@ void security_name_entry(struct arena *arena, struct security_entry *e)
             escape(arena, e->principal, "%"), acl_operation_name(e->acl.operation),
             security_resource_word(arena, &e->acl),
             any_host ? "" : " host=", any_host ? "" : security_escape(arena, e->acl.host));
+    } else if (e->kind == SECURITY_POLICY) {
+        e->principal = "";
+        e->name = arena_printf(arena, "policy %s* %s", e->prefix, e->quota);
     } else {
         e->principal = quota_principal(arena, e);
         e->name = "quota";
@@ -180,7 +217,7 @@ bool security_parse_name(struct arena *arena, const char *name, struct security_
     }
     *out = c.entries.items[0];
     if ((c.kind == SECURITY_ACL && (out->acl.resource_name == NULL || out->acl.host == NULL)) ||
-        (c.kind == SECURITY_QUOTA && out->quota == NULL)) {
+        (c.kind >= SECURITY_QUOTA && out->quota == NULL)) {
         return false;
     }
     security_name_entry(arena, out);
@@ -563,6 +600,36 @@ static bool parse_quota(const struct parser *p)
     return at == p->count;
 }
 
+static bool parse_policy(const struct parser *p)
+{
+    struct security_entry e = {0};
+    if (p->count > 0) {
+        int size = (int)strlen(p->words[0]) - ends_with(p->words[0], "*");
+        e.prefix = arena_printf(p->arena, "%.*s", size, p->words[0]);
+    }
+    reserve_entries(p, p->count + 1);
+    if (p->count <= 1) {
+        add_entry(p, e);
+    }
+    for (int i = 1; i < p->count; i++) {
+        char *value = p->words[i];
+        e.quota = strsep(&value, "=");
+        if (is_filter(p) != (value == NULL)) {
+            return reject(p, e.quota,
+                          is_filter(p) ? "expected only the name of the rule"
+                                       : "expected RULE=VALUE, as in partitions=1..12");
+        }
+        if (ARRAY_ANY(other, p->command->entries.items, i - 1, str_equal(other->quota, e.quota))) {
+            return reject(p, e.quota, "the rule is named twice");
+        }
+        e.value = value == NULL
+                      ? NULL
+                      : convert_units(p->arena, e.quota, security_unescape(p->arena, value), false);
+        add_entry(p, e);
+    }
+    return true;
+}
+
 /* Lines also come from the journal, so the parser does not rely on the command table's checks. */
 static const struct {
     enum security_kind kind;
@@ -581,13 +648,16 @@ static const struct {
     {SECURITY_QUOTA, "list", SECURITY_LIST, 0},
     {SECURITY_QUOTA, "set", SECURITY_SET, 2},
     {SECURITY_QUOTA, "delete", SECURITY_DELETE, 1},
+    {SECURITY_POLICY, "list", SECURITY_LIST, 0},
+    {SECURITY_POLICY, "set", SECURITY_SET, 2},
+    {SECURITY_POLICY, "delete", SECURITY_DELETE, 1},
 };
 
 bool security_parse_command(struct arena *arena, const char *line, struct security_command *out,
                             struct err_text *text)
 {
-    static bool (*const parsers[SECURITY_KINDS])(const struct parser *) = {parse_user, parse_acl,
-                                                                           parse_quota};
+    static bool (*const parsers[SECURITY_KINDS])(const struct parser *) = {
+        parse_user, parse_acl, parse_quota, parse_policy};
     char *words[COMMANDS_MAX_WORDS] = {NULL};
     char *rest = arena_strdup(arena, line);
     const char *noun = strsep(&rest, " ");
@@ -644,6 +714,12 @@ bool security_command_selects(const struct security_command *c, const struct sec
             selected = selects_acl(filter->acl, &e->acl, c->verb == SECURITY_LIST);
         } else if (c->kind == SECURITY_QUOTA) {
             selected = selects_quota(filter, e, c->verb == SECURITY_LIST);
+        } else if (c->kind == SECURITY_POLICY) {
+            selected = c->verb == SECURITY_LIST
+                           ? filter->prefix == NULL || starts_with(filter->prefix, e->prefix) ||
+                                 starts_with(e->prefix, filter->prefix)
+                           : str_equal(filter->prefix, e->prefix) &&
+                                 (filter->quota == NULL || str_equal(filter->quota, e->quota));
         } else {
             selected = filter->mechanism == e->mechanism &&
                        (filter->principal == NULL || strcmp(filter->principal, e->principal) == 0);

@@ -1,4 +1,4 @@
-/* The syntax of the user, acl and quota commands, and of the names of security entries.
+/* The syntax of the user, acl, quota and policy commands, and of the names of security entries.
  *
  * In any name, %XX stands for the byte with that hexadecimal value. This makes every name one word,
  * and distinguishes a literal asterisk from a prefix or a default. Results are allocated in
@@ -31,6 +31,9 @@ const char *quota_value(struct arena *arena, double limit);
 /* Appends the value of a quota's entry with its unit, as in "10 MB/s". */
 void quota_format(const char *key, const char *value, char out[TEXT_MAX]);
 
+/* Gives the numbers in a rule's value their units, as in "1h..7d". `policy set` accepts that. */
+const char *policy_format(struct arena *arena, const char *rule, const char *value);
+
 const char *security_escape(struct arena *arena, const char *name);
 const char *security_unescape(struct arena *arena, const char *word);
 /* Returns the word for a resource type, which is also the option of kafka-acls.sh. */
@@ -49,7 +52,7 @@ const char *security_delete_command(struct arena *arena, const struct security_e
 
 enum security_verb {
     SECURITY_LIST,
-    SECURITY_SET, /* user create, acl allow, acl deny and quota set */
+    SECURITY_SET, /* user create, acl allow, acl deny, quota set and policy set */
     SECURITY_PASSWORD,
     SECURITY_DELETE,
     SECURITY_EXPLAIN

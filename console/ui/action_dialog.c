@@ -313,6 +313,20 @@ static void add_setting(char command[PROMPT_MAX_BYTES + 1], const struct model_s
     }
 }
 
+void action_dialog_edit_rule(struct ui *ui, const struct security_entry *rule)
+{
+    LOCAL_ARENA(arena);
+    const char *word =
+        arena_printf(&arena, "%s=%s", rule->quota, policy_format(&arena, rule->quota, rule->value));
+    const char *command =
+        arena_printf(&arena, "policy set %s* %s", rule->prefix, command_quote(&arena, word));
+    if (strlen(command) < PROMPT_MAX_BYTES) {
+        command_open_prompt(ui, command);
+    } else {
+        UI_WARN(ui, "the rule is too long; use barnabas policy set in a shell");
+    }
+}
+
 void action_dialog_edit_config(struct ui *ui)
 {
     char command[PROMPT_MAX_BYTES + 1];

@@ -11,6 +11,7 @@
 void action_dialog_start(struct ui *ui, enum input input);
 /* Opens the prompt with a command that alters the selected configs. */
 void action_dialog_edit_config(struct ui *ui);
+void action_dialog_edit_rule(struct ui *ui, const struct security_entry *rule);
 /* Starts the admin action for a command typed at the prompt. If the command omits its partition or
  * group, the selected one is used. */
 void action_dialog_run_command(struct ui *ui, const struct command *c, const char *const words[],

@@ -358,6 +358,9 @@ static const struct hint *special_hints(const struct ui *ui)
         {"Enter", "ACLs"},    {"Ctrl+K", "block"}, {"+", "add"},
         {"Ctrl+D", "delete"}, {"u", "next list"},  {"/", "filter"},
         {"?", "help"},        {"q", "quit"},       {0}};
+    static const struct hint policies[] = {
+        {"Enter", "edit"}, {"+", "add"},  {"Ctrl+D", "delete"}, {"u", "next list"},
+        {"/", "filter"},   {"?", "help"}, {"q", "quit"},        {0}};
     static const struct hint draft[] = {{"y", "produce"}, {"Esc", "cancel"}, {"f", "format"}, {0}};
     if (ui->interval_menu_open) {
         return interval;
@@ -370,6 +373,9 @@ static const struct hint *special_hints(const struct ui *ui)
     }
     if (ui->prompt.open) {
         return ui->prompt.lead == '/' ? filter : command;
+    }
+    if (ui->recorded == NULL && ui_view(ui)->id == VIEW_POLICIES) {
+        return policies;
     }
     if (ui->recorded == NULL && security_is_view(ui_view(ui)->id)) {
         /* Skip the leading hints that do not apply to this list. */

@@ -91,6 +91,10 @@ void view_stack_open_selected(struct ui *ui)
     const struct view *v = ui_view(ui);
     const struct row *row = table_selected(&v->table);
     struct view_target to;
+    if (v->id == VIEW_POLICIES && row != NULL) {
+        action_dialog_edit_rule(ui, row->item);
+        return;
+    }
     if (v->id == VIEW_CONFIGS) {
         action_dialog_edit_config(ui);
         return;

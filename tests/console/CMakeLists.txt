@@ -52,7 +52,7 @@ add_test(NAME console_backup COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SO
 set_tests_properties(console_incomplete_listings console_resource_use console_backup PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;CONSOLE_DRIVER=$<TARGET_FILE:console_driver>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
 
-foreach(case Users Acls Quotas Logins)
+foreach(case Users Acls Quotas Policies Logins)
   string(TOLOWER ${case} name)
   add_test(NAME console_security_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_security.py -v ${case})
   set_tests_properties(console_security_${name} PROPERTIES TIMEOUT 300 LABELS slow SKIP_RETURN_CODE 77

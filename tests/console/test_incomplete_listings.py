@@ -22,7 +22,7 @@ LISTINGS = OF_GROUP | ALL_GROUPS | SIZES | BROKER_CONFIGS | UNAFFECTED
 # The mock has no APIs or objects for these, or they do not read one cluster's state. Tests with real brokers cover them.
 OTHERS = {'cluster list', 'change list', 'change describe', 'subscription list', 'topic describe-schema', 'transaction describe',
           'user list', 'user list-blocked',
-          'acl list', 'quota list', 'token list', 'healing describe', 'backup list', 'topic list-deleted'}
+          'acl list', 'quota list', 'policy list', 'token list', 'healing describe', 'backup list', 'topic list-deleted'}
 FORMATS = 'table', 'json', 'csv'
 
 # Broker 1 alone has the topic "first". Broker 3 leads a partition of "orders", and coordinates no group.

@@ -239,6 +239,64 @@ class Quotas(Case):
         self.assertEqual(self.limits(), dict(producer_byte_rate=10_000_000))
 
 
+@unittest.skipIf(JARS, 'Kafka has no tenant policies')
+class Policies(Case):
+    def rules(self):
+        return {rule['rule']: (rule['allowed'], rule['used']) for rule in data('policy list')}
+
+    def test_preview_set_and_undo(self):
+        line = 'policy set orders retention.ms=1.5h..1d total.topics=1'
+        preview = run(line + ' --dry-run')
+        self.assertIn('orders* retention.ms, by 2 topics: orders (7d), orders-secret (7d)', preview)
+        self.assertIn('orders* total.topics, by the current total of 2', preview)
+        self.assertIn('requires DescribeConfigs', run(line, 'ann', status=1))
+        self.assertIn('unknown rule size', run('policy set orders size=1', status=1))
+        run('policy set orders partitions', status=2)
+        self.assertEqual(self.rules(), {})
+        first = data(line)
+        self.assertEqual(self.rules(), {'retention.ms': ('5400000..86400000', None), 'total.topics': ('1', 2)})
+        self.assertIn('orders,total.topics,1,2', run('policy list orders-secret --format csv'))
+        self.assertEqual(data('policy list other'), [])
+        self.assertIn('orders-secret (7d)', run(line + ' --dry-run'))
+        self.assertIn('requires total.topics to be at most 1', run('topic create orders-new 1 1', status=1))
+        report = subprocess.run(arguments('admin') + ['cluster', 'check-migration'], capture_output=True, text=True)
+        self.assertIn('kept but not enforced', ' '.join(report.stdout.split()))
+        run('policy delete orders*')
+        self.assertIn('by 2 topics', run('change undo last'))
+        run('change undo ' + first['id'])
+        self.assertEqual(self.rules(), {})
+
+    def test_export_and_apply(self):
+        path = write('policies.yaml', 'policies:', '- prefix: ""', '  rules:', r'    name: \w+', '    compression.type: [producer, lz4]')
+        self.assertIn('by 1 topic: orders-secret', run('cluster apply %s --dry-run' % path, status=4))
+        run('cluster apply ' + path)
+        wanted = self.rules()
+        self.assertEqual(wanted, {'name': (r'\w+', None), 'compression.type': ('producer,lz4', None)})
+        self.assertNotIn('policies', data('cluster export --prefix orders'))
+        path = write('policies.yaml', run('cluster export'))
+        run('policy set other total.retention.bytes=1KiB')
+        run('cluster apply %s --prune --confirm cluster' % path)
+        self.assertEqual(self.rules(), wanted)
+        run('change undo last')
+        self.assertEqual(self.rules()['total.retention.bytes'], ('1024', 0))
+        write('policies.yaml', 'policies:', '- prefix: a', '  rules:', '    name: a', '    partitions: 3..2')
+        self.assertIn('policies.yaml:5', run('cluster apply ' + path, status=1))
+        run('cluster apply %s --prune --confirm cluster' % write('policies.yaml', 'policies: []'))
+        self.assertEqual(self.rules(), {})
+
+    def test_view_and_edit(self):
+        run('policy set orders total.partitions=4')
+        self.addCleanup(run, 'policy delete orders')
+        terminal = self.terminal()
+        terminal.expect('2 topics')
+        terminal.keys('u', 'u', 'u', 'u')
+        terminal.expect(r'orders\* +total.partitions +4 +2 +50%')
+        terminal.keys('Enter', '0', 'Enter')
+        terminal.expect('4 -> 40')
+        terminal.keys('y')
+        wait_for('the new limit', lambda: self.rules() == {'total.partitions': ('40', 2)})
+
+
 class TokenEndpoint(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         request = self.headers['Authorization'], self.rfile.read(int(self.headers['Content-Length']))

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Tests the ways back after backups, restores, a held deleted topic and an undeleted one.
+"""Tests the ways back after backups, restores, a held deleted topic and an undeleted one, with policies stored.
 
     backup_downgrade.py kafka             to Apache Kafka with Aiven's plug-in (run.sh sets the environment)
     backup_downgrade.py COMMIT|PROGRAM    to an older barnabasd
@@ -7,6 +7,7 @@
 The node goes back once from the metadata log and once from a snapshot. It serves and extends every topic, and then
 comes forward again.
 """
+import json
 import os
 import struct
 import subprocess
@@ -25,6 +26,7 @@ from retrying_client import Client, one_topic  # noqa: E402
 from rolling_upgrade import build_commit  # noqa: E402
 
 RECORDS = 20
+POLICY_VIOLATION = 44
 # An older barnabasd does not know these settings.
 NEW_SETTINGS = ['remote.backup.target.min.ms=100', 'remote.backup.interval.ms=200']
 TARGET = ('remote.backup.target.ms', '1000')
@@ -81,6 +83,13 @@ class BackedUpCluster(Cluster):
         self.records[name] = list(self.records[topic])
         self.end_offsets[name] = self.end_offsets[topic] + 1  # A marker resets the source's producers.
 
+    def console_result(self, *words):
+        return subprocess.run([BARNABAS, '-b', self.bootstrap, *self.console_options, *words], capture_output=True, text=True)
+
+    def create_error(self, topic, partitions):
+        with Conn(self.bootstrap) as conn:
+            return conn.create_topic(topic, partitions, 1, [])
+
     def held_directories(self):
         return list(Path(self.node.data).glob('held-0*'))
 
@@ -96,6 +105,9 @@ def go_back_and_forward(program, store_settings, from_snapshot):
         assert conn.delete_topic('held') == 0 and conn.delete_topic('undeleted') == 0
     transaction.end(True)
     del cluster.records['held']
+    cluster.command('policy', 'set', 'team.', 'total.partitions=1', r'name=team\.[a-z]+')
+    cluster.command('policy', 'set', '*', 'unclean.leader.election.enable=not:true')
+    assert cluster.create_error('team.wide', 2) == POLICY_VIOLATION
     cluster.command('topic', 'undelete', 'undeleted')
     cluster.restore('table', 'downloaded')
     cluster.restore('tiered', 'taken-over')
@@ -112,6 +124,10 @@ def go_back_and_forward(program, store_settings, from_snapshot):
     for topic in cluster.records:
         cluster.write(topic)
     cluster.check_records()
+    listing = cluster.console_result('policy', 'list')
+    assert listing.returncode == 3 and 'policies are off' in listing.stdout + listing.stderr, listing
+    assert cluster.console_result('cluster', 'export').returncode == 0
+    assert cluster.create_error('team.wide', 2) == 0
     cluster.until('the held data is erased', lambda: not cluster.held_directories(), TIMEOUT_S)
     cluster.stop()
 
@@ -119,6 +135,9 @@ def go_back_and_forward(program, store_settings, from_snapshot):
     if program == 'kafka':  # Its snapshots omit the topic configs that it does not know.
         cluster.command('topic', 'alter-config', 'table', 'remote.backup.target.ms=900')
     cluster.restore('table', 'after-coming-forward')
+    rules = json.loads(cluster.console_result('policy', 'list', '--format', 'json').stdout)
+    assert [rule['used'] for rule in rules] == [None, None, 2], rules
+    assert cluster.create_error('team.next', 1) == POLICY_VIOLATION
     cluster.check_records()
     cluster.stop()
     cluster.close()

@@ -1,4 +1,4 @@
-/* Creates, changes and deletes SCRAM credentials, ACLs and quotas.
+/* Creates, changes and deletes SCRAM credentials, ACLs, quotas and the rules of policies.
  *
  * A command or an undo yields the wanted value of each entry, and the plan is the difference from
  * the snapshot. A deletion therefore names exactly the previewed entries, never a broader filter.
@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/sasl/scram.h"
+#include "console/actions/kinds/policy_preview.h"
 #include "console/model/acl_explanation.h"
 #include "console/model/security_syntax.h"
 
@@ -16,14 +17,17 @@ struct security_spec {
     char command[SECURITY_LINE_BYTES]; /* In the syntax of security_syntax.h; empty for an undo. */
 };
 
-/* The tables differ only in that a broker can validate quotas. */
+/* The tables differ only in what a broker can validate and preview. */
 static const struct action_ops users_and_acls;
 static const struct action_ops quotas;
+static const struct action_ops policies;
 
 static struct security_spec *set_kind(struct action_spec *spec, enum security_kind kind)
 {
     struct security_spec *s =
-        action_spec_set_kind(spec, kind == SECURITY_QUOTA ? &quotas : &users_and_acls);
+        action_spec_set_kind(spec, kind == SECURITY_QUOTA    ? &quotas
+                                   : kind == SECURITY_POLICY ? &policies
+                                                             : &users_and_acls);
     s->kind = kind;
     return s;
 }
@@ -127,10 +131,11 @@ static bool add_command_rows(struct action_plan *plan, struct security_command *
                                                               : now.items[i].value);
         }
     }
-    for (int i = 0; c->kind == SECURITY_QUOTA && i < c->entries.count; i++) {
+    for (int i = 0; c->kind >= SECURITY_QUOTA && i < c->entries.count; i++) {
         const struct security_entry *wanted = &c->entries.items[i];
-        bool exists = wanted->quota == NULL || ARRAY_ANY(row, plan->rows, plan->row_count,
-                                                         strstr(row->topic, wanted->quota) != NULL);
+        bool exists =
+            wanted->quota == NULL || ARRAY_ANY(row, plan->rows, plan->row_count,
+                                               str_equal(entry_of(row)->quota, wanted->quota));
         if (!exists) {
             text_add(action_add_notice(plan), "%s is not set.", wanted->quota);
         }
@@ -283,6 +288,32 @@ static void review_quotas(struct action_plan *plan, const struct model *m)
     }
 }
 
+static void review_policies(struct action_plan *plan, const struct model *m)
+{
+    if (m->security.policy_warning != NULL) {
+        text_add(action_add_notice(plan), "Note: %s.", TEXT_SAFE(m->security.policy_warning));
+    }
+}
+
+static void query_policies(struct action_query *q, const struct action_spec *spec,
+                           const struct model *m)
+{
+    struct security_command c = {0};
+    if (spec->undo) {
+        ITEMS_RESERVE(&q->arena, c.entries, spec->entry->row_count);
+        FOR_EACH(row, spec->entry->rows, spec->entry->row_count) {
+            if (security_parse_name(&q->arena, row->topic, &c.entries.items[c.entries.count])) {
+                c.entries.items[c.entries.count++].value = row->from_text;
+            }
+        }
+    } else {
+        security_parse_command(&q->arena, ((struct security_spec *)spec->data)->command, &c,
+                               &q->error);
+    }
+    q->data = arena_alloc(&q->arena, sizeof(struct policy_preview));
+    policy_preview_query(q, m, c.entries, q->data);
+}
+
 static const struct {
     const char *titles[SECURITY_DELETE + 1];
     /* Adds warnings, and requires a typed confirmation where that is warranted. */
@@ -296,13 +327,18 @@ static const struct {
                       review_acls},
     [SECURITY_QUOTA] = {{[SECURITY_SET] = "Set quotas of", [SECURITY_DELETE] = "Delete quotas of"},
                         review_quotas},
+    [SECURITY_POLICY] =
+        {{[SECURITY_SET] = "Set rules for topics", [SECURITY_DELETE] = "Delete rules for topics"},
+         review_policies},
 };
 
 static void add_title(struct action_plan *plan, const struct security_command *c)
 {
     const struct security_entry *e = &c->entries.items[0];
     text_add(plan->title, "%s", kinds[c->kind].titles[c->verb]);
-    if (c->kind != SECURITY_QUOTA) {
+    if (c->kind == SECURITY_POLICY) {
+        text_add(plan->title, " %s*", TEXT_SAFE(e->prefix));
+    } else if (c->kind != SECURITY_QUOTA) {
         text_add(plan->title, " %s", TEXT_SAFE(security_user_name(e->principal)));
     }
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
@@ -318,6 +354,7 @@ static bool plan_security(struct action_plan *plan, const struct action_spec *sp
     char why[TEXT_MAX];
     struct security_command c = {0};
     struct err_text error;
+    const struct policy_preview *preview = spec->queried; /* NULL for the other kinds */
     const struct security_kind_info *info = &security_kinds[kind_of(spec)];
     if (spec->undo) {
         text_add(plan->title, "%s", TEXT_SAFE(spec->entry->title));
@@ -329,9 +366,13 @@ static bool plan_security(struct action_plan *plan, const struct action_spec *sp
     }
     if (security_unavailable(m, kind_of(spec), why) != NULL) {
         text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(why));
-    } else if (m->parts[info->part].state != MODEL_READ) {
+    } else if (m->parts[info->part].state != MODEL_READ ||
+               (preview != NULL && !preview->is_requested)) {
         plan->pending = true;
         text_add(plan->notice, "Waiting for the list of %ss.", info->noun);
+    } else if (preview != NULL && preview->error != NULL) {
+        text_add(plan->notice, "Cannot continue: %s.", TEXT_SAFE(preview->error));
+        return true;
     } else if (!(spec->undo ? add_undo_rows(plan, spec, m, &error)
                             : add_command_rows(plan, &c, m, &error))) {
         plan->row_count = plan->change_count = 0;
@@ -342,6 +383,9 @@ static bool plan_security(struct action_plan *plan, const struct action_spec *sp
     } else {
         plan->possible = true;
         kinds[kind_of(spec)].review(plan, m);
+    }
+    if (preview != NULL) {
+        policy_preview_show(plan, preview);
     }
     return true;
 }
@@ -357,6 +401,9 @@ static void add_limit(const struct action_row *row, const char *value, char out[
 {
     if (value == NULL) {
         text_add(out, "not set");
+    } else if (entry_of(row)->kind == SECURITY_POLICY) {
+        LOCAL_ARENA(arena);
+        text_add(out, "%s", TEXT_SAFE(policy_format(&arena, entry_of(row)->quota, value)));
     } else {
         quota_format(entry_of(row)->quota, value, out);
     }
@@ -366,7 +413,7 @@ void alter_security_format_row(const struct action_row *row, char out[TEXT_MAX])
 {
     if (row->skip_reason != NULL) {
         text_add(out, "(%s)", row->skip_reason);
-    } else if (entry_of(row)->kind == SECURITY_QUOTA) {
+    } else if (entry_of(row)->kind >= SECURITY_QUOTA) {
         add_limit(row, row->from_text, out);
         text_add(out, " -> ");
         add_limit(row, row->to_text, out);
@@ -451,7 +498,7 @@ static void kafka_command(const struct action *a, struct bytes *out)
         }
         if (row->skip_reason == NULL && e->kind == SECURITY_USER) {
             add_credential(out, a, row);
-        } else if (row->skip_reason == NULL) {
+        } else if (row->skip_reason == NULL && e->kind == SECURITY_ACL) {
             if (last == NULL || !differ_only_in_operation(last, &e->acl)) {
                 add_acl(out, a, row);
             }
@@ -563,10 +610,26 @@ static void build_quotas(struct step *s, struct arena *arena)
     s->body = r;
 }
 
-static void build_acls_or_quotas(struct step *s, struct arena *arena)
+static void build_policies(struct step *s, struct arena *arena)
+{
+    struct alter_policies_request *r = arena_alloc(arena, sizeof *r);
+    ADMIN_ARRAY(s->request, r->rules, s->count);
+    for (int i = 0; i < s->count; i++) {
+        const struct security_entry *e = entry_of(s->rows[i]);
+        r->rules.items[i] = (struct alter_policies_request_rule){
+            wire_str(e->prefix), wire_str(e->quota), wire_str(s->rows[i]->to_text)};
+    }
+    r->validate_only = s->request->validate_only;
+    s->api_key = WIRE_ALTER_POLICIES;
+    s->body = r;
+}
+
+static void build_shared_request(struct step *s, struct arena *arena)
 {
     if (entry_of(s->rows[0])->kind == SECURITY_QUOTA) {
         build_quotas(s, arena);
+    } else if (entry_of(s->rows[0])->kind == SECURITY_POLICY) {
+        build_policies(s, arena);
     } else if (s->rows[0]->to_text != NULL) {
         build_acl_creations(s, arena);
     } else {
@@ -580,13 +643,17 @@ int16_t alter_security_send_rows(struct admin_request *r, int from, int to)
     for (int i = from; i < to; i++) {
         s.rows[s.count++] = &r->plan->rows[i];
     }
-    build_acls_or_quotas(&s, &r->arena);
+    build_shared_request(&s, &r->arena);
     admin_request_send(r, cluster_any(), s.api_key, INT16_MAX, s.body);
     return s.api_key;
 }
 
 struct resource_result alter_security_result(int16_t api_key, const void *body, int row)
 {
+    if (api_key == WIRE_ALTER_POLICIES) {
+        const struct alter_policies_response *r = body;
+        return (struct resource_result){r->error_code, r->error_message};
+    }
     if (api_key == WIRE_CREATE_ACLS) {
         return RESOURCE_RESULT_AT(((const struct create_acls_response *)body)->results, row);
     }
@@ -670,7 +737,7 @@ static void send_changes(struct admin_request *r, const struct action *a)
         if (kind == SECURITY_USER) {
             build_credential(s, &r->arena, a->password);
         } else {
-            build_acls_or_quotas(s, &r->arena);
+            build_shared_request(s, &r->arena);
         }
     }
     send_step(steps);
@@ -701,14 +768,17 @@ static const char *advice(int16_t code)
 }
 
 #define SHARED_OPERATIONS                                                                          \
-    .name = "security", .data_size = sizeof(struct security_spec),                                 \
-    .needs = {.parts = SECURITY_ENTRY_PARTS}, .is_fresh = is_fresh, .plan = plan_security,         \
-    .row = alter_security_format_row, .kafka_command = kafka_command, .send = send_changes,        \
-    .verify = verify, .state_label = "now", .failed = "The change failed",                         \
+    .name = "security", .data_size = sizeof(struct security_spec), .is_fresh = is_fresh,           \
+    .plan = plan_security, .row = alter_security_format_row, .kafka_command = kafka_command,       \
+    .send = send_changes, .verify = verify, .state_label = "now", .failed = "The change failed",   \
     .api = "changing users, ACLs or quotas", .advice = advice, .undo = undo
 
-static const struct action_ops users_and_acls = {SHARED_OPERATIONS};
-static const struct action_ops quotas = {SHARED_OPERATIONS, .can_validate = true};
+static const struct action_ops users_and_acls = {SHARED_OPERATIONS,
+                                                 .needs.parts = SECURITY_ENTRY_PARTS};
+static const struct action_ops quotas = {SHARED_OPERATIONS, .needs.parts = SECURITY_ENTRY_PARTS,
+                                         .can_validate = true};
+static const struct action_ops policies = {SHARED_OPERATIONS, .needs.parts = 1u << MODEL_POLICIES,
+                                           .query = query_policies, .can_validate = true};
 ACTION_REGISTER(users_and_acls);
 
 #define COMMAND(symbol, kind, verb)                                                                \
@@ -726,3 +796,5 @@ COMMAND(acl_deny, SECURITY_ACL, "deny");
 COMMAND(acl_delete, SECURITY_ACL, "delete");
 COMMAND(quota_set, SECURITY_QUOTA, "set");
 COMMAND(quota_delete, SECURITY_QUOTA, "delete");
+COMMAND(policy_set, SECURITY_POLICY, "set");
+COMMAND(policy_delete, SECURITY_POLICY, "delete");

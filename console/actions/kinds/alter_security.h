@@ -1,5 +1,5 @@
-/* The parts of the acl and quota commands that `cluster apply` shares. The `data` of each row
- * points to its struct security_entry. */
+/* The parts of the acl, quota and policy commands that `cluster apply` shares. The `data` of each
+ * row points to its struct security_entry. */
 #pragma once
 
 #include "console/actions/kinds/resource_requests.h"
@@ -13,7 +13,7 @@ void alter_security_format_row(const struct action_row *row, char out[TEXT_MAX])
  * may lose the right to manage ACLs. */
 bool alter_security_review_acls(struct action_plan *plan, int first, const struct model *m);
 /* Sends the rows [from, to) with admin_request_send(), and returns the API key. They must be new
- * ACLs, deleted ACLs, or the quotas of one entity. */
+ * ACLs, deleted ACLs, policy rules, or the quotas of one entity. */
 int16_t alter_security_send_rows(struct admin_request *r, int from, int to);
 /* Returns the result of a row, counted from the start of its request. */
 struct resource_result alter_security_result(int16_t api_key, const void *body, int row);

@@ -51,6 +51,8 @@ struct field_table security_entry_fields = TABLE(
     {0, AT(acl), FIELD_STRUCT, .of = &acl_fields},
     {0, ARRAY(entity), FIELD_TEXT},
     {0, AT(quota), FIELD_TEXT},
+    {0, AT(prefix), FIELD_TEXT},
+    {0, AT(used), FIELD_NUMBER},
 );
 
 GETTER(get_credential_mechanism, sasl_mechanism_name(it->mechanism))
@@ -81,6 +83,13 @@ struct field_table quota_fields = TABLE(
         "Maps `user`, `client-id` or `ip` to a name, or to `null` for the default")},
     {MEMBER(quota), OUTPUT("quota", TEXT, "Kafka name", "Kafka's name of the quota")},
     {MEMBER(value), JSON("limit", DECIMAL, "The limit, in Kafka's unit")},
+);
+
+struct field_table policy_fields = TABLE(
+    {MEMBER(prefix), JSON("prefix", TEXT, "The start of the topics' names; empty for all topics")},
+    {MEMBER(quota), OUTPUT("rule", TEXT, "rule", "The rule's name")},
+    {MEMBER(value), JSON("allowed", TEXT, "Its range, values, pattern or limit, in Kafka's units")},
+    {MEMBER(used), JSON("used", COUNT, "The current amount of a total; otherwise `null`")},
 );
 #undef OWNER
 
@@ -142,6 +151,7 @@ struct field_table security_fields = TABLE(
     {0, LIST(tokens, token_count), .of = &token_fields},
     {0, ARRAY(entries), FIELD_STRUCT, .of = &security_list_fields},
     {0, AT(principal), FIELD_TEXT},
+    {0, AT(policy_warning), FIELD_TEXT},
     {0, AT(no_authorizer), FIELD_FLAG},
 );
 #undef OWNER

@@ -221,6 +221,52 @@ static const struct column quota_columns[] = {
     {"meaning", 38, 0, TEXT_LEFT, 2, .value = meaning_value},
 };
 
+static void prefix_value(const struct row *row, struct cell *c)
+{
+    text_add(c->text, "%s*", entry_of(row)->prefix);
+}
+
+static void allowed_value(const struct row *row, struct cell *c)
+{
+    LOCAL_ARENA(arena);
+    cell_styled(c, STYLE_EMPHASIS,
+                policy_format(&arena, entry_of(row)->quota, entry_of(row)->value));
+}
+
+static bool is_used_up(const struct row *row)
+{
+    const struct security_entry *e = entry_of(row);
+    return e->used >= 0 && e->used >= strtoll(e->value, NULL, 10);
+}
+
+static void used_value(const struct row *row, struct cell *c)
+{
+    const struct security_entry *e = entry_of(row);
+    if (e->used >= 0) {
+        (ends_with(e->quota, ".bytes") ? cell_size : cell_number)(c, e->used);
+    }
+}
+
+static void use_of_limit_value(const struct row *row, struct cell *c)
+{
+    const struct security_entry *e = entry_of(row);
+    double limit = strtod(e->value, NULL);
+    if (e->used >= 0) {
+        int percent = limit >= 1 ? (int)MIN(100 * (double)e->used / limit, INT32_MAX) : 100;
+        text_add(c->text, "%d%%", percent);
+        cell_sort_by(c, percent);
+        c->style = is_used_up(row) ? STYLE_WARNING : STYLE_NORMAL;
+    }
+}
+
+static const struct column policy_columns[] = {
+    {"topics", 12, 48, TEXT_NAME, 0, .value = prefix_value},
+    {FIELD(policy, "rule"), 21, 36, TEXT_LEFT, 0},
+    {"allowed", 14, 60, TEXT_LEFT, 0, .value = allowed_value},
+    {"used", 9, 0, TEXT_RIGHT, 0, .value = used_value},
+    {"of limit", 8, 0, TEXT_RIGHT, 1, .value = use_of_limit_value},
+};
+
 static void load_users(struct view *v)
 {
     /* This buffer holds the command that open_user() builds. */
@@ -298,9 +344,12 @@ static void explanation_line(const struct view *v, struct view_head *h)
 static void unavailable_line(const struct view *v, struct view_head *h)
 {
     for (enum security_kind kind = 0; kind < SECURITY_KINDS; kind++) {
-        if (v->id == VIEW_USERS || v->ops->rows_from == security_kinds[kind].part) {
+        if ((v->ops->parts >> security_kinds[kind].part & 1) != 0) {
             view_head_text(h, STYLE_WARNING, security_unavailable(v->model, kind, TEXT_BUFFER));
         }
+    }
+    if (v->id == VIEW_POLICIES) {
+        view_head_text(h, STYLE_WARNING, v->model->security.policy_warning);
     }
 }
 
@@ -339,6 +388,19 @@ const struct view_ops view_quotas = {
     .deletes = true,
     .add_command = "quota set ",
     .load = load_entries,
+    .head = unavailable_line,
+};
+
+const struct view_ops view_policies = {
+    .name = "policies",
+    .fields = &policy_fields,
+    VIEW_COLUMNS(policy_columns),
+    .parts = 1u << MODEL_CLUSTER | 1u << MODEL_POLICIES,
+    .rows_from = MODEL_POLICIES,
+    .deletes = true,
+    .add_command = "policy set ",
+    .load = load_entries,
+    .has_problem = is_used_up,
     .head = unavailable_line,
 };
 

@@ -8,8 +8,8 @@ enum { SIDE_BY_SIDE_COLUMNS = 130 };
 
 void security_draw_lists(const struct view *v, struct screen *s, int row)
 {
-    static const char *const labels[] = {" Users ", " ACLs ", " Quotas ", " Tokens ",
-                                         " Certificates "};
+    static const char *const labels[] = {" Users ",    " ACLs ",   " Quotas ",
+                                         " Policies ", " Tokens ", " Certificates "};
     char note[TEXT_MAX] = "";
     int at = 0;
     for (enum view_id id = VIEW_USERS; id <= VIEW_CERTIFICATES; id++) {

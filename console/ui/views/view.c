@@ -27,7 +27,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     switch ((int)input) {
     case INPUT_OPEN:
         return ops->open != NULL || ops->opens != VIEW_OVERVIEW || ops == &view_configs ||
-               ops == &view_contexts;
+               ops == &view_contexts || ops == &view_policies;
     case INPUT_PROBLEM_FILTER:
         return ops->has_problem != NULL;
     case INPUT_ELECT:
@@ -106,6 +106,7 @@ const char *view_required_acls(enum model_part_id part)
         [MODEL_USERS] = "DescribeUserScramCredentials (DESCRIBE on the cluster)",
         [MODEL_ACLS] = "DescribeAcls (DESCRIBE on the cluster)",
         [MODEL_QUOTAS] = "DescribeClientQuotas (DESCRIBE_CONFIGS on the cluster)",
+        [MODEL_POLICIES] = "DescribePolicies (DESCRIBE_CONFIGS on the cluster)",
         [MODEL_TOKENS] = ("DescribeDelegationToken (for the tokens of others, DESCRIBE on them or "
                           "DESCRIBE_TOKENS on their owners)"),
         [MODEL_TRANSACTIONS] = ("ListTransactions, DescribeTransactions (DESCRIBE on transactional "

@@ -29,6 +29,7 @@
     X(VIEW_USERS, view_users) \
     X(VIEW_ACLS, view_acls) \
     X(VIEW_QUOTAS, view_quotas) \
+    X(VIEW_POLICIES, view_policies) \
     X(VIEW_TOKENS, view_tokens) \
     X(VIEW_CERTIFICATES, view_certificates) \
     X(VIEW_CONFIGS, view_configs) \
