@@ -106,8 +106,15 @@ class Conn:
 
     def fetch(self, topic, partition, offset, max_bytes):
         """Returns the record batches from `offset` on, without waiting. After an error the result is empty."""
+        self.send_fetch(topic, partition, offset, max_bytes)
+        return self.fetch_response()
+
+    def send_fetch(self, topic, partition, offset, max_bytes):
         body = struct.pack('>iiiibi', -1, 0, 0, max_bytes, 0, 1) + text(topic) + struct.pack('>iiqi', 1, partition, offset, max_bytes)
-        response = self.request(1, 4, body)
+        self.send(1, 4, body)
+
+    def fetch_response(self):
+        response = self.response()
         response.take('ii'), response.text(), response.take('iihqq'), response.array(lambda: response.take('qq')), response.take('i')
         return response.data[response.at:]
 

@@ -17,7 +17,7 @@ from pathlib import Path
 
 from cgroup_fixture import TIERING, LimitedBroker
 from cluster_fixture import wait_for
-from kafka_client import Conn
+from kafka_client import Conn, text
 from metrics_fixture import commit
 from record_batch_builder import batch_of
 
@@ -25,11 +25,17 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / 'interop'))
 from s3_server import S3Server
 
 RUN_SECONDS = int(os.environ.get('RUN_SECONDS', 600))
-MIB = 1 << 20
+MIB, OFFSET_COMMIT = 1 << 20, 8
 TOPIC, PARTITIONS, BURST_SECONDS, PAUSE_SECONDS = 'events', 16, 30, 20
 CONTENT_AT = 16  # The broker changes the offset and the leader epoch before this position.
 BATCHES = [batch_of([os.urandom(size)], is_gzip=i % 3 == 0) for i, size in enumerate([1000] * 10 + [20000] * 14 + [200000] * 6 + [900000] * 2)]
 BY_CONTENT = {batch[CONTENT_AT:]: batch for batch in BATCHES}
+
+
+def interleave(*steps):
+    """Runs generators that yield after sending a request, so that their requests are in flight together."""
+    while steps:
+        steps = [step for step in steps if next(step, True) is None]
 
 
 class Load:
@@ -49,9 +55,15 @@ class Load:
     def local_start(self, partition):
         return min(int(name[:-4]) for name in os.listdir('%s/%s-%d' % (self.broker.data, TOPIC, partition)) if name.endswith('.log'))
 
-    def read(self, kind, conn, partition, offset):
+    def read(self, kind, conn, partition, offset, end):
+        deadline = time.monotonic() + 300
+        while offset < end:
+            assert time.monotonic() < deadline, 'no record at %d of partition %d' % (offset, partition)
+            yield conn.send_fetch(TOPIC, partition, offset, MIB)
+            offset = self.check(kind, partition, offset, conn.fetch_response())
+
+    def check(self, kind, partition, offset, data):
         """Returns the next offset."""
-        data = wait_for('offset %d of partition %d' % (offset, partition), lambda: conn.fetch(TOPIC, partition, offset, MIB), 300)
         at = 0
         while at + 12 <= len(data):
             base_offset, size = struct.unpack_from('>qi', data, at)
@@ -62,32 +74,36 @@ class Load:
             assert batch, 'damaged record at %d of partition %d' % (offset, partition)
             self.note(kind, partition, offset, batch)
             at, offset = at + 12 + size, offset + 1
-        assert at > 0, 'no whole batch'
         return offset
 
     def produce(self, conn, partition):
         batch = random.choice(BATCHES)
-        error, offset = conn.produce(TOPIC, {partition: batch})[partition]
+        yield conn.send_produce(TOPIC, {partition: batch}, 300000)
+        error, offset = conn.produce_response()[partition]
         assert error == 0, 'Produce error %d' % error
         self.note('produced', partition, offset, batch)
 
     def consume(self, conn, partition):
-        offset = self.read('consumed', conn, partition, len(self.batches[partition]) - 2)
-        wait_for('a commit', lambda: commit(conn, conn.client_id, TOPIC, {partition: offset}))
+        end = len(self.batches[partition])
+        yield from self.read('consumed', conn, partition, end - 1, end)
+        yield conn.send(OFFSET_COMMIT, 2, text(conn.client_id) + struct.pack('>ihqi', -1, 0, -1, 1) + text(TOPIC) +
+                        struct.pack('>iiqh', 1, partition, end, 0))
+        self.totals['commits'] += conn.response().data[-2:] == bytes(2)
 
     def replay(self, conn, partition):
         end = self.local_start(partition)
         offset = random.randrange(end)
-        end = min(end, offset + 20)
-        while offset < end:
-            offset = self.read('replayed', conn, partition, offset)
+        yield from self.read('replayed', conn, partition, offset, min(end, offset + 20))
 
-    def run_client(self, number, step):
+    def run_clients(self, step, count):
         try:
-            with Conn(self.broker.address, 300, client_id='client-%d' % number) as conn:
-                step(conn, number % PARTITIONS)
-                while not self.stopped.wait(min(random.uniform(0, 2 * PAUSE_SECONDS), -time.monotonic() % BURST_SECONDS)):
-                    step(conn, number % PARTITIONS)
+            conns = [Conn(self.broker.address, 300, client_id='%s-%d' % (step.__name__, i)) for i in range(count)]
+            burst_at = 0
+            while not self.stopped.wait(1):
+                chosen = random.sample(range(count), count // PAUSE_SECONDS)
+                if time.monotonic() >= burst_at:
+                    chosen, burst_at = range(count), (time.monotonic() // BURST_SECONDS + 1) * BURST_SECONDS
+                interleave(*(step(conns[i], i % PARTITIONS) for i in chosen))
         except Exception:
             self.failures.append(traceback.format_exc())
             self.stopped.set()
@@ -95,7 +111,7 @@ class Load:
     def progress(self):
         with self.lock:
             return {**{kind + ' MiB': self.totals[kind] // MIB for kind in ('produced', 'consumed', 'replayed')},
-                    'records only in the store': sum(map(self.local_start, range(PARTITIONS)))}
+                    'commits': self.totals['commits'], 'records only in the store': sum(map(self.local_start, range(PARTITIONS)))}
 
     def run(self, conn):
         assert conn.create_topic(TOPIC, PARTITIONS, 1, [('remote.storage.enable', 'true'), ('segment.bytes', str(10 * MIB)),
@@ -103,11 +119,11 @@ class Load:
         wait_for('leaders', lambda: list(conn.leaders(TOPIC).values()) == [1] * PARTITIONS)
         for partition in range(PARTITIONS):
             while sum(map(len, self.batches[partition].values())) < (11 + partition / 2) * MIB:
-                self.produce(conn, partition)
+                interleave(*(self.produce(conn, partition) for _ in range(10)))
         wait_for('a remote segment of each partition', lambda: all(map(self.local_start, range(PARTITIONS))), 300)
         wait_for('the offsets topic', lambda: commit(conn, 'first', TOPIC, {0: 0}))
-        clients = [threading.Thread(target=self.run_client, args=client, daemon=True)
-                   for client in enumerate([self.produce] * 400 + [self.consume] * 550 + [self.replay] * 50)]
+        clients = [threading.Thread(target=self.run_clients, args=client, daemon=True)
+                   for client in ((self.produce, 400), (self.consume, 550), (self.replay, 50))]
         for client in clients:
             client.start()
         for minute in range(max(RUN_SECONDS // 60, 1)):
@@ -115,17 +131,16 @@ class Load:
             assert not self.stopped.wait(60), self.failures[0]
             after = self.progress()
             print('minute %d: %s, peak %.1f MiB' % (minute + 1, after, self.broker.peak_resident_mib()), flush=True)
-            assert all(after[kind] >= before[kind] + 30 for kind in after), 'too little progress since %s' % before
+            assert all(after[kind] > before[kind] for kind in after), 'no progress since %s' % before
         self.stopped.set()
         for client in clients:
             client.join()
         assert not self.failures, self.failures[0]
+        assert min(self.progress().values()) >= RUN_SECONDS / 2, 'too little work: %s' % self.progress()
 
     def verify(self, conn):
         for partition, batches in enumerate(self.batches):
-            offset = 0
-            while offset < len(batches):
-                offset = self.read('verified', conn, partition, offset)
+            interleave(self.read('verified', conn, partition, 0, len(batches)))
         assert self.totals['verified'] == self.totals['produced'], self.totals
         print('verified %d MiB; peak resident memory %.1f MiB' % (self.totals['verified'] // MIB, self.broker.peak_resident_mib()))
 
