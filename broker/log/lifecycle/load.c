@@ -184,13 +184,16 @@ static bool differs_slightly(const struct bytes *a, const struct bytes *b)
 static void verify_without_copy(struct load *load, struct bytes *content, enum checked_state *state)
 {
     bool has_point = !uuid_is_zero(&load->commit.topic_id);
-    /* Reserved ids are small numbers. */
-    bool is_random = memcmp(&load->topic_id, &(uint64_t){0}, sizeof(uint64_t)) != 0;
+    /* Reserved ids are small numbers, and so resemble each other. No other log can have had the
+     * name of the metadata log, whose id is 1. */
+    struct uuid metadata_log_id = uuid_from_number(1);
+    bool is_distinctive = memcmp(&load->topic_id, &(uint64_t){0}, sizeof(uint64_t)) != 0 ||
+                          uuid_equal(&load->topic_id, &metadata_log_id);
     struct bytes right = {0};
     partition_metadata_format(has_point ? &load->commit.topic_id : &load->topic_id, &right);
     if (content->size == right.size && memcmp(content->data, right.data, right.size) == 0) {
         *state = has_point ? CHECKED_INTACT : *state;
-    } else if (has_point || (is_random && differs_slightly(content, &right))) {
+    } else if (has_point || (is_distinctive && differs_slightly(content, &right))) {
         *state = *state == CHECKED_ABSENT ? CHECKED_MISSING : CHECKED_DAMAGED;
         content->size = 0;
         bytes_append(content, right.data, right.size);

@@ -272,6 +272,24 @@ static void test_stopped_before_it_opened(void **state)
     }
 }
 
+/* Seed 5601035: the node could never start again. */
+static void test_damaged_id_of_the_metadata_log(void **state)
+{
+    (void)state;
+    struct log_fixture *fx = fixture_new(2);
+    fx->topic_id = uuid_from_number(1);
+    assert_true(fixture_open(fx));
+    assert_int_equal(fixture_append(fx, 1, 10, -1), 0);
+    assert_true(fixture_run(fx, 1000));
+    fixture_crash(fx, SIM_POWER);
+    assert_true(sim_disk_flip(fx->node, TOPIC_DIR "partition.metadata", 26, 'A' ^ 'Q'));
+    sim_disk_remove(fx->node, TOPIC_DIR "partition.metadata.tmp");
+    sim_disk_remove(fx->node, "/data/logs/.barnabas-commits");
+    fixture_restart(fx);
+    assert_true(fixture_open(fx) && fixture_check_exact(fx));
+    fixture_free(fx);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -284,6 +302,7 @@ int main(void)
         cmocka_unit_test(test_topic_id_mismatch),
         cmocka_unit_test(test_crash),
         cmocka_unit_test(test_epochs_after_truncation),
+        cmocka_unit_test(test_damaged_id_of_the_metadata_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
