@@ -19,7 +19,7 @@
 #   tenants      one tenant exhausts each shared limit of three nodes, across restarts, and another is still served
 #   upgrade      a rolling upgrade of a secured cluster from an older commit, under transactions and groups
 #   interop      all tests with other clients and Apache Kafka, including migrations
-#   kafka-tests  Apache Kafka's own clients and Streams integration tests
+#   kafka-tests  Apache Kafka's own clients, Streams, server and tools integration tests
 #   full         full and hung disks
 #   memory       ten minutes of tiering, replay and 1,000 clients in a cgroup of 128 MiB (needs root)
 #   overload     20 CPU hogs and busy disks, which must cause no failover

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Runs Apache Kafka's own integration tests against barnabasd processes (see ../README.md).
 
-A TEST is a suite (clients, streams), Class, Class.method or Class.method#INVOCATION, and may contain wildcards. @FILE reads arguments
-from a file. Without a TEST, both suites run. The data directories are created in $TMPDIR.
+A TEST is a suite (clients, streams, server, tools), Class, Class.method or Class.method#INVOCATION, and may contain wildcards. @FILE reads
+arguments from a file. Without a TEST, all suites run. The data directories are created in $TMPDIR.
 
 Exit status: 0 if no test failed, 1 if a test failed or a node crashed, 2 if the tests could not be run.
 """
@@ -23,14 +23,19 @@ import sys
 import tempfile
 import threading
 import time
+import zipfile
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
-SUITES = ("clients", "streams")
+# The Maven artifacts whose test jars hold each suite.
+SUITES = {"clients": ["kafka-clients-integration-tests"], "streams": ["kafka-streams-integration-tests"],
+          "server": ["kafka_2.13", "kafka-server", "kafka-storage"], "tools": ["kafka-tools"]}
 OPENED_PACKAGES = ("io", "lang", "nio", "nio.file", "util", "util.concurrent", "util.regex", "util.stream", "text", "time")
 JVM_OPTIONS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", "-XX:-PrintWarnings"]
-JAVA = ["java", "-ea", "-Xmx2g", "-Xss4m", *JVM_OPTIONS, *(f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in OPENED_PACKAGES)]
+# One of Mockito's own assertions fails in a JVM that has both inline and subclass mocks.
+JAVA = ["java", "-ea", "-da:org.mockito...", "-Xmx2g", "-Xss4m", *JVM_OPTIONS,
+        *(f"--add-opens=java.base/java.{name}=ALL-UNNAMED" for name in OPENED_PACKAGES)]
 
 # name: Class.method; unique_id: JUnit's id of the method.
 Method = collections.namedtuple("Method", "suite name unique_id")
@@ -49,6 +54,22 @@ def matches(name, pattern):
 def may_match(method, pattern):
     """Returns whether the pattern can select an invocation of the method."""
     return pattern == method.suite or matches(method.name, pattern.partition("#")[0])
+
+
+def test_sources(jars, suite):
+    """Yields the arguments with which Worker lists a suite. Of a jar with unit tests, only the tests that use Kafka's test kit count."""
+    for artifact in SUITES[suite]:
+        jar, = jars.glob(f"{artifact}-[0-9]*-test.jar")
+        if artifact.endswith("-integration-tests"):
+            yield jar
+            continue
+        with zipfile.ZipFile(jar) as archive:
+            for entry in fnmatch.filter(archive.namelist(), "*Test.class"):
+                code, name = archive.read(entry), entry.removesuffix(".class").replace("/", ".")
+                if b"common/test/KafkaClusterTestKit" in code:
+                    yield name
+                elif b"common/test/ClusterInstance" in code:
+                    yield f"@{name}"
 
 
 def prepare():
@@ -72,8 +93,7 @@ def prepare():
                             *classes.glob("*.java")], check=True)
             for suite in SUITES if part == "runner" else ():
                 with open(classes / f"{suite}.tests", "w") as out:
-                    subprocess.run([*JAVA, "-cp", f"{classes}:{jars}/*", "Worker", *jars.glob(f"kafka-{suite}-integration-tests-*.jar")],
-                                   stdout=out, check=True)
+                    subprocess.run([*JAVA, "-cp", f"{classes}:{jars}/*", "Worker", *test_sources(jars, suite)], stdout=out, check=True)
             if not target.exists():
                 classes.rename(target)
         return target
@@ -198,7 +218,7 @@ class Run:
                     self.results.add(forget=name)
                 self.report("excluded", method.name, reason)
             elif self.is_due(method):
-                batches[method.name if method.suite == "clients" else method.name.partition(".")[0]].append(method)
+                batches[method.name if method.suite != "streams" else method.name.partition(".")[0]].append(method)
         # The largest batches start first, so that the JVMs finish at about the same time.
         for batch in sorted(batches.items(), key=lambda batch: -len(batch[1])):
             self.batches.put(batch)
@@ -215,7 +235,7 @@ class Run:
         return self.results.status(name) != "passed" and (self.options.failed or self.results.status(name) != "failed")
 
     def run_batch(self, worker, title, methods):
-        """Returns whether the batch ran without a failure."""
+        """Returns whether the JVM can run another batch."""
         logs = self.options.output / title
         shutil.rmtree(logs, ignore_errors=True)
         logs.mkdir()
@@ -248,10 +268,10 @@ class Run:
         self.results.add(**{"class": title.partition(".")[0]}, finished=[method.name for method in methods if message and complete],
                          wall=round(time.monotonic() - start, 1), cpu=round(worker.cpu_seconds() - cpu_before, 1))
         self.batches_done += 1
-        return not logs.exists()
+        return not logs.exists() or (message is not None and message[1] == "idle")
 
     def work(self):
-        """Runs batches until none is left. A failed test may leave threads or nodes running, so its JVM is replaced."""
+        """Runs batches until none is left. A JVM is replaced if a failed test leaves threads or nodes running."""
         while not self.interrupted and not self.batches.empty():
             worker = Worker(self.command)
             self.workers.add(worker)
@@ -298,6 +318,7 @@ def summarize(results, methods, output):
         test_class = name.partition(".")[0]
         for group in (test_class, suite_of[test_class], "total"):
             counts[group][record["status"]] += 1
+            counts[group]["waived"] += record["message"].startswith("waived ")
         if record["status"] == "failed":
             print(f"FAILED {name}: {record['message'][:200]}")
 
@@ -305,7 +326,7 @@ def summarize(results, methods, output):
         classes = [name for name, suite in suite_of.items() if group in (name, suite)]
         wall, cpu = (sum(results.costs[name][kind] for name in classes) for kind in ("wall", "cpu"))
         count = counts[group]
-        return (f"{group}: {count['passed']} passed, {count['failed']} failed, {count['excluded']} excluded, "
+        return (f"{group}: {count['passed']} passed ({count['waived']} with a waiver), {count['failed']} failed, {count['excluded']} excluded, "
                 f"{count['disabled']} disabled by Kafka; {wall:.0f} s in tests, {cpu:.0f} s of CPU time")
 
     (output / "classes.txt").write_text("".join(line(name) + "\n" for name in sorted(suite_of) if name in counts))
@@ -316,7 +337,7 @@ def summarize(results, methods, output):
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter, fromfile_prefix_chars="@")
     parser.convert_arg_line_to_args = lambda line: [] if line.startswith("#") else line.split()
-    parser.add_argument("tests", nargs="*", metavar="TEST", default=SUITES)
+    parser.add_argument("tests", nargs="*", metavar="TEST", default=list(SUITES))
     parser.add_argument("--barnabasd", type=Path, default=os.environ.get("BARNABASD", ROOT / "build/dev/broker/barnabasd"),
                         help="the program to test (default: $BARNABASD, or the dev build)")
     parser.add_argument("--kafka", action="store_true", help="test the Kafka broker of the test jars instead, without exclusions")
@@ -355,7 +376,8 @@ def main():
     class_path = f"{runner}:{jars}/*" if options.kafka else f"{adapter}:{runner}:{jars}/*"
     options.output.mkdir(parents=True, exist_ok=True)
     results = Results(options.output, options.resume or options.failed)
-    run = Run(options, [*JAVA, f"-Dbarnabasd={options.barnabasd}", "-cp", class_path], exclusions, results)
+    command = [*JAVA, f"-Dbarnabasd={options.barnabasd}", f"-Dbarnabas.waivers={HERE / 'waivers.txt'}", "-cp", class_path]
+    run = Run(options, command, exclusions, results)
     run.execute(selected)
     if options.retry:
         run.retry(selected)

@@ -4,16 +4,25 @@ import java.io.*;
 import java.util.*;
 import java.util.function.Function;
 import java.util.stream.*;
-import kafka.server.KafkaBroker;
+import kafka.raft.KafkaRaftManager;
+import kafka.server.*;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.utils.Utils;
+import org.apache.kafka.controller.*;
+import org.apache.kafka.metadata.properties.PropertiesUtils;
 import org.apache.kafka.metadata.storage.Formatter;
-import org.apache.kafka.server.common.Feature;
+import org.apache.kafka.raft.DynamicVoters;
+import org.apache.kafka.server.common.*;
 
 /** Replaces Kafka's class of this name on the class path, and runs the cluster that a test describes as barnabasd processes. */
 public class KafkaClusterTestKit implements AutoCloseable {
     public static class Builder {
         private final TestKitNodes layout;
         private final Map<String, String> settings = new HashMap<>();
+        /** The directory id of each initial voter; empty for a static quorum. */
+        private Map<Integer, Uuid> voters = Map.of();
+        private boolean deleteOnClose = true;
 
         public Builder(TestKitNodes layout) { this.layout = layout; }
 
@@ -22,32 +31,68 @@ public class KafkaClusterTestKit implements AutoCloseable {
             return this;
         }
 
-        public KafkaClusterTestKit build() throws IOException { return new KafkaClusterTestKit(layout, settings); }
+        public Builder setInitialVoterSet(Map<Integer, Uuid> voters) {
+            this.voters = voters;
+            return this;
+        }
+
+        public Builder setStandalone(boolean standalone) {
+            TestKitNode first = layout.controllerNodes().values().iterator().next();
+            return standalone ? setInitialVoterSet(Map.of(first.id(), first.metadataDirectoryId())) : this;
+        }
+
+        public Builder setDeleteOnClose(boolean deleteOnClose) {
+            this.deleteOnClose = deleteOnClose;
+            return this;
+        }
+
+        public KafkaClusterTestKit build() throws IOException { return new KafkaClusterTestKit(this); }
     }
 
     public final TestKitNodes layout;
     public final SortedMap<Integer, NodeProcess> nodes = new TreeMap<>();
-    private final Map<Integer, KafkaBroker> brokers = new TreeMap<>();
+    private final Map<Integer, BrokerServer> brokers = new TreeMap<>();
+    private final Map<Integer, ControllerServer> controllers = new TreeMap<>();
+    private final Builder options;
 
-    private KafkaClusterTestKit(TestKitNodes layout, Map<String, String> testSettings) throws IOException {
-        this.layout = layout;
+    private KafkaClusterTestKit(Builder options) throws IOException {
+        this.options = options;
+        layout = options.layout;
         for (int id : layout.controllerNodes().keySet()) nodes.put(id, new NodeProcess(id, layout));
-        for (int id : layout.brokerNodes().keySet()) brokers.put(id, BrokerView.of(nodes.computeIfAbsent(id, key -> new NodeProcess(id, layout))));
+        for (int id : layout.brokerNodes().keySet()) nodes.putIfAbsent(id, new NodeProcess(id, layout));
         Map<String, String> common = commonSettings();
         for (NodeProcess node : nodes.values()) {
+            if (node.isBroker()) brokers.put(node.id, NodeView.view(BrokerServer.class, new BrokerView(node)));
+            if (node.isController()) controllers.put(node.id, NodeView.view(ControllerServer.class, new ControllerView(node)));
             TestKitNode description = describe(node);
             node.settings.putAll(common);
             if ((node.isBroker() ? layout.brokerListenerProtocol() : layout.controllerListenerProtocol()).name.startsWith("SASL")) {
                 node.settings.put("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
                 node.settings.put("super.users", "User:" + JaasUtils.KAFKA_PLAIN_ADMIN);
             }
-            node.settings.putAll(testSettings);
+            node.settings.putAll(options.settings);
+            if (node.isBroker()) node.settings.remove("controller.quorum.auto.join.enable");
+            replaceTestStore(node.settings);
+            // An empty name selects a stand-in that stores no share state, so such a test has too few brokers for the real topic.
+            if (node.settings.remove("group.share.persister.class.name", ""))
+                for (String name : List.of("replication.factor", "min.isr", "num.partitions"))
+                    node.settings.putIfAbsent("share.coordinator.state.topic." + name, "1");
             node.settings.putAll(description.propertyOverrides());
             node.settings.put("node.id", String.valueOf(node.id));
             node.settings.put("metrics.listener", "127.0.0.1:" + node.metricsPort());
             node.settings.put("log.dirs", String.join(",", description.logDataDirectories()));
             node.settings.put("metadata.log.dir", description.metadataDirectory());
         }
+    }
+
+    /** A test that needs any remote store names one of Kafka's stand-ins. It gets the built-in store in a directory. */
+    private void replaceTestStore(Properties settings) {
+        if (!settings.getProperty("remote.log.storage.manager.class.name", "").matches(".*\\.(NoOpRemoteStorageManager|LocalTieredStorage)")) return;
+        File store = new File(layout.baseDirectory(), "store");
+        store.mkdirs();
+        settings.remove("remote.log.storage.manager.class.name");
+        settings.remove("remote.log.metadata.manager.class.name");
+        settings.put("rsm.config.storage.root", store.getPath());
     }
 
     private TestKitNode describe(NodeProcess node) {
@@ -61,7 +106,12 @@ public class KafkaClusterTestKit implements AutoCloseable {
             broker + ":" + layout.brokerListenerProtocol() + "," + controller + ":" + layout.controllerListenerProtocol(),
             "inter.broker.listener.name", broker,
             "controller.listener.names", controller,
-            "controller.quorum.voters", join(layout.controllerNodes(), node -> node.id + "@localhost:" + node.controllerPort())));
+            // The tests wait until a deleted topic's directories are gone.
+            "deleted.topic.retention.ms", "0"));
+        if (options.voters.isEmpty())
+            settings.put("controller.quorum.voters", join(layout.controllerNodes(), node -> node.id + "@localhost:" + node.controllerPort()));
+        else
+            settings.put("controller.quorum.bootstrap.servers", bootstrapControllers());
         if (layout.brokerListenerProtocol().name.startsWith("SASL")) {
             String admin = JaasUtils.KAFKA_PLAIN_ADMIN, password = JaasUtils.KAFKA_PLAIN_ADMIN_PASSWORD;
             JaasModule users = JaasModule.plainLoginModule(admin, password, false,
@@ -76,9 +126,12 @@ public class KafkaClusterTestKit implements AutoCloseable {
         return settings;
     }
 
-    private String join(Map<Integer, TestKitNode> members, Function<NodeProcess, String> text) {
+    private String join(Map<Integer, ?> members, Function<NodeProcess, String> text) {
         return members.keySet().stream().map(nodes::get).map(text).collect(Collectors.joining(","));
     }
+
+    /** A test that does not depend on its old metadata.version runs with the oldest that Barnabas supports. */
+    public static MetadataVersion supported(MetadataVersion version) { return Collections.max(List.of(version, MetadataVersion.IBP_3_7_IV2)); }
 
     /** Formats the directories as kafka-storage does, which can choose any feature levels. */
     public void format() throws Exception {
@@ -87,11 +140,18 @@ public class KafkaClusterTestKit implements AutoCloseable {
                 .setNodeId(node.id).setClusterId(layout.clusterId())
                 .setDirectories(describe(node).logDataDirectories()).setMetadataLogDirectory(describe(node).metadataDirectory())
                 .setControllerListenerName(layout.controllerListenerName().value())
-                .setUnstableFeatureVersionsEnabled(true).setReleaseVersion(layout.bootstrapMetadata().metadataVersion());
+                .setUnstableFeatureVersionsEnabled(true).setReleaseVersion(supported(layout.bootstrapMetadata().metadataVersion()))
+                .setHasDynamicQuorum(!options.voters.isEmpty());
+            if (options.voters.containsKey(node.id))
+                formatter.setInitialControllers(DynamicVoters.parse(
+                    join(options.voters, voter -> voter.id + "@localhost:" + voter.controllerPort() + ":" + options.voters.get(voter.id))));
             for (Feature feature : Feature.PRODUCTION_FEATURES)
                 if (feature != Feature.KRAFT_VERSION)
                     formatter.setFeatureLevel(feature.featureName(), layout.bootstrapMetadata().featureLevel(feature.featureName()));
             formatter.run();
+            // The tests know the directory ids of the layout, and the formatter has chosen others.
+            for (var directory : describe(node).initialMetaPropertiesEnsemble().logDirProps().entrySet())
+                PropertiesUtils.writePropertiesFile(directory.getValue().toProperties(), directory.getKey() + "/meta.properties", false);
         }
     }
 
@@ -112,15 +172,37 @@ public class KafkaClusterTestKit implements AutoCloseable {
 
     public String bootstrapServers() { return join(layout.brokerNodes(), node -> "localhost:" + node.brokerPort()); }
     public String bootstrapControllers() { return join(layout.controllerNodes(), node -> "localhost:" + node.controllerPort()); }
-    public Map<Integer, KafkaBroker> brokers() { return brokers; }
+    public TestKitNodes nodes() { return layout; }
+    public Map<Integer, BrokerServer> brokers() { return brokers; }
+    public Map<Integer, ControllerServer> controllers() { return controllers; }
     public MockFaultHandler nonFatalFaultHandler() { return new MockFaultHandler("unused"); }
+    public Admin admin() { return admin(Map.of(), false); }
+
+    public Admin admin(Map<String, Object> configs, boolean toControllers) {
+        Map<String, Object> all = new HashMap<>(configs);
+        all.putAll(toControllers ? Map.of("bootstrap.controllers", bootstrapControllers()) : Map.of("bootstrap.servers", bootstrapServers()));
+        return Admin.create(all);
+    }
+
+    public Map<Integer, KafkaRaftManager<ApiMessageAndVersion>> raftManagers() {
+        Map<Integer, KafkaRaftManager<ApiMessageAndVersion>> managers = new TreeMap<>();
+        controllers.forEach((id, controller) -> managers.put(id, controller.raftManager()));
+        brokers.forEach((id, broker) -> managers.put(id, broker.raftManager()));
+        return managers;
+    }
+
+    public Controller waitForActiveController() throws InterruptedException {
+        List<ControllerView> views = nodes.values().stream().filter(NodeProcess::isController).map(ControllerView::new).toList();
+        TestUtils.waitForCondition(() -> views.stream().anyMatch(ControllerView::isActive), 60_000, "an active controller");
+        return NodeView.view(QuorumController.class, views.stream().filter(ControllerView::isActive).findFirst().orElseThrow());
+    }
 
     /** Stops the controllers last, because a broker needs them for its controlled shutdown. Throws if a node has crashed. */
     @Override
     public void close() throws Exception {
         List<AutoCloseable> steps = new ArrayList<>();
         nodes.values().stream().sorted(Comparator.comparing(NodeProcess::isController)).forEach(node -> steps.add(node::close));
-        steps.add(() -> Utils.delete(new File(layout.baseDirectory())));
+        if (options.deleteOnClose) steps.add(() -> Utils.delete(new File(layout.baseDirectory())));
         Exception first = null;
         for (AutoCloseable step : steps) {
             try {

@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.file.*;
 import java.util.*;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import org.apache.kafka.common.message.*;
 import org.apache.kafka.common.requests.*;
 
@@ -19,7 +20,7 @@ public final class NodeProcess {
     private final Map<String, Socket> ports = new HashMap<>();
     private final TestKitNodes cluster;
     private final Path log;
-    private Process process;
+    private volatile Process process;
     private long logStart;
     private volatile boolean brokerRunning;
 
@@ -31,13 +32,14 @@ public final class NodeProcess {
 
     boolean isBroker() { return cluster.brokerNodes().containsKey(id); }
     boolean isController() { return cluster.controllerNodes().containsKey(id); }
+    public boolean isRunning() { return process != null; }
     public boolean isBrokerRunning() { return brokerRunning; }
     public int brokerPort() { return port(cluster.brokerListenerName().value()); }
     public int metricsPort() { return port("metrics"); }
     int controllerPort() { return port(cluster.controllerListenerName().value()); }
 
     int port(String listener) {
-        return ports.computeIfAbsent(listener, name -> unchecked(() -> {
+        return ports.computeIfAbsent(listener.toUpperCase(Locale.ROOT), name -> unchecked(() -> {
             Socket socket = new Socket();
             socket.setReuseAddress(true);
             socket.bind(new InetSocketAddress("127.0.0.1", 0));
@@ -45,29 +47,32 @@ public final class NodeProcess {
         })).getLocalPort();
     }
 
-    /** The settings of the node with or without its broker role. */
+    /** The settings of the node with or without its broker role. As in Kafka's test kit, the listeners have port 0. */
     Properties settings(boolean asBroker) {
         List<String> roles = new ArrayList<>(), listeners = new ArrayList<>();
         if (asBroker) {
             roles.add("broker");
-            listeners.add(cluster.brokerListenerName().value() + "://localhost:" + brokerPort());
+            listeners.add(cluster.brokerListenerName().value() + "://localhost:0");
         }
         if (isController()) {
             roles.add("controller");
-            listeners.add(cluster.controllerListenerName().value() + "://localhost:" + controllerPort());
+            listeners.add(cluster.controllerListenerName().value() + "://localhost:0");
         }
         Properties all = new Properties();
         all.putAll(settings);
         all.put("process.roles", String.join(",", roles));
-        all.put("listeners", String.join(",", listeners));
+        all.putIfAbsent("listeners", String.join(",", listeners));
         return all;
     }
 
     synchronized void launch(boolean asBroker) {
         process = unchecked(() -> {
             Path file = Path.of(cluster.baseDirectory(), "node-" + id + ".properties");
+            Properties all = settings(asBroker);
+            all.put("listeners", Pattern.compile("(\\w+)(://[^:]*:)0").matcher(all.getProperty("listeners"))
+                .replaceAll(match -> match.group(1) + match.group(2) + port(match.group(1))));
             try (OutputStream out = Files.newOutputStream(file)) {
-                settings(asBroker).store(out, null);
+                all.store(out, null);
             }
             logStart = log.toFile().length();
             return new ProcessBuilder(System.getProperty("barnabasd"), "--config", file.toString())

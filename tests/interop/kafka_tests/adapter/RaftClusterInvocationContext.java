@@ -22,7 +22,7 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
     private final ClusterConfig config;
     private final boolean combined;
     private KafkaClusterTestKit kit;
-    private boolean stopped;
+    private boolean stopped, syncWrites;
 
     public RaftClusterInvocationContext(String method, ClusterConfig config, boolean combined) {
         this.config = config;
@@ -37,10 +37,15 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
     @Override
     public List<Extension> getAdditionalExtensions() {
         BeforeEachCallback before = context -> {
+            // These tests need a restart that may have lost records, which is impossible while every write is synced.
+            syncWrites = !context.getRequiredTestClass().getSimpleName().equals("EligibleLeaderReplicasIntegrationTest");
             if (config.isAutoStart()) start();
             if (context.getRequiredTestMethod().getName().contains("Renew"))
                 ScrapedMeter.register("name=RecordAcknowledgementsPerSec,ackType=Renew",
                     "barnabas_share_acknowledged_records_total{type=\"renew\"}", kit.runningBrokers());
+            if (context.getRequiredTestClass().getSimpleName().equals("UncleanLeaderElectionTest"))
+                ScrapedMeter.register("name=UncleanLeaderElectionsPerSec", "kafka_controller_controllerstats_uncleanleaderelections_total",
+                    controllerIds().stream().map(kit.nodes::get).toList());
         };
         // Unlike in Kafka, the cluster also stops if a @BeforeEach method has failed.
         AfterEachCallback after = context -> stop();
@@ -50,8 +55,7 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
     @Override
     public void start() {
         if (kit != null) return;
-        // A test that does not depend on its old metadata.version runs with the oldest that Barnabas supports.
-        MetadataVersion version = Collections.max(List.of(config.metadataVersion(), MetadataVersion.IBP_3_7_IV2));
+        MetadataVersion version = KafkaClusterTestKit.supported(config.metadataVersion());
         Map<String, Short> levels = new TreeMap<>();
         for (Feature feature : Feature.PRODUCTION_FEATURES)
             levels.put(feature.featureName(), config.features().getOrDefault(feature, feature.defaultLevel(version)));
@@ -62,9 +66,10 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
                 .setBrokerListenerName(clientListener()).setBrokerSecurityProtocol(config.brokerSecurityProtocol())
                 .setControllerListenerName(controllerListenerName()).setControllerSecurityProtocol(config.controllerSecurityProtocol())
                 .build());
+        if (!syncWrites) builder.setConfigProp("log.flush.interval.messages", Long.MAX_VALUE);
         config.serverProperties().forEach(builder::setConfigProp);
         NodeProcess.unchecked(() -> {
-            kit = builder.build();
+            kit = builder.setStandalone(config.standalone()).build();
             kit.format();
             kit.startup();
             return null;
@@ -87,13 +92,13 @@ public class RaftClusterInvocationContext implements TestTemplateInvocationConte
     @Override public ListenerName controllerListenerName() { return config.controllerListenerName(); }
     @Override public String bootstrapServers() { return kit.bootstrapServers(); }
     @Override public String bootstrapControllers() { return kit.bootstrapControllers(); }
-    @Override public Map<Integer, KafkaBroker> brokers() { return kit.brokers(); }
+    @Override public Map<Integer, KafkaBroker> brokers() { return new TreeMap<>(kit.brokers()); }
     @Override public Set<Integer> controllerIds() { return kit.layout.controllerNodes().keySet(); }
     @Override public List<Integer> brokerBoundPorts() { return brokerIds().stream().map(id -> kit.nodes.get(id).brokerPort()).toList(); }
     @Override public void shutdownBroker(int id) { kit.nodes.get(id).stopBroker(); }
     @Override public void startBroker(int id) { kit.nodes.get(id).startBroker(); }
     @Override public void waitForReadyBrokers() throws InterruptedException { kit.waitForReadyBrokers(); }
-    @Override public Map<Integer, ControllerServer> controllers() { throw internals(); }
+    @Override public Map<Integer, ControllerServer> controllers() { return kit.controllers(); }
     @Override public Optional<FaultHandlerException> firstFatalException() { throw internals(); }
     @Override public Optional<FaultHandlerException> firstNonFatalException() { throw internals(); }
 

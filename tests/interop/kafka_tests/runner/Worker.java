@@ -1,17 +1,19 @@
 // Runs JUnit tests for run.py, which makes all decisions. One JVM runs many tests, because its start costs more than most tests.
 //
-// With arguments, it prints "Class.method<TAB>unique id" for each test method in those jars. Otherwise it exchanges lines of
-// tab-separated fields with run.py:
+// With arguments, it prints "Class.method<TAB>unique id" for each test method in those jars or classes; for an argument @CLASS, only
+// for the methods that are declared as cluster tests. Otherwise it exchanges lines of tab-separated fields with run.py:
 //   in:  LOG_DIRECTORY UNIQUE_ID...            run these methods
 //   out: ask NAME DESCRIPTION                  may this test run? The answer is "yes" or "no"
 //   out: passed|failed|disabled NAME MESSAGE   a result; NAME is Class, Class.method or Class.method#INVOCATION
-//   out: done
+//   out: done idle|busy                        "busy" if the tests have left a thread or a process running
 import java.io.*;
 import java.nio.file.Path;
 import java.util.*;
+import org.apache.logging.log4j.core.config.Configurator;
 import org.junit.jupiter.api.extension.*;
 import org.junit.platform.engine.*;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
+import org.junit.platform.engine.support.descriptor.MethodSource;
 import org.junit.platform.launcher.*;
 import org.junit.platform.launcher.core.*;
 
@@ -60,6 +62,7 @@ public class Worker implements TestExecutionListener {
 
     @Override
     public void executionStarted(TestIdentifier test) {
+        System.clearProperty("barnabas.waived");
         System.out.println("=== " + name(test.getUniqueIdObject()));
     }
 
@@ -73,7 +76,7 @@ public class Worker implements TestExecutionListener {
         String name = name(test.getUniqueIdObject());
         Throwable error = result.getThrowable().orElse(null);
         if (error == null) {
-            if (test.isTest()) send("passed", name, "");
+            if (test.isTest()) send("passed", name, System.getProperty("barnabas.waived", ""));
             return;
         }
         System.out.println("=== " + name + " " + result.getStatus());
@@ -91,23 +94,37 @@ public class Worker implements TestExecutionListener {
             .configurationParameter("junit.jupiter.params.displayname.default", "{argumentsWithNames}").build();
     }
 
-    public static void main(String[] jars) throws IOException {
+    static boolean isClusterTest(TestIdentifier test) {
+        return Arrays.stream(((MethodSource) test.getSource().orElseThrow()).getJavaMethod().getAnnotations())
+            .anyMatch(annotation -> annotation.annotationType().getSimpleName().matches("ClusterTests?|ClusterTemplate"));
+    }
+
+    static boolean isIdle(Set<Thread> earlierThreads) {
+        return ProcessHandle.current().children().findAny().isEmpty() && Thread.getAllStackTraces().keySet().stream()
+            .allMatch(thread -> earlierThreads.contains(thread) || thread.getName().startsWith("process reaper"));
+    }
+
+    public static void main(String[] sources) throws IOException {
         // Kafka's discovery filter would hide the tests that it marks as flaky; exclusions.txt is the only list.
         Launcher launcher = LauncherFactory.create(LauncherConfig.builder().enablePostDiscoveryFilterAutoRegistration(false).build());
-        for (String jar : jars) {
-            TestPlan plan = launcher.discover(request(DiscoverySelectors.selectClasspathRoots(Set.of(Path.of(jar)))));
+        for (String source : sources) {
+            TestPlan plan = launcher.discover(request(source.endsWith(".jar") ? DiscoverySelectors.selectClasspathRoots(Set.of(Path.of(source)))
+                : List.of(DiscoverySelectors.selectClass(source.replace("@", "")))));
             for (TestIdentifier test : plan.getDescendants(plan.getRoots().iterator().next()))
-                if (name(test.getUniqueIdObject()).contains(".")) OUT.println(name(test.getUniqueIdObject()) + "\t" + test.getUniqueId());
+                if (name(test.getUniqueIdObject()).contains(".") && (!source.startsWith("@") || isClusterTest(test)))
+                    OUT.println(name(test.getUniqueIdObject()) + "\t" + test.getUniqueId());
         }
-        for (String line; jars.length == 0 && (line = receive()) != null;) {
+        for (String line; sources.length == 0 && (line = receive()) != null;) {
             List<String> fields = List.of(line.split("\t"));
+            Set<Thread> threads = Thread.getAllStackTraces().keySet();
             System.setProperty("barnabas.logs", fields.get(0));
             try (PrintStream log = new PrintStream(new FileOutputStream(fields.get(0) + "/tests.log"), true)) {
                 System.setOut(log);
                 System.setErr(log);
+                Configurator.reconfigure();
                 launcher.execute(request(fields.stream().skip(1).map(DiscoverySelectors::selectUniqueId).toList()), new Worker());
             }
-            send("done", "", "");
+            send("done", isIdle(threads) ? "idle" : "busy", "");
         }
         Runtime.getRuntime().halt(0); // Some tests leave threads running.
     }
