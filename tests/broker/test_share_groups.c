@@ -258,6 +258,24 @@ static void test_group_types_exclude_each_other(void **state)
     group_fixture_free(f);
 }
 
+static void test_deleted_topic_is_dropped_before_the_next_assignment(void **state)
+{
+    struct group_fixture *f = fixture_new(NULL);
+    (void)state;
+    assert_int_equal(reset(f, 1, 7), KAFKA_NONE);
+    EXPECT(beat(f, "a", 0, "o"), 2, 0x2);
+    wait_ms(f, INTERVAL_MS);
+    EXPECT(beat(f, "a", 2, NULL), 3, 0xf);
+    struct wire_str name = wire_str("orders");
+    call(f, WIRE_DELETE_TOPICS, 5,
+         &(struct delete_topics_request){.topic_names = {&name, 1}, .timeout_ms = 5000});
+    wait_ms(f, 100);
+    EXPECT(beat(f, "a", 3, NULL), 3, 0);
+    wait_ms(f, INTERVAL_MS);
+    EXPECT(beat(f, "a", 3, NULL), 4, NO_LIST);
+    group_fixture_free(f);
+}
+
 static void test_topics_grow_and_are_recreated(void **state)
 {
     struct group_fixture *f = fixture_new(NULL);
@@ -526,6 +544,7 @@ int main(void)
         cmocka_unit_test(test_invalid_heartbeats_change_nothing),
         cmocka_unit_test(test_group_types_exclude_each_other),
         cmocka_unit_test(test_topics_grow_and_are_recreated),
+        cmocka_unit_test(test_deleted_topic_is_dropped_before_the_next_assignment),
         cmocka_unit_test(test_initialization_is_repeated_after_failover),
         cmocka_unit_test(test_offsets_and_lag),
         cmocka_unit_test(test_second_reset_replaces_progress),

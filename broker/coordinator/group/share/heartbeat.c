@@ -63,7 +63,9 @@ static int16_t take_target(struct modern_member *member, bool *changed)
     struct current_assignment next = {.epoch = member->group->assignment_epoch,
                                       .previous_epoch = current->epoch};
     bool is_new_epoch = next.epoch != current->epoch;
-    if (!is_new_epoch && !member->subscription_changed) {
+    /* Until the next assignment, the target can still have a topic that was deleted. */
+    bool is_outdated = next.epoch < member->group->epoch;
+    if (!is_new_epoch && !is_outdated && !member->subscription_changed) {
         return KAFKA_NONE;
     }
     if (!is_new_epoch) {
