@@ -201,6 +201,9 @@ static bool step(struct request *request)
 
 bool api_dir_is_cordoned(const struct api_context *api, const struct log_dir *dir)
 {
+    if (image_feature_level(api->image, "metadata.version") < METADATA_VERSION_WITH_CORDONS) {
+        return false;
+    }
     /* A controller without self-healing ignores a drain, and leaves the registration uncordoned. */
     const struct image_broker *self = image_broker(api->image, api->settings->node_id);
     return cordoned_dirs_contain(api->settings, log_dir_path(dir)) ||

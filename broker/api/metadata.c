@@ -38,6 +38,18 @@ static bool add_broker(void *ctx, const struct image_broker *broker)
     return true;
 }
 
+/* Removes the brokers without an endpoint from `ids`, and returns how many remain. */
+static int32_t keep_reachable(const struct request *request, int32_t *ids, int32_t count)
+{
+    int32_t kept = 0;
+    for (int32_t i = 0; i < count; i++) {
+        if (api_endpoint(request, ids[i]) != NULL) {
+            ids[kept++] = ids[i];
+        }
+    }
+    return kept;
+}
+
 static void fill_partition(struct request *request, struct metadata_response_partition *out,
                            const struct uuid *topic_id, const struct image_partition *partition)
 {
@@ -54,11 +66,21 @@ static void fill_partition(struct request *request, struct metadata_response_par
         out->error_code = KAFKA_LEADER_NOT_AVAILABLE;
         out->leader_id = -1;
     } else if (api_endpoint(request, partition->leader) == NULL) {
-        out->error_code = KAFKA_LISTENER_NOT_FOUND;
+        out->error_code = request->header.api_version >= 6 ? KAFKA_LISTENER_NOT_FOUND
+                                                           : KAFKA_LEADER_NOT_AVAILABLE;
         out->leader_id = -1;
     }
     API_COPY_IDS(request, out->replica_nodes, partition->replicas);
     API_COPY_IDS(request, out->isr_nodes, partition->isr);
+    /* A client of version 0 expects every replica to be among the response's brokers. */
+    if (request->header.api_version == 0) {
+        out->replica_nodes.count =
+            keep_reachable(request, out->replica_nodes.items, out->replica_nodes.count);
+        out->isr_nodes.count = keep_reachable(request, out->isr_nodes.items, out->isr_nodes.count);
+        if (out->error_code == KAFKA_NONE && out->replica_nodes.count < partition->replicas.count) {
+            out->error_code = KAFKA_REPLICA_NOT_AVAILABLE;
+        }
+    }
     API_ARRAY(request, out->offline_replicas, partition->replicas.count);
     out->offline_replicas.count = 0;
     for (int32_t i = 0; i < partition->replicas.count; i++) {

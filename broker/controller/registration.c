@@ -156,6 +156,9 @@ static void check_registration(struct check *check, const struct image_broker *e
              "another broker with this id still has a valid session; check that node.id is unique");
     } else if (request->listeners.count <= 0) {
         fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists no listeners");
+    } else if (!ARRAY_ANY(feature, request->features.items, request->features.count,
+                          wire_str_is(feature->name, "metadata.version"))) {
+        fail(check, KAFKA_INVALID_REGISTRATION, "the registration lists no metadata.version");
     }
     if (check->error == 0) {
         check_directories(check);

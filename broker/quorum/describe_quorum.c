@@ -98,7 +98,7 @@ void quorum_describe(struct quorum *quorum, int16_t version,
     topic->topic_name = wire_str(QUORUM_TOPIC);
     topic->partitions.items = partition;
     topic->partitions.count = 1;
-    partition->error_message = WIRE_STR_NULL;
+    partition->error_message = wire_str("");
     partition->leader_id = quorum->election.leader_id;
     partition->leader_epoch = quorum->election.epoch;
     partition->high_watermark = quorum->high_watermark;

@@ -3,6 +3,7 @@
 #include "broker/server/server_internal.h"
 #include "tests/broker/single_broker_fixture.h"
 
+#include "broker/api/handlers.h"
 #include "broker/metadata/record_serde.h"
 
 #define FILE_PATH "/data/a/bootstrap.checkpoint"
@@ -53,6 +54,7 @@ static void start_with(struct fixture *f, const void *file, size_t size)
     f->node = sim_node_new(f->sim, "one", "10.0.0.1");
     f->settings = broker_settings_new();
     set(f, "log.dirs=/data/a");
+    set(f, "cordoned.log.dirs=*");
     set(f, "listeners=PLAINTEXT://10.0.0.1:9092");
     assert_int_equal(broker_settings_check(f->settings, &text), ERR_NONE);
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = f};
@@ -134,6 +136,19 @@ static void test_initial_metadata_version(void **state)
     bytes_free(&file);
 }
 
+static void test_cordon_needs_metadata_version(void **state)
+{
+    (void)state;
+    for (int16_t level = 29; level <= 30; level++) {
+        struct fixture f;
+        struct bytes file = build_checkpoint("metadata.version", level);
+        start_with(&f, file.data, file.size);
+        assert_int_equal(api_dir_is_cordoned(&f.broker->api, f.broker->dirs[0]), level == 30);
+        fixture_free(&f);
+        bytes_free(&file);
+    }
+}
+
 static void expect_rejected(const void *file, size_t size, const char *message)
 {
     struct fixture f;
@@ -167,6 +182,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_initial_metadata_version),
+        cmocka_unit_test(test_cordon_needs_metadata_version),
         cmocka_unit_test(test_invalid_checkpoint_is_rejected),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

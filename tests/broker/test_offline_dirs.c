@@ -268,6 +268,32 @@ static void test_fatal_directory_errors(void **state)
     three_brokers_free(t);
 }
 
+/* Version 0 has no list of offline replicas. */
+static void test_metadata_v0_omits_stopped_broker(void **state)
+{
+    (void)state;
+    struct three_brokers *t = three_brokers_new(3, THREE_BROKERS);
+    brokers_create_topic(t, "t");
+    brokers_stop(t, 3);
+    brokers_run(t, 15000);
+    struct arena arena = {0};
+    struct raw_conn *c = raw_conn_new(brokers_get(t, 1));
+    struct metadata_request *request = request_new(WIRE_METADATA, &arena);
+    ITEMS_NEW(&arena, request->topics, 1);
+    request->topics.items[0].name = wire_str("t");
+    for (int16_t version = 0; version <= 1; version++) {
+        const struct metadata_response *response =
+            raw_conn_call(c, WIRE_METADATA, version, request, &arena);
+        const struct metadata_response_partition *part = response->topics.items[0].partitions.items;
+        assert_int_equal(part->error_code, version == 0 ? KAFKA_REPLICA_NOT_AVAILABLE : KAFKA_NONE);
+        assert_int_equal(part->replica_nodes.count, version == 0 ? 2 : 3);
+        assert_in_range(part->leader_id, 1, 2);
+    }
+    raw_conn_free(c);
+    arena_free(&arena);
+    three_brokers_free(t);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +304,7 @@ int main(void)
         cmocka_unit_test(test_recreate_after_failed_recovery),
         cmocka_unit_test(test_recreate_corrupt_offline_replica),
         cmocka_unit_test(test_fatal_directory_errors),
+        cmocka_unit_test(test_metadata_v0_omits_stopped_broker),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

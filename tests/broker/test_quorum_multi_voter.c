@@ -45,6 +45,7 @@ static const described_partition *describe(struct arena *arena)
     assert_non_null(leader);
     quorum_describe(leader->quorum, 2, response, arena);
     assert_int_equal(response->topics.items[0].partitions.items[0].error_code, 0);
+    assert_int_equal(response->topics.items[0].partitions.items[0].error_message.size, 0);
     return response->topics.items[0].partitions.items;
 }
 

@@ -115,6 +115,26 @@ static void oversized_registration_is_rejected(void **state)
     fixture_stop(&cluster.fixture);
 }
 
+static void registration_without_features_is_invalid(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    fixture_start(&fixture, NULL, true);
+    struct uuid dir = uuid_from_number(5001);
+    struct broker_registration_request request = {
+        .broker_id = 1, .cluster_id = wire_str("cluster"), .log_dirs = {&dir, 1}};
+    __typeof__(request.listeners.items[0]) listener = {wire_str("PLAINTEXT"), wire_str("h"), 9092,
+                                                       0};
+    request.listeners.items = &listener;
+    request.listeners.count = 1;
+    struct fixture_call call;
+    fixture_submit(&fixture, &call, WIRE_BROKER_REGISTRATION, 4, &request);
+    fixture_commit(&fixture);
+    assert_int_equal(call.response.registration.error_code, KAFKA_INVALID_REGISTRATION);
+    fixture_call_free(&call);
+    fixture_stop(&fixture);
+}
+
 /* A registration or heartbeat with more than 1000 log directories is rejected, because checking
  * them for duplicates takes quadratic time. */
 static void log_directory_count_is_limited(void **state)
@@ -232,6 +252,7 @@ int main(void)
         cmocka_unit_test(fencing_is_split_to_fit_the_batch_limit),
         cmocka_unit_test(oversized_registration_is_rejected),
         cmocka_unit_test(log_directory_count_is_limited),
+        cmocka_unit_test(registration_without_features_is_invalid),
         cmocka_unit_test(old_metadata_version_omits_directories),
         cmocka_unit_test(resigned_controller_rejects_requests),
         cmocka_unit_test(failed_bootstrap_resigns_and_rejects_requests),
