@@ -188,9 +188,11 @@ int16_t policies_check(const struct controller *controller, const struct policy_
     while ((rule = next_rule_of(controller->policies, after->name, rule)) != NULL) {
         const char *value = policy_rule_violation(rule, before, after, &arena);
         policy_amount old = policy_rule_amount(rule, before);
-        policy_amount total = rule->planned - old + policy_rule_amount(rule, after);
-        /* Any limit is an improvement on an unlimited topic. */
-        if (old >= 0 && total > rule->planned && (long double)total > rule->max) {
+        policy_amount amount = policy_rule_amount(rule, after);
+        policy_amount total = rule->planned - MAX(old, 0) + amount;
+        /* A limit improves an unlimited topic even if the total is full. It must fit by itself,
+         * or one tenant could use up a total that it shares with others. */
+        if (total > rule->planned && (long double)(old < 0 ? amount : total) > rule->max) {
             value = arena_printf(&arena, "%.0Lf", (long double)total);
         }
         if (value != NULL) {

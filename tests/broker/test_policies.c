@@ -283,7 +283,11 @@ static void test_violators_may_improve(void **state)
     REFUSED(alter("old", SET, "compression.type", "gzip"));
     PASSES(rule("o", "partitions", NULL));
     REFUSED(grow("old", 4));
-    PASSES(alter("old", SET, "retention.bytes", "9223372036854775807"));
+    REFUSED(alter("old", SET, "retention.bytes", "9223372036854775807"));
+    PASSES(rule("o", "total.retention.bytes", "300"));
+    REFUSED(alter("old", SET, "retention.bytes", "101"));
+    PASSES(alter("old", SET, "retention.bytes", "100"));
+    PASSES(rule("o", "total.retention.bytes", "10"));
     PASSES(alter("old", SET, "retention.bytes", "50"));
     REFUSED(alter("old", SET, "retention.bytes", "51"));
     assert_int_equal(used(4), 150);
