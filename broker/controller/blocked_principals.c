@@ -14,6 +14,7 @@
 
 /* A report expires, because the node may since have been replaced with other software. */
 enum { REPORT_LIFETIME_MS = 3000, PRINCIPAL_MAX_BYTES = 4096, PING_PRINCIPALS_MAX = 2 };
+enum { PRUNED_PRINCIPALS_MAX = 100 }; /* in one batch */
 
 struct node_report {
     int32_t node_id;
@@ -55,6 +56,20 @@ static void store_node_principal(const struct controller *controller, int32_t id
     }
 }
 
+struct node_pruning {
+    const struct image *image;
+    struct record_list *records;
+};
+
+static bool prune_node_principal(void *ctx, const struct stored_row *row)
+{
+    const struct node_pruning *pruning = ctx;
+    if (!is_registered_node(pruning->image, (int32_t)strtol(row->key, NULL, 10))) {
+        stored_table_put(pruning->records, STORED_NODE_PRINCIPALS, row->key, NULL);
+    }
+    return pruning->records->count < PRUNED_PRINCIPALS_MAX;
+}
+
 void controller_node_reported(struct controller *controller, const struct ping_request *ping,
                               const char *sender)
 {
@@ -76,6 +91,12 @@ void controller_node_reported(struct controller *controller, const struct ping_r
     }
     store_node_principal(controller, ping->node_id, PING_PRINCIPALS_MAX, wire_str(sender),
                          &records);
+    /* Only a full table is pruned, because a node that has yet to register stores its rows again.
+     */
+    if (stored_table_room(controller->image, STORED_NODE_PRINCIPALS) == 0) {
+        stored_table_each(controller->image, STORED_NODE_PRINCIPALS, "", prune_node_principal,
+                          &(struct node_pruning){controller->image, &records});
+    }
     if (records.count > 0 && !controller_is_busy(controller)) {
         (void)controller_append(controller, &records, true); /* The next ping tries again. */
     }

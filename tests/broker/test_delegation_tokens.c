@@ -2,6 +2,7 @@
  * those that Apache Kafka 4.4.0 gave to the same requests, except where a test says otherwise. */
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/security_entries.h"
+#include "broker/metadata/stored_tables.h"
 #include "broker/server/server_internal.h"
 #include "common/client/sasl_client.h"
 #include "common/sasl/delegation_token.h"
@@ -438,6 +439,26 @@ static void a_block_stops_requests_that_are_on_their_way(void **state)
     raw_conn_free(admin);
 }
 
+static void former_nodes_make_room_for_the_principals_of_new_ones(void **state)
+{
+    (void)state;
+    struct controller *controller =
+        brokers_get(t, brokers_active_controller(t))->broker->controller;
+    for (int id = 1; stored_table_room(controller->image, STORED_NODE_PRINCIPALS) > 0;) {
+        struct record_list records = {0};
+        size_t room = stored_table_room(controller->image, STORED_NODE_PRINCIPALS);
+        while (records.count < MIN(room, 1000)) {
+            stored_table_put(&records, STORED_NODE_PRINCIPALS, arena_printf(&arena, "%d 9", id++),
+                             "User:node");
+        }
+        assert_int_equal(controller_append(controller, &records, true), ERR_NONE);
+        record_list_free(&records);
+    }
+    brokers_run(t, 2000);
+    assert_true(stored_table_room(controller->image, STORED_NODE_PRINCIPALS) > 0);
+    assert_non_null(stored_table_get(controller->image, STORED_NODE_PRINCIPALS, "1 9"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -451,6 +472,7 @@ int main(void)
         TEST(a_block_ends_connections_and_tokens),
         TEST(a_block_needs_rights_and_spares_the_cluster),
         TEST(a_block_stops_requests_that_are_on_their_way),
+        TEST(former_nodes_make_room_for_the_principals_of_new_ones),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
