@@ -98,6 +98,10 @@ static int print_manifest(struct exporter *x, const struct options *o)
         probe_hidden_topics(x, m, prefix);
     }
     json_auto_t *manifest = export_manifest(m, prefix, x->gap);
+    /* This is not a gap, because every export from Apache Kafka would then be incomplete. */
+    if (m->parts[MODEL_POLICIES].is_unsupported) {
+        PRINT_ERROR("note: the export has no tenant policies: %s", m->parts[MODEL_POLICIES].error);
+    }
     model_unref(m);
     if (o->format == FORMAT_JSON) {
         json_text_print(manifest, stdout);

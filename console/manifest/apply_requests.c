@@ -83,6 +83,11 @@ static void report_error(struct admin_request *r, int from, int to, struct resou
     const struct apply_row *row = row_at(r, blamed);
     bool blames_factor = result.code == KAFKA_INVALID_REPLICATION_FACTOR && row->wanted != NULL &&
                          row->wanted->replicas.value > 0;
+    if (result.code == KAFKA_POLICY_VIOLATION && row->topic != NULL &&
+        FIND_INDEX(i, r->plan->row_count, row_at(r, i)->step == APPLY_POLICIES) >= 0) {
+        message = arena_printf(
+            &r->arena, "%s; rules change after topics, so apply the policies alone first", message);
+    }
     admin_request_set_error(r, result.code, wire_str(message));
     err_wrap(&r->message, "%s", r->plan->rows[blamed].topic);
     if (s->path != NULL) {

@@ -142,6 +142,8 @@ class Users(Case):
             terminal.keys(*keys)
             self.assertNotIn('hush', terminal.expect(expected).string)
         self.assert_login('erin', 'hush')
+        self.assertNotIn('Check the spelling', run('user block erin --dry-run'))
+        self.assertIn('Check the spelling', run('user block Erin --dry-run'))
         terminal = self.terminal()
         for expected, *keys in (('Overview',), ('erin +SHA', 'u'), ('Every node will close', '/erin', 'Enter', 'C-k'), ('blocked on every node', 'y')):
             terminal.keys(*keys)
@@ -279,6 +281,8 @@ class Policies(Case):
         self.assertEqual(self.rules(), wanted)
         run('change undo last')
         self.assertEqual(self.rules()['total.retention.bytes'], ('1024', 0))
+        write('policies.yaml', 'topics: [{name: a-b, partitions: 1}]', 'policies: [{prefix: "", rules: {name: .+}}]')
+        self.assertIn('apply the policies alone first', run('cluster apply ' + path, status=1))
         write('policies.yaml', 'policies:', '- prefix: a', '  rules:', '    name: a', '    partitions: 3..2')
         self.assertIn('policies.yaml:5', run('cluster apply ' + path, status=1))
         run('cluster apply %s --prune --confirm cluster' % write('policies.yaml', 'policies: []'))

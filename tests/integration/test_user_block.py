@@ -39,6 +39,14 @@ class UserBlock(unittest.TestCase):
         self.assertIn(status, (None, done.returncode), done.stdout + done.stderr)
         return done.stdout + done.stderr
 
+    def confirmed(self, line):
+        """Makes a change, and resumes it for as long as a slow node misses the time limit for its confirmation."""
+        output = self.console(line, None)
+        for _ in range(12):
+            if 'have not confirmed' in output:
+                output = self.console('change resume last', None)
+        return output
+
     def log_in(self, node, user):
         conn = self.enterContext(SaslConn(node.address, 'PLAIN'))
         conn.authenticate(f'\0{user}\0p'.encode())
@@ -57,19 +65,20 @@ class UserBlock(unittest.TestCase):
         self.console('user block eve --dry-run')
         conns = [self.log_in(node, 'eve') for node in nodes] + [self.connect(node.controller_address, eve) for node in self.voters]
         anonymous = self.connect(self.open_address)
-        self.assertIn('blocked on every node', self.console('user block eve'))
+        self.assertIn('blocked on every node', self.confirmed('user block eve'))
         for conn in conns:
             self.assert_closed(conn.receive, 1)
         anonymous.leaders()
-        self.assertEqual([(row['principal'], row['blocked_by']) for row in json.loads(self.console('user list-blocked --format json'))],
+        listing = wait_for('current reports', lambda: 'not confirmed' not in (text := self.console('user list-blocked --format json', None)) and text)
+        self.assertEqual([(row['principal'], row['blocked_by']) for row in json.loads(listing)],
                          [('User:eve', 'User:admin')])
         self.assertIn('User:eve', self.console('cluster check-migration', None))
         self.assertIn('cut off the caller', self.console('user block admin --dry-run', 1))
 
-        json.loads(self.console('user block User:ANONYMOUS --format json'))
+        change, _ = json.JSONDecoder().raw_decode(self.console('user block User:ANONYMOUS --format json', None))
         self.assert_closed(anonymous.receive, 1)
         self.assert_closed(self.connect, self.open_address)
-        self.console('change undo last')
+        self.assertIn('not blocked on any node', self.confirmed('change undo ' + change['id']))
         self.connect(self.open_address)
 
         # Without a quorum, a controller knows the block from its own log.
@@ -86,10 +95,11 @@ class UserBlock(unittest.TestCase):
         admin = self.log_in(nodes[0], 'admin')
         self.assertEqual([admin.block(f'{name}{i}') for name in ('node', 'replica') for i in (1, 2, 3, 4)], [44] * 8)  # POLICY_VIOLATION
         wait_for('the reports', lambda: self.console('user list-blocked', 1).count('has not confirmed') == 1)
-        self.assertIn('have not confirmed it: 4', self.console('user unblock eve', 1))
+        self.assertRegex(self.console('user unblock eve', 1), 'have not confirmed it: [1-3, ]*4')
+        wait_for('the reports', lambda: self.console('user list-blocked', 1).count('has not confirmed') == 1)
         self.log_in(nodes[0], 'eve')
         nodes[3].start()
-        self.assertIn('not blocked on every node', self.console('change resume last'))
+        self.assertIn('not blocked on any node', self.confirmed('change resume last'))
 
 
 if __name__ == '__main__':

@@ -38,13 +38,32 @@ static const char *block_state_of(const struct action_spec *spec)
                : "not blocked";
 }
 
+/* A misspelt name would be blocked successfully, and leave the intended user connected. */
+static void warn_if_user_unknown(struct action_plan *plan, const struct model *m,
+                                 const char *principal)
+{
+    bool is_waiting = false;
+    for (int kind = 0; kind <= SECURITY_QUOTA; kind++) {
+        const struct model_part *part = &m->parts[security_kinds[kind].part];
+        if (security_of_principal(m->security.entries[kind], principal).count > 0) {
+            return;
+        }
+        is_waiting |= part->state != MODEL_READ && part->error == NULL;
+    }
+    plan->pending = is_waiting;
+    plan->possible = !is_waiting;
+    text_add(action_add_notice(plan), "%s",
+             is_waiting ? "Waiting for the list of users."
+                        : "Check the spelling: no visible SCRAM user, ACL or quota has this name.");
+}
+
 static bool plan_block(struct action_plan *plan, const struct action_spec *spec,
                        const struct model *m, struct err_text *text)
 {
     const char *principal = *(const char **)spec->data;
     bool blocks = spec->ops == &action_user_block;
     const char *wanted = blocks ? "blocked" : "not blocked";
-    (void)m, (void)text;
+    (void)text;
     action_resource_begin(plan, 1);
     action_resource_row(plan, principal, block_state_of(spec), wanted);
     text_add(plan->title, "%s %s", blocks ? "Block" : "Unblock", TEXT_SAFE(principal));
@@ -58,6 +77,9 @@ static bool plan_block(struct action_plan *plan, const struct action_spec *spec,
                  "requested for others.",
                  blocks ? "Every node will close the user's connections, and refuse its"
                         : "Every node will again accept the user's");
+    }
+    if (blocks) {
+        warn_if_user_unknown(plan, m, principal);
     }
     return true;
 }
@@ -76,7 +98,9 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
     int count = list->unconfirmed_nodes.count;
     (void)m;
     text_add(now, "the user is %s%s", block_state_of(&a->spec),
-             count == 0 ? " on every node" : ", but these nodes have not confirmed it: ");
+             count > 0 ? ", but these nodes have not confirmed it: "
+             : str_equal(block_state_of(&a->spec), "blocked") ? " on every node"
+                                                              : " on any node");
     action_brokers_list(now, (struct action_brokers){list->unconfirmed_nodes.items, count});
     return count == 0 && str_equal(block_state_of(&a->spec), a->plan.rows->to_text);
 }
@@ -106,7 +130,8 @@ static enum err replan_block(struct action_spec *spec, struct err_text *text)
     .state_label = "now", .failed = "Request failed", .api = "BlockPrincipal",                     \
     .advice = action_common_advice, .undo = replan_block, .resume = replan_block
 
-const struct action_ops action_user_block = {BLOCKING, .name = "user-block"};
+const struct action_ops action_user_block = {BLOCKING, .name = "user-block",
+                                             .needs.parts = SECURITY_ENTRY_PARTS};
 ACTION_REGISTER(action_user_block);
 const struct action_ops action_user_unblock = {BLOCKING, .name = "user-unblock"};
 ACTION_REGISTER(action_user_unblock);
