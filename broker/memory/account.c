@@ -251,9 +251,12 @@ void memory_count_slots(struct memory_account *account, enum shared_limit_id id,
 
 bool memory_has_slot(const struct memory_account *account, struct shared_limit limit, int64_t used)
 {
-    return account == NULL ||
-           memory_limit_admits(account->budget->env, limit,
-                               (struct shared_limit_use){used, account->used[limit.id], 0}, 1);
+    if (account == NULL) {
+        return true;
+    }
+    /* The account counts its connections on all listeners, but the limit may be that of one. */
+    struct shared_limit_use use = {.all = used, .own = MIN(account->used[limit.id], used)};
+    return memory_limit_admits(account->budget->env, limit, use, 1);
 }
 
 static void renew_allowances(struct memory_budget *budget, enum shared_limit_id id)

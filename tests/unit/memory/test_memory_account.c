@@ -103,12 +103,29 @@ static void a_principal_has_one_account_at_all_addresses(void **state)
     memory_budget_close(&env);
 }
 
+static void connections_elsewhere_do_not_fill_a_small_listener(void **state)
+{
+    (void)state;
+    struct env env = {0};
+    memory_budget_configure(&env, LIMITS);
+    struct memory_account *alice = memory_account_of(&env, "User:alice", "10.0.0.1");
+    struct shared_limit listener = shared_limit_of(LIMIT_CONNECTION_SLOTS, 16);
+    memory_count_slots(alice, LIMIT_CONNECTION_SLOTS, 100);
+    assert_true(memory_has_slot(alice, listener, 0));
+    assert_true(memory_has_slot(alice, listener, 14));
+    assert_false(memory_has_slot(alice, listener, 15));
+    memory_count_slots(alice, LIMIT_CONNECTION_SLOTS, -100);
+    memory_account_unref(alice);
+    memory_budget_close(&env);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_full_share_affects_only_the_state_of_its_principal),
         cmocka_unit_test(the_reserve_survives_loaded_data_and_is_bounded),
         cmocka_unit_test(a_principal_has_one_account_at_all_addresses),
+        cmocka_unit_test(connections_elsewhere_do_not_fill_a_small_listener),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
