@@ -26,6 +26,7 @@ from s3_server import S3Server
 
 RUN_SECONDS = int(os.environ.get('RUN_SECONDS', 600))
 MIB, OFFSET_COMMIT = 1 << 20, 8
+COORDINATOR_NOT_AVAILABLE = 15  # The write took longer than offsets.commit.timeout.ms.
 TOPIC, PARTITIONS, BURST_SECONDS, PAUSE_SECONDS = 'events', 16, 30, 20
 CONTENT_AT = 16  # The broker changes the offset and the leader epoch before this position.
 BATCHES = [batch_of([os.urandom(size)], is_gzip=i % 3 == 0) for i, size in enumerate([1000] * 10 + [20000] * 14 + [200000] * 6 + [900000] * 2)]
@@ -88,7 +89,9 @@ class Load:
         yield from self.read('consumed', conn, partition, end - 1, end)
         yield conn.send(OFFSET_COMMIT, 2, text(conn.client_id) + struct.pack('>ihqi', -1, 0, -1, 1) + text(TOPIC) +
                         struct.pack('>iiqh', 1, partition, end, 0))
-        self.totals['commits'] += conn.response().data[-2:] == bytes(2)
+        error, = struct.unpack('>h', conn.response().data[-2:])
+        assert error in (0, COORDINATOR_NOT_AVAILABLE), 'OffsetCommit error %d' % error
+        self.totals['late commits' if error else 'commits'] += 1
 
     def replay(self, conn, partition):
         end = self.local_start(partition)
@@ -136,6 +139,7 @@ class Load:
         for client in clients:
             client.join()
         assert not self.failures, self.failures[0]
+        assert self.totals['late commits'] <= self.totals['commits'] / 10, self.totals
         assert min(self.progress().values()) >= RUN_SECONDS / 2, 'too little work: %s' % self.progress()
 
     def verify(self, conn):
