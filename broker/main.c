@@ -4,6 +4,7 @@
 
 #include "broker/config/memory_plan.h"
 #include "broker/env/audit.h"
+#include "broker/log/write/batch_validator.h"
 #include "broker/server/broker.h"
 #include "broker/monitoring.h"
 #include "broker/options.h"
@@ -112,6 +113,7 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
     struct broker_callbacks callbacks = {.ready = on_ready, .stopped = on_stopped, .ctx = &program};
     struct monitoring *monitoring = NULL;
     struct err_text text = {""};
+    batch_validator_limit_decompression(memory_plan_decompressed_batch_bytes(settings));
     os_set_free_buffer_limit(os, (size_t)memory_plan_value(settings, PLANNED_FREE_BUFFERS));
     audit_set_output(
         log_output_for_audit((size_t)memory_plan_value(settings, PLANNED_AUDIT_BACKLOG)));

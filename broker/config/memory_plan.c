@@ -203,6 +203,12 @@ int64_t memory_plan_value(const struct broker_settings *bs, enum planned_item it
     return bs->memory_plan->items[item].value;
 }
 
+size_t memory_plan_decompressed_batch_bytes(const struct broker_settings *bs)
+{
+    int64_t spare_bytes = bs->memory_plan->limit_bytes / 8;
+    return spare_bytes < PLANNED_SPECS[PLANNED_DECOMPRESSION].max ? (size_t)spare_bytes : INT32_MAX;
+}
+
 enum planned_item memory_plan_find(const char *setting)
 {
     enum planned_item i = 0;

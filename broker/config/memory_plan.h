@@ -38,6 +38,9 @@ enum planned_item {
 void memory_plan_refresh(struct broker_settings *bs);
 /* Returns the value in effect, which is within the range of the item's setting. */
 int64_t memory_plan_value(const struct broker_settings *bs, enum planned_item item);
+/* Returns the size to which a produced batch may decompress. A zstd window, a snappy block, a key
+ * and a recompressed batch can each need that much memory. */
+size_t memory_plan_decompressed_batch_bytes(const struct broker_settings *bs);
 /* Returns the item that a setting sizes, or PLANNED_ITEMS. */
 enum planned_item memory_plan_find(const char *setting);
 /* Returns the bytes by which the smallest plan for the current settings exceeds the limit, or 0 if

@@ -11,11 +11,11 @@ from pathlib import Path
 from cgroup_fixture import TIERING, LimitedBroker, NoCgroup
 from cluster_fixture import BARNABASD, Broker, wait_for
 from kafka_client import Conn, text
-from record_batch_builder import batch
+from record_batch_builder import batch, batch_of
 
 MIB = 1 << 20
 BUDGET = 'client.memory.max.bytes'
-TOPIC, BROKER, INVALID_REQUEST = 2, 4, 42
+TOPIC, BROKER, INVALID_REQUEST, INVALID_RECORD = 2, 4, 42, 87
 
 
 def alter(conn, kind, names, key, value, is_incremental=True):
@@ -102,6 +102,14 @@ class MemoryPlan(unittest.TestCase):
             conn.sock.sendall(struct.pack('>i', 33 * MIB))
             conn.sock.settimeout(20)
             self.assertRaises(ConnectionError, conn.receive, 1)
+
+    def test_a_small_node_limits_decompression(self):
+        small, large = (batch_of([bytes(MIB)] * count, is_gzip=True) for count in (7, 9))
+        for limit_mib, error in (64, INVALID_RECORD), (1024, 0):
+            with Conn(self.broker(limit_mib).start().address) as conn:
+                self.assertEqual(conn.create_topic('zeros', 1, 1), 0)
+                wait_for('an append', lambda: conn.produce('zeros', {0: small})[0][0] == 0)
+                self.assertEqual(conn.produce('zeros', {0: large})[0][0], error)
 
     def test_ten_topics_are_tiered_within_64_mib(self):
         if any(name in Path(BARNABASD).read_bytes() for name in (b'__asan_init', b'__tsan_init')):

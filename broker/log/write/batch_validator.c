@@ -14,9 +14,14 @@
  * decompressing one byte of gzip. */
 enum { UNCOMPRESSED_BYTES_PER_COST = 16, DECOMPRESSOR_SETUP_COST = 2048 };
 
-/* The limit on a batch's decompressed size, which is also the largest possible uncompressed batch.
- * It bounds how long one batch can occupy a worker thread. */
-enum { DECOMPRESSED_BYTES_MAX = INT32_MAX };
+/* The limit on a batch's decompressed size. The default is the largest possible uncompressed batch,
+ * and bounds how long one batch can occupy a worker thread. */
+static size_t decompressed_batch_max_bytes = INT32_MAX;
+
+void batch_validator_limit_decompression(size_t max_bytes)
+{
+    decompressed_batch_max_bytes = max_bytes;
+}
 
 static void reject(struct validation_result *result, int16_t error, const char *message)
 {
@@ -156,7 +161,8 @@ static enum err check_records(const uint8_t *data, const struct batch *batch,
 static const char *encoding_problem(const uint8_t *data, const struct batch *batch, enum err parsed)
 {
     if (parsed == ERR_BUSY) {
-        return "the batch is larger than 2 GiB after decompression; send smaller batches";
+        return "the batch is larger after decompression than 2 GiB, or than an eighth of a small "
+               "broker's memory; send smaller batches";
     }
     if (parsed == ERR_TOO_LARGE) {
         return "a record is larger after decompression than the topic's "
@@ -248,7 +254,7 @@ bool validate_batch(uint8_t *data, size_t size, const struct log_config *config,
     }
     struct batch_summary summary = {.min_timestamp = INT64_MAX, .max_timestamp = -1};
     error = check_records(data, &batch, config, now_ms,
-                          may_rewrite ? DECOMPRESSED_BYTES_MAX
+                          may_rewrite ? decompressed_batch_max_bytes
                                       : affordable_bytes(&batch, budget - cost),
                           &summary, result);
     if (!may_rewrite && (error == ERR_BUSY || summary.needs_rewrite)) {

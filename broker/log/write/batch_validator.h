@@ -36,6 +36,9 @@ struct validation_result {
 
 #define VALIDATION_UNLIMITED SIZE_MAX
 
+/* Sets the largest decompressed size of a batch for the whole process, before any validation. */
+void batch_validator_limit_decompression(size_t max_bytes);
+
 /* Checks the checksum, the header and every record of one batch, and corrects what Kafka corrects.
  *
  * data, size  Exactly one batch that batch_parse accepts. Its maximum timestamp, timestamp type and
