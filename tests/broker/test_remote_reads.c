@@ -498,6 +498,30 @@ static void test_new_clients_get_their_share(void **state)
     fixture_free(f);
 }
 
+/* The cache holds four blocks, so blocks that nobody waits for must not fill it. */
+static void test_more_clients_than_the_cache_holds(void **state)
+{
+    (void)state;
+    enum { CLIENTS = 24 };
+    struct fixture *f =
+        fixture_with_large_segments(CLIENTS, "remote.log.reader.cache.bytes=262144");
+    struct consumer consumers[CLIENTS];
+    int empty_polls = 0;
+    for (int i = 0; i < CLIENTS; i++) {
+        consumers[i] = (struct consumer){raw_conn_new(brokers_get(f->cluster, 1)), i, 1, {0}};
+    }
+    for (int i = 0; i < 2 * CLIENTS; i++) {
+        while (poll_once(&consumers[i % CLIENTS]) == 0 && empty_polls < 1000) {
+            empty_polls++;
+        }
+    }
+    assert_in_range(empty_polls, 0, 12); /* The first clients had room to read ahead. */
+    for (int i = 0; i < CLIENTS; i++) {
+        raw_conn_free(consumers[i].conn);
+    }
+    fixture_free(f);
+}
+
 static void test_paused_partitions_give_up_their_memory(void **state)
 {
     (void)state;
@@ -714,6 +738,7 @@ int main(void)
         cmocka_unit_test(test_aborted_transactions_are_bounded_per_principal),
         cmocka_unit_test(test_more_partitions_than_the_cache_holds),
         cmocka_unit_test(test_new_clients_get_their_share),
+        cmocka_unit_test(test_more_clients_than_the_cache_holds),
         cmocka_unit_test(test_paused_partitions_give_up_their_memory),
         cmocka_unit_test(test_thread_pools_are_bounded),
         cmocka_unit_test(test_fetch_quota),

@@ -433,6 +433,16 @@ static bool may_read_ahead(const struct stream *stream)
     return bytes + stream_next_block_bytes(stream) <= stream_read_ahead_bytes(stream);
 }
 
+/* A block beyond the client's share is only for a client that waits for it. Otherwise slow clients
+ * would fill the cache, and the others would wait until those blocks count as abandoned. */
+static bool may_hold_one_block(const struct stream *stream)
+{
+    return stream->user.held_blocks == 0 && stream->earlier_bytes < BLOCK_LARGE_BYTES &&
+           (stream->has_missed ||
+            stream_next_block_bytes(stream) <=
+                fairness_share_bytes(stream->segment->reader, stream->user.parent));
+}
+
 enum stream_need stream_need(const struct stream *stream)
 {
     const struct cached_segment *segment = stream->segment;
@@ -445,8 +455,7 @@ enum stream_need stream_need(const struct stream *stream)
     if (stream->awaits_aborted && segment->aborted_source != NULL && !segment->is_loading) {
         return segment_cache_may_load_aborted(stream) ? NEEDS_ABORTED : NEEDS_NOTHING;
     }
-    bool has_room = (stream->user.held_blocks == 0 && stream->earlier_bytes < BLOCK_LARGE_BYTES) ||
-                    may_read_ahead(stream);
+    bool has_room = may_hold_one_block(stream) || may_read_ahead(stream);
     return has_room && stream->download_position < segment->metadata->size_bytes ? NEEDS_BLOCK
                                                                                  : NEEDS_NOTHING;
 }
