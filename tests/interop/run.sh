@@ -316,6 +316,8 @@ same_dump() {
     files=$(IFS=,; echo "$*")
     "${JAVA[@]}" org.apache.kafka.tools.DumpLogSegments $options --files "$files" >"$WORK/theirs.out" 2>/dev/null
     "$BARNABASD" dump-log $options --files "$files" >"$WORK/ours.out" || return 1
+    # Kafka cannot decode this private tagged field of transactions.
+    sed -i -E 's/,"knownDeletionOffset":[0-9]+//' "$WORK/ours.out"
     diff -a "$WORK/theirs.out" "$WORK/ours.out" | head -n 20 | cut -c 1-600
     cmp -s "$WORK/theirs.out" "$WORK/ours.out"
 }
