@@ -412,9 +412,12 @@ static void test_needed_follower_is_not_copied_again(void **state)
     brokers_set_min_isr(t, "t", "2");
     brokers_stop(t, third);
     pretend_compaction(t, leader);
+    brokers_await_isr(t, leader, "t", 2);
+    int32_t epoch = brokers_partition(t, leader, "t")->partition_epoch;
     damage_batches(t, damaged, 4, 5);
     brokers_run(t, 20000);
     check_only_damage(t, damaged, 4, LOG_DAMAGE_SOURCE_UNAVAILABLE);
+    assert_int_equal(brokers_partition(t, leader, "t")->partition_epoch, epoch); /* The same ISR. */
     brokers_produce(t, "t", 1);
     brokers_start(t, third);
     pretend_compaction(t, third);
