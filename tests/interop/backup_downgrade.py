@@ -19,7 +19,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from self_healing import TIMEOUT_S, Node  # noqa: E402
 from backup_fixture import ADD_PARTITIONS_TO_TXN, Transaction  # noqa: E402
-from cluster_fixture import BARNABAS, BARNABASD, KAFKA_TIMEOUTS, Cluster  # noqa: E402
+from cluster_fixture import BARNABAS, BARNABASD, KAFKA_TIMEOUTS, Cluster, free_ports  # noqa: E402
 from differential.tiered_fixture import PLUGIN, Store, local_segments  # noqa: E402
 from kafka_client import Conn  # noqa: E402
 from retrying_client import Client, one_topic  # noqa: E402
@@ -33,6 +33,10 @@ TARGET = ('remote.backup.target.ms', '1000')
 TOPICS = {'tiered': [TARGET, ('remote.storage.enable', 'true'), ('local.retention.ms', '1')],
           'table': [TARGET, ('cleanup.policy', 'compact')],
           'held': [], 'undeleted': [('deleted.topic.retention.ms', '3600000')]}
+TENANT_LISTENER = ['listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,TENANT:SASL_PLAINTEXT',
+                   'sasl.enabled.mechanisms=PLAIN', 'listener.name.tenant.plain.sasl.jaas.config='
+                   'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";']
+TENANT_LOGIN = ['-Xsecurity.protocol=SASL_PLAINTEXT', '-Xsasl.mechanism=PLAIN', '-Xsasl.username=alice', '-Xsasl.password=secret']
 
 
 class BackedUpCluster(Cluster):
@@ -41,11 +45,13 @@ class BackedUpCluster(Cluster):
 
     def __init__(self, *settings):
         super().__init__(1, *KAFKA_TIMEOUTS, 'log.cleaner.dedupe.buffer.size=2097152', 'log.segment.delete.delay.ms=100',
-                         'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1',
+                         'offsets.topic.num.partitions=1', 'offsets.topic.replication.factor=1', 'group.initial.rebalance.delay.ms=0',
                          *('transaction.state.log.%s=1' % name for name in ('num.partitions', 'replication.factor', 'min.isr')),
                          *settings)
         self.node, = self.brokers
-        self.common_settings = self.node.settings
+        self.tenant_address = '127.0.0.1:%d' % free_ports(1)[0]
+        self.common_settings = [setting + (',TENANT://' + self.tenant_address) * setting.startswith('listeners=')
+                                for setting in self.node.settings] + TENANT_LISTENER
         self.records, self.end_offsets = {}, {}
         self.run(BARNABASD)
 
@@ -73,6 +79,13 @@ class BackedUpCluster(Cluster):
             received = self.kcat('-C', '-t', topic, '-e', '-q', '-f', '%o:%s\n').split()
             assert received == expected, (topic, received)
         assert b'"held"' not in self.kcat('-L')
+
+    def check_tenant(self, value):
+        """The coordinators' records for an authenticated principal have a header that names their owner."""
+        tenant = ['-b', self.tenant_address, *TENANT_LOGIN]
+        self.kcat(*tenant, '-P', '-t', 'tenant', '-Xtransactional.id=tenant', data=value)
+        received = self.kcat(*tenant, '-q', '-c', '1', '-Xauto.offset.reset=earliest', '-G', 'tenant', 'tenant')
+        assert received.split() == [value], received
 
     def restore(self, topic, name):
         def is_backed_up():
@@ -115,15 +128,20 @@ def go_back_and_forward(program, store_settings, from_snapshot):
     for topic in 'tiered', 'taken-over':
         cluster.until('%s has no local records' % topic, lambda: local_segments(cluster.node, topic, 0)[0] >= RECORDS)
     cluster.check_records()
+    cluster.command('topic', 'create', 'tenant', '1', '1')
+    cluster.check_tenant(b'before')
     cluster.until('the snapshot is as intended', lambda: (b'taken-over' in cluster.node.snapshot()) == from_snapshot)
     cluster.stop()
     assert cluster.held_directories()
+    for topic in '__consumer_offsets', '__transaction_state':
+        assert any(b'owner' in path.read_bytes() for path in Path(cluster.node.data).glob(topic + '-0/*.log')), topic
 
     cluster.run(program)
     transaction.end(True)  # This retry succeeds only if the record with the held marker was loaded.
     for topic in cluster.records:
         cluster.write(topic)
     cluster.check_records()
+    cluster.check_tenant(b'back')
     listing = cluster.console_result('policy', 'list')
     assert listing.returncode == 3 and 'policies are off' in listing.stdout + listing.stderr, listing
     assert cluster.console_result('cluster', 'export').returncode == 0
@@ -135,6 +153,7 @@ def go_back_and_forward(program, store_settings, from_snapshot):
     if program == 'kafka':  # Its snapshots omit the topic configs that it does not know.
         cluster.command('topic', 'alter-config', 'table', 'remote.backup.target.ms=900')
     cluster.restore('table', 'after-coming-forward')
+    cluster.check_tenant(b'forward')
     rules = json.loads(cluster.console_result('policy', 'list', '--format', 'json').stdout)
     assert [rule['used'] for rule in rules] == [None, None, 2], rules
     assert cluster.create_error('team.next', 1) == POLICY_VIOLATION
