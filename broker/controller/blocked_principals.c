@@ -73,7 +73,7 @@ static bool prune_node_principal(void *ctx, const struct stored_row *row)
 void controller_node_reported(struct controller *controller, const struct ping_request *ping,
                               const char *sender)
 {
-    if (!controller_active(controller) || controller->resigned) {
+    if (controller->epoch == -1 || controller->resigned) {
         return;
     }
     struct node_report *report = report_of(controller, ping->node_id);
