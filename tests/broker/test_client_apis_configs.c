@@ -233,11 +233,10 @@ void test_configs_validation(void **state)
     one_broker_free(b);
 }
 
-/* DescribeConfigs returns values in normalized form, such as "7" for " +007 ". The expected values
- * are the responses of Apache Kafka 4.4.0. */
+/* 1,113 of these groups fit in 64 MiB, and four more in one allowance of the reserve. */
 void test_configs_of_groups_are_bounded(void **state)
 {
-    enum { NAME_BYTES = 30000, GROUPS_MAX = 1114 };
+    enum { NAME_BYTES = 30000, GROUPS_MAX = 1117 };
     static const char KEY[] = "share.delivery.count.limit";
     static char name[NAME_BYTES + 1];
     (void)state;
@@ -248,15 +247,18 @@ void test_configs_of_groups_are_bounded(void **state)
         snprintf(name, sizeof name, "%0*d", NAME_BYTES, i);
         assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, name, KEY, "3", NULL), 0);
     }
-    assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, "h", KEY, "3", "limit of 64 MiB"),
+    const char *other = name + 1;
+    assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, other, KEY, "3", "reached their limit"),
                      KAFKA_POLICY_VIOLATION);
     assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, "g", KEY, "4", NULL), 0);
     assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, name, KEY, NULL, NULL), 0);
-    assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, "h", KEY, "3", NULL), 0);
+    assert_int_equal(alter(c, IMAGE_RESOURCE_GROUP, other, KEY, "3", NULL), 0);
     raw_conn_free(c);
     one_broker_free(b);
 }
 
+/* DescribeConfigs returns values in normalized form, such as "7" for " +007 ". The expected values
+ * are the responses of Apache Kafka 4.4.0. */
 void test_configs_canonical(void **state)
 {
     (void)state;
