@@ -309,6 +309,7 @@ ACTIONS = {
     'topic delete': Irreversible('old --confirm old', 'cannot be restored',
                                  commands('topic create old 1 1' + ('' if JARS else ' deleted.topic.retention.ms=0'))),
     **dict.fromkeys(['topic undelete', 'topic purge'], Elsewhere('tests/integration/test_undelete.py')),
+    **dict.fromkeys(['policy set', 'policy delete'], Elsewhere('tests/console/test_security.py')),
     **dict.fromkeys(['user block', 'user unblock'], Elsewhere('tests/integration/test_user_block.py')),
     **dict.fromkeys(['backup restore', 'backup take-over', 'backup claim'], Elsewhere('tests/console/test_backup.py')),
     'topic truncate': Irreversible('t-3 2 --confirm t', 'cannot be restored'),
@@ -338,7 +339,7 @@ class Table(unittest.TestCase):
         self.assertEqual(sorted(actions), sorted(ACTIONS))
         for row in ACTIONS.values():
             if isinstance(row, Elsewhere):
-                self.assertIn("'change', 'undo'", (ROOT / row.path).read_text())
+                self.assertRegex((ROOT / row.path).read_text(), "'change', 'undo'|'change undo ")
 
 
 class Undo(unittest.TestCase):
