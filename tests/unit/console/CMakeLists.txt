@@ -73,10 +73,13 @@ foreach(test test_console_transactions test_console_damage test_console_broker_s
     USES console_kinds console_actions console_responses console_recording console_model wire base)
 endforeach()
 
+# Some tests replace the admin client with a fake. The command table and a unity build link
+# the real client too, so the first definition must win.
+set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_test(test_console_poller
   SOURCES test_console_poller.c fake_cluster.c
   USES console_cluster console_model client wire base
-  LINKS PkgConfig::LIBUV -Wl,--wrap=model_find_replica,--wrap=model_find_broker,--wrap=value_add)
+  LINKS PkgConfig::LIBUV ${FAKE_ADMIN_CLIENT} -Wl,--wrap=model_find_replica,--wrap=model_find_broker,--wrap=value_add)
 unit_test(test_console_admin_client
   SOURCES test_console_admin_client.c
   USES console_mock console_cluster client wire base
@@ -85,9 +88,6 @@ unit_test(test_console_connection
   SOURCES test_console_connection.c
   USES console_config client net base
   LINKS PkgConfig::LIBUV)
-# These tests replace the admin client with the fake in action_fixture.c. The command table and a unity build link
-# the real client too, so the first definition must win.
-set(FAKE_ADMIN_CLIENT -Wl,--allow-multiple-definition)
 unit_test(test_console_action
   SOURCES test_console_action.c action_fixture.c
   USES console_kinds console_actions console_ui console_model client wire base
