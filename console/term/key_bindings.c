@@ -44,7 +44,7 @@ static const struct key_binding table[] = {
      3},
     {INPUT_SECURITY,
      "security",
-     "step through users, ACLs, quotas, policies, tokens and certificates",
+     "step through users, ACLs, quotas, policies, tokens, certificates",
      {'u'},
      0},
     {INPUT_HEALING, "healing", "show what the cluster moves by itself, and why", {'h'}, 0},
