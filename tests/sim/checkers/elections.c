@@ -233,10 +233,12 @@ static void note_replica(void *ctx, struct replica *replica)
     if (committed == NULL) {
         return;
     }
-    while (log != NULL && (int64_t)committed->count < replica->high_watermark) {
+    /* A leader can commit records and begin to close its log in the same event. */
+    const struct log *source = replica->state == REPLICA_CLOSING ? replica->log : log;
+    while (source != NULL && (int64_t)committed->count < replica->high_watermark) {
         int64_t offset = (int64_t)committed->count;
         *MEM_PUSH(committed->epochs, committed->count, committed->capacity) =
-            offset >= log_start(log) ? log_epoch_at(log, offset) : -1;
+            offset >= log_start(source) ? log_epoch_at(source, offset) : -1;
         committed->leader_epoch = replica->leader_epoch;
     }
     committed->held[replica->manager->config.broker_id - 1] =
