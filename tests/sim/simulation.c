@@ -566,7 +566,13 @@ static bool is_healing_complete(void *ctx)
 static void wait_for_healing(struct simulation *run)
 {
     int timeout_ms = (run->healing->awaits_disk_relief ? 3 : 1) * RECOVERY_TIMEOUT_MS;
-    if (!sim_run_until(run->sim, is_healing_complete, run, timeout_ms, 0)) {
+    bool is_complete = false;
+    /* Each of the workload's few undeletes brings back replicas of the lost brokers. */
+    for (int64_t undeletes = -1; !is_complete && undeletes != (int64_t)run->stats->undeletes;) {
+        undeletes = (int64_t)run->stats->undeletes;
+        is_complete = sim_run_until(run->sim, is_healing_complete, run, timeout_ms, 0);
+    }
+    if (!is_complete) {
         report_violation(&run->status,
                          "self-healing has not converged %d s after the last fault: %s",
                          timeout_ms / 1000, run->healing->pending.text);
