@@ -1,4 +1,5 @@
 /* Undoing the deletion of topic "t", on simulated brokers. */
+#include "broker/log/dir/log_dir.h"
 #include "broker/controller/healing/healing_internal.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/log/log_internal.h"
@@ -619,6 +620,21 @@ static void test_slow_undelete_is_not_a_failed_directory(void **state)
     assert_int_equal(healing_broker_of(controller->healing, slow)->lost_count, 0);
 }
 
+static void test_directory_fails_during_an_undelete(void **state)
+{
+    (void)state;
+    start(THREE_BROKERS);
+    brokers_produce(t, "t", 1);
+    int32_t failing = brokers_active_controller(t) % THREE_BROKERS + 1;
+    struct log_dir *dir = replica_dir(brokers_replica(t, failing, "t"));
+    delete_topic();
+    sim_disk_hang(brokers_get(t, failing)->node, 1U << SIM_RENAME, "/t-0", 4000000);
+    assert_int_equal(ALTER(id), KAFKA_NONE);
+    dir_fail(dir, ERR_IO, &(struct err_text){"injected"});
+    brokers_run(t, 10000);
+    assert_int_equal(brokers_read(t, brokers_leader(t, "t"), "t", 0), 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -647,6 +663,7 @@ int main(void)
         cmocka_unit_test_teardown(test_one_principal_cannot_displace_another, stop),
         cmocka_unit_test_teardown(test_authorization_and_audit, stop),
         cmocka_unit_test_teardown(test_slow_undelete_is_not_a_failed_directory, stop),
+        cmocka_unit_test_teardown(test_directory_fails_during_an_undelete, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

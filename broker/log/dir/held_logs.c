@@ -268,7 +268,9 @@ static void bring_back_finished(struct task *task)
     } else {
         forget_held(task->dir, find_held(task->dir, t->key));
     }
-    log_open_step(t->entry->log);
+    if (t->entry->log != NULL) { /* The open fails at once if the directory goes offline. */
+        log_open_step(t->entry->log);
+    }
 }
 
 /* The offsets are checkpointed before the rename, because they then exist nowhere else. */
