@@ -11,6 +11,7 @@ import resource
 import socket
 import time
 import unittest
+import zlib
 from struct import pack
 
 from cluster_fixture import Broker, wait_for
@@ -404,7 +405,8 @@ class Tenants(unittest.TestCase):
                                              (b'\xff\0\0\0\0\xff\0' if epoch else join) + bytes(3))
             take_bytes(response), take_bytes(response)
             epoch = 0 if error else response.take('i')
-            return response.data.count(topic.encode()) == 2000 and response.data
+            # The fields before the list, such as the member's tasks, differ between responses.
+            return response.data.count(topic.encode()) == 2000 and zlib.crc32(response.data.partition(topic.encode())[2])
         first = wait_for('the list of endpoints', list_endpoints)
         charge = 'barnabas_client_memory_bytes{pool="state",use="members"}'
         before = cluster.total(charge)
