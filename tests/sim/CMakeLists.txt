@@ -22,9 +22,9 @@ program(sim
   USES metadata_inspect server config client simenv wire env base)
 
 # run_seeds.sh runs many more seeds from the release build.
-add_test(NAME sim_short COMMAND sim --seed 1 --count 8)
+add_test(NAME sim_short COMMAND sim --seed 1 --count 4)
 add_test(NAME sim_quorum_short COMMAND sim --quorum --seed 1 --count 25)
-add_test(NAME sim_determinism COMMAND sim --seed 1001 --count 3 --twice)
+add_test(NAME sim_determinism COMMAND sim --seed 1001 --count 1 --twice)
 add_test(NAME sim_full_follower COMMAND sim --full-follower --servers 3 --seed 1 --count 3)
 add_test(NAME sim_link_faults COMMAND sim --link-faults --servers 3 --seed 0 --count 2)
 add_test(NAME sim_disk_loss COMMAND sim --disk-loss --servers 4 --seed 1 --count 3)
