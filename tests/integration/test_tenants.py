@@ -196,7 +196,7 @@ class ShareGroups(Scenario):
 
 
 class TransactionalIds(Scenario):
-    limit, settings = 'state', ('client.memory.max.bytes=8388608',)
+    limit, settings, id_bytes = 'state', ('client.memory.max.bytes=8388608',), 20000
 
     def prepare(self):
         self.producers = []
@@ -217,7 +217,7 @@ class TransactionalIds(Scenario):
 
     def exhaust(self):
         self.alice, before = self.cluster.at_coordinator('alice', 1), len(self.producers)
-        self.producers += itertools.islice(iter(lambda: self.new_producer(self.alice, 20000), None), 2000)
+        self.producers += itertools.islice(iter(lambda: self.new_producer(self.alice, self.id_bytes), None), 2000)
         return len(self.producers) - before
 
     def serve(self):
@@ -226,7 +226,8 @@ class TransactionalIds(Scenario):
 
 
 class StateGrowth(TransactionalIds):
-    limit = 'state_growth'
+    """Growth loads as state, so each round needs new transactions to reach this limit again."""
+    limit, id_bytes = 'state_growth', 5000
 
     def exhaust(self):
         super().exhaust()
