@@ -120,7 +120,7 @@ static struct policy_values take_values(const struct setting_def *def, struct se
         } else if (def->type == SETTING_BOOL) {
             value.word = parsed->flag ? "true" : "false";
         } else if (def->type == SETTING_DOUBLE) {
-            value.number = parsed->real;
+            value.number = (long double)parsed->real;
         } else {
             bool is_unlimited = parsed->number < 0 && find_special(def->name) != NULL;
             value.number = is_unlimited ? HUGE_VALL : (long double)parsed->number;
