@@ -44,7 +44,7 @@ bool memory_admit_audit(struct memory_account *account, size_t request_bytes);
 
 /* The following functions require a budget. */
 
-/* Returns how often the limit has had no room for a principal. */
+/* Returns how often the limit has refused or delayed a principal. */
 int64_t memory_limit_refusals(const struct env *env, enum shared_limit_id id);
 
 /* Returns the limits in effect, with the defaults filled in. */

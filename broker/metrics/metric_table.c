@@ -175,7 +175,7 @@ const struct metric_def metric_table[METRICS] = {
                                  NULL},
     [METRIC_LIMIT_REACHED] =
         {"barnabas_shared_limit_reached_total", "counter", "limit",
-         "How often a principal found no room in a limit that all principals share.", NULL},
+         "How often a limit that all principals share refused or delayed a principal.", NULL},
 
     [METRIC_MESSAGES_IN] = {"kafka_server_brokertopicmetrics_messagesin_total", "counter", "topic",
                             "Records appended as leader.", "Traffic"},

@@ -9,7 +9,7 @@
 struct principal {
     int refs;
     bool is_from_token; /* The client logged in with a delegation token. Set it before sharing. */
-    char *token_requester; /* Likewise: who created that token, or NULL. It is not forwarded. */
+    char *token_requester; /* The token's requester, or NULL. Set before sharing; not forwarded. */
     const char *name;      /* The part of `text` after the type and the colon: "alice". */
     char text[];           /* The form that ACLs, super.users and log messages use: "User:alice". */
 };

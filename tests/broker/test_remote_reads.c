@@ -498,7 +498,7 @@ static void test_new_clients_get_their_share(void **state)
     fixture_free(f);
 }
 
-/* The cache holds four blocks, so blocks that nobody waits for must not fill it. */
+/* The cache holds four blocks, so unrequested read-ahead must not fill it. */
 static void test_more_clients_than_the_cache_holds(void **state)
 {
     (void)state;
