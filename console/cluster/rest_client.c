@@ -1,0 +1,349 @@
+#include "console/cluster/rest_client.h"
+
+#include "common/base/config.h"
+#include "common/base/list.h"
+#include "common/base/printable.h"
+#include "common/client/client_tls.h"
+#include "common/client/http_request.h"
+
+enum { REST_DEFAULT_MAX_BYTES = 32 << 20, REST_MAX_POLL_MS = 50 };
+
+struct rest_call {
+    struct list link;
+    struct rest_client *client;
+    struct arena arena;
+    struct rest_request request;
+    char *body;
+    CURL *transfer; /* NULL while the call is queued. */
+    size_t url_index;
+    size_t attempts;
+    struct bytes received;
+};
+
+struct rest_client {
+    struct arena arena;
+    struct rest_options options;
+    const char *socks5;
+    const char **urls;
+    size_t url_count;
+    size_t url_index;
+    CURL *prototype; /* Has the options that all transfers share. */
+    struct curl_slist *headers;
+    struct err_text tls_error;
+    CURLM *multi;
+    struct list calls; /* The first REST_MAX_ACTIVE are active. */
+    uv_timer_t timer;
+    uint64_t idle_polls;
+};
+
+const char *rest_escape(struct arena *arena, const char *text)
+{
+    char *escaped = curl_easy_escape(NULL, text, 0);
+    ASSERT(escaped != NULL);
+    /* These two segments would select another resource. */
+    text = str_equal(text, ".")    ? "%2E"
+           : str_equal(text, "..") ? "%2E%2E"
+                                   : arena_strdup(arena, escaped);
+    curl_free(escaped);
+    return text;
+}
+
+/* An empty credential counts as unset, because templates of client.properties leave them empty. */
+static const char *find_rest_setting(const void *options, const char *name)
+{
+    const struct rest_options *o = options;
+    LOCAL_ARENA(arena);
+    bool is_tls = starts_with(name, "ssl.");
+    const char *own = arena_printf(&arena, "%s%s", o->prefix, name);
+    const char *value = tls_config_find_setting(o->settings, own);
+    bool is_set = value != NULL && (is_tls ? settings_is_set(o->settings, own) : value[0] != '\0');
+    if (!is_set && o->fallback_prefix != NULL && (!is_tls || o->fallback_prefix[0] != '\0')) {
+        value = tls_config_find_setting(o->settings,
+                                        arena_printf(&arena, "%s%s", o->fallback_prefix, name));
+    }
+    return is_tls || !str_equal(value, "") ? value : NULL;
+}
+
+static size_t on_rest_data(char *data, size_t size, size_t count, void *ctx)
+{
+    struct rest_call *call = ctx;
+    call->client->idle_polls = 0;
+    if (call->received.size + size * count > call->client->options.max_response_bytes) {
+        return 0;
+    }
+    bytes_append(&call->received, data, size * count);
+    return size * count;
+}
+
+static void make_prototype(struct rest_client *c, const struct rest_options *o)
+{
+    CURL *curl = c->prototype = http_request_new((long)o->timeout_ms);
+    if (client_tls_apply(find_rest_setting, o, curl, &c->tls_error) != ERR_NONE) {
+        err_wrap(&c->tls_error, "%s: %sssl.*", o->service, o->prefix);
+    }
+    c->headers = curl_slist_append(NULL, "Content-Type: application/json");
+    c->headers = curl_slist_append(c->headers, "Expect:");
+    curl_easy_setopt(curl, CURLOPT_HTTPHEADER, c->headers);
+    curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, on_rest_data);
+    curl_easy_setopt(curl, CURLOPT_USERPWD, find_rest_setting(o, "basic.auth.user.info"));
+    const char *token = find_rest_setting(o, "bearer.auth.token");
+    curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, token);
+    curl_easy_setopt(curl, CURLOPT_HTTPAUTH, token != NULL ? CURLAUTH_BEARER : CURLAUTH_BASIC);
+}
+
+struct rest_client *rest_client_new(uv_loop_t *loop, const struct rest_options *o)
+{
+    LOCAL_ARENA(arena);
+    const char *name = arena_printf(&arena, "%surl", o->prefix);
+    if (o->settings == NULL || tls_config_find_setting(o->settings, name) == NULL ||
+        settings_list(o->settings, name).count == 0) {
+        return NULL;
+    }
+    struct setting_list urls = settings_list(o->settings, name);
+    struct rest_client *c = MEM_NEW(struct rest_client, .multi = curl_multi_init());
+    ASSERT(c->multi != NULL);
+    c->options = (struct rest_options){.service = arena_strdup(&c->arena, o->service),
+                                       .prefix = arena_strdup(&c->arena, o->prefix),
+                                       .timeout_ms = o->timeout_ms,
+                                       .max_response_bytes = o->max_response_bytes > 0
+                                                                 ? o->max_response_bytes
+                                                                 : REST_DEFAULT_MAX_BYTES};
+    c->socks5 = arena_strdup_or_null(&c->arena, settings_string(o->settings, "socks5"));
+    c->urls = arena_array(&c->arena, urls.count, sizeof *c->urls);
+    FOR_EACH_ITEM(url, urls) {
+        c->urls[c->url_count++] =
+            arena_printf(&c->arena, "%.*s", (int)strlen(*url) - ends_with(*url, "/"), *url);
+    }
+    make_prototype(c, o);
+    list_init(&c->calls);
+    if (loop != NULL) {
+        uv_timer_init(loop, &c->timer);
+        c->timer.data = c;
+    }
+    return c;
+}
+
+static void end_transfer(struct rest_call *call)
+{
+    if (call->transfer != NULL) {
+        curl_multi_remove_handle(call->client->multi, call->transfer);
+        curl_easy_cleanup(call->transfer);
+    }
+    call->transfer = NULL;
+    call->received.size = 0;
+}
+
+static void free_rest_call(struct rest_call *call)
+{
+    end_transfer(call);
+    list_remove(&call->link);
+    bytes_free(&call->received);
+    arena_free(&call->arena);
+    mem_free(call);
+}
+
+void rest_client_cancel(struct rest_client *c, const void *ctx)
+{
+    LIST_FOREACH_ENTRY(call, &c->calls, struct rest_call, link) {
+        if (call->request.ctx == ctx) {
+            free_rest_call(call);
+        }
+    }
+}
+
+static void release_rest_client(uv_handle_t *timer)
+{
+    struct rest_client *c = CONTAINER_OF(timer, struct rest_client, timer);
+    curl_multi_cleanup(c->multi);
+    curl_easy_cleanup(c->prototype);
+    curl_slist_free_all(c->headers);
+    arena_free(&c->arena);
+    mem_free(c);
+}
+
+void rest_client_free(struct rest_client *c)
+{
+    if (c == NULL) {
+        return;
+    }
+    LIST_FOREACH_ENTRY(call, &c->calls, struct rest_call, link) {
+        free_rest_call(call);
+    }
+    if (c->timer.data != NULL) {
+        uv_close((uv_handle_t *)&c->timer, release_rest_client);
+    } else {
+        release_rest_client((uv_handle_t *)&c->timer);
+    }
+}
+
+static void start_transfer(struct rest_client *c, struct rest_call *call)
+{
+    CURL *curl = call->transfer = curl_easy_duphandle(c->prototype);
+    ASSERT(curl != NULL);
+    call->url_index = call->attempts++ == 0 ? c->url_index : (call->url_index + 1) % c->url_count;
+    /* With unusable TLS settings, the transfer gets no URL, and so fails without connecting. */
+    if (c->tls_error.text[0] == '\0') {
+        const char *url =
+            arena_printf(&call->arena, "%s%s", c->urls[call->url_index], call->request.path);
+        http_request_set_url(curl, url, c->socks5, false);
+    }
+    if (!str_equal(call->request.method, "GET")) {
+        curl_easy_setopt(curl, CURLOPT_POSTFIELDS, call->body);
+        curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, call->request.method);
+    }
+    /* libcurl repeats a request if a reused connection closes before the response. */
+    curl_easy_setopt(curl, CURLOPT_FRESH_CONNECT, (long)!call->request.is_read_only);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, call);
+    curl_multi_add_handle(c->multi, curl);
+}
+
+static enum err explain_transfer_error(const struct rest_options *o, CURLcode result,
+                                       struct err_text *text)
+{
+    if (result == CURLE_WRITE_ERROR) {
+        return ERR_FAIL(text, ERR_TOO_LARGE, "the response is larger than %zu MiB",
+                        o->max_response_bytes >> 20);
+    }
+    if (result == CURLE_OPERATION_TIMEDOUT) {
+        return ERR_FAIL(text, ERR_TIMEOUT,
+                        "no response within %" PRId64 " ms; check the server and %surl",
+                        o->timeout_ms, o->prefix);
+    }
+    bool is_untrusted =
+        result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
+    return ERR_FAIL(text, ERR_UNREACHABLE, "%s; check %s%s", curl_easy_strerror(result), o->prefix,
+                    is_untrusted ? "ssl.truststore.location" : "url");
+}
+
+static enum err read_rest_response(const struct rest_call *call, struct rest_response *r,
+                                   struct err_text *text)
+{
+    const char *prefix = call->client->options.prefix;
+    const struct bytes *data = &call->received;
+    long status = 0;
+    curl_easy_getinfo(call->transfer, CURLINFO_RESPONSE_CODE, &status);
+    r->status = (int)status;
+    r->body =
+        json_loadb((const char *)data->data, data->size, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+    r->error_code = (int)json_integer_value(json_object_get(r->body, "error_code"));
+    if (status / 100 == 2 &&
+        (r->body != NULL || (data->size == 0 && !str_equal(call->request.method, "GET")))) {
+        return ERR_NONE;
+    }
+    /* Karapace's error for an unknown path is a bare string. */
+    const char *reason =
+        json_string_value(json_is_object(r->body) ? json_object_get(r->body, "message") : r->body);
+    if (status == 401 || status == 403) {
+        return ERR_FAIL(text, ERR_ACCESS,
+                        "HTTP %ld: %.200s; check %sbasic.auth.user.info or %sbearer.auth.token",
+                        status, reason != NULL ? reason : "access denied", prefix, prefix);
+    }
+    if (reason != NULL) {
+        err_set(text, "HTTP %ld: %s", status, reason);
+    } else {
+        err_set(text, "HTTP %ld with %s; check the server and %surl", status,
+                r->body != NULL || data->size == 0                     ? "no explanation"
+                : memchr(data->data, '<', MIN(data->size, 16)) != NULL ? "HTML instead of JSON"
+                                                                       : "a body that is not JSON",
+                prefix);
+    }
+    bool is_overloaded = status == 408 || status == 429 || (status >= 502 && status <= 504);
+    return is_overloaded       ? ERR_BUSY
+           : status == 404     ? ERR_NOT_FOUND
+           : status / 100 == 2 ? ERR_CORRUPT
+                               : ERR_REFUSED;
+}
+
+static const char *get_printable_address(const struct rest_client *c, size_t index)
+{
+    /* A comma in a password splits a URL, and only the last part has the host. */
+    const char *address = c->urls[index];
+    for (size_t i = index; i < c->url_count && (i == index || strstr(c->urls[i], "://") == NULL);
+         i++) {
+        const char *at = strrchr(c->urls[i], '@');
+        address = at != NULL ? at + 1 : address;
+    }
+    return address;
+}
+
+static void finish_transfer(struct rest_client *c, struct rest_call *call, CURLcode result)
+{
+    struct err_text text = c->tls_error;
+    struct rest_response r = {.error = ERR_INVALID, .message = text.text};
+    if (text.text[0] == '\0') {
+        r.error = result == CURLE_OK ? read_rest_response(call, &r, &text)
+                                     : explain_transfer_error(&c->options, result, &text);
+    }
+    if (r.error != ERR_NONE && r.error != ERR_INVALID) {
+        err_wrap(&text, "%s at %.100s", c->options.service,
+                 get_printable_address(c, call->url_index));
+        printable_replace(text.text);
+    }
+    long sent_bytes = 0;
+    curl_easy_getinfo(call->transfer, CURLINFO_REQUEST_SIZE, &sent_bytes);
+    end_transfer(call);
+    bool is_repeatable = call->request.is_read_only || sent_bytes == 0;
+    bool is_bad_address = r.error != ERR_NONE && r.error != ERR_TOO_LARGE &&
+                          (r.body == NULL || r.error == ERR_BUSY || r.status == 401);
+    r.is_outcome_unknown =
+        r.error != ERR_NONE && !is_repeatable && (r.status < 300 || r.status >= 500);
+    if (is_bad_address && c->url_index == call->url_index) {
+        c->url_index = (c->url_index + 1) % c->url_count;
+    }
+    if (!is_bad_address || !is_repeatable || call->attempts == c->url_count) {
+        struct rest_request request = call->request;
+        free_rest_call(call);
+        request.done(request.ctx, &r);
+    }
+    json_decref(r.body);
+}
+
+void rest_client_poll(struct rest_client *c)
+{
+    int count = 0;
+    for (struct list *at = c->calls.next; at != &c->calls && count++ < REST_MAX_ACTIVE;
+         at = at->next) {
+        struct rest_call *call = CONTAINER_OF(at, struct rest_call, link);
+        if (call->transfer == NULL) {
+            start_transfer(c, call);
+        }
+    }
+    curl_multi_perform(c->multi, &count);
+    for (const CURLMsg *done; (done = curl_multi_info_read(c->multi, &count)) != NULL;) {
+        struct rest_call *finished =
+            LIST_FIND(call, &c->calls, struct rest_call, link, call->transfer == done->easy_handle);
+        ASSERT(finished != NULL);
+        c->idle_polls = 0;
+        finish_transfer(c, finished, done->data.result);
+    }
+}
+
+/* A timer takes the place of socket events. It slows down while the server is silent. */
+static void on_rest_timer(uv_timer_t *timer)
+{
+    struct rest_client *c = timer->data;
+    rest_client_poll(c);
+    if (!list_empty(&c->calls)) {
+        c->idle_polls++;
+        uv_timer_start(timer, on_rest_timer, MIN(1 + c->idle_polls / 4, REST_MAX_POLL_MS), 0);
+    }
+}
+
+void rest_client_send(struct rest_client *c, const struct rest_request *request)
+{
+    struct rest_call *call = MEM_NEW(struct rest_call, .client = c, .request = *request);
+    call->request.method =
+        arena_strdup(&call->arena, request->method != NULL ? request->method : "GET");
+    call->request.path = arena_strdup(&call->arena, request->path);
+    call->request.is_read_only |= str_equal(call->request.method, "GET");
+    size_t size = json_dumpb(request->body, NULL, 0, JSON_COMPACT);
+    call->body = arena_alloc(&call->arena, size + 1);
+    json_dumpb(request->body, call->body, size, JSON_COMPACT);
+    list_push(&c->calls, &call->link);
+    c->idle_polls = 0;
+    if (c->timer.data != NULL) {
+        uv_timer_start(&c->timer, on_rest_timer, 0, 0);
+    }
+}
