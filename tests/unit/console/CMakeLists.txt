@@ -164,6 +164,10 @@ unit_test(test_console_healing
   USES console_headless console_app console_kinds console_ui console_responses console_recording console_model client wire base
   LINKS ${FAKE_ADMIN_CLIENT})
 
+unit_test(test_console_connector_secrets
+  SOURCES test_console_connector_secrets.c
+  USES console_model PkgConfig::JANSSON)
+
 unit_test(test_console_fields
   SOURCES test_console_fields.c
   USES console_app console_views console_term console_model secrets base)
