@@ -29,7 +29,7 @@ module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig:
 module(console_protobuf FOLDERS records/protobuf SOURCES ${protobuf_sources} ${builtin_imports} USES wire
   LINKS PkgConfig::PROTOBUF_C)
 module(console_records FOLDERS records USES console_cluster console_protobuf
-  LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL PkgConfig::CURL ${JQ_LIBRARY} m)
+  LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::OPENSSL ${JQ_LIBRARY} m)
 module(console_engine FOLDERS actions/engine USES console_cluster)
 module(console_journal FOLDERS actions/journal USES console_engine LINKS PkgConfig::JANSSON)
 module(console_kinds FOLDERS actions/kinds USES console_journal LINKS PkgConfig::JANSSON PkgConfig::OPENSSL)

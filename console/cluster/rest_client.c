@@ -1,6 +1,7 @@
 #include "console/cluster/rest_client.h"
 
 #include "common/base/config.h"
+#include "common/base/hash.h"
 #include "common/base/list.h"
 #include "common/base/printable.h"
 #include "common/client/client_tls.h"
@@ -60,6 +61,9 @@ static const char *find_rest_setting(const void *options, const char *name)
     if (!is_set && o->fallback_prefix != NULL && (!is_tls || o->fallback_prefix[0] != '\0')) {
         value = tls_config_find_setting(o->settings,
                                         arena_printf(&arena, "%s%s", o->fallback_prefix, name));
+    }
+    if (value == NULL && str_equal(name, "ssl.endpoint.identification.algorithm")) {
+        return "https"; /* A setting that is defined by a pattern has no default. */
     }
     return is_tls || !str_equal(value, "") ? value : NULL;
 }
@@ -225,6 +229,11 @@ static enum err read_rest_response(const struct rest_call *call, struct rest_res
     long status = 0;
     curl_easy_getinfo(call->transfer, CURLINFO_RESPONSE_CODE, &status);
     r->status = (int)status;
+    r->body_bytes = data->size;
+    r->hash = data->size > 0 ? hash_bytes(data->data, data->size) : 0;
+    if (status == 200 && r->hash != 0 && r->hash == call->request.known_hash) {
+        return ERR_NONE;
+    }
     r->body =
         json_loadb((const char *)data->data, data->size, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
     r->error_code = (int)json_integer_value(json_object_get(r->body, "error_code"));

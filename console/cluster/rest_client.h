@@ -30,6 +30,9 @@ struct rest_options {
     size_t max_response_bytes; /* 0 means 32 MiB. */
 };
 
+#define REST_REGISTRY_OPTIONS(...)                                                                 \
+    (&(struct rest_options){"the schema registry", .prefix = "schema.registry.", "", __VA_ARGS__})
+
 /* Valid until `done` returns. Keep the body with json_incref(). */
 struct rest_response {
     /* ERR_NONE         Status 2xx with JSON, or without a body unless the method is GET.
@@ -47,6 +50,8 @@ struct rest_response {
     const char *message; /* One printable line with the service, address and cause, or "". */
     /* A change failed but may have been applied: it was sent, and not refused with 3xx or 4xx. */
     bool is_outcome_unknown;
+    size_t body_bytes;
+    uint64_t hash; /* Of the body's bytes. */
 };
 
 struct rest_request {
@@ -56,6 +61,8 @@ struct rest_request {
     bool is_read_only;  /* A POST or PUT that changes nothing, and so may be repeated. */
     void (*done)(void *ctx, const struct rest_response *response);
     void *ctx;
+    /* The hash of an earlier response, or 0. If it matches, the body is not parsed, and is NULL. */
+    uint64_t known_hash;
 };
 
 /* Returns NULL if no URL is set. Copies the options and the settings. If `loop` is NULL, the caller

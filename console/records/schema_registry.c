@@ -1,11 +1,6 @@
 #include "console/records/schema_registry.h"
 
-#include <curl/curl.h>
-#include <jansson.h>
-
-#include "common/base/config.h"
-#include "common/client/client_tls.h"
-#include "common/client/http_request.h"
+#include "console/cluster/rest_client.h"
 
 enum {
     MAX_RESPONSE_BYTES = 2 << 20,
@@ -28,114 +23,60 @@ struct document {
 };
 
 struct schema_registry {
-    const char *socks5; /* May be NULL. */
-    struct setting_list urls;
-    size_t url_index;
-    CURLM *multi;
-    CURL *request;
+    struct rest_client *client;
     bool in_flight;
-    struct bytes response;
-    int64_t retry_at_ms; /* Until this time, fetches fail with `failure`. */
+    struct rest_response response; /* The latest. Its message is in `failure`. */
+    int64_t retry_at_ms;           /* Until this time, fetches fail with `failure`. */
     struct err_text failure;
 
     /* The fetch in progress. Its memory belongs to the caller's arena. */
     struct document documents[SCHEMA_MAX_FILES];
     int document_count;
     int read_count;
-    size_t failed_urls;
     int retries;
     int64_t send_at_ms;
 };
 
-static size_t on_data(char *data, size_t size, size_t count, void *ctx)
-{
-    struct bytes *response = ctx;
-    if (response->size + size * count > MAX_RESPONSE_BYTES) {
-        return 0;
-    }
-    bytes_append(response, data, size * count);
-    return size * count;
-}
-
-static const char *find_prefixed_setting(const void *settings, const char *name)
-{
-    char prefixed[100];
-    snprintf(prefixed, sizeof prefixed, "schema.registry.%s", name);
-    return tls_config_find_setting(settings, prefixed);
-}
-
-/* Confluent's clients accept credentials with and without the prefix. Templates leave them empty.
- */
-static bool apply_credentials(CURL *request, CURLoption option, const struct settings *settings,
-                              const char *name)
-{
-    const char *value = find_prefixed_setting(settings, name);
-    value = value != NULL && value[0] != '\0' ? value : settings_string(settings, name);
-    return value != NULL && value[0] != '\0' &&
-           curl_easy_setopt(request, option, value) == CURLE_OK;
-}
-
 struct schema_registry *schema_registry_new(const struct settings *settings, int64_t timeout_ms)
 {
-    if (settings == NULL || settings_list(settings, "schema.registry.url").count == 0) {
-        return NULL;
-    }
-    struct schema_registry *r = mem_zalloc(sizeof *r);
-    r->urls = settings_list(settings, "schema.registry.url");
-    r->socks5 = settings_string(settings, "socks5");
-    CURL *request = r->request = http_request_new((long)timeout_ms);
-    if (client_tls_apply(find_prefixed_setting, settings, request, &r->failure) != ERR_NONE) {
-        err_wrap(&r->failure, "schema registry");
-        r->retry_at_ms = INT64_MAX;
-    }
-    r->multi = curl_multi_init();
-    ASSERT(r->multi != NULL);
-    curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
-    curl_easy_setopt(request, CURLOPT_WRITEDATA, &r->response);
-    apply_credentials(request, CURLOPT_USERPWD, settings, "basic.auth.user.info");
-    if (apply_credentials(request, CURLOPT_XOAUTH2_BEARER, settings, "bearer.auth.token")) {
-        curl_easy_setopt(request, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
-    }
-    return r;
+    struct rest_client *client =
+        rest_client_new(NULL, REST_REGISTRY_OPTIONS(.settings = settings, .timeout_ms = timeout_ms,
+                                                    .max_response_bytes = MAX_RESPONSE_BYTES));
+    return client == NULL ? NULL : MEM_NEW(struct schema_registry, .client = client);
 }
 
 void schema_registry_free(struct schema_registry *r)
 {
-    if (r == NULL) {
-        return;
-    }
-    curl_multi_remove_handle(r->multi, r->request);
-    curl_easy_cleanup(r->request);
-    curl_multi_cleanup(r->multi);
-    bytes_free(&r->response);
+    rest_client_free(r != NULL ? r->client : NULL);
     mem_free(r);
 }
 
-static const char *escape(struct arena *arena, const char *text)
+static void keep_response(void *ctx, const struct rest_response *response)
 {
-    char *escaped = curl_easy_escape(NULL, text, 0);
-    text = arena_strdup(arena, escaped != NULL ? escaped : "");
-    curl_free(escaped);
-    return text;
+    struct schema_registry *r = ctx;
+    r->in_flight = false;
+    r->response = *response;
+    json_incref(response->body);
+    err_set(&r->failure, "%s%s", response->message,
+            response->error == ERR_NONE ? "the response has no schema; check schema.registry.url"
+            : response->status == 404   ? " (Apicurio's URL ends in /apis/ccompat/v7 or v6)"
+                                        : "");
 }
 
 static void send_request(struct schema_registry *r, const struct document *document,
                          const char *query)
 {
-    LOCAL_BYTES(url);
-    bytes_printf(&url, "%s", r->urls.items[r->url_index]);
-    url.size -= url.size > 0 && url.data[url.size - 1] == '/';
-    bytes_printf(&url, "%s", document->path);
+    LOCAL_BYTES(path);
+    bytes_printf(&path, "%s", document->path);
     if (document->optional_query != NULL) {
-        bytes_printf(&url, "?%s", document->optional_query);
+        bytes_printf(&path, "?%s", document->optional_query);
     }
     if (query != NULL) {
-        bytes_printf(&url, "%c%s", document->optional_query != NULL ? '&' : '?', query);
+        bytes_printf(&path, "%c%s", document->optional_query != NULL ? '&' : '?', query);
     }
-    http_request_set_url(r->request, (char *)url.data, r->socks5, false);
-    r->response.size = 0;
     r->in_flight = true;
-    curl_multi_add_handle(r->multi, r->request);
+    rest_client_send(r->client, &(struct rest_request){
+                                    .path = (char *)path.data, .done = keep_response, .ctx = r});
 }
 
 /* Stores the position of the document that `reference` names, adding the document if it is new. */
@@ -150,7 +91,7 @@ static enum err add_reference(struct schema_registry *r, const json_t *reference
                         "the registry returned a reference without a name, a subject or a version");
     }
     const char *path =
-        arena_printf(arena, "/subjects/%s/versions/%s", escape(arena, subject),
+        arena_printf(arena, "/subjects/%s/versions/%s", rest_escape(arena, subject),
                      version < 0 ? "latest" : arena_printf(arena, "%lld", (long long)version));
     for (*position = 0; *position < r->document_count; ++*position) {
         const struct document *known = &r->documents[*position];
@@ -195,30 +136,19 @@ static enum err accept_document(struct schema_registry *r, const json_t *body,
     return e;
 }
 
-/* Turns to the next address after `failure`. Returns ERR_NONE if the request should be repeated. */
-static enum err change_address(struct schema_registry *r, bool is_overloaded, int64_t now_ms,
+/* Returns ERR_NONE if the request should be repeated. */
+static enum err handle_refusal(struct schema_registry *r, bool by_guid, int64_t now_ms,
                                struct err_text *error)
 {
-    r->url_index = (r->url_index + 1) % r->urls.count;
-    if (++r->failed_urls < r->urls.count) {
-        return ERR_NONE;
-    }
-    r->failed_urls = 0;
+    struct document *document = &r->documents[r->read_count];
+    int status = r->response.status;
+    int code = r->response.error_code;
+    bool is_overloaded = r->response.error == ERR_BUSY;
     if (is_overloaded && r->retries < MAX_RETRIES) {
         r->send_at_ms = now_ms + (FIRST_BACKOFF_MS << r->retries++);
         return ERR_NONE;
     }
-    r->retry_at_ms = now_ms + SCHEMA_RETRY_MS;
-    *error = r->failure;
-    return ERR_UNREACHABLE;
-}
-
-static enum err handle_refusal(struct schema_registry *r, bool by_guid, long status,
-                               json_int_t code, int64_t now_ms, struct err_text *error)
-{
-    struct document *document = &r->documents[r->read_count];
-    bool is_overloaded = status == 408 || status == 429 || (status >= 502 && status <= 504);
-    if (document->optional_query != NULL && !is_overloaded && status != 401) {
+    if (document->optional_query != NULL && !is_overloaded && status != 401 && status != 0) {
         document->optional_query = NULL;
         return ERR_NONE;
     }
@@ -232,45 +162,14 @@ static enum err handle_refusal(struct schema_registry *r, bool by_guid, long sta
     if (is_absent || (by_guid && status == 404)) {
         return ERR_FAIL(error, ERR_NOT_FOUND, "it is not in the registry");
     }
+    *error = r->failure;
+    if (r->response.error == ERR_TOO_LARGE) {
+        return ERR_TOO_LARGE;
+    }
     /* These statuses can concern one schema, and say nothing about the others. */
     bool is_specific = status == 400 || status == 403 || status == 422 || status == 500;
-    err_set(is_specific ? error : &r->failure,
-            "the schema registry returned HTTP %ld and no schema; check %s", status,
-            status == 401 || status == 403 ? "basic.auth.user.info or bearer.auth.token"
-            : status == 404 ? "schema.registry.url (Apicurio's ends in /apis/ccompat/v7)"
-            : status >= 500 || is_overloaded ? "the registry's log"
-                                             : "schema.registry.url");
-    return is_specific ? ERR_UNREACHABLE : change_address(r, is_overloaded, now_ms, error);
-}
-
-/* Returns ERR_NONE if the fetch goes on or is complete. */
-static enum err handle_response(struct schema_registry *r, const struct schema_request *request,
-                                CURLcode result, int64_t now_ms, struct schema_source *out,
-                                struct err_text *error)
-{
-    if (result == CURLE_WRITE_ERROR) {
-        return ERR_FAIL(error, ERR_TOO_LARGE, "the registry's response is larger than %d MiB",
-                        MAX_RESPONSE_BYTES >> 20);
-    }
-    if (result != CURLE_OK) {
-        bool untrusted =
-            result == CURLE_PEER_FAILED_VERIFICATION || result == CURLE_SSL_CACERT_BADFILE;
-        err_set(&r->failure, "schema registry: %s; check schema.registry.%s",
-                curl_easy_strerror(result), untrusted ? "ssl.truststore.location" : "url");
-        return change_address(r, false, now_ms, error);
-    }
-    long status = 0;
-    curl_easy_getinfo(r->request, CURLINFO_RESPONSE_CODE, &status);
-    json_auto_t *body = json_loadb((const char *)r->response.data, r->response.size, 0, NULL);
-    enum err e;
-    if (status == 200 && json_is_string(json_object_get(body, "schema"))) {
-        r->failed_urls = 0;
-        e = accept_document(r, body, out, error);
-    } else {
-        e = handle_refusal(r, request->guid[0] != '\0', status,
-                           json_integer_value(json_object_get(body, "error_code")), now_ms, error);
-    }
-    return e;
+    r->retry_at_ms = is_specific ? 0 : now_ms + SCHEMA_RETRY_MS;
+    return ERR_UNREACHABLE;
 }
 
 /* Lists a document after those that it refers to. */
@@ -295,17 +194,16 @@ static void start_fetch(struct schema_registry *r, const struct schema_request *
         root->path = arena_printf(arena, "/schemas/guids/%s", request->guid);
     } else {
         root->path = arena_printf(arena, "/schemas/ids/%d", (int)request->id);
-        root->optional_query = arena_printf(arena, "subject=%s", escape(arena, request->subject));
+        root->optional_query =
+            arena_printf(arena, "subject=%s", rest_escape(arena, request->subject));
     }
     r->document_count = 1;
     r->read_count = r->retries = 0;
-    r->failed_urls = 0;
 }
 
 enum err schema_registry_fetch(struct schema_registry *r, const struct schema_request *request,
                                int64_t now_ms, struct schema_source *out, struct err_text *error)
 {
-    int unused;
     if (now_ms < r->retry_at_ms) {
         *error = r->failure;
         return ERR_UNREACHABLE;
@@ -313,18 +211,20 @@ enum err schema_registry_fetch(struct schema_registry *r, const struct schema_re
     if (r->document_count == 0) {
         start_fetch(r, request, &out->arena);
     }
-    if (!r->in_flight && now_ms >= r->send_at_ms) {
-        send_request(r, &r->documents[r->read_count], request->query);
-    }
-    curl_multi_perform(r->multi, &unused);
-    const CURLMsg *done = curl_multi_info_read(r->multi, &unused);
-    if (done == NULL) {
+    if (!r->in_flight && now_ms < r->send_at_ms) {
         return ERR_BUSY;
     }
-    CURLcode result = done->data.result;
-    curl_multi_remove_handle(r->multi, r->request);
-    r->in_flight = false;
-    enum err e = handle_response(r, request, result, now_ms, out, error);
+    if (!r->in_flight) {
+        send_request(r, &r->documents[r->read_count], request->query);
+    }
+    rest_client_poll(r->client);
+    if (r->in_flight) {
+        return ERR_BUSY;
+    }
+    json_auto_t *body = r->response.body;
+    enum err e = r->response.status == 200 && json_is_string(json_object_get(body, "schema"))
+                     ? accept_document(r, body, out, error)
+                     : handle_refusal(r, request->guid[0] != '\0', now_ms, error);
     if (e == ERR_NONE && r->read_count < r->document_count) {
         return ERR_BUSY;
     }

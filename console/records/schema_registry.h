@@ -5,8 +5,7 @@
  * a request that fails is repeated without its optional parameters.
  *
  * Failure modes: an address that is unreachable, overloaded or refuses the credentials is replaced
- * by the next. If all fail, every fetch fails at once for SCHEMA_RETRY_MS. Error messages omit the
- * address, which may contain a password. */
+ * by the next. If all fail, every fetch fails at once for SCHEMA_RETRY_MS. */
 #pragma once
 
 #include "console/records/schema_format.h"
