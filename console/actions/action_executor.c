@@ -88,6 +88,7 @@ static void check_cluster_id(struct executor *executor)
 
 void executor_query(struct executor *executor)
 {
+    executor->action->host = &executor->host;
     action_query_advance(&executor->query, executor->action, executor->client, clock_ms());
 }
 

@@ -17,6 +17,7 @@ struct executor {
     struct action_query *query; /* The query in flight, or NULL. */
     /* Lengthens the wait for the cluster id. The caller may set it after executor_init(). */
     int64_t timeout_ms;
+    struct action_host host; /* The caller sets it after executor_init(). */
 };
 
 /* Initializes the executor. The callback receives each admin response, and must call

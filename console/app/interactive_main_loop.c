@@ -173,6 +173,7 @@ static void apply_restrictions(struct app *app, const char *cluster_id)
     app->ui.protected_name = app->target.is_protected ? app->target.context : NULL;
     if (app->target.read_only && app->session.client != NULL) {
         admin_client_set_read_only(app->session.client);
+        app->executor.host.is_read_only = true;
     }
 }
 
@@ -408,6 +409,8 @@ static enum err open_cluster(struct app *app, const struct options *o, struct er
         poll_set_annotator(app->session.poll, journal_notices_apply, &app->notices);
         executor_init(&app->executor, app->journal, app->session.client, &app->ui.action,
                       on_action_response, app);
+        app->executor.host =
+            (struct action_host){&app->session.loop, o->target.settings, o->target.read_only};
         app->records =
             (struct record_session){.ui = &app->ui,
                                     .target = o->target,

@@ -9,6 +9,7 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/engine/undo.h"
 #include "console/model/advice.h"
+#include "console/model/connector_secrets.h"
 
 enum { DEFAULT_COLUMNS = 80, MAX_COLUMNS = 120, STATUS_CELLS = 66, LINE_EVERY_MS = 10000 };
 
@@ -131,10 +132,12 @@ const char *print_connection_options(const struct target *t, struct arena *arena
         options = add_option(arena, options, "-", "b", t->bootstrap);
     }
     for (int i = 0; i < t->set_count; i++) {
-        /* No change uses schemas, and the registry's URL may contain a password. */
-        if (strcmp(t->set[i].name, "schema.registry.url") != 0 &&
-            !starts_with(t->set[i].name, "protobuf.")) {
-            options = add_option(arena, options, "--", t->set[i].option, t->set[i].value);
+        if (!starts_with(t->set[i].name, "protobuf.")) {
+            /* A URL may contain a password. */
+            options = add_option(arena, options, "--", t->set[i].option,
+                                 ends_with(t->set[i].name, ".url")
+                                     ? connector_secret_mask(arena, "", t->set[i].value, false)
+                                     : t->set[i].value);
         }
     }
     return options;

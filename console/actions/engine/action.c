@@ -122,18 +122,23 @@ static bool build_plan(const struct action *a, struct action_plan *plan, const s
     if (a->spec.ops->query != NULL && a->query == NULL) {
         plan->pending = true;
         text_add(plan->title, "Preparing the change");
-        text_add(plan->notice, "Waiting for the cluster's current state.");
+        text_add(plan->notice, "Waiting for the %s's current state.",
+                 a->spec.ops->rest_service != NULL ? "server" : "cluster");
         return true;
     }
     if (a->query != NULL && a->query->error.text[0] != '\0') {
         *text = a->query->error;
         return false;
     }
+    if (a->query != NULL && a->query->server != NULL) {
+        text_add(action_add_detail(plan, "server"), "%s", TEXT_SAFE(a->query->server));
+    }
     plan->previewed = previewed;
     bool exists = a->spec.ops->plan(plan, &a->spec, m, text);
     plan->previewed = NULL;
     undo_review_plan(plan, &a->spec);
-    if (exists && plan->already_applied && a->spec.group[0] == '\0' && !has_active_controller(m)) {
+    if (exists && plan->already_applied && a->spec.group[0] == '\0' &&
+        a->spec.ops->rest_service == NULL && !has_active_controller(m)) {
         plan->already_applied = false;
         plan->pending = true;
         text_format(plan->notice,
@@ -315,6 +320,11 @@ static void finish_stopped(struct action *a, const char *why)
         text_add(a->advice, "%s", a->intent.is_cancelled ? "" : intent_advice(a, TEXT_BUFFER));
         return;
     }
+    if (a->spec.ops->rest_service != NULL) {
+        text_add(a->headline, "The request was accepted, but %s%s", TEXT_SAFE(why),
+                 ends_with(why, ".") ? "" : ".");
+        return;
+    }
     text_add(a->headline, "Stopped: %s. %d done, ", TEXT_SAFE(why), t.done);
     if (a->copy.moving > 0) {
         text_add(a->headline, "%d still copying, ", a->copy.moving);
@@ -341,9 +351,10 @@ static void finish_unknown(struct action *a, const char *why, int done)
 
 static void handle_error_code(struct action *a, const struct action_response *response)
 {
-    char *why = TEXT_FORMAT("%s", kafka_error_name(response->code));
+    bool is_rest = a->spec.ops->rest_service != NULL;
+    char *why = TEXT_FORMAT("%s", is_rest ? "" : kafka_error_name(response->code));
     if (response->message != NULL && response->message[0] != '\0') {
-        text_add(why, ": %s", TEXT_SAFE(response->message));
+        text_add(why, "%s%s", is_rest ? "" : ": ", TEXT_SAFE(response->message));
     }
     a->touched = a->touched || response->code == KAFKA_NONE || response->done > 0;
     a->intent.is_stored |=
@@ -377,9 +388,10 @@ static void handle_error_code(struct action *a, const struct action_response *re
         text_add(a->headline, "%s: %s", a->spec.ops->failed, why);
         const struct action_ops *ops = a->spec.ops;
         text_add(a->advice, "%s",
-                 (ops->advice != NULL && a->batch.phase != ACTION_PHASE_HEALING
-                      ? ops->advice
-                      : action_resource_advice)(response->code));
+                 ops->advice != NULL && a->batch.phase != ACTION_PHASE_HEALING
+                     ? ops->advice(is_rest ? response->http_status : response->code)
+                 : is_rest ? "Nothing was changed."
+                           : action_resource_advice(response->code));
     }
 }
 

@@ -54,6 +54,7 @@ struct action_query;
 struct broker_load;
 struct journal;
 struct poll_scope;
+struct rest_options;
 struct journal_entry;
 
 /* A table row that the operator marked: a partition; a whole topic (`number` is -1); or a broker
@@ -312,6 +313,7 @@ struct action_response {
      * have applied the request despite the error. */
     bool not_sent;
     int16_t code;        /* The top-level Kafka error code, or that of a failed partition. */
+    int16_t http_status; /* From a REST service, whose refusals have the code INVALID_REQUEST. */
     const char *message; /* The broker's error message, or NULL. */
     int done; /* The number of partitions or resources that succeeded, even if others failed. */
     /* One flag per planned change, set if that change failed. NULL if the response has no
@@ -387,12 +389,20 @@ struct action_intent {
     int64_t state_ms; /* When a poll first showed that state. */
 };
 
+/* What an action needs to reach a REST service; see action_rest.h. */
+struct action_host {
+    struct uv_loop_s *loop;
+    const struct settings *settings;
+    bool is_read_only;
+};
+
 struct action {
     enum action_state state;
     const char *bootstrap; /* The bootstrap servers; borrowed. */
     /* The --command-config path to include when displaying the equivalent kafka-*.sh command, or
      * NULL. The caller owns the string and sets this field after action_open(). */
     const char *command_config;
+    const struct action_host *host; /* Set by the executor. */
     struct action_spec spec;
     struct action_plan plan;
     /* The partitions currently being changed. Set once the state reaches ACTION_READY. */
@@ -471,6 +481,8 @@ void action_offer_resume(struct action *a, struct journal_entry *entry, const st
 void action_free(struct action *a);
 /* Returns true from the time that the first request is ready until the outcome is known. */
 bool action_is_running(const struct action *a);
+/* Returns true if `resume` could continue the plan after an interruption. */
+bool action_supports_resume(const struct action *a);
 /* Returns true if the action has started but not completed, and `resume` can continue it. */
 bool action_resumable(const struct action *a);
 /* Returns true if the caller should poll the cluster now, because the action needs fresh metadata

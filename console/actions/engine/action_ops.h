@@ -35,6 +35,10 @@ struct action_ops {
     /* Adds the other data that the plan needs to `scope`. Default: only the metadata, the
      * reassignments and the topics' main configs, which are always polled. */
     void (*poll_scope)(const struct action_spec *spec, struct poll_scope *scope);
+    /* Sets the name and the prefixes of the REST service that the kind changes; o->settings is
+     * given. See action_rest.h. Default: the kind changes the Kafka cluster. */
+    enum err (*rest_service)(const struct action_spec *spec, struct rest_options *o,
+                             struct err_text *text);
     /* Reads data that snapshots lack; see action_query.h. Default: none. */
     void (*query)(struct action_query *q, const struct action_spec *spec, const struct model *m);
     /* Returns true if all data that the plan depends on was read at or after `since_ms`. Sets `why`

@@ -1,6 +1,7 @@
 #include "console/actions/engine/action_query.h"
 
 #include "console/actions/engine/action_ops.h"
+#include "console/cluster/rest_client.h"
 
 struct query_call {
     struct action_query *query;
@@ -17,18 +18,21 @@ void action_query_free(struct action_query *q)
     if (q->action != NULL && q->action->running_query == q) {
         q->action->running_query = NULL;
     }
+    rest_client_free(q->rest);
+    json_decref(q->bodies);
     arena_free(&q->arena);
     mem_free(q);
 }
 
-/* Hands the query to its action once the last response has arrived. */
-static void release(struct action_query *q)
+void action_query_release(struct action_query *q)
 {
     struct action *a = q->action;
     if (--q->pending > 0) {
         return;
     }
     *q->slot = NULL;
+    rest_client_free(q->rest);
+    q->rest = NULL;
     if (a == NULL) {
         action_query_free(q);
         return;
@@ -52,7 +56,7 @@ static void on_response(void *ctx, const struct client_result *result)
     } else if (q->action != NULL) {
         call->read(q, result->response, call->item);
     }
-    release(q);
+    action_query_release(q);
 }
 
 void action_query_send(struct action_query *q, struct cluster_target to, int16_t api_key,
@@ -83,5 +87,5 @@ void action_query_advance(struct action_query **slot, struct action *a, struct a
     a->spec.ops->query(q, &a->spec, a->snapshot);
     model_unref(a->snapshot);
     a->snapshot = NULL;
-    release(q);
+    action_query_release(q);
 }

@@ -17,6 +17,9 @@ struct action_query {
     /* The remaining fields belong to the engine. */
     struct action *action; /* NULL once the action has been closed. */
     struct admin_client *client;
+    struct rest_client *rest; /* These three are NULL until action_rest_query(). */
+    struct json_t *bodies;
+    const char *server;
     int64_t started_ms;
     int pending;
     struct action_query **slot;
@@ -35,4 +38,6 @@ void action_query_send(struct action_query *q, struct cluster_target to, int16_t
  * caller keeps *slot, and releases it with action_query_free() after it has freed `client`. */
 void action_query_advance(struct action_query **slot, struct action *a, struct admin_client *client,
                           int64_t now_ms);
+/* Ends one of the `pending` requests. The last one hands the query to its action. */
+void action_query_release(struct action_query *q);
 void action_query_free(struct action_query *q); /* Accepts NULL. */

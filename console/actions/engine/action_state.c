@@ -16,10 +16,15 @@ bool action_is_running(const struct action *a)
     return a->state == ACTION_READY || a->state == ACTION_IN_FLIGHT || a->state == ACTION_VERIFYING;
 }
 
+bool action_supports_resume(const struct action *a)
+{
+    return a->plan.needs_verification && a->plan.irreversible == NULL && !a->plan_completed &&
+           a->spec.ops->rest_service == NULL;
+}
+
 bool action_resumable(const struct action *a)
 {
-    return a->entry_id[0] != '\0' && a->plan.needs_verification && a->plan.irreversible == NULL &&
-           !a->plan_completed && !a->intent.is_stored &&
+    return a->entry_id[0] != '\0' && action_supports_resume(a) && !a->intent.is_stored &&
            (action_is_running(a) || a->result == ACTION_PARTIAL || a->result == ACTION_UNKNOWN);
 }
 

@@ -1,6 +1,7 @@
 #include "console/actions/engine/admin_request.h"
 
 #include "common/wire/reflection.h"
+#include "console/cluster/rest_client.h"
 
 void admin_request_init(struct admin_request *r, struct admin_client *client,
                         const struct action_plan *plan, struct action_batch batch,
@@ -67,8 +68,9 @@ void admin_request_complete(struct admin_request *r)
     /* Copy `r` first, because the callback may reuse it to send the next admin request. */
     struct admin_request completed = *r;
     r->arena = (struct arena){0};
+    r->rest = NULL;
     completed.done(completed.ctx, &completed.result);
-    arena_free(&completed.arena);
+    admin_request_free(&completed);
 }
 
 static void read_single_result(struct admin_request *r, const void *body)
@@ -138,5 +140,7 @@ void admin_request_send(struct admin_request *r, struct cluster_target to, int16
 
 void admin_request_free(struct admin_request *r)
 {
+    rest_client_free(r->rest);
+    r->rest = NULL;
     arena_free(&r->arena);
 }

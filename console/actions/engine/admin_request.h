@@ -38,7 +38,8 @@ struct admin_request {
     int pending;         /* The number of Kafka requests in flight. */
     bool any_sent;       /* At least one of them has reached a broker. */
     int request_count;
-    int16_t api_key; /* Of the latest request. */
+    struct rest_client *rest; /* Set by action_rest_send(); owned. */
+    int16_t api_key;          /* Of the latest request. */
     struct action_response result;
     struct err_text message;
     admin_request_done_fn *done;

@@ -6,7 +6,7 @@ struct journal_entry *journal_entry_new(void)
 {
     struct journal_entry *r = mem_zalloc(sizeof *r);
     r->irreversible = r->kind = r->title = r->cluster_id = r->user = r->group = r->topic =
-        r->status = r->undone_by = r->undoes = r->parent = "";
+        r->status = r->undone_by = r->undoes = r->parent = r->server = "";
     r->broker = MODEL_NO_BROKER;
     return r;
 }

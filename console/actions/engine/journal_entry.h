@@ -13,6 +13,7 @@ struct journal_entry {
     const char *kind; /* The action's type, from action_ops.name. */
     const char *title;
     const char *cluster_id; /* Empty if the cluster had no id. */
+    const char *server;     /* The URLs of the REST service that it changed, or empty. */
     const char *user;
     const char *group;  /* The target group, or empty. */
     const char *topic;  /* The target topic, or empty. */

@@ -113,6 +113,15 @@ static json_t *describe_change(const char *kind, const char *cluster_id, const c
                      json_text_encode(bootstrap), "action", json_text_encode(kind));
 }
 
+static void describe_action(json_t *o, const struct action *a)
+{
+    json_object_update_new(o, describe_change(a->spec.ops->name, a->cluster_id, a->bootstrap));
+    if (a->query != NULL && a->query->server != NULL) {
+        journal_set(o, "server", json_text_encode(a->query->server));
+    }
+    journal_set(o, "title", json_text_encode(a->plan.title));
+}
+
 static json_t *head_of(const struct journal *l, const struct action *a)
 {
     json_t *o = new_event_line("plan", l->id);
@@ -124,8 +133,7 @@ static json_t *head_of(const struct journal *l, const struct action *a)
                                   json_string(journal_phase_name((enum action_phase)phase)));
         }
     }
-    json_object_update_new(o, describe_change(a->spec.ops->name, a->cluster_id, a->bootstrap));
-    journal_set(o, "title", json_text_encode(a->plan.title));
+    describe_action(o, a);
     journal_set(o, "phases", changes);
     journal_set(o, "reversible", json_boolean(action_reversible(a)));
     journal_set(o, "irreversible_reason", json_text_encode(action_irreversible_reason(a)));
@@ -301,8 +309,7 @@ static json_t *audit_line(const struct journal *l, const struct action *a, const
     snprintf(inverse, sizeof inverse, "barnabas change undo %s", l->id);
     json_t *o = new_event_line("id", l->id);
     journal_set(o, "event", json_text_encode(event));
-    json_object_update_new(o, describe_change(a->spec.ops->name, a->cluster_id, a->bootstrap));
-    journal_set(o, "title", json_text_encode(a->plan.title));
+    describe_action(o, a);
     journal_set(o, "group",
                 a->spec.group[0] == '\0' ? json_null() : json_text_encode(a->spec.group));
     journal_set(o, "phase", json_text_encode(request_name(a)));
@@ -472,9 +479,10 @@ void journal_write_response(struct journal *l, const struct action *a,
     ASSERT(l->plan_fd >= 0);
     const char *result = result_of(response);
     json_t *o = audit_line(l, a, "response", response->failed);
-    const char *why = response->error != ERR_NONE    ? response->why
-                      : response->code != KAFKA_NONE ? kafka_error_name(response->code)
-                                                     : NULL;
+    const char *why = response->error != ERR_NONE         ? response->why
+                      : response->code == KAFKA_NONE      ? NULL
+                      : a->spec.ops->rest_service != NULL ? response->why
+                                                          : kafka_error_name(response->code);
     journal_set(o, "result", json_text_encode(result));
     journal_set(o, "error", json_text_encode(why));
     journal_set(o, "message", json_text_encode(response->message));
@@ -593,7 +601,7 @@ void journal_write_outcome(struct journal *l, const struct action *a)
     case ACTION_UNKNOWN:
         /* Write a final status only if the action cannot be resumed. An entry without a status is
          * later offered to the operator for resuming. */
-        if (!a->plan.needs_verification || a->plan.irreversible != NULL || a->plan_completed) {
+        if (!action_supports_resume(a)) {
             write_end(l, a, a->result == ACTION_PARTIAL ? "partly done" : "unknown");
         }
         /* Without `undone_by`, the undo can be repeated for what it left out. */

@@ -357,6 +357,7 @@ static int64_t read_head(struct journal_entry *r, const json_t *o)
     r->parent = string_of(&r->arena, o, "parent");
     r->undoes = string_of(&r->arena, o, "undoes");
     r->is_procedure = json_is_true(json_object_get(o, "procedure"));
+    r->server = string_of(&r->arena, o, "server");
     r->group = string_of(&r->arena, o, "group");
     r->topic = string_of(&r->arena, o, "topic");
     r->broker = id_of(number_of(o, "broker"));
