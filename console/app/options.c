@@ -183,6 +183,7 @@ static const struct option_row rows[] = {
     {"socks5", 0, "HOST:PORT", .setting = "socks5", .is_general = true},
     {"map", 0, "FROM=TO[,...]", .setting = "map", .is_general = true},
     {"schema-registry", 0, "URL", .setting = "schema.registry.url", .is_general = true},
+    {"connect-url", 0, "URL", .setting = "connect.url", .is_general = true},
     {"proto-file", 0, "FILE[,...]", .setting = "protobuf.files"},
     {"proto-path", 0, "DIR[,...]", .setting = "protobuf.import.paths"},
     {"key-message", 0, "NAME|TOPIC=NAME[,...]", .setting = "protobuf.key.message"},

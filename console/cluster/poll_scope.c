@@ -60,5 +60,6 @@ void poll_scope_free(struct poll_scope *w)
     free_names(w->settings, w->setting_count);
     free_names(w->partitions, w->partition_count);
     free_names(w->groups, w->group_count);
+    mem_free(w->connector);
     memset(w, 0, sizeof *w);
 }

@@ -30,6 +30,7 @@
 struct uv_loop_s;
 struct poll;
 struct connection_options;
+struct settings;
 
 enum {
     POLL_MIN_GAP_MS = 500,
@@ -77,6 +78,15 @@ enum {
         MODEL_HEALTH_PARTS | 1u << MODEL_OFFSETS | 1u << MODEL_GROUPS | 1u << MODEL_MEMBERS
 };
 
+/* What to read from Kafka Connect besides the connectors' states. */
+enum connect_detail {
+    CONNECT_NO_DETAIL,
+    CONNECT_TOPICS,
+    CONNECT_CONFIG, /* The config, traces and topics of one connector. */
+    CONNECT_OFFSETS,
+    CONNECT_PLUGINS
+};
+
 /* The data to poll. Zero-initialize it; the add functions copy names. */
 struct poll_scope {
     unsigned parts;  /* The categories of data to fetch, with one bit per enum model_part_id. */
@@ -109,6 +119,11 @@ struct poll_scope {
     bool restart_safety;
     bool standard_apis;       /* Treat every broker as Apache Kafka: send no DescribeStatistics. */
     bool ignore_certificates; /* Their expiry does not affect the health. */
+    /* The settings that define the Connect clusters, or NULL to read none. They must outlive the
+     * poller. */
+    const struct settings *connect;
+    enum connect_detail connect_detail;
+    char *connector; /* The subject of that detail, or NULL. Owned. */
 };
 enum { POLL_ALL_PARTITIONS = -1 }; /* As a partition index, it names the whole topic. */
 void poll_scope_add_partition(struct poll_scope *w, const char *topic, int32_t partition);

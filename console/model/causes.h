@@ -15,14 +15,17 @@ struct model_cause {
     char what[TEXT_MAX];         /* For example "broker 2 is down". */
     char symptoms[TEXT_MAX];     /* For example "56 partitions under-replicated", or "". */
     char remedy[TEXT_MAX];       /* May be "". */
+    const char *connector;       /* Like `group`. */
 };
 enum {
     MODEL_MAX_GROUP_CAUSES = 8,
     MODEL_MAX_DAMAGE_CAUSES = 6, /* For each of the two conditions that damage raises. */
     MODEL_MAX_HEALING_CAUSES = 4,
     MODEL_MAX_BACKUP_CAUSES = 3,
+    MODEL_MAX_CONNECTOR_CAUSES = 5,
     MODEL_MAX_CAUSES = MODEL_MAX_BACKUP_CAUSES + MODEL_MAX_REASONS + MODEL_MAX_HEALING_CAUSES +
-                       MODEL_MAX_GROUP_CAUSES + 2 * MODEL_MAX_DAMAGE_CAUSES
+                       MODEL_MAX_GROUP_CAUSES + 2 * MODEL_MAX_DAMAGE_CAUSES +
+                       MODEL_MAX_CONNECTOR_CAUSES
 };
 
 /* Fills `out` with the causes in the frozen snapshot `m`, most severe first, and returns their

@@ -3,6 +3,7 @@
 #include "console/model/security.h"
 #include "console/model/transactions.h"
 #include "console/model/dir_contents.h"
+#include "console/model/connect.h"
 
 void completion_offer(const struct completion *c, const char *word)
 {
@@ -40,6 +41,13 @@ static void offer_transactions(const struct completion *c, const struct model *m
 {
     for (int i = 0; i < m->transactions.count; i++) {
         completion_offer(c, m->transactions.items[i].name);
+    }
+}
+
+static void offer_connectors(const struct completion *c, const struct model *m)
+{
+    FOR_EACH_CONNECTOR(connector, m) {
+        completion_offer(c, connector->id);
     }
 }
 
@@ -99,6 +107,7 @@ static void offer_placeholder(const struct completion *c, const char *name)
                    {"RESOURCE...", offer_resources},
                    {"BROKER", offer_brokers},
                    {"TXN", offer_transactions},
+                   {"CONNECTOR", offer_connectors},
                    {"DIR", offer_dirs}};
     if (name[0] >= 'a' && name[0] <= 'z') {
         completion_offer(c, name);

@@ -233,7 +233,7 @@ static int add_unread(const struct model *m, struct model_reason *out)
                     (i == MODEL_CLUSTER && m->unreachable_ms != 0);
         const char *what = p->error != NULL ? p->error : unread_messages[i];
         if (p->state != MODEL_READ && !skip && what != NULL && i != MODEL_HEALING &&
-            i != MODEL_RESTORES && (MODEL_SECURITY_PARTS >> i & 1) == 0) {
+            i != MODEL_RESTORES && i != MODEL_CONNECT && (MODEL_SECURITY_PARTS >> i & 1) == 0) {
             bool denied = p->state == MODEL_UNAUTHORIZED;
             out[count++] = (struct model_reason){
                 .id = MODEL_REASON_UNREAD,
@@ -299,7 +299,7 @@ int64_t model_now_ms(const struct model *m)
 
 enum model_health model_evaluate_health(const struct model *m)
 {
-    return model_evaluate_health_without(m, MODEL_REASON_NONE);
+    return model_evaluate_health_without(m, MODEL_REASON_COUNT);
 }
 
 enum model_health model_evaluate_health_without(const struct model *m, enum model_reason_id ignored)
@@ -312,7 +312,7 @@ enum model_health model_evaluate_health_without(const struct model *m, enum mode
     int count = model_reasons(m, reasons);
     bool unresponsive = false;
     FOR_EACH(reason, reasons, count) {
-        worst = reason->id != ignored && reason->severity > worst ? reason->severity : worst;
+        worst = reason->id < ignored && reason->severity > worst ? reason->severity : worst;
         unresponsive = unresponsive || reason->id == MODEL_REASON_UNRESPONSIVE;
     }
     /* Without a controller, brokers serve stale metadata that can hide failures. If the quorum may

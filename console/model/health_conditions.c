@@ -6,6 +6,7 @@
 #include "console/model/healing.h"
 #include "console/model/security.h"
 #include "console/model/transactions.h"
+#include "console/model/connect.h"
 
 enum { NEARLY_FULL_PERCENT = 90 };
 
@@ -414,6 +415,21 @@ static const struct health_condition table[MODEL_REASON_COUNT] = {
                                    .view = "topics",
                                    .of_topic = has_few_replicas,
                                    .describe = describe_few_replicas},
+    [MODEL_REASON_CONNECT_UNAVAILABLE] = {.name = "",
+                                          .severity = MODEL_HEALTH_WARNING,
+                                          .what = "Connect clusters unavailable",
+                                          .cause = "the state of their connectors is unknown",
+                                          .advice = "check the workers",
+                                          .unfiltered = true,
+                                          .count = connect_count_unavailable,
+                                          .describe = connect_describe_unavailable},
+    [MODEL_REASON_CONNECTOR_FAILED] = {.name = "failed",
+                                       .severity = MODEL_HEALTH_WARNING,
+                                       .what = "connectors failed",
+                                       .cause = "Kafka Connect does not restart a failed task",
+                                       .advice = "see: barnabas connector list",
+                                       .count = connect_count_failed,
+                                       .describe_each = connect_describe_failed},
     [MODEL_REASON_GROUP_OUTAGE] = {.name = "blocked",
                                    .severity = MODEL_HEALTH_OK,
                                    .what = "groups blocked by an outage",

@@ -5,6 +5,7 @@
 #include "common/base/utf8.h"
 #include "console/model/fields.h"
 #include "console/model/group_type.h"
+#include "console/model/connect.h"
 
 struct model *model_new(void)
 {
@@ -175,6 +176,8 @@ void model_sort(struct model *draft)
         model_sort_offsets(&draft->groups[i]);
     }
     model_sort_quorum(draft);
+    ARRAY_SORT(connect_of(draft)->connectors, connect_of(draft)->connector_count,
+               connector_compare);
 }
 
 void model_sort_quorum(struct model *draft)

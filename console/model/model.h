@@ -90,6 +90,7 @@ enum model_part_id {
     MODEL_HEALING,
     MODEL_RESTORES,
     MODEL_POLICIES,
+    MODEL_CONNECT, /* What the open view needs from Kafka Connect. */
     MODEL_PART_COUNT
 };
 /* These categories are polled only on demand, and are neither recorded nor part of the health. */
@@ -126,7 +127,10 @@ enum model_reason_id {
     MODEL_REASON_TIERING,        /* Partitions fail to copy or delete remote segments. */
     MODEL_REASON_BACKUP,         /* A missed backup target, a foreign owner or a failing restore. */
     MODEL_REASON_HANGING, /* Transactions are open in a partition, but no coordinator owns them. */
+    /* From here on, a condition does not hold up a restart or a change in batches. */
     MODEL_REASON_FEW_REPLICAS, /* Internal topics have fewer replicas than they should. */
+    MODEL_REASON_CONNECT_UNAVAILABLE,
+    MODEL_REASON_CONNECTOR_FAILED,
     /* This condition and those below are informational and do not degrade the cluster's health. */
     MODEL_REASON_GROUP_OUTAGE, /* Groups are blocked by one of the conditions above. */
     MODEL_REASON_HEALING,      /* The controller moves replicas, proposes to, or cannot. */
@@ -430,6 +434,7 @@ struct model_group {
     bool in_outage;    /* A failure in the cluster keeps its members from fetching or committing. */
     int64_t outage_ms; /* When in_outage was last true, or 0. */
     bool muted;        /* The operator has silenced the group's problems. */
+    const char *connector; /* The id of the sink connector that uses the group, or NULL. */
 };
 
 struct model_voter {
@@ -601,6 +606,7 @@ struct model {
     struct model_security security;
     struct model_restore *restores; /* Sorted by topic; see backup.h. */
     int restore_count;
+    struct model_connect *connect; /* NULL unless Kafka Connect is polled; see connect.h. */
     struct model_healing *healing; /* May be NULL; see healing.h. */
     bool awaits_healing; /* The poller has yet to learn whether the cluster reports that. */
     struct model_clients *clients;   /* May be NULL. Read it with clients_of() (clients.h). */
@@ -819,7 +825,7 @@ enum {
 /* Returns the severity of the worst health condition: OK if there is none, and UNKNOWN if the
  * data that could reveal one is missing. */
 enum model_health model_evaluate_health(const struct model *m);
-/* Does the same as if the condition `ignored` did not hold. */
+/* Does the same as if the conditions from `ignored` on did not hold. */
 enum model_health model_evaluate_health_without(const struct model *m,
                                                 enum model_reason_id ignored);
 

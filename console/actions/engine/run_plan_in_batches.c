@@ -60,9 +60,9 @@ bool batch_select_next(struct action *a)
 static enum model_health known_severity(const struct model *m)
 {
     struct model_reason reasons[MODEL_MAX_REASONS];
-    /* Too few replicas is the last of the warnings. It must not hide a new one from the action. */
+    /* The warnings that the action ignores come last. They must not hide a new one. */
     return model_reasons(m, reasons) > 0 && reasons[0].severity > MODEL_HEALTH_OK &&
-                   reasons[0].id != MODEL_REASON_FEW_REPLICAS
+                   reasons[0].id < MODEL_REASON_FEW_REPLICAS
                ? reasons[0].severity
                : MODEL_HEALTH_OK;
 }

@@ -175,6 +175,20 @@ const struct setting_def client_config_defs[] = {
         SETTING_ANY_CASE,
         "https to verify the registry's host name, or empty to skip verification"),
 
+    ROW("connect.url", SETTING_LIST, NULL, NULL, 0,
+        "http or https addresses of the workers of a Kafka Connect cluster"),
+    ROW("connect.*url", SETTING_LIST, NULL, NULL, 0,
+        "connect.NAME.url defines a named Connect cluster; below, * is NAME. or is empty"),
+    SECRET("connect.*basic.auth.user.info", "USER:PASSWORD for the Connect cluster"),
+    SECRET("connect.*bearer.auth.token", "bearer token for the Connect cluster"),
+    TEXT("connect.*ssl.truststore.location", "its CA certificates; by default, the system's"),
+    SECRET("connect.*ssl.truststore.password", "password of that truststore"),
+    TEXT("connect.*ssl.keystore.location", "client certificate and key for the Connect cluster"),
+    SECRET("connect.*ssl.keystore.password", "password of that keystore"),
+    SECRET("connect.*ssl.key.password", "password of its private key"),
+    ROW("connect.*ssl.endpoint.identification.algorithm", SETTING_STRING, "https", "https|",
+        SETTING_ANY_CASE, "https to verify a worker's host name, or empty to skip verification"),
+
     /* The format of a store is detected from its contents. */
     STORE_TYPE("ssl.keystore.type"),
     STORE_TYPE("ssl.truststore.type"),

@@ -108,7 +108,7 @@ static enum err collect_entries(struct loader *l, struct err_text *text)
         struct setting_info info = settings_info(l->settings, i);
         if (info.source == SETTING_FROM_FILE) {
             *MEM_PUSH(l->entries, l->count, l->capacity) =
-                (struct entry){info.def->name, arena_strdup(&l->arena, info.text),
+                (struct entry){info.name, arena_strdup(&l->arena, info.text),
                                arena_strdup(&l->arena, info.origin), false};
         }
     }
@@ -156,13 +156,14 @@ static enum err apply_entry(struct loader *l, const struct entry *entry, struct 
     const struct config_providers providers = {
         &l->arena, find_setting, find_environment, read_text, found_secret, warn, l};
     const char *name = entry->name;
-    const struct setting_def *def = settings_table_find(settings_table_of(l->settings), name);
+    const struct setting_def *def = settings_table_resolve(settings_table_of(l->settings), name);
     if (def == NULL) {
         note_unknown(l, entry);
         return ERR_NONE;
     }
     if (secret_text_is_in_setting(def, entry->value) ||
-        (strcmp(name, "schema.registry.url") == 0 && strchr(entry->value, '@') != NULL)) {
+        (def->type == SETTING_LIST && ends_with(name, ".url") &&
+         strchr(entry->value, '@') != NULL)) {
         int size = (int)(strrchr(entry->origin, ':') - entry->origin);
         found_secret(l, arena_printf(&l->arena, "%.*s", size, entry->origin), name);
     }
@@ -188,11 +189,17 @@ static enum err apply_entry(struct loader *l, const struct entry *entry, struct 
 
 static void check_secret_files(struct loader *l)
 {
-    static const char *const names[] = {
-        "password.file", "ssl.keystore.location", "schema.registry.ssl.keystore.location",
-        "sasl.oauthbearer.assertion.file", "sasl.oauthbearer.assertion.private.key.file"};
+    static const char *const names[] = {"password.file", "sasl.oauthbearer.assertion.file",
+                                        "sasl.oauthbearer.assertion.private.key.file"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         found_secret(l, settings_string(l->settings, names[i]), names[i]);
+    }
+    FOR_EACH(entry, l->entries, l->count) {
+        struct setting_info info;
+        if (ends_with(entry->name, "ssl.keystore.location") &&
+            settings_info_of(l->settings, entry->name, &info)) {
+            found_secret(l, settings_string(l->settings, entry->name), entry->name);
+        }
     }
     const char *url = settings_string(l->settings, "sasl.oauthbearer.token.endpoint.url");
     if (url != NULL && starts_with(url, "file:")) {

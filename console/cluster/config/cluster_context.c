@@ -6,6 +6,7 @@
 #include "common/secrets/read_file.h"
 #include "console/cluster/config/client_config.h"
 #include "console/cluster/config/client_properties.h"
+#include "console/cluster/config/connect_config.h"
 
 enum { PATH_BYTES = 4096, NAMES_BYTES = 300, MAX_CONTEXTS = 256 };
 
@@ -23,8 +24,8 @@ struct reader {
 static bool is_list(void *ctx, const char *key)
 {
     const struct reader *r = ctx;
-    struct setting_info info;
-    return settings_info_of(r->others, key, &info) && info.def->type == SETTING_LIST;
+    const struct setting_def *def = settings_table_resolve(settings_table_of(r->others), key);
+    return def != NULL && def->type == SETTING_LIST;
 }
 
 static bool is_display_setting(const char *key)
@@ -158,6 +159,7 @@ static enum err merge_sources(struct target *t, struct context *c, bool any, str
     }
     t->settings = c->settings;
     e = e != ERR_NONE ? e : client_properties_load(c->settings, &c->notice, text);
+    e = e != ERR_NONE ? e : connect_config_check(c->settings, text);
     t->command_config = settings_string(c->settings, "command.config");
     if (e != ERR_NONE || t->bootstrap != NULL) {
         return e;

@@ -4,6 +4,7 @@
 #include "console/model/fields/rows.h"
 #include "console/model/freshness.h"
 #include "console/model/throughput.h"
+#include "console/model/connect.h"
 
 static struct field_value list_nodes(const struct field_source *at, bool voters)
 {
@@ -248,6 +249,7 @@ struct field_table model_fields = TABLE(
     {17, AT(first_ms), FIELD_TIME},
     {18, AT(healing), FIELD_OPTIONAL, .of = &healing_fields},
     {19, LIST(restores, restore_count), .of = &restore_fields},
+    {20, AT(connect), FIELD_OPTIONAL, .of = &connect_fields},
     {0, AT(awaits_healing), FIELD_FLAG},
     {0, AT(max_bytes), FIELD_NUMBER, MODEL_DEFAULT_MAX_BYTES},
     {0, AT(unreachable_ms), FIELD_TIME},

@@ -115,6 +115,7 @@ const char *view_required_acls(enum model_part_id part)
         [MODEL_LOG_DIRS] = "DescribeLogDirs (DESCRIBE on the cluster)",
         [MODEL_HEALING] = "DescribeSelfHealing (DESCRIBE on the cluster)",
         [MODEL_RESTORES] = "DescribeRestores (DESCRIBE on the cluster)",
+        [MODEL_CONNECT] = "GET requests to the REST API of Kafka Connect",
         [MODEL_QUORUM] = "DescribeQuorum (DESCRIBE on the cluster)",
         [MODEL_REASSIGNMENTS] = "ListPartitionReassignments (DESCRIBE on the cluster)",
     };
