@@ -30,13 +30,13 @@
 
 enum { PREFIX_MAX_BYTES = 600, ENCRYPTED_CHUNK_MAX_BYTES = 64 << 20 };
 
-static const char *const PROVIDER_CLASSES[S3_CREDENTIAL_SOURCES] = {
-    [S3_CREDENTIALS_ANY] = AWS_PACKAGE "DefaultCredentialsProvider",
-    [S3_CREDENTIALS_ENVIRONMENT] = AWS_PACKAGE "EnvironmentVariableCredentialsProvider",
-    [S3_CREDENTIALS_WEB_IDENTITY] = AWS_PACKAGE "WebIdentityTokenFileCredentialsProvider",
-    [S3_CREDENTIALS_PROFILE] = AWS_PACKAGE "ProfileCredentialsProvider",
-    [S3_CREDENTIALS_CONTAINER] = AWS_PACKAGE "ContainerCredentialsProvider",
-    [S3_CREDENTIALS_INSTANCE] = AWS_PACKAGE "InstanceProfileCredentialsProvider",
+static const char *const PROVIDER_CLASSES[AWS_CREDENTIAL_SOURCES] = {
+    [AWS_CREDENTIALS_ANY] = AWS_PACKAGE "DefaultCredentialsProvider",
+    [AWS_CREDENTIALS_ENVIRONMENT] = AWS_PACKAGE "EnvironmentVariableCredentialsProvider",
+    [AWS_CREDENTIALS_WEB_IDENTITY] = AWS_PACKAGE "WebIdentityTokenFileCredentialsProvider",
+    [AWS_CREDENTIALS_PROFILE] = AWS_PACKAGE "ProfileCredentialsProvider",
+    [AWS_CREDENTIALS_CONTAINER] = AWS_PACKAGE "ContainerCredentialsProvider",
+    [AWS_CREDENTIALS_INSTANCE] = AWS_PACKAGE "InstanceProfileCredentialsProvider",
 };
 
 /* Returns NULL for an empty value too, because configuration templates often produce one. */
@@ -73,11 +73,11 @@ static bool needs_path_style(const struct s3_config *s3)
            (s3->bucket != NULL && !consists_of(s3->bucket, LOWER_CASE "-"));
 }
 
-/* Returns S3_CREDENTIAL_SOURCES for an unknown class. */
-static enum s3_credential_source find_provider(const char *name)
+/* Returns AWS_CREDENTIAL_SOURCES for an unknown class. */
+static enum aws_credential_source find_provider(const char *name)
 {
-    enum s3_credential_source source = S3_CREDENTIALS_ANY;
-    while (name != NULL && source < S3_CREDENTIAL_SOURCES &&
+    enum aws_credential_source source = AWS_CREDENTIALS_ANY;
+    while (name != NULL && source < AWS_CREDENTIAL_SOURCES &&
            strcmp(name, PROVIDER_CLASSES[source]) != 0) {
         source++;
     }
@@ -193,7 +193,7 @@ static void check_credentials(const struct checker *checker, const struct s3_con
             has_provider ? PROVIDER : CREDENTIALS_FILE,
             "there is more than one source of credentials: keep only one of " ACCESS_KEY
             ", " CREDENTIALS_FILE " and " PROVIDER);
-    require(checker, s3->credential_source != S3_CREDENTIAL_SOURCES, PROVIDER,
+    require(checker, s3->credential_source != AWS_CREDENTIAL_SOURCES, PROVIDER,
             "the class is not built in, and Java plug-ins cannot be loaded: choose a class that "
             "--help=settings lists, or use " CREDENTIALS_FILE);
 }

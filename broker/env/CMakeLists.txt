@@ -1,1 +1,1 @@
-module(env USES tls_config base)
+module(env USES aws tls_config base)

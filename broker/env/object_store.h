@@ -22,6 +22,7 @@
 #pragma once
 
 #include "broker/env/env.h"
+#include "common/aws/credential_source.h"
 
 enum { OBJECT_KEY_MAX_BYTES = 1024, OBJECT_NAME_MAX_BYTES = 255 };
 
@@ -30,17 +31,6 @@ bool object_key_is_valid(const char *key);
 bool object_key_has_long_part(const char *key);
 
 enum object_store_kind { OBJECT_STORE_DIRECTORY, OBJECT_STORE_S3 };
-
-/* Where the S3 store looks for credentials that the settings do not give, in this order. */
-enum s3_credential_source {
-    S3_CREDENTIALS_ANY,
-    S3_CREDENTIALS_ENVIRONMENT,
-    S3_CREDENTIALS_WEB_IDENTITY,
-    S3_CREDENTIALS_PROFILE,
-    S3_CREDENTIALS_CONTAINER,
-    S3_CREDENTIALS_INSTANCE,
-    S3_CREDENTIAL_SOURCES
-};
 
 /* A string that is not set is NULL. See broker/config/remote_storage_config.h for the settings. */
 struct s3_config {
@@ -55,7 +45,7 @@ struct s3_config {
     const char *secret_access_key;
     const char *session_token;
     const char *credentials_file; /* A properties file that may change. */
-    enum s3_credential_source credential_source;
+    enum aws_credential_source credential_source;
     const char *storage_class;
     const char *server_side_encryption;
     const char *kms_key_id;

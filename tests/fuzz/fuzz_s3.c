@@ -72,7 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     static const struct env_fs_ops ops = {.open = open_no_file, .http = &http};
     static const struct s3_config config = {.bucket = "b",
                                             .region = "r",
-                                            .credential_source = S3_CREDENTIALS_INSTANCE,
+                                            .credential_source = AWS_CREDENTIALS_INSTANCE,
                                             .part_bytes = 4};
     struct bytes input = {0};
     bytes_append(&input, data, size);

@@ -3,7 +3,7 @@
 #include <openssl/evp.h>
 #include <time.h>
 
-#include "broker/os/s3/signature.h"
+#include "common/aws/signature.h"
 
 #define SETTING "rsm.config.storage.s3."
 
@@ -227,6 +227,56 @@ static struct signed_request sign_request(const struct exchange *x)
     return out;
 }
 
+static enum err read_credentials_file(void *ctx, const char *path, struct bytes *out,
+                                      struct err_text *text)
+{
+    const struct exchange *x = ctx;
+    return env_fs_read_file(x->call->fs, path, CREDENTIALS_DOCUMENT_MAX_BYTES, out, text);
+}
+
+static enum err request_credentials(void *ctx, const struct credentials_request *request,
+                                    int *status, struct bytes *out, struct err_text *text)
+{
+    const struct object_call *call = ((const struct exchange *)ctx)->call;
+    struct http_request http = {
+        .method = request->method,
+        .url = request->url,
+        .headers = request->headers,
+        .body = request->body,
+        .body_size = strlen(request->body),
+        .tls.truststore = {.path = request->truststore, .password = request->truststore_password},
+        .bypasses_proxy = request->bypasses_proxy,
+        .is_aws = true,
+        .max_response_bytes = CREDENTIALS_DOCUMENT_MAX_BYTES,
+        .timeout_ms = request->timeout_ms,
+        .cancelled = {&call->store->cancelled, call->cancelled}};
+    struct http_response response;
+    enum err e = http_send(call->fs, &http, &response, out, text);
+    *status = response.status;
+    bytes_printf(out, "%s", response.error_body);
+    return e;
+}
+
+static enum err get_credentials(struct exchange *x, struct err_text *text)
+{
+    const struct s3_config *s3 = &x->store->config;
+    struct credentials_config config = {
+        .source = s3->credential_source,
+        .access_key_id = s3->access_key_id,
+        .secret_access_key = s3->secret_access_key,
+        .session_token = s3->session_token,
+        .credentials_file = s3->credentials_file,
+        .region = s3->region,
+        .program = "barnabasd",
+        .key_settings =
+            "rsm.config.storage.aws.access.key.id and rsm.config.storage.aws.secret.access.key",
+        .read_file = read_credentials_file,
+        .send = request_credentials,
+        .ctx = x};
+    int64_t now_ms = x->call->fs->ops->http->wall_ms(x->call->fs);
+    return credentials_get(&x->store->credentials, &config, now_ms, &x->credentials, text);
+}
+
 static enum err check_response(struct exchange *x, const struct bytes *body, struct err_text *text)
 {
     struct s3_response *response = x->response;
@@ -254,8 +304,7 @@ static enum err attempt_request(struct exchange *x, int64_t timeout_ms, struct e
     const struct s3_request *request = x->request;
     const struct s3_config *config = &x->store->config;
     x->may_retry = false;
-    RETURN_IF_ERROR(
-        credentials_get(&x->store->credentials, config, x->call, &x->credentials, text));
+    RETURN_IF_ERROR(get_credentials(x, text));
     x->clock_offset_ms = x->store->clock_offset_ms;
     struct signed_request signed_request = sign_request(x);
     struct http_request http = {

@@ -2,8 +2,9 @@
 #pragma once
 
 #include "broker/env/http.h"
-#include "broker/os/s3/credentials.h"
-#include "broker/os/s3/xml.h"
+#include "broker/env/object_store.h"
+#include "common/aws/credentials.h"
+#include "common/aws/xml.h"
 
 struct s3_store {
     struct object_store store;

@@ -10,7 +10,7 @@
 #include "broker/os/s3/s3_store.h"
 
 #include "broker/os/s3/request.h"
-#include "broker/os/s3/signature.h"
+#include "common/aws/signature.h"
 #include "common/base/crc32c.h"
 
 enum { PARTS_MAX = 10000, UPLOAD_ID_MAX_BYTES = 2048, LISTINGS_MAX = 100, PAGES_MAX = 2000 };

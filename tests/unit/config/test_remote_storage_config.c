@@ -51,7 +51,7 @@ static void reads_a_file_of_the_plug_in(void **state)
     assert_string_equal(error.text, "");
     struct remote_storage_config config = remote_storage_config_get(bs);
     assert_int_equal(config.store.kind, OBJECT_STORE_S3);
-    assert_int_equal(config.store.s3.credential_source, S3_CREDENTIALS_INSTANCE);
+    assert_int_equal(config.store.s3.credential_source, AWS_CREDENTIALS_INSTANCE);
     assert_string_equal(config.key_prefix, "/one/");
     assert_int_equal(config.chunk_bytes, 1024);
     assert_int_equal(config.key_pair_count, 2);

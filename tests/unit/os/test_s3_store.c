@@ -15,7 +15,7 @@
 #include "broker/env/http.h"
 #include "broker/os/os.h"
 #include "broker/os/s3/s3_store.h"
-#include "broker/os/s3/signature.h"
+#include "common/aws/signature.h"
 
 #define SCRIPT(...) (script = (const struct step[]){__VA_ARGS__, {0}})
 #define ERROR(code) "<Error><Code>" code "</Code></Error>"
@@ -363,7 +363,7 @@ static void each_source_precedes_the_previous_ones(void **state)
     reopen();
     SCRIPT({"*=OPTION/*", 204, NULL, NULL});
     expect(delete_key(), ERR_NONE, "");
-    config.credential_source = S3_CREDENTIALS_INSTANCE;
+    config.credential_source = AWS_CREDENTIALS_INSTANCE;
     setenv("AWS_EC2_METADATA_DISABLED", "true", 1);
     reopen();
     expect(delete_key(), ERR_ACCESS, "AWS_EC2_METADATA_DISABLED");

@@ -1,19 +1,17 @@
-#include "broker/os/s3/credentials.h"
+#include "common/aws/credentials.h"
 
 #include <jansson.h>
 #include <pwd.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "broker/env/http.h"
-#include "broker/os/s3/profile.h"
-#include "broker/os/s3/signature.h"
-#include "broker/os/s3/xml.h"
+#include "common/aws/profile.h"
+#include "common/aws/signature.h"
+#include "common/aws/xml.h"
 #include "common/base/properties.h"
 #include "common/jvm/jvm_options.h"
 
 enum {
-    DOCUMENT_MAX_BYTES = 1 << 20,
     LOCAL_TIMEOUT_MS = 2000,
     STS_TIMEOUT_MS = 20000,
     RENEW_INTERVAL_MS = 60000,
@@ -25,8 +23,8 @@ enum {
 /* One attempt to fetch credentials. A source sets `is_configured` once it knows that it is the one
  * to use; its error is otherwise only a reason to try the next source. */
 struct search {
-    const struct s3_config *config;
-    const struct object_call *call;
+    const struct credentials_config *config;
+    int64_t now_ms;
     struct arena arena;
     struct err_text *text;
     bool is_configured;
@@ -79,8 +77,7 @@ static const char *take_text(struct search *search, struct bytes *content)
 static enum err read_file(struct search *search, const char *path, const char **out)
 {
     struct bytes content = {0};
-    enum err e =
-        env_fs_read_file(search->call->fs, path, DOCUMENT_MAX_BYTES, &content, search->text);
+    enum err e = search->config->read_file(search->config->ctx, path, &content, search->text);
     *out = take_text(search, &content);
     return e;
 }
@@ -89,22 +86,24 @@ static enum err read_file(struct search *search, const char *path, const char **
 static enum err ask_local_service(struct search *search, const char *method, const char *url,
                                   const char *header, const char **out)
 {
-    struct http_request request = {
-        .method = method,
-        .url = url,
-        .headers = (const char *[]){header, NULL},
-        .bypasses_proxy = true,
-        .max_response_bytes = DOCUMENT_MAX_BYTES,
-        .timeout_ms = LOCAL_TIMEOUT_MS,
-        .cancelled = {&search->call->store->cancelled, search->call->cancelled}};
+    struct credentials_request request = {method,
+                                          url,
+                                          (const char *[]){header, NULL},
+                                          "",
+                                          .bypasses_proxy = true,
+                                          .timeout_ms = LOCAL_TIMEOUT_MS};
     struct bytes content = {0};
-    enum err e = ERR_INVALID;
-    if (header == NULL || is_header_value(header)) {
-        e = http_download(search->call->fs, &request, &content, search->text);
-    } else {
-        err_set(search->text, "the service's token contains a control character");
+    int status = 0;
+    if (header != NULL && !is_header_value(header)) {
+        return ERR_FAIL(search->text, ERR_INVALID,
+                        "the service's token contains a control character");
     }
+    enum err e =
+        search->config->send(search->config->ctx, &request, &status, &content, search->text);
     *out = take_text(search, &content);
+    if (e == ERR_NONE && status != 200) {
+        return ERR_FAIL(search->text, ERR_IO, "the server responded with HTTP status %d", status);
+    }
     return e;
 }
 
@@ -201,34 +200,29 @@ static enum err assume_role(struct search *search, const char *role, const char 
         "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=%s&RoleSessionName=%s&"
         "WebIdentityToken=%s",
         signature_encode(role, "", arena),
-        signature_encode(session != NULL ? session : "barnabasd", "", arena),
+        signature_encode(session != NULL ? session : search->config->program, "", arena),
         signature_encode(token, "", arena));
     const char *url =
         arena_printf(arena, "https://sts.%s.%s/", region, credentials_amazon_domain(region));
     url = get_option(search, "aws.endpointUrlSts", "AWS_ENDPOINT_URL_STS",
                      get_option(search, "", "AWS_ENDPOINT_URL", url));
-    struct http_request request = {
+    struct credentials_request request = {
         .method = "POST",
         .url = url,
         .body = form,
-        .body_size = strlen(form),
-        .is_aws = true,
-        .tls.truststore.path = get_option(search, "", "AWS_CA_BUNDLE",
-                                          get_option(search, "javax.net.ssl.trustStore", "", NULL)),
-        .tls.truststore.password = get_option(search, "javax.net.ssl.trustStorePassword", "", NULL),
-        .max_response_bytes = DOCUMENT_MAX_BYTES,
-        .timeout_ms = STS_TIMEOUT_MS,
-        .cancelled = {&search->call->store->cancelled, search->call->cancelled}};
-    struct http_response response;
-    struct bytes body = {0};
-    enum err e = http_send(search->call->fs, &request, &response, &body, search->text);
+        .headers = (const char *[]){NULL},
+        .truststore = get_option(search, "", "AWS_CA_BUNDLE",
+                                 get_option(search, "javax.net.ssl.trustStore", "", NULL)),
+        .truststore_password = get_option(search, "javax.net.ssl.trustStorePassword", "", NULL),
+        .timeout_ms = STS_TIMEOUT_MS};
+    int status = 0;
+    LOCAL_BYTES(body);
+    enum err e = search->config->send(search->config->ctx, &request, &status, &body, search->text);
     struct xml_document xml = xml_parse(body.data, body.size, arena);
-    bytes_free(&body);
-    if (e == ERR_NONE && response.status != 200) {
-        xml = xml_parse(response.error_body, strlen(response.error_body), arena);
+    if (e == ERR_NONE && status != 200) {
         err_set(search->text,
                 "STS responded with HTTP %d %.40s; check the role %.100s and its trust policy",
-                response.status, xml_find(&xml, "Code"), role);
+                status, xml_find(&xml, "Code"), role);
         e = ERR_ACCESS;
     }
     search->access_key_id = xml_find(&xml, "AccessKeyId");
@@ -394,18 +388,18 @@ static enum err search_instance(struct search *search)
 }
 
 static const struct source {
-    enum s3_credential_source kind;
+    enum aws_credential_source kind;
     const char *origin;
     enum err (*search)(struct search *search);
 } SOURCES[] = {
-    {S3_CREDENTIALS_ANY, "rsm.config.storage.aws.*", search_settings},
-    {S3_CREDENTIALS_ANY, "rsm.config.storage.aws.credentials.file", search_credentials_file},
-    {S3_CREDENTIALS_ANY, "the -Daws.* options in KAFKA_OPTS", search_properties},
-    {S3_CREDENTIALS_ENVIRONMENT, "the AWS_* environment variables", search_environment},
-    {S3_CREDENTIALS_WEB_IDENTITY, "the web identity token", search_web_identity},
-    {S3_CREDENTIALS_PROFILE, "the AWS profile file", search_profile},
-    {S3_CREDENTIALS_CONTAINER, "the container's credential service", search_container},
-    {S3_CREDENTIALS_INSTANCE, "the instance metadata", search_instance},
+    {AWS_CREDENTIALS_ANY, "rsm.config.storage.aws.*", search_settings},
+    {AWS_CREDENTIALS_ANY, "rsm.config.storage.aws.credentials.file", search_credentials_file},
+    {AWS_CREDENTIALS_ANY, "the -Daws.* options in KAFKA_OPTS", search_properties},
+    {AWS_CREDENTIALS_ENVIRONMENT, "the AWS_* environment variables", search_environment},
+    {AWS_CREDENTIALS_WEB_IDENTITY, "the web identity token", search_web_identity},
+    {AWS_CREDENTIALS_PROFILE, "the AWS profile file", search_profile},
+    {AWS_CREDENTIALS_CONTAINER, "the container's credential service", search_container},
+    {AWS_CREDENTIALS_INSTANCE, "the instance metadata", search_instance},
 };
 
 static bool copy_value(char *to, size_t size, const char *value)
@@ -432,18 +426,18 @@ static enum err take_credentials(const struct search *search, struct credentials
     return ERR_NONE;
 }
 
-static enum err fetch_credentials(const struct s3_config *config, const struct object_call *call,
+static enum err fetch_credentials(const struct credentials_config *config, int64_t now_ms,
                                   struct credentials *out, struct err_text *text)
 {
     struct err_text profile_problem = {""};
     for (size_t i = 0; i < sizeof SOURCES / sizeof SOURCES[0]; i++) {
         const struct source *source = &SOURCES[i];
-        bool is_required = config->credential_source != S3_CREDENTIALS_ANY;
-        if (is_required && source->kind != config->credential_source) {
+        bool is_required = config->source != AWS_CREDENTIALS_ANY;
+        if (is_required && source->kind != config->source) {
             continue;
         }
         err_set(text, "that source is not configured");
-        struct search search = {.config = config, .call = call, .text = text};
+        struct search search = {.config = config, .now_ms = now_ms, .text = text};
         enum err e = source->search(&search);
         if (e == ERR_NONE) {
             e = search.is_configured ? take_credentials(&search, out) : ERR_NOT_FOUND;
@@ -457,13 +451,12 @@ static enum err fetch_credentials(const struct s3_config *config, const struct o
             err_wrap(text, "cannot get credentials from %s", source->origin);
             return ERR_ACCESS;
         }
-        profile_problem = source->kind == S3_CREDENTIALS_PROFILE ? *text : profile_problem;
+        profile_problem = source->kind == AWS_CREDENTIALS_PROFILE ? *text : profile_problem;
     }
     err_wrap(text,
-             "no credentials were found; set rsm.config.storage.aws.access.key.id and "
-             "rsm.config.storage.aws.secret.access.key, or give this host an IAM role; "
+             "no credentials were found; set %s, or give this host an IAM role; "
              "AWS %s, and the last source was the instance metadata",
-             profile_problem.text);
+             config->key_settings, profile_problem.text);
     return ERR_ACCESS;
 }
 
@@ -477,11 +470,9 @@ static int64_t choose_renewal_ms(const struct credentials *credentials, int64_t 
 }
 
 /* The lock is not held during a fetch, so that other jobs go on with the current credentials. */
-enum err credentials_get(struct credentials_cache *cache, const struct s3_config *config,
-                         const struct object_call *call, struct credentials *out,
-                         struct err_text *text)
+enum err credentials_get(struct credentials_cache *cache, const struct credentials_config *config,
+                         int64_t now_ms, struct credentials *out, struct err_text *text)
 {
-    int64_t now_ms = call->fs->ops->http->wall_ms(call->fs);
     pthread_mutex_lock(&cache->lock);
     *out = cache->current;
     bool is_valid = now_ms < out->expires_ms;
@@ -495,7 +486,7 @@ enum err credentials_get(struct credentials_cache *cache, const struct s3_config
         return ERR_NONE;
     }
     struct credentials fetched = {0};
-    enum err e = fetch_credentials(config, call, &fetched, text);
+    enum err e = fetch_credentials(config, now_ms, &fetched, text);
     if (e != ERR_NONE) {
         return is_valid ? ERR_NONE : e;
     }

@@ -4,7 +4,7 @@
  * Source: "Authenticating Requests: Using the Authorization Header", Amazon S3 API Reference. */
 #pragma once
 
-#include "broker/os/s3/credentials.h"
+#include "common/aws/credentials.h"
 
 enum { SIGNATURE_HEADERS_MAX = 16 };
 

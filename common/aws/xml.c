@@ -1,4 +1,4 @@
-#include "broker/os/s3/xml.h"
+#include "common/aws/xml.h"
 
 #include <expat.h>
 

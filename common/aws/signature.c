@@ -1,4 +1,4 @@
-#include "broker/os/s3/signature.h"
+#include "common/aws/signature.h"
 
 #include <openssl/hmac.h>
 #include <openssl/sha.h>

@@ -1,4 +1,4 @@
-#include "broker/os/s3/profile.h"
+#include "common/aws/profile.h"
 
 char *profile_trim(char *text)
 {
