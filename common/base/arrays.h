@@ -25,6 +25,17 @@
 #define ITEMS_NEW(arena, array, size)                                                              \
     ((array).count = (int32_t)(size), ITEMS_RESERVE(arena, array, size))
 
+/* Like ITEMS_RESERVE and ITEMS_NEW, but without a spare element at the end. */
+#define ITEMS_RESERVE_EXACT(arena, array, size)                                                    \
+    ((array).items = arena_array(arena, (size_t)(size), sizeof *(array).items))
+#define ITEMS_NEW_EXACT(arena, array, size)                                                        \
+    ((array).count = (int32_t)(size), ITEMS_RESERVE_EXACT(arena, array, size))
+
+/* Removes `n` elements from `index` on, and lowers `count`, on which the two must not depend. */
+#define ARRAY_REMOVE(items, count, index, n)                                                       \
+    ((count) -= (n), (void)memmove((items) + (index), (items) + (index) + (n),                     \
+                                   ((size_t)(count) - (size_t)(index)) * sizeof *(items)))
+
 /* A three-way comparison of numbers, for qsort(): -1 if a < b, 0 if equal, 1 if a > b. */
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 

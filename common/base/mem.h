@@ -21,6 +21,8 @@ void mem_free(void *p);
 #define MEM_NEW(type, ...) ((type *)mem_dup(&(type){__VA_ARGS__}, sizeof(type)))
 /* Frees `pointer`, which is evaluated twice, and sets it to NULL. */
 #define MEM_FREE_AND_NULL(pointer) (mem_free(pointer), (void)((pointer) = NULL))
+/* The same for an object that the function `release` frees or unreferences. */
+#define RELEASE_AND_NULL(release, pointer) (release(pointer), (void)((pointer) = NULL))
 
 /* Marks a local pointer that is passed to mem_free() at the end of the enclosing block. */
 #define AUTO_FREE __attribute__((cleanup(mem_free_variable)))
@@ -34,5 +36,11 @@ void *mem_grow(void *items, size_t count, size_t *capacity, size_t item_bytes);
 
 #define MEM_PUSH(items, count, capacity)                                                           \
     ((items) = mem_grow((items), (count), &(capacity), sizeof *(items)), &(items)[(count)++])
+
+/* Like MEM_PUSH, but the new item is at `index`, and the later items move up. */
+#define MEM_INSERT(items, count, capacity, index)                                                  \
+    ((void)MEM_PUSH(items, count, capacity),                                                       \
+     memmove((items) + (index) + 1, (items) + (index), ((count)-1 - (index)) * sizeof *(items)),   \
+     &(items)[index])
 
 #define CONTAINER_OF(ptr, type, member) ((type *)(void *)((char *)(ptr)-offsetof(type, member)))

@@ -22,5 +22,7 @@ struct uuid uuid_from_random(uint64_t high, uint64_t low);
 struct uuid uuid_from_number(uint64_t low);
 /* Formats the UUID into `text` as 22 base64 characters and a NUL. Returns `text`. */
 const char *uuid_format(const struct uuid *u, char text[UUID_TEXT_BYTES]);
+/* Evaluates to the text of `*u`, which is valid until the end of the enclosing block. */
+#define UUID_TEXT(u) uuid_format(u, (char[UUID_TEXT_BYTES]){0})
 /* Returns false unless `text` is exactly 22 characters of URL-safe base64. */
 bool uuid_parse(const char *text, struct uuid *out);
