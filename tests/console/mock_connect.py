@@ -41,7 +41,7 @@ COMMON = {'name': ('STRING', REQUIRED), 'connector.class': ('STRING', REQUIRED),
           'key.converter': ('CLASS', None), 'value.converter': ('CLASS', None), 'connection.host': ('STRING', 'localhost'),
           'connection.password': ('PASSWORD', None), 'unlock.phrase': ('PASSWORD', None)}
 PLUGINS = {
-    SINK: ('sink', {**COMMON, 'topics': ('LIST', ''), 'topics.regex': ('STRING', ''), 'file': ('STRING', '/dev/null')}),
+    SINK: ('sink', {**COMMON, 'topics': ('LIST', ''), 'topics.regex': ('STRING', '')}),
     SOURCE: ('source', {**COMMON, 'topic': ('STRING', REQUIRED), 'rows': ('LONG', '10'), 'interval.ms': ('INT', '0'),
                         'partition.keys': ('LIST', 'database,table')}),
     'org.apache.kafka.connect.storage.StringConverter': ('converter', {'converter.encoding': ('STRING', 'UTF-8')}),
@@ -62,6 +62,10 @@ def java_order(keys):
     return sorted(keys, key=bucket)
 
 
+def partition_key(partition):
+    return json.dumps({key: partition[key] for key in java_order(partition)})
+
+
 def find_plugin(name):
     return next((plugin for plugin in PLUGINS if name in (plugin, plugin.rsplit('.', 1)[1])), None)
 
@@ -76,19 +80,20 @@ def parse_settings(body):
 def define(name, kind, default):
     return {'name': name, 'type': kind, 'required': default is REQUIRED, 'default_value': None if default is REQUIRED else default,
             'importance': 'HIGH', 'documentation': 'Sets %s.' % name, 'group': None, 'width': 'NONE', 'display_name': name,
-            'dependents': [], 'order': -1}
+            'dependents': [], 'order_in_group': -1}
 
 
 def split_list(text):
     return [item.strip() for item in (text or '').split(',') if item.strip()]
 
 
-def validate(config):
+def validate(config, class_status=400):
     if not config.get('connector.class'):
-        raise Refusal(400, 'Connector config %s contains no connector type' % config)
+        raise Refusal(class_status, 'Connector config contains no connector type')
     plugin = find_plugin(config['connector.class'])
     if not plugin:
-        raise Refusal(500, 'Failed to find any class that implements Connector and which name matches ' + config['connector.class'])
+        raise Refusal(class_status, 'Failed to find any class that implements Connector and which name matches %s, available connectors are: %s' %
+                      (config['connector.class'], ', '.join('PluginDesc{klass=class %s}' % name for name in (SINK, SOURCE))))
     # 4.4.0: a missing file behind a placeholder gives 500.
     for path in re.findall(r'\$\{file:([^:]*):', str(config)):
         if not os.path.exists(path):
@@ -101,7 +106,7 @@ def validate(config):
         kind, default = known.get(name, (None, None))
         value, errors = config.get(name, default), []
         if not kind:  # 4.4.0: null is refused for an unknown key only.
-            errors = ['The JSON literal `null` may not be used in connector configurations']
+            errors = ['Null value can not be supplied as the configuration value.']
         elif value is REQUIRED:
             errors = ['Missing required configuration "%s" which has no default value.' % name]
         elif kind in ('INT', 'LONG') and value and not re.fullmatch(r'-?\d+|\$\{.*', value):
@@ -138,13 +143,11 @@ class Connector:
 
     def start(self):
         config, self.trace, self.traces = self.config, None, []
-        if self.state == 'STOPPED':  # 4.4.0: a stopped connector has no tasks, also after a restart or a change.
-            return
-        if None in config.values():  # 4.4.0: these two mistakes pass validation.
+        if None in config.values():  # 4.4.0: these two mistakes pass validation, and a stop leaves the state FAILED.
             self.trace = 'java.lang.NullPointerException\n\tat java.base/java.lang.Thread.run(Thread.java:840)\n'
         elif 'topic.creation.default.partitions' in config and 'topic.creation.default.replication.factor' not in config:
             self.trace = CONFIG_TRACE % 'Missing required configuration "topic.creation.default.replication.factor" which has no default value.'
-        else:
+        elif self.state != 'STOPPED':  # 4.4.0: a stopped connector has no tasks, also after a restart or a change.
             self.traces = [self.task_failure()] * int(config.get('tasks.max', 1))
         # A topic is listed after its first record, so a sink that failed at its start has none.
         if None in self.traces and self.state == 'RUNNING':
@@ -205,6 +208,8 @@ class MockConnect(http.server.ThreadingHTTPServer):
         self.failures = []  # Each (pattern, status, message) refuses the next request whose 'METHOD PATH' matches.
         self.partitions = None  # {topic: count}: the partitions for which a sink's offsets can be set. None allows all.
         self.topic_tracking = True
+        self.stale_reads = 0  # 4.4.0: for a short time after a change, /status has the old state, or 404 for a new connector.
+        self.stale = []  # One element for each such read that is still to come: {name: status}.
         self.requests = []  # (method, path, body)
         self.connectors = {}
         self.offsets = {}  # {connector: {partition as JSON text: offset}}. 4.4.0: they survive the connector's deletion.
@@ -279,6 +284,8 @@ class MockConnect(http.server.ThreadingHTTPServer):
         if body is not None and not headers.get('Content-Type', '').startswith('application/json'):
             raise Refusal(415, 'HTTP 415 Unsupported Media Type')
         parts = [urllib.parse.unquote(part.split(';')[0]) for part in path.split('/') if part]
+        if self.stale_reads and method != 'GET' and parts[:1] == ['connectors']:
+            self.stale = [{name: found.status(self.worker) for name, found in self.connectors.items()}] * self.stale_reads
         return self.route([method, *parts], urllib.parse.parse_qs(query), body)
 
     def route(self, request, query, body):
@@ -295,11 +302,9 @@ class MockConnect(http.server.ThreadingHTTPServer):
                     raise Refusal(404, 'Unknown plugin %s.' % name)
                 return 200, [define(key, *value) for key, value in PLUGINS[find_plugin(name)][1].items()]
             case ['PUT', 'connector-plugins', name, 'config', 'validate']:
-                if 'connector.class' not in body:  # 4.4.0: the class in the path is not enough.
-                    raise Refusal(500, 'Connector config contains no connector type')
-                if not body['connector.class'].endswith(name):
-                    raise Refusal(500, 'Included connector type %s does not match request type %s' % (body['connector.class'], name))
-                return 200, validate(parse_settings(body))
+                if not body.get('connector.class', name).endswith(name):
+                    raise Refusal(400, 'Included connector type %s does not match request type %s' % (body['connector.class'], name))
+                return 200, validate(parse_settings(body), 500)  # 4.4.0: a missing or unknown connector.class gives 500 here.
             case ['GET', 'connectors']:
                 # 4.4.0: the names are unsorted, and expand=status,info gives empty objects.
                 names, views = java_order(self.connectors), {'info': Connector.info, 'status': lambda found: found.status(self.worker)}
@@ -328,7 +333,10 @@ class MockConnect(http.server.ThreadingHTTPServer):
             case ['GET', 'config']:
                 return 200, connector.config
             case ['GET', 'status']:
-                return 200, connector.status(self.worker)
+                status = self.stale.pop().get(name) if self.stale else connector.status(self.worker)
+                if not status:
+                    raise Refusal(404, 'No status found for connector ' + name)
+                return 200, status
             case ['GET', 'tasks']:
                 return 200, [{'id': task, 'config': connector.config} for task in connector.info()['tasks']]
             case ['GET', 'tasks', task, 'status'] if int(task) < len(connector.traces):
@@ -339,8 +347,9 @@ class MockConnect(http.server.ThreadingHTTPServer):
             case ['POST', 'restart']:
                 return self.restart(connector, query.get('includeTasks') == ['true'], query.get('onlyFailed') == ['true'])
             case ['PUT', 'stop' | 'pause' | 'resume' as action]:
-                before, connector.state = connector.state, {'stop': 'STOPPED', 'pause': 'PAUSED', 'resume': 'RUNNING'}[action]
-                if 'STOPPED' in (before, connector.state):
+                connector.state = {'stop': 'STOPPED', 'pause': 'PAUSED', 'resume': 'RUNNING'}[action]
+                # 4.4.0: a failed task stays failed, and pausing a stopped connector creates no tasks.
+                if action == 'stop' or action == 'resume' and not connector.traces:
                     connector.start()
                 return 204 if action == 'stop' else 202, None
             case ['PATCH', 'config']:
@@ -393,10 +402,11 @@ class MockConnect(http.server.ThreadingHTTPServer):
         return 202, status
 
     def read_offsets(self, name):
-        # 4.4.0: a source partition is stored in its writer's key order, but is looked up in the order of a HashMap.
+        # 4.4.0: a task stores a partition in its own key order, but the API uses that of a HashMap, in which only
+        # colliding keys keep their order.
         stored = self.offsets.get(name, {})
-        partitions = [json.loads(key) for key in stored]
-        keys = dict.fromkeys(json.dumps({key: partition[key] for key in java_order(partition)}) for partition in partitions)
+        keys = {frozenset(partition.items()): partition_key(partition) for partition in map(json.loads, reversed(stored))}
+        keys = sorted(keys.values())
         return [{'partition': json.loads(key), 'offset': stored.get(key)} for key in keys if stored.get(key, True) is not None]
 
     def write_offsets(self, connector, entries, verb):
@@ -404,10 +414,17 @@ class MockConnect(http.server.ThreadingHTTPServer):
             raise Refusal(400, 'Connectors must be in the STOPPED state before their offsets can be modified.')
         stored = self.offsets.setdefault(connector.name, {})
         stored.update([self.check_sink_offset(connector.name, entry) if connector.kind == 'sink' else
-                       (json.dumps(entry['partition']), entry['offset']) for entry in entries])
+                       self.check_source_offset(entry) for entry in entries])
         if connector.kind == 'sink' and verb == 'reset':
             stored.clear()
         return 200, {'message': 'The Connect framework-managed offsets for this connector have been %s successfully.' % verb}
+
+    def check_source_offset(self, entry):
+        # 4.4.0: a nested value, or an integer of more than 64 bits, gives 500.
+        for value in (entry['offset'] or {}).values():
+            if isinstance(value, (dict, list)) or isinstance(value, int) and not -2**63 <= value < 2**63:
+                raise Refusal(500, 'Offsets may only contain primitive types as values')
+        return partition_key(entry['partition']), entry['offset']
 
     def check_sink_offset(self, name, entry):
         """4.4.0: checks neither the log's end nor the connector's topics. A missing partition or group gives 500 without the cause."""

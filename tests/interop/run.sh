@@ -248,6 +248,7 @@ long_tests() {
     TIME_LIMIT=900 try console-kafka-undo env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_undo.py Undo
     TIME_LIMIT=900 try console-apply env TOPICS=5000 python3 -B tests/console/test_apply.py Large
     TIME_LIMIT=900 try console-kafka-apply env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_apply.py
+    TIME_LIMIT=600 try connect-contract python3 -B $HERE/connect_contract.py
     try console-admin python3 -B tests/console/test_admin_commands.py
     TIME_LIMIT=600 try console-admin-kafka env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_admin_commands.py
     try data-dir-swap python3 -B $HERE/data_dir_compatibility.py

@@ -1,0 +1,115 @@
+"""A real Kafka Connect worker with the connectors of conf/demo/connectors, and a client of its REST API.
+
+JARS is the directory of Apache Kafka's jars (kafka_jars.sh).
+"""
+import functools
+import http.client
+import json
+import os
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.path[:0] = [str(ROOT / 'tests/integration'), str(ROOT / 'tests/console')]
+import cluster_fixture
+from apache_kafka_fixture import JVM_OPTIONS
+
+CONNECTORS = ROOT / 'conf/demo/connectors'
+
+
+def await_value(read, expected, seconds=120):
+    """A worker applies most changes after its response."""
+    end = time.monotonic() + seconds
+    while (found := read()) != expected:
+        assert time.monotonic() < end, 'expected %r, found %r' % (expected, found)
+        time.sleep(0.2)
+
+
+class Api:
+    def __init__(self, url):
+        self.url, self.headers = url, {'Content-Type': 'application/json'}
+
+    def send(self, method, path, body=None):
+        """Returns the status, and the body as JSON or else as text."""
+        connection = http.client.HTTPConnection(self.url.removeprefix('http://'), timeout=180)
+        try:
+            connection.request(method, path, None if body is None else json.dumps(body), self.headers)
+            response = connection.getresponse()
+            text = response.read().decode()
+        finally:
+            connection.close()
+        return response.status, json.loads(text) if text.startswith(('{', '[')) else text
+
+    def call(self, method, path, body=None):
+        status, reply = self.send(method, path, body)
+        assert status < 300, (method, path, status, reply)
+        return reply
+
+    def get(self, path):
+        return self.call('GET', path)
+
+    def create(self, name, plugin, state='RUNNING', **settings):
+        return self.call('POST', '/connectors', {'name': name, 'initial_state': state, 'config': {'connector.class': plugin, **settings}})
+
+    def states(self, name):
+        """Returns the state of the connector, followed by those of its tasks."""
+        status, reply = self.send('GET', '/connectors/%s/status' % name)
+        return [part['state'] for part in (reply['connector'], *reply['tasks'])] if status == 200 else []
+
+    def await_states(self, name, *states):
+        await_value(lambda: self.states(name), list(states))
+
+    def offsets(self, name):
+        return [entry['offset'] for entry in self.get('/connectors/%s/offsets' % name)['offsets']]
+
+    def stop(self, name):
+        self.call('PUT', '/connectors/%s/stop' % name)
+        self.await_states(name, 'STOPPED')
+
+
+@functools.cache
+def compile_connectors():
+    classes = tempfile.TemporaryDirectory(prefix='barnabas-connectors.')
+    subprocess.run(['javac', *('-J' + option for option in JVM_OPTIONS), '-proc:none', '-cp', os.environ['JARS'] + '/*', '-d', classes.name,
+                    *CONNECTORS.glob('*.java')], check=True)
+    return classes
+
+
+class Worker(cluster_fixture.Broker):
+    """A distributed worker. Workers with the same brokers form one cluster. Settings have the form KEY=VALUE."""
+
+    def __init__(self, bootstrap, *settings):
+        super().__init__()
+        self.api = Api('http://' + self.address)
+        self.settings = ['bootstrap.servers=' + bootstrap, 'listeners=' + self.api.url, 'config.providers=file',
+                         'config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider', *settings]
+        self.archive = Path(self.root, 'archive')
+        self.archive.touch()
+
+    def arguments(self):
+        properties = Path(self.root, 'worker.properties')
+        properties.write_text((CONNECTORS / 'worker.properties').read_text() + '\n'.join(self.settings))
+        return ['java', *JVM_OPTIONS, '-Dorg.slf4j.simpleLogger.defaultLogLevel=warn', '-Dshop.archive=%s' % self.archive,
+                '-cp', '%s:%s:%s/*' % (compile_connectors().name, CONNECTORS, os.environ['JARS']),
+                'org.apache.kafka.connect.cli.ConnectDistributed', properties]
+
+    def is_healthy(self):
+        assert self.process.poll() is None, 'the worker exited:\n' + self.log()[-4000:]
+        try:
+            return self.api.send('GET', '/health')[0] == 200
+        except ConnectionError:
+            return False
+
+    def wait_ready(self, seconds=300):
+        await_value(self.is_healthy, True, seconds)
+
+    def archived(self, sink):
+        """Returns the offsets of the records that a sink has received on this worker, in order."""
+        return [int(line.split()[1]) for line in self.archive.read_text().splitlines() if line.startswith(sink + ' ')]
+
+
+def start_broker():
+    return cluster_fixture.Broker('group.initial.rebalance.delay.ms=0', 'offsets.topic.num.partitions=1').start()
