@@ -8,6 +8,7 @@ tests/interop/connect_contract.py runs the same checks against this mock and a r
 The plug-ins are those of conf/demo/connectors. To try the console by hand: mock_connect.py [NUMBER_OF_CONNECTORS]
 """
 import base64
+import copy
 import http.server
 import json
 import os
@@ -63,7 +64,7 @@ def java_order(keys):
 
 
 def partition_key(partition):
-    return json.dumps({key: partition[key] for key in java_order(partition)})
+    return json.dumps(partition and {key: partition[key] for key in java_order(partition)})
 
 
 def find_plugin(name):
@@ -129,6 +130,7 @@ class Connector:
     def __init__(self, name, config, state):
         self.name, self.config, self.state = name, config, state
         self.trace, self.traces, self.topics, self.restarts = None, [], [], 0
+        self.orphaned = False  # Its worker was killed, and the other workers have not taken over yet.
 
     @property
     def kind(self):
@@ -272,7 +274,7 @@ class MockConnect(http.server.ThreadingHTTPServer):
         if self.html:
             return self.html, HTML % self.html
         if self.authorization and headers.get('Authorization') != self.authorization:
-            return 401, 'User cannot access the resource.'
+            return 401, 'User cannot access the resource.'  # 4.3.1's extension: plain text that is labelled as JSON.
         for failure in self.failures:
             if re.search(failure[0], method + ' ' + target):
                 self.failures.remove(failure)
@@ -328,6 +330,14 @@ class MockConnect(http.server.ThreadingHTTPServer):
     def route_connector(self, connector, request, query, body):
         name = connector.name
         match request:
+            # 4.4.0: a killed worker's connector stays RUNNING, although a restart and a stop are accepted.
+            case ['POST', 'tasks', _, 'restart'] if connector.orphaned:
+                raise Refusal(409, 'Cannot complete request momentarily due to no known leader URL')
+            case ['POST', 'restart'] if connector.orphaned:
+                return self.restart(copy.copy(connector), True, False)
+            case ['PUT', 'stop'] if connector.orphaned:
+                connector.traces = []
+                return 204, None
             case ['GET']:
                 return 200, connector.info()
             case ['GET', 'config']:
@@ -405,7 +415,8 @@ class MockConnect(http.server.ThreadingHTTPServer):
         # 4.4.0: a task stores a partition in its own key order, but the API uses that of a HashMap, in which only
         # colliding keys keep their order.
         stored = self.offsets.get(name, {})
-        keys = {frozenset(partition.items()): partition_key(partition) for partition in map(json.loads, reversed(stored))}
+        keys = {frozenset(partition.items()): partition_key(partition) for partition in map(json.loads, reversed(stored))
+                if partition is not None}  # 4.4.0: a null partition is neither listed nor reset.
         keys = sorted(keys.values())
         return [{'partition': json.loads(key), 'offset': stored.get(key)} for key in keys if stored.get(key, True) is not None]
 

@@ -138,6 +138,11 @@ class Contract:
         self.alter_offset(200, {'q': 2, 'a': 1}, {'row': 2})
         self.same(self.api.offsets(self.name), [{'row': 1}])
 
+    def test_null_partition_is_not_listed(self):
+        self.api.create(self.name, SOURCE, 'STOPPED', topic='output')
+        self.alter_offset(200, None, {'row': 1})
+        self.same(self.api.offsets(self.name), [])
+
     def test_unreachable_source_offset(self):
         self.api.create(self.name, SOURCE, topic='output', **{'partition.keys': 'table,database'})
         await_value(lambda: self.api.offsets(self.name), [None])

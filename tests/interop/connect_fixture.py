@@ -33,7 +33,15 @@ class Api:
         self.url, self.headers = url, {'Content-Type': 'application/json'}
 
     def send(self, method, path, body=None):
-        """Returns the status, and the body as JSON or else as text."""
+        """Returns the status, and the body as JSON or else as text. Waits for a rebalance to end."""
+        for _ in range(100):
+            status, reply = self.send_once(method, path, body)
+            if status not in (409, 500) or 'rebalance' not in str(reply):
+                break
+            time.sleep(0.2)
+        return status, reply
+
+    def send_once(self, method, path, body):
         connection = http.client.HTTPConnection(self.url.removeprefix('http://'), timeout=180)
         try:
             connection.request(method, path, None if body is None else json.dumps(body), self.headers)
