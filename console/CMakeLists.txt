@@ -23,7 +23,7 @@ module(console_recording FOLDERS model/recording USES console_model LINKS PkgCon
 module(console_term FOLDERS term USES console_model LINKS PkgConfig::NCURSESW)
 module(console_config FOLDERS cluster/config USES oauth_client sasl_client client net_layers net providers secrets
   LINKS PkgConfig::CURL PkgConfig::OPENSSL PkgConfig::JANSSON)
-module(console_responses FOLDERS cluster/responses USES console_model wire)
+module(console_responses FOLDERS cluster/responses USES console_model wire LINKS PkgConfig::JANSSON)
 module(console_cluster FOLDERS cluster USES console_config console_responses LINKS PkgConfig::LIBUV PkgConfig::JANSSON PkgConfig::CURL)
 module(console_migration FOLDERS migration USES console_cluster LINKS PkgConfig::LIBUV)
 module(console_protobuf FOLDERS records/protobuf SOURCES ${protobuf_sources} ${builtin_imports} USES wire

@@ -2,6 +2,7 @@
 #include "console/actions/journal/change_history.h"
 #include "console/app/json_output.h"
 #include "console/model/json_strings.h"
+#include "console/model/connect.h"
 
 /* Where the JSON of a view that has no `fields` keeps the rows. */
 static const struct source {
@@ -21,6 +22,7 @@ static const struct source {
     [VIEW_GROUP_TASKS] = {&task_fields, {"tasks"}},
     [VIEW_GROUP_TOPOLOGY] = {&subtopology_fields, {"subtopologies"}},
     [VIEW_TRANSACTION] = {&transaction_partition_fields, {"partitions"}},
+    [VIEW_CONNECTOR] = {.fields = &connector_fields},
     [VIEW_WHAT_IF] = {NULL, {"partitions"}},
     [VIEW_CHANGE] = {NULL, {"changes", "left_out"}},
 };

@@ -243,6 +243,7 @@ int health_check_run(const struct options *o)
                                .restart_safety = of_broker};
     /* A rolling restart that replaces certificates must not wait for their warning to end. */
     scope.ignore_certificates = o->wait_healthy;
+    scope.connect = o->wait_healthy || of_broker ? NULL : o->target.settings;
     if (o->wait_healthy && !of_broker && o->check_group == NULL) {
         scope.broker_settings = true;
         scope.parts |= 1u << MODEL_SETTINGS;

@@ -11,6 +11,7 @@
 #include "console/actions/engine/kafka_command.h"
 #include "console/model/transactions.h"
 #include "console/ui/views/security.h"
+#include "console/model/connect.h"
 
 static json_t *encode_entries(struct field_value value, bool is_map)
 {
@@ -199,6 +200,8 @@ json_t *json_document(const struct model *m, const struct view_target *target)
     case VIEW_CLIENT:
     case VIEW_PARTITION:
         return client_list_of(m, target);
+    case VIEW_CONNECTOR:
+        return json_of_struct(&connector_fields, m, m, connector_find(m, target->connector));
     case VIEW_WHAT_IF:
         return what_if_json(m, target);
     default:

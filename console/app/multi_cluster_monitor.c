@@ -6,6 +6,7 @@
 #include "console/cluster/poller.h"
 #include "console/cluster/config/cluster_context.h"
 #include "console/cluster/config/connection_options.h"
+#include "console/model/connect.h"
 
 enum { FIRST_REFRESH_MS = 300, REFRESH_INTERVAL_MS = 1000, MESSAGE_BYTES = 300 };
 
@@ -16,6 +17,7 @@ struct monitored_cluster {
     struct connection_options *way;
     struct poll *poll; /* NULL if the connection could not be configured. */
     struct health_summary {
+        bool awaits_connect;
         enum model_health verdict;
         int64_t taken_ms;
         char top_problem[MESSAGE_BYTES]; /* The most severe health problem. */
@@ -42,6 +44,8 @@ static void on_snapshot(void *ctx, const struct model *m)
     int count = model_causes(m, causes);
     w->newest =
         (struct health_summary){.verdict = model_evaluate_health(m), .taken_ms = m->taken_ms};
+    w->newest.awaits_connect = ARRAY_ANY(c, connect_of(m)->clusters, connect_of(m)->cluster_count,
+                                         c->read_ms == 0 && c->error == NULL);
     if (count > 0) {
         snprintf(w->newest.top_problem, sizeof w->newest.top_problem, "%.*s",
                  (int)sizeof w->newest.top_problem - 1, causes[0].what);
@@ -77,6 +81,7 @@ static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
         return;
     }
     struct poll_scope scope = {.parts = MODEL_HEALTH_PARTS,
+                               .connect = w->target.settings,
                                .standard_apis = w->target.standard_apis};
     poll_set_interval(w->poll, CONTEXT_MONITOR_INTERVAL_MS);
     poll_set_scope(w->poll, &scope);
@@ -148,7 +153,8 @@ const struct view_contexts *multi_cluster_monitor_rows(const struct multi_cluste
 bool multi_cluster_monitor_all_reported(const struct multi_cluster_monitor *c)
 {
     return !ARRAY_ANY(cluster, c->clusters, c->count,
-                      cluster->completed.taken_ms == 0 && cluster->why[0] == '\0');
+                      (cluster->completed.taken_ms == 0 || cluster->completed.awaits_connect) &&
+                          cluster->why[0] == '\0');
 }
 
 void multi_cluster_monitor_stop(struct multi_cluster_monitor *c)

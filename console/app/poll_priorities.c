@@ -21,6 +21,11 @@ void poll_scope_add_view_settings(struct poll_scope *scope, const struct view_ta
     scope->topic_settings = view->id == VIEW_TOPICS;
     scope->broker_settings = view->id == VIEW_REASSIGNMENTS;
     scope->features = view->id == VIEW_FEATURES;
+    scope->connector = view->connector == NULL ? NULL : mem_strdup(view->connector);
+    scope->connect_detail = view->id == VIEW_CONNECTOR           ? CONNECT_CONFIG
+                            : view->id == VIEW_CONNECTOR_OFFSETS ? CONNECT_OFFSETS
+                            : view->id == VIEW_CONNECTOR_PLUGINS ? CONNECT_PLUGINS
+                                                                 : CONNECT_TOPICS;
     if (view->id == VIEW_LOGGERS) {
         poll_scope_add_loggers(scope, view->broker);
     } else if (view->id == VIEW_CONFIGS && view->group != NULL) {

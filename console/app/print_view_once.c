@@ -17,6 +17,9 @@
 #include "console/ui/views/security.h"
 #include "console/model/transactions.h"
 #include "console/actions/journal/journal_notices.h"
+#include "console/cluster/config/connect_config.h"
+#include "console/cluster/connect_poller.h"
+#include "console/model/clock.h"
 
 struct once {
     const struct options *options;
@@ -242,7 +245,8 @@ static int64_t listing_duration_ms(const struct options *o, const struct model *
     enum { RETRY_MS = 2000 };
     struct command_target target;
     struct err_text text;
-    bool retries = model_count(m).brokers_missing == 0 &&
+    bool retries = view_ops_of(o->view)->rows_from != MODEL_CONNECT &&
+                   model_count(m).brokers_missing == 0 &&
                    m->counted[MODEL_REASON_UNRESPONSIVE] == 0 &&
                    command_target_parse(&target, o->command, o->words, o->word_count, &text) &&
                    listing_gaps_find(m, &target.view, 0).counts[GAP_INCOMPLETE] > 0;
@@ -311,6 +315,30 @@ static void format_poll_error(const struct once *o, const struct options *option
              TEXT_SAFE(o->session.poll_error[0] == '\0' ? none : o->session.poll_error));
 }
 
+/* Returns `m`, which it releases, with the results of Kafka Connect. Unless they are required, it
+ * waits only briefly for them. `m` is NULL if no broker has responded. */
+static const struct model *add_connect_results(struct once *o, const struct model *m,
+                                               bool is_required)
+{
+    enum { GRACE_MS = 1500, STEP_MS = 5 };
+    const struct connect_poller *connect = poll_connect_poller(o->session.poll);
+    poll_set_paused(o->session.poll, true);
+    o->duration_ms = NULL;
+    while (connect_poller_is_loading(connect) &&
+           (is_required || uv_now(&o->session.loop) < o->began_ms + GRACE_MS)) {
+        session_set_deadline(&o->session, STEP_MS);
+        session_run(&o->session);
+    }
+    struct model *draft = m != NULL ? model_copy(m) : model_new();
+    draft->loading = m != NULL && m->loading;
+    draft->unreachable_ms = m != NULL ? m->unreachable_ms : clock_ms();
+    draft->derived = true; /* No derived value depends on Kafka Connect. */
+    connect_poller_apply(connect, draft, true);
+    model_freeze(draft);
+    model_unref(m);
+    return draft;
+}
+
 int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
                        once_duration *duration_ms, const struct model **m,
                        char why[ONCE_ERROR_BYTES])
@@ -336,13 +364,22 @@ int poll_snapshot_once(const struct options *options, struct poll_scope *scope,
     session_set_deadline(&o.session, options->timeout_ms);
     poll_set_interval(o.session.poll, POLL_MIN_GAP_MS);
     scope->standard_apis = options->target.standard_apis;
+    struct connect_endpoint endpoints[CONNECT_MAX_CLUSTERS];
+    bool shows_connect = (scope->parts >> MODEL_CONNECT & 1) != 0;
+    scope->connect = connect_config_list(scope->connect, endpoints) > 0 ? scope->connect : NULL;
     poll_set_scope(o.session.poll, scope);
     struct journal_notices notices = {0};
     poll_set_annotator(o.session.poll, reports_health ? journal_notices_apply : NULL, &notices);
     session_run(&o.session);
-    journal_notices_free(&notices);
     format_poll_error(&o, options, why);
     *m = o.session.model == NULL ? NULL : model_ref(o.session.model);
+    if (poll_connect_poller(o.session.poll) != NULL && (*m != NULL || shows_connect)) {
+        *m = add_connect_results(&o, *m,
+                                 shows_connect ||
+                                     (options->check && options->check_group == NULL &&
+                                      model_evaluate_health(*m) != MODEL_HEALTH_CRITICAL));
+    }
+    journal_notices_free(&notices);
     session_close(&o.session);
     identify_contexts_remember(&options->target, *m == NULL ? NULL : (*m)->cluster_id);
     return 0;
@@ -460,6 +497,25 @@ int print_contexts_run(const struct options *o)
     return fflush(stdout) == 0 ? status : 1;
 }
 
+/* Adds Kafka Connect to the scope of the views that show or mention connectors. Returns false if
+ * the view needs a Connect cluster that the settings do not define. */
+static bool add_connect_scope(const struct options *o, struct poll_scope *scope,
+                              struct err_text *text)
+{
+    struct connect_endpoint endpoints[CONNECT_MAX_CLUSTERS];
+    bool shows_connect = (scope->parts >> MODEL_CONNECT & 1) != 0;
+    if (o->view == VIEW_OVERVIEW || o->view == VIEW_GROUP) {
+        scope->connect_detail = CONNECT_NO_DETAIL;
+    } else if (!shows_connect && !(describes_topic(o) && o->format == FORMAT_TABLE)) {
+        return true;
+    }
+    scope->connect = o->target.settings;
+    err_set(text, CONNECT_UNCONFIGURED_TEXT);
+    return scope->connector != NULL
+               ? connect_config_resolve(scope->connect, scope->connector, endpoints, text) != NULL
+               : !shows_connect || connect_config_list(scope->connect, endpoints) > 0;
+}
+
 int print_view_run(const struct options *options)
 {
     const struct model *m = NULL;
@@ -488,9 +544,15 @@ int print_view_run(const struct options *options)
     if (describes_topic(options)) {
         poll_scope_add_settings(&scope, target.topic, target.broker);
     }
+    if (options->replay == NULL && !add_connect_scope(options, &scope, &text)) {
+        PRINT_ERROR("%s", TEXT_SAFE(text.text));
+        poll_scope_free(&scope);
+        return 2;
+    }
     int load_status = options->replay != NULL
                           ? load_last_snapshot(options, &m)
                           : poll_snapshot_once(options, &scope, listing_duration_ms, &m, why);
+    poll_scope_free(&scope);
     if (load_status != 0) {
         return load_status;
     }
@@ -500,7 +562,8 @@ int print_view_run(const struct options *options)
     }
     struct gaps gaps = listing_gaps_find(m, &target, parts);
     /* A controller endpoint reports only the quorum, not cluster metadata. */
-    bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || target.id == VIEW_QUORUM;
+    bool has_data = m->parts[MODEL_CLUSTER].read_ms != 0 || target.id == VIEW_QUORUM ||
+                    (parts >> MODEL_CONNECT & 1) != 0;
     int status = has_data ? print_snapshot(options, m, &target, &gaps) : 3;
     report_gaps(&gaps);
     model_unref(m);

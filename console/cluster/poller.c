@@ -10,6 +10,7 @@
 #include "console/cluster/poller.h"
 
 #include "console/model/clock.h"
+#include "console/cluster/connect_poller.h"
 #include "console/cluster/muted_groups.h"
 #include "console/cluster/poller_internal.h"
 
@@ -264,6 +265,9 @@ static void publish(struct poll *p)
     }
     poll_read_identities(p);
     poll_review_healing(p);
+    if (p->connect != NULL) {
+        connect_poller_apply(p->connect, done, false);
+    }
     muted_groups_apply(p->muted, done);
     if (p->annotate != NULL) {
         p->annotate(p->annotate_ctx, done);
@@ -403,6 +407,31 @@ static bool cluster_is_due(const struct poll *p)
            p->round_began_ms - p->metadata_sent_ms >= (uint64_t)wait_ms;
 }
 
+/* A poll that is in progress publishes the change anyway. */
+static void on_connect_changed(void *ctx)
+{
+    struct poll *p = ctx;
+    if (p->stage == STAGE_IDLE && (!p->paused || p->is_refresh)) {
+        poll_now(p);
+    }
+}
+
+static void start_connect_poll(struct poll *p)
+{
+    if (p->connect == NULL && p->scope.connect != NULL) {
+        p->connect =
+            connect_poller_new(p->loop, p->scope.connect, p->request_ms, on_connect_changed, p);
+    }
+    if (p->connect != NULL) {
+        connect_poller_start(p->connect, &p->scope);
+    }
+}
+
+const struct connect_poller *poll_connect_poller(const struct poll *p)
+{
+    return p->connect;
+}
+
 static void start_round(struct poll *p)
 {
     ASSERT(p->stage == STAGE_IDLE);
@@ -449,6 +478,7 @@ static void start_round(struct poll *p)
     p->stage = STAGE_CLUSTER;
     p->outstanding = 0;
     p->metadata_retried = false;
+    start_connect_poll(p);
     poll_send_probes(p);
     bool is_due = cluster_is_due(p);
     p->skipped_metadata = !is_due && poll_is_unchanged(p, MODEL_CLUSTER);
@@ -647,6 +677,7 @@ static void on_closed(uv_handle_t *handle)
 void poll_free(struct poll *p)
 {
     admin_client_free(p->client);
+    connect_poller_free(p->connect);
     poll_free_probes(p);
     LIST_FOREACH(node, &p->calls) {
         call_free(CONTAINER_OF(node, struct call, link));
@@ -755,7 +786,8 @@ void poll_on_demand(struct poll *p)
 
 bool poll_is_idle(const struct poll *p)
 {
-    return p->round > 0 && p->stage == STAGE_IDLE && !p->refresh_requested;
+    return p->round > 0 && p->stage == STAGE_IDLE && !p->refresh_requested &&
+           !connect_poller_is_loading(p->connect);
 }
 
 int64_t poll_allowance_ms(const struct poll *p)

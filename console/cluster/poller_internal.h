@@ -53,6 +53,7 @@ struct statistics_poll {
 };
 
 struct poll {
+    struct connect_poller *connect; /* NULL until a scope asks for Kafka Connect. */
     uv_loop_t *loop;
     uv_timer_t round_timer;
     uv_timer_t stage_timer;

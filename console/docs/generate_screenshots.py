@@ -18,8 +18,9 @@ from pathlib import Path
 import terminal_svg
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / 'tests/console'))
-from realistic_cluster_fixture import HOT_CLIENT, HOT_PARTITION, STALLED_GROUP, TOPICS, RealisticCluster
+from realistic_cluster_fixture import GROUPS, HOT_CLIENT, HOT_PARTITION, STALLED_GROUP, TOPICS, RealisticCluster
 from cluster_fixture import BARNABAS
+from mock_connect import SINK, SOURCE, MockConnect
 from tmux_driver import Terminal
 
 # The name, size and extra environment of each terminal.
@@ -51,6 +52,7 @@ HEALTHY = [
     ('certificates', ':cluster list-certificates', 'Enter'), ('damage', ':partition list-damage', 'Enter'),
     ('overview-notice', 'Escape', '1', 'Home', 'j'),
 ]
+CONNECT = [('connectors', 'l'), ('connector', 'Enter'), ('connector-plugins', ':connector plugins', 'Enter'), ('overview-connector', '1')]
 BROKER_DOWN = [('overview', '1', 'Home'), ('brokers-down', '2'), ('partitions', '4', 'j'), ('events', '7'), ('playback', '1', '[')]
 PUBLISHED = ['overview-132x38', 'partitions-132x38', 'overview-healthy-80x24', 'drain-preview-80x24', 'search-132x38']
 
@@ -63,9 +65,16 @@ class Tour:
         self.cluster = RealisticCluster(5, *SETTINGS)
         stack.callback(self.cluster.close)
         self.cluster.start()
+        self.connect = MockConnect()
+        stack.callback(self.connect.close)
+        for group, topics in list(GROUPS.items())[4:6]:
+            self.connect.add(group.split('.')[-1], SINK, topics=','.join(topics),
+                             **{'tasks.max': '3', 'consumer.override.group.id': group, 'connection.password': os.urandom(8).hex()})
+        for topic in TOPICS[:3]:
+            self.connect.add('shop-' + topic.split('.')[-2], SOURCE, topic=topic)
         config = Path(os.environ['XDG_CONFIG_HOME'], 'barnabas')
         config.mkdir(0o700, parents=True)
-        (config / 'console.ini').write_text('[prod]\nbootstrap.servers = %s\n' % self.cluster.bootstrap)
+        (config / 'console.ini').write_text('[prod]\nbootstrap.servers = %s\nconnect.url = %s\n' % (self.cluster.bootstrap, self.connect.url))
 
     def vary_traffic(self):
         """Makes the traffic swing, so that the graphs have a shape."""
@@ -119,6 +128,9 @@ def capture(tour):
     print('collecting data for the graphs', flush=True)
     time.sleep(60)
     tour.show([('overview-healthy',)] + HEALTHY)
+    tour.connect.fail('review-moderation', 1)
+    tour.show(CONNECT)
+    tour.connect.fail('review-moderation', 1, trace=None)
     cluster.broker(2).kill9()
     time.sleep(15)
     tour.show(BROKER_DOWN)

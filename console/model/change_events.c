@@ -7,6 +7,7 @@
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"
 #include "console/model/rate_and_lag_trends.h"
+#include "console/model/connect.h"
 
 /* The maximum number of partition events of one kind (leader, ISR or replica change) to list per
  * poll. Further changes are summarized in one event. */
@@ -313,6 +314,52 @@ static void compare_groups(struct comparison *c)
     }
 }
 
+/* Returns "absent" for NULL. An event is not redacted, so it has no part of a trace. */
+static const char *connector_state(const struct model_connector *c, char out[TEXT_MAX])
+{
+    int failed = c == NULL ? 0 : connector_count_tasks(c, CONNECT_FAILED);
+    return c == NULL    ? "absent"
+           : failed > 0 ? text_format(out, "%d task%s FAILED", failed, text_plural(failed))
+                        : connect_state_names[connector_worst_status(c)->state];
+}
+
+static void compare_connect(struct comparison *c)
+{
+    const struct model_connect *before = connect_of(c->before);
+    int counts[2] = {0}; /* Other changes must not displace the failures, which are second. */
+    for (int i = 0; i < MIN(before->cluster_count, connect_of(c->after)->cluster_count); i++) {
+        const struct connect_cluster *now = &connect_of(c->after)->clusters[i];
+        if ((now->error != NULL) != (before->clusters[i].error != NULL)) {
+            add_event(c, now->error != NULL ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK,
+                      TEXT_FORMAT("connect %s", now->name),
+                      now->error != NULL ? "unavailable" : "available");
+        }
+    }
+    FOR_EACH_CONNECTOR(now, c->after) {
+        const char *from = connector_state(connector_find(c->before, now->id), TEXT_BUFFER);
+        const char *to = connector_state(now, TEXT_BUFFER);
+        bool has_failed = connector_worst_status(now)->state == CONNECT_FAILED;
+        if (strcmp(from, to) != 0 &&
+            ARRAY_ANY(old, before->clusters, before->cluster_count,
+                      old->read_ms != 0 && str_equal(old->name, now->cluster)) &&
+            counts[has_failed]++ < MAX_LISTED) {
+            add_event(c, has_failed ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK,
+                      TEXT_FORMAT("connector %s", now->id), "%s -> %s", from, to);
+        }
+    }
+    FOR_EACH_CONNECTOR(old, c->before) {
+        if (connector_find(c->after, old->id) == NULL && counts[0]++ < MAX_LISTED) {
+            add_event(c, MODEL_HEALTH_OK, TEXT_FORMAT("connector %s", old->id), "deleted");
+        }
+    }
+    for (int i = 0; i < 2; i++) {
+        if (counts[i] > MAX_LISTED) {
+            add_event(c, i == 1 ? MODEL_HEALTH_WARNING : MODEL_HEALTH_OK, "other connectors",
+                      "%d more %s", counts[i] - MAX_LISTED, i == 1 ? "failed" : "changed");
+        }
+    }
+}
+
 static void compare_quorum(struct comparison *c)
 {
     const struct model_quorum *previous = &c->before->quorum;
@@ -343,5 +390,6 @@ void events_compare(const struct model *before, struct model *draft)
         compare_topics(&c);
     }
     summarize_unlisted(&c);
+    compare_connect(&c);
     compare_groups(&c);
 }

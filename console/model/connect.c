@@ -50,6 +50,25 @@ bool connector_uses_topic(const struct model_connector *c, const char *topic)
     return ARRAY_ANY(t, c->topics, c->topic_count, strcmp(t->name, topic) == 0);
 }
 
+char *connect_describe_topic(const struct model *m, const char *topic, char out[TEXT_MAX])
+{
+    enum { MAX_NAMED = 6 };
+    int count = 0;
+    FOR_EACH_CONNECTOR(c, m) {
+        if (connector_uses_topic(c, topic) && count++ < MAX_NAMED) {
+            enum connect_state state = connector_worst_status(c)->state;
+            text_add(out, "%s%s %s%s", count > 1 ? ", " : "", c->id,
+                     c->group != NULL               ? "reads"
+                     : str_equal(c->type, "source") ? "writes"
+                                                    : "uses it",
+                     state == CONNECT_RUNNING ? ""
+                                              : TEXT_FORMAT(" (%s)", connect_state_names[state]));
+        }
+    }
+    text_add(out, "%s", count > MAX_NAMED ? TEXT_FORMAT(" and %d more", count - MAX_NAMED) : "");
+    return out;
+}
+
 int64_t connect_count_unavailable(const struct model *m)
 {
     return ARRAY_SUM(int, c, connect_of(m)->clusters, connect_of(m)->cluster_count,

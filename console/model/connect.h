@@ -78,7 +78,7 @@ struct model_connect {
     struct model_connector *connectors; /* Sorted by id. */
     int connector_count;
     /* The rest is read on demand, and is not recorded. */
-    const char *offsets_of; /* A connector's id, or NULL. */
+    const char *offsets_of; /* The connector as poll_scope names it, or NULL. */
     struct connect_offset *offsets;
     int offset_count;
     struct connect_plugin *plugins;
@@ -100,6 +100,8 @@ const struct model_connector *connector_find(const struct model *m, const char *
 const struct connect_status *connector_worst_status(const struct model_connector *c);
 int connector_count_tasks(const struct model_connector *c, enum connect_state state);
 bool connector_uses_topic(const struct model_connector *c, const char *topic);
+/* Appends a text such as "numbers writes, archive reads (FAILED)" to `out`, and returns it. */
+char *connect_describe_topic(const struct model *m, const char *topic, char out[TEXT_MAX]);
 
 /* The functions of the two health conditions; see health_conditions.h. */
 int64_t connect_count_unavailable(const struct model *m);

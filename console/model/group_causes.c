@@ -160,7 +160,7 @@ static void add_commands(const struct model_group *g, const struct model_offset 
     }
 }
 
-bool model_group_cause(const struct model_group *g, struct model_cause *out)
+static bool describe_group_problem(const struct model_group *g, struct model_cause *out)
 {
     int count;
     const struct model_offset *o = model_worst_offset(g, &count);
@@ -222,6 +222,23 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
                                             : statuses[g->progress].remedy);
     add_commands(g, o, out->remedy);
     return true;
+}
+
+bool model_group_cause(const struct model_group *g, struct model_cause *out)
+{
+    bool has_problem = describe_group_problem(g, out);
+    if (has_problem && g->connector != NULL) {
+        char *symptoms = TEXT_FORMAT("%s", out->symptoms);
+        text_format(out->symptoms, "connector %s%s%s", g->connector,
+                    symptoms[0] != '\0' ? ", " : "", symptoms);
+        /* The advice for consumers does not apply to tasks, which the workers start and stop. */
+        if (!g->in_outage && g->progress != MODEL_BLOCKED) {
+            out->remedy[0] = '\0';
+            advice_add(out->remedy, "see: barnabas connector describe %s",
+                       ADVICE_NAME(g->connector));
+        }
+    }
+    return has_problem;
 }
 
 int model_group_causes(const struct model *m, const struct model_reason *r, struct model_cause *out)

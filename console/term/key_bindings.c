@@ -47,6 +47,7 @@ static const struct key_binding table[] = {
      "step through users, ACLs, quotas, policies, tokens, certificates",
      {'u'},
      0},
+    {INPUT_CONNECTORS, "connectors", "list the connectors of Kafka Connect", {'l'}, 0},
     {INPUT_HEALING, "healing", "show what the cluster moves by itself, and why", {'h'}, 0},
     {INPUT_NEXT_TAB, "next screen", "go to the next screen in the tab bar", {KEY_CODE_TAB}, 0},
     {INPUT_PREVIOUS_TAB,

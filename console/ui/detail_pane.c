@@ -24,7 +24,8 @@ static struct area fitted_rows(struct area body, int rows, int wanted)
 /* Returns the view that details the selected row. It needs only data that is polled for `v`. */
 static bool preview_target(const struct view *v, const struct row *row, struct view_target *to)
 {
-    return (v->id == VIEW_TOPICS || v->id == VIEW_TRANSACTIONS || v->id == VIEW_CLIENTS) &&
+    return (v->id == VIEW_TOPICS || v->id == VIEW_TRANSACTIONS || v->id == VIEW_CLIENTS ||
+            v->id == VIEW_CONNECTORS) &&
            view_open_row(v, row, to);
 }
 
@@ -218,7 +219,8 @@ int detail_pane_draw(const struct ui *ui, struct screen *s, struct area body)
         return draw_record(v, row->item, s, body);
     }
 
-    if (v->id == VIEW_HELP || v->id == VIEW_CONFIGS) {
+    if (v->id == VIEW_HELP || v->id == VIEW_CONFIGS || v->id == VIEW_CONNECTOR ||
+        v->id == VIEW_CONNECTOR_OFFSETS) {
         return draw_full_value(&v->table, s, body);
     }
     if (!picking && v->id != VIEW_PARTITIONS) {

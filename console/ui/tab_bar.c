@@ -23,6 +23,7 @@ static const struct tab {
     {"Clients", INPUT_CLIENTS, VIEW_CLIENTS},
     {"Transactions", INPUT_TRANSACTIONS, VIEW_TRANSACTIONS},
     {"Security", INPUT_SECURITY, VIEW_USERS},
+    {"Connect", INPUT_CONNECTORS, VIEW_CONNECTORS}, /* Must be last; see count_tabs(). */
 };
 enum { TAB_COUNT = sizeof tabs / sizeof *tabs };
 
@@ -31,7 +32,9 @@ static int active_tab(const struct ui *ui)
 {
     for (int depth = ui->depth - 1; depth >= 0; depth--) {
         enum view_id id = ui->stack[depth]->id;
-        id = security_is_view(id) ? VIEW_USERS : id;
+        id = security_is_view(id)                          ? VIEW_USERS
+             : view_ops_of(id)->rows_from == MODEL_CONNECT ? VIEW_CONNECTORS
+                                                           : id;
         for (int i = 0; i < TAB_COUNT; i++) {
             if (tabs[i].view == (view_is_of_group(id)     ? VIEW_GROUPS
                                  : id == VIEW_TRANSACTION ? VIEW_TRANSACTIONS
@@ -45,6 +48,13 @@ static int active_tab(const struct ui *ui)
         }
     }
     return 0;
+}
+
+/* The last tab appears only if there is a Connect cluster, or while it is active. */
+static int count_tabs(const struct ui *ui)
+{
+    const struct model *m = ui_view(ui)->model;
+    return TAB_COUNT - ((m == NULL || m->connect == NULL) && active_tab(ui) < TAB_COUNT - 1);
 }
 
 bool tab_bar_handle_key(struct ui *ui, enum input input)
@@ -62,8 +72,8 @@ bool tab_bar_handle_key(struct ui *ui, enum input input)
         return true;
     }
     if (input == INPUT_NEXT_TAB || input == INPUT_PREVIOUS_TAB) {
-        int step = input == INPUT_NEXT_TAB ? 1 : TAB_COUNT - 1;
-        input = tabs[(active_tab(ui) + step) % TAB_COUNT].input;
+        int step = input == INPUT_NEXT_TAB ? 1 : count_tabs(ui) - 1;
+        input = tabs[(active_tab(ui) + step) % count_tabs(ui)].input;
     }
     for (int i = 0; i < TAB_COUNT; i++) {
         if (tabs[i].input == input) {
@@ -93,16 +103,16 @@ struct page {
 };
 
 /* Shows all tabs if short labels make them fit, and otherwise the page that has the active one. */
-static struct page lay_out(int columns, int active)
+static struct page lay_out(int columns, int active, int count)
 {
     enum { KEY_CELLS = 3, BEFORE_CELLS = 2, AFTER_CELLS = 7 };
-    struct page p = {.end = TAB_COUNT, .spare_cells = columns - 1};
-    for (int i = 0; i < TAB_COUNT; i++) {
+    struct page p = {.end = count, .spare_cells = columns - 1};
+    for (int i = 0; i < count; i++) {
         p.labels[i] = tabs[i].label;
         p.spare_cells -= text_cells(p.labels[i]) + KEY_CELLS;
     }
     struct page all = p;
-    for (int i = TAB_COUNT - 1; i >= 0 && all.spare_cells < 0; i--) {
+    for (int i = count - 1; i >= 0 && all.spare_cells < 0; i--) {
         all.labels[i] = short_label(&tabs[i]);
         all.spare_cells += text_cells(p.labels[i]) - text_cells(all.labels[i]);
     }
@@ -111,9 +121,9 @@ static struct page lay_out(int columns, int active)
     }
     p.spare_cells = 0;
     int used = 1;
-    for (p.end = 0; p.end < TAB_COUNT; p.end++) {
+    for (p.end = 0; p.end < count; p.end++) {
         int cells = text_cells(p.labels[p.end]) + KEY_CELLS;
-        if (used + cells + (p.end + 1 < TAB_COUNT ? AFTER_CELLS : 0) > columns) {
+        if (used + cells + (p.end + 1 < count ? AFTER_CELLS : 0) > columns) {
             if (p.end > active) {
                 break;
             }
@@ -138,8 +148,8 @@ void tab_bar_draw(const struct ui *ui, struct screen *s, int row)
     int active = id == VIEW_HELP || id == VIEW_CONTEXTS || ui_view(ui)->ops->shows_changes
                      ? -1
                      : active_tab(ui);
-    struct page p = lay_out(screen_columns(s), active);
-    int gap = 1 + MIN(p.spare_cells / TAB_COUNT, 2);
+    struct page p = lay_out(screen_columns(s), active, count_tabs(ui));
+    int gap = 1 + MIN(p.spare_cells / count_tabs(ui), 2);
     int at = p.first == 0 ? 1 : draw_link(s, row, 1, "<", p.first - 1) + 1;
     for (int i = p.first; i < p.end; i++, at += gap) {
         char key[16];
@@ -151,7 +161,7 @@ void tab_bar_draw(const struct ui *ui, struct screen *s, int row)
         }
         screen_add_target(s, (struct area){row, start, 1, at - start}, TARGET_VIEW, tabs[i].view);
     }
-    if (p.end < TAB_COUNT) {
+    if (p.end < count_tabs(ui)) {
         draw_link(s, row, at + 1, "more >", p.end);
     }
 }

@@ -14,6 +14,7 @@ import termios
 import time
 import unittest
 
+from mock_connect import MockConnect
 from test_ui_with_faulty_cluster import BARNABAS, CONSOLE_DRIVER, Mock
 
 STATE = tempfile.TemporaryDirectory(prefix='barnabas-state.')
@@ -130,6 +131,24 @@ class ResourceUse(unittest.TestCase):
                   tuple(1e3 * times[i] for i in (len(times) // 4, len(times) // 2, -1)))
             if CHECK_TIMES:
                 self.assertLess(times[len(times) // 4], 0.05)
+
+    @unittest.skipUnless(CHECK_TIMES, 'tests/long.sh maintenance runs this test')
+    def test_key_latency_with_500_connectors(self):
+        connect = MockConnect()
+        self.addCleanup(connect.close)
+        connect.add_many(500)
+        with Mock(topics=[{'name': 'topic-%d', 'count': 250}]) as mock, Console(mock.bootstrap, '--connect-url', connect.url) as console:
+            console.expect(b'connector-000')
+            for connect.delay_s in 0, 60:
+                times = []
+                for key, shown in ((b'lg', b'connector-001'), (b'G', b'connector-499'), (b'3', b'topic-10'), (b'1', b'failed')) * 10:
+                    while console.read():
+                        pass
+                    console.press(key)
+                    times.append(console.expect(shown))
+                times.sort()
+                print('500 connectors, delayed by %d s: median repaint %.1f ms, slowest %.1f ms' % (connect.delay_s, times[20] * 1e3, times[-1] * 1e3))
+                self.assertLess(times[35], 0.05)
 
     @unittest.skipUnless(CHECK_TIMES, 'tests/long.sh maintenance runs this test')
     def test_the_preview_of_a_large_change(self):

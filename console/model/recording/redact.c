@@ -76,16 +76,18 @@ static void redact_event(const struct redactor *r, struct model_event *e)
                         strncmp(e->what, "replicas ", 9) == 0;
     const char *dash = of_partition ? strrchr(e->object, '-') : NULL;
     const char *name = e->object;
-    if (strncmp(e->object, "group ", 6) == 0) {
-        name = e->object + 6;
-        redact_name(r, "group", &name);
-        e->object = arena_printf(&r->m->arena, "group %s", name);
+    if (starts_with(name, "group ") || starts_with(name, "connector ") ||
+        starts_with(name, "connect ")) {
+        const char *kind = arena_printf(&r->m->arena, "%.*s", (int)strcspn(name, " "), name);
+        name += strlen(kind) + 1;
+        redact_name(r, kind, &name);
+        e->object = arena_printf(&r->m->arena, "%s %s", kind, name);
     } else if (dash != NULL) {
         name = arena_printf(&r->m->arena, "%.*s", (int)(dash - e->object), e->object);
         redact_topic(r, &name);
         e->object = arena_printf(&r->m->arena, "%s%s", name, dash);
     } else if (strncmp(e->object, "broker ", 7) != 0 && strcmp(e->object, "quorum") != 0 &&
-               strcmp(e->object, "partitions") != 0) {
+               strcmp(e->object, "partitions") != 0 && strcmp(e->object, "other connectors") != 0) {
         redact_topic(r, &e->object);
     }
 }

@@ -2,6 +2,7 @@
 
 #include "console/model/transactions.h"
 #include "console/ui/views/security.h"
+#include "console/model/connect.h"
 
 static bool starts_with_placeholder(const struct command *c, const char *name)
 {
@@ -31,6 +32,7 @@ bool command_target_parse(struct command_target *out, const struct command *c,
     }
     to->topic = starts_with_placeholder(c, "TOPIC") ? words[0] : NULL;
     to->group = starts_with_placeholder(c, "GROUP") ? words[0] : NULL;
+    to->connector = starts_with_placeholder(c, "CONNECTOR") ? words[0] : NULL;
     to->transaction = starts_with_placeholder(c, "TXN") ? words[0] : NULL;
     return !starts_with_placeholder(c, "BROKER") ||
            command_parse_broker(words[0], &to->broker, text);
@@ -56,6 +58,16 @@ bool command_target_exists(const struct view_target *target, const struct model 
                         m->parts[MODEL_TRANSACTIONS].state == MODEL_READ
                             ? "not found"
                             : "not all transactions could be listed");
+    }
+    if (m->is_recorded &&
+        (target->id == VIEW_CONNECTOR_OFFSETS || target->id == VIEW_CONNECTOR_PLUGINS)) {
+        return ERR_FAIL(text, false, "recordings omit the offsets and plug-ins of Kafka Connect");
+    }
+    if (target->connector != NULL && connector_find(m, target->connector) == NULL) {
+        return ERR_FAIL(text, false, "connector %.255s: %s", target->connector,
+                        m->parts[MODEL_CONNECT].read_ms != 0
+                            ? "not found"
+                            : "the connectors could not be listed");
     }
     if (target->broker != MODEL_NO_BROKER && model_find_broker(m, target->broker) == NULL) {
         return ERR_FAIL(text, false, "broker %d: not found", (int)target->broker);

@@ -148,7 +148,9 @@ static void load(struct view *v)
     for (int i = 0; i < o->cause_count; i++) {
         struct overview_line *l = &o->lines[i];
         l->cause = causes[i];
-        l->opens = l->cause.group != NULL ? VIEW_GROUP : detail_view(l->cause.reason);
+        l->opens = l->cause.group != NULL       ? VIEW_GROUP
+                   : l->cause.connector != NULL ? VIEW_CONNECTOR
+                                                : detail_view(l->cause.reason);
         table_add(&v->table, (struct row){{l->cause.what, 1}, l, v->model});
     }
     add_totals(v, o->lines + o->cause_count);
@@ -161,9 +163,11 @@ static bool open_row(const struct view *v, const struct row *row, struct view_ta
 {
     const struct overview_busiest *busiest = &((const struct overview *)v->extra)->busiest;
     const struct overview_line *l = row->item;
-    bool unfiltered = health_condition_of(l->cause.reason)->unfiltered || l->cause.group != NULL;
+    bool unfiltered = health_condition_of(l->cause.reason)->unfiltered || l->cause.group != NULL ||
+                      l->cause.connector != NULL;
     to->id = l->opens;
     to->group = l->cause.group;
+    to->connector = l->cause.connector;
     if (l == &busiest->partition_line) {
         to->topic = busiest->partition->topic->name;
         to->partition = busiest->partition->partition;

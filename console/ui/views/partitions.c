@@ -2,6 +2,7 @@
 #include "console/model/freshness.h"
 #include "console/model/tiering.h"
 #include "console/ui/views/details.h"
+#include "console/model/connect.h"
 
 static void style_topic(const struct row *row, struct cell *c)
 {
@@ -162,6 +163,19 @@ static const struct model_offset *group_offset(const struct view *v, const struc
     return model_blocked_offset(v->model, row->item);
 }
 
+static void head(const struct view *v, struct view_head *out)
+{
+    const struct model_part *part = &v->model->parts[MODEL_CONNECT];
+    if (v->scope.topic != NULL && v->model->connect != NULL) {
+        const char *users = connect_describe_topic(v->model, v->scope.topic, TEXT_BUFFER);
+        view_head_text(out, STYLE_NORMAL,
+                       users[0] == '\0' ? NULL : TEXT_FORMAT("connectors: %s", users));
+        view_head_text(
+            out, STYLE_DIM,
+            part->error == NULL ? NULL : TEXT_FORMAT("connectors may be missing: %s", part->error));
+    }
+}
+
 const struct view_ops view_partitions = {
     .name = "partitions",
     .fields = &partition_fields,
@@ -171,6 +185,7 @@ const struct view_ops view_partitions = {
     .elects = VIEW_ELECTS_PARTITION,
     .has_settings = true,
     .load = load,
+    .head = head,
     .group_offset = group_offset,
     .has_problem = has_problem,
     .opens = VIEW_PARTITION,

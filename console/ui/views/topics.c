@@ -3,6 +3,7 @@
 #include "console/model/tiering.h"
 #include "console/model/totals.h"
 #include "console/ui/views/view.h"
+#include "console/model/connect.h"
 
 /* The groups that have committed offsets for a topic. This is the owner of the topic's row. */
 struct consumers {
@@ -10,6 +11,7 @@ struct consumers {
     const struct model_group *slowest; /* The group with the most lag on this topic, or NULL. */
     struct field_value lag;
     int count;
+    bool has_connectors;
 };
 
 static void style_topic(const struct row *row, struct cell *c)
@@ -131,10 +133,31 @@ static struct consumers *find_consumers(const struct model *m)
     return by_topic;
 }
 
+static void connectors_value(const struct row *row, struct cell *c)
+{
+    const struct consumers *of = row->owner;
+    cell_text(c,
+              of->has_connectors ? connect_describe_topic(of->m, row->id.name, TEXT_BUFFER) : "");
+}
+
+static const struct column connectors_column = {"connectors", 10, 30,
+                                                TEXT_LEFT,    4,  .value = connectors_value};
+
 static void load(struct view *v)
 {
     struct consumers *by_topic = find_consumers(v->model);
     v->extra = by_topic;
+    FOR_EACH_CONNECTOR(c, v->model) {
+        FOR_EACH(used, c->topics, c->topic_count) {
+            const struct model_topic *t = model_find_topic(v->model, used->name);
+            if (t != NULL) {
+                by_topic[t - v->model->topics].has_connectors = true;
+            }
+        }
+    }
+    if (v->model->connect != NULL) {
+        view_insert_columns(v, "size", &connectors_column, 1);
+    }
     if (ARRAY_ANY(t, v->model->topics, v->model->topic_count,
                   t->partition_count > 0 && t->partitions->backup != NULL)) {
         view_insert_columns(v, "size", &exposure_column, 1);

@@ -157,7 +157,7 @@ struct view *view_new(const struct view_target *to)
     v->scope = *to;
     struct view_target *s = &v->scope;
     const char **names[] = {&s->topic,  &s->group, &s->transaction, &s->directory, &s->change,
-                            &s->client, &s->rack,  &s->nodes,       &s->command};
+                            &s->client, &s->rack,  &s->nodes,       &s->command,   &s->connector};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         *names[i] = arena_strdup_or_null(&v->scope_arena, *names[i]);
     }
@@ -277,9 +277,9 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
         text_add(out, "-%d", (int)v->scope.partition);
     }
     const struct view_target *s = &v->scope;
-    const char *const parts[][2] = {{"", s->group},       {"", s->change},
-                                    {"", s->client},      {"in ", s->directory},
-                                    {"", s->transaction}, {"for rack ", s->rack}};
+    const char *const parts[][2] = {
+        {"", s->group},       {"", s->change},        {"", s->client},   {"in ", s->directory},
+        {"", s->transaction}, {"for rack ", s->rack}, {"", s->connector}};
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         if (parts[i][1] != NULL) {
             text_add(out, " %s%s", parts[i][0], TEXT_SAFE(parts[i][1]));
@@ -445,6 +445,7 @@ bool view_open_row(const struct view *v, const struct row *row, struct view_targ
                                .partition = id == VIEW_PARTITION ? (int32_t)row->id.number : 0,
                                .group = id == VIEW_GROUP ? name : NULL,
                                .transaction = id == VIEW_TRANSACTION ? name : NULL,
+                               .connector = id == VIEW_CONNECTOR ? name : NULL,
                                .directory = id == VIEW_DIR_REPLICAS ? name : NULL,
                                .change = id == VIEW_CHANGE ? name : NULL,
                                .client = id == VIEW_CLIENT ? name : NULL,

@@ -32,6 +32,7 @@
     X(VIEW_POLICIES, view_policies) \
     X(VIEW_TOKENS, view_tokens) \
     X(VIEW_CERTIFICATES, view_certificates) \
+    X(VIEW_CONNECTORS, view_connectors) \
     X(VIEW_CONFIGS, view_configs) \
     X(VIEW_LOG_DIRS, view_log_dirs) \
     /* One group's partitions and offsets. The next three show other parts. */ \
@@ -54,6 +55,9 @@
     X(VIEW_CHANGES, view_changes) /* The past changes in the journal. */ \
     X(VIEW_CHANGE, view_change) /* The objects of one of them. */ \
     X(VIEW_LOGGERS, view_loggers) /* One broker's log levels. */ \
+    X(VIEW_CONNECTOR, view_connector) \
+    X(VIEW_CONNECTOR_OFFSETS, view_connector_offsets) \
+    X(VIEW_CONNECTOR_PLUGINS, view_connector_plugins) \
     X(VIEW_FEATURES, view_features) \
     X(VIEW_HEALING, view_healing) \
     X(VIEW_BACKUPS, view_backups) \
@@ -75,6 +79,7 @@ struct view_target {
     int32_t partition; /* Used only by VIEW_PARTITION and the message views. */
     const char *group;
     const char *transaction;
+    const char *connector;
     const char *directory;
     const char *change; /* The id of a journal entry. */
     const char *client; /* A model_client.key. */

@@ -45,7 +45,7 @@ static const struct field_table *const other_tables[VIEW_COUNT] = {
     [VIEW_CLIENTS] = &client_fields,
 };
 
-enum { MAX_TABLES = 64 };
+enum { MAX_TABLES = 96 };
 
 struct document {
     struct bytes text;

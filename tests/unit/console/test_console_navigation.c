@@ -46,7 +46,7 @@ static void test_tab_bar_reaches_every_screen(void **state)
         keys("\t");
     } while (ui_view(&ui)->id != VIEW_OVERVIEW);
     for (int id = 0; id < VIEW_NAMED_COUNT; id++) {
-        assert_true(visited[id]);
+        assert_int_equal(visited[id], id != VIEW_CONNECTORS); /* It has no Connect cluster. */
     }
     keys("9");
     press(KEY_CODE_BACKTAB);

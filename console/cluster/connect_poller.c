@@ -1,0 +1,421 @@
+#include "console/cluster/connect_poller.h"
+
+#include "console/cluster/config/connect_config.h"
+#include "console/cluster/responses/connect.h"
+#include "console/cluster/rest_client.h"
+#include "console/model/clock.h"
+
+enum {
+    CONNECT_CALLS = 4,            /* Concurrent requests to one cluster. */
+    CONNECT_BACKGROUND_MS = 3000, /* The least time between polls while no view shows connectors. */
+    CONNECT_BYTES_PER_MS = 1000,  /* A larger listing is read less often. */
+    CONNECT_TOPIC_TURNS = 16,     /* The connectors whose topics one poll reads again. */
+    CONNECT_TOPIC_BYTES = 8 << 20 /* A cluster's connectors have equal shares of this. */
+};
+
+struct connect_call {
+    struct connect_source *source;
+    /* NULL while the call is unused. */
+    void (*handle)(struct connect_source *s, const char *name, const struct rest_response *r);
+    char name[TEXT_MAX];
+};
+
+struct connect_source {
+    struct connect_poller *poller;
+    struct connect_endpoint endpoint;
+    struct rest_client *client;
+    struct connect_call calls[CONNECT_CALLS];
+    struct connect_listing listing;
+    uint64_t hash;
+    size_t listing_bytes;
+    /* Maps a connector to connect_parse_topics(), to true if the worker refuses to tell, or to
+     * false if the request is pending or has failed. */
+    json_t *topics;
+    struct model_connect parsed;
+    struct arena arena;        /* Holds parsed.connectors. */
+    struct arena detail_arena; /* Holds the offsets or the plug-ins. */
+    char error[TEXT_MAX];
+    char detail_error[TEXT_MAX];
+    int64_t read_ms;
+    uint64_t listed_ms; /* When the latest listing ended, by the loop's clock. */
+    int turn;           /* The first connector whose topics this poll considers. */
+    int considered;
+    bool is_loaded;
+    bool needs_detail;
+    bool has_changed;
+    bool has_new_passwords;
+};
+
+struct connect_poller {
+    uv_loop_t *loop;
+    const struct settings *settings;
+    int64_t request_ms;
+    void (*changed)(void *ctx);
+    void *ctx;
+    enum connect_detail detail;
+    char *connector;
+    bool is_shown;
+    struct connect_source sources[CONNECT_MAX_CLUSTERS];
+    int count;
+};
+
+static void parse_source(struct connect_source *s)
+{
+    struct arena arena = {0};
+    const char *error = connect_parse_listing(&arena, &s->listing, &s->parsed);
+    arena_free(error == NULL ? &s->arena : &arena);
+    s->arena = error == NULL ? arena : s->arena;
+    text_format(s->error, "%s", error != NULL ? error : "");
+    s->has_changed = error == NULL;
+    s->has_new_passwords = false;
+}
+
+static void on_connect_listing(struct connect_source *s, UNUSED const char *name,
+                               const struct rest_response *r)
+{
+    const char *key = NULL;
+    json_t *value = NULL;
+    void *next = NULL;
+    s->listed_ms = uv_now(s->poller->loop);
+    s->listing_bytes = r->error == ERR_TOO_LARGE ? 2 * CONNECT_MAX_BYTES : r->body_bytes;
+    if (r->error != ERR_NONE) {
+        text_format(s->error, "%s", r->message);
+        return;
+    }
+    if (r->body != NULL) {
+        json_decref(s->listing.body);
+        s->listing.body = json_incref(r->body);
+        s->hash = r->hash;
+    }
+    if (r->body != NULL || !s->is_loaded || s->error[0] != '\0') {
+        parse_source(s);
+    }
+    json_object_foreach_safe(s->topics, next, key, value)
+    {
+        if (json_object_get(s->listing.body, key) == NULL) {
+            json_object_del(s->topics, key);
+        }
+    }
+    json_object_foreach(s->listing.passwords, key, value)
+    {
+        json_object_set(s->listing.passwords, key, json_is_array(value) ? value : json_null());
+    }
+    s->read_ms = s->error[0] == '\0' ? clock_ms() : s->read_ms;
+    s->turn =
+        (s->turn + MIN(s->considered, CONNECT_TOPIC_TURNS)) % MAX(s->parsed.connector_count, 1);
+    s->considered = 0;
+    s->needs_detail = s->poller->detail == CONNECT_PLUGINS ||
+                      (s->poller->detail == CONNECT_OFFSETS && s->listing.described != NULL);
+}
+
+static bool is_lasting_refusal(const struct rest_response *r)
+{
+    return r->status == 400 || (r->status >= 403 && r->status <= 405);
+}
+
+/* A worker before Kafka 3.2, or without the plug-in, has no types; only names show secrets then. */
+static void on_connect_passwords(struct connect_source *s, const char *name,
+                                 const struct rest_response *r)
+{
+    if ((r->error == ERR_NONE && json_is_array(r->body)) || is_lasting_refusal(r)) {
+        json_object_set_new(s->listing.passwords, name, connect_parse_passwords(r->body));
+        s->has_new_passwords = true;
+    }
+}
+
+static void on_connect_topics(struct connect_source *s, const char *name,
+                              const struct rest_response *r)
+{
+    json_t *topics = is_lasting_refusal(r) ? json_true() : connect_parse_topics(r->body, name);
+    bool fits = r->body_bytes * (size_t)s->parsed.connector_count <= CONNECT_TOPIC_BYTES;
+    if (topics != NULL) {
+        json_object_set(s->topics, name, fits ? topics : json_false());
+    }
+    json_decref(topics);
+}
+
+static void clear_connect_detail(struct connect_source *s)
+{
+    s->parsed = (struct model_connect){.connectors = s->parsed.connectors,
+                                       .connector_count = s->parsed.connector_count};
+    s->detail_error[0] = '\0';
+    arena_free(&s->detail_arena);
+}
+
+static void on_connect_detail(struct connect_source *s, UNUSED const char *name,
+                              const struct rest_response *r)
+{
+    clear_connect_detail(s);
+    if (r->error != ERR_NONE) {
+        text_format(s->detail_error, "%s",
+                    connect_mask_error(&s->detail_arena, &s->listing, r->message));
+    } else if (s->poller->detail == CONNECT_PLUGINS
+                   ? !connect_parse_plugins(&s->detail_arena, s->endpoint.name, r->body, &s->parsed)
+                   : !connect_parse_offsets(&s->detail_arena, r->body, &s->parsed)) {
+        text_format(s->detail_error,
+                    "Connect cluster %s returned a malformed list, or more than %d rows",
+                    s->endpoint.name, CONNECT_MAX_ROWS);
+    } else {
+        s->parsed.offsets_of = s->poller->connector;
+    }
+}
+
+static bool wants_topics_of(const struct connect_source *s, const struct model_connector *c)
+{
+    return !c->has_topics &&
+           (s->poller->detail == CONNECT_TOPICS ||
+            (s->poller->detail == CONNECT_CONFIG && str_equal(c->name, s->listing.described)));
+}
+
+/* Prepares `call` for the poll's next request, and returns its path, or NULL if there is none. */
+static const char *next_connect_request(struct connect_source *s, struct connect_call *call,
+                                        struct arena *arena)
+{
+    const char *key = NULL;
+    json_t *value = NULL;
+    if (s->needs_detail) {
+        s->needs_detail = false;
+        call->handle = on_connect_detail;
+        return s->poller->detail == CONNECT_PLUGINS
+                   ? "/connector-plugins?connectorsOnly=false"
+                   : arena_printf(arena, "/connectors/%s/offsets",
+                                  rest_escape(arena, s->listing.described));
+    }
+    if (uv_now(s->poller->loop) - s->listed_ms >= (uint64_t)s->poller->request_ms) {
+        return NULL; /* The rest waits, so that a slow worker's states stay current. */
+    }
+    json_object_foreach(s->listing.passwords, key, value)
+    {
+        if (json_is_null(value)) {
+            json_object_set(s->listing.passwords, text_format(call->name, "%s", key), json_false());
+            call->handle = on_connect_passwords;
+            return arena_printf(arena, "/connector-plugins/%s/config", rest_escape(arena, key));
+        }
+    }
+    while (s->considered < s->parsed.connector_count) {
+        const struct model_connector *c =
+            &s->parsed.connectors[(s->turn + s->considered++) % s->parsed.connector_count];
+        value = json_object_get(s->topics, c->name);
+        if (wants_topics_of(s, c) && strlen(c->name) < TEXT_MAX &&
+            (value == NULL || s->considered <= CONNECT_TOPIC_TURNS ||
+             s->listing.described != NULL)) {
+            json_object_set(s->topics, text_format(call->name, "%s", c->name),
+                            value != NULL ? value : json_false());
+            call->handle = on_connect_topics;
+            return arena_printf(arena, "/connectors/%s/topics", rest_escape(arena, c->name));
+        }
+    }
+    return NULL;
+}
+
+static bool source_is_idle(const struct connect_source *s)
+{
+    return ARRAY_ALL(call, s->calls, CONNECT_CALLS, call->handle == NULL);
+}
+
+static void on_connect_response(void *ctx, const struct rest_response *r)
+{
+    LOCAL_ARENA(arena);
+    struct connect_call *done = ctx;
+    struct connect_source *s = done->source;
+    done->handle(s, done->name, r);
+    done->handle = NULL;
+    FOR_EACH_MUTABLE(call, s->calls, CONNECT_CALLS) {
+        const char *path = call->handle == NULL && s->error[0] == '\0'
+                               ? next_connect_request(s, call, &arena)
+                               : NULL;
+        if (path != NULL) {
+            call->source = s;
+            rest_client_send(
+                s->client,
+                &(struct rest_request){.path = path, .done = on_connect_response, .ctx = call});
+        }
+    }
+    if (s->has_new_passwords && s->error[0] == '\0' &&
+        ARRAY_ALL(call, s->calls, CONNECT_CALLS, call->handle != on_connect_passwords)) {
+        parse_source(s);
+    }
+    if (source_is_idle(s) && (!s->is_loaded || (s->has_changed && s->poller->is_shown))) {
+        s->is_loaded = true;
+        s->poller->changed(s->poller->ctx);
+    }
+}
+
+static void change_connect_detail(struct connect_poller *p, const struct poll_scope *scope)
+{
+    struct connect_endpoint endpoint = {0};
+    mem_free(p->connector);
+    p->connector = scope->connector == NULL ? NULL : mem_strdup(scope->connector);
+    p->detail = scope->connect_detail;
+    const char *name = p->connector == NULL
+                           ? NULL
+                           : connect_config_resolve(p->settings, p->connector, &endpoint, NULL);
+    FOR_EACH_MUTABLE(s, p->sources, p->count) {
+        s->listing.described = str_equal(endpoint.name, s->endpoint.name) ? name : NULL;
+        s->is_loaded = false;
+        clear_connect_detail(s);
+        FOR_EACH_MUTABLE(call, s->calls, CONNECT_CALLS) {
+            if (call->handle != on_connect_listing) {
+                rest_client_cancel(s->client, call);
+                call->handle = NULL;
+            }
+        }
+    }
+}
+
+void connect_poller_start(struct connect_poller *p, const struct poll_scope *scope)
+{
+    if (scope->connect_detail != p->detail || !str_equal(scope->connector, p->connector)) {
+        change_connect_detail(p, scope);
+    }
+    p->is_shown = (scope->parts >> MODEL_CONNECT & 1) != 0;
+    FOR_EACH_MUTABLE(s, p->sources, p->count) {
+        uint64_t gap_ms =
+            s->listing_bytes / CONNECT_BYTES_PER_MS + (p->is_shown ? 0 : CONNECT_BACKGROUND_MS);
+        if (source_is_idle(s) && (!s->is_loaded || uv_now(p->loop) >= s->listed_ms + gap_ms)) {
+            s->has_changed = false;
+            s->calls[0] = (struct connect_call){s, on_connect_listing, ""};
+            rest_client_send(s->client,
+                             &(struct rest_request){.path = "/connectors?expand=status&expand=info",
+                                                    .done = on_connect_response,
+                                                    .ctx = s->calls,
+                                                    .known_hash = s->hash});
+        }
+    }
+}
+
+/* The view of one connector does not depend on the other clusters. */
+static bool source_is_needed(const struct connect_source *s)
+{
+    return s->poller->connector == NULL || s->listing.described != NULL;
+}
+
+bool connect_poller_is_loading(const struct connect_poller *p)
+{
+    return p != NULL && ARRAY_ANY(s, p->sources, p->count, !s->is_loaded && source_is_needed(s));
+}
+
+/* Keeps the first error, unless that is only a refusal. `error` may be empty. */
+static void report_connect_gap(struct model *draft, const char *error, bool is_refusal)
+{
+    struct model_part *part = &draft->parts[MODEL_CONNECT];
+    if (error[0] != '\0' && (part->error == NULL || (part->is_unsupported && !is_refusal))) {
+        *part = (struct model_part){MODEL_FAILED, part->read_ms, arena_strdup(&draft->arena, error),
+                                    is_refusal};
+    }
+}
+
+/* Adds a cluster to `all`, which then borrows from `s` and `arena`. */
+static void merge_source(const struct connect_source *s, struct model *draft,
+                         struct model_connect *all, struct arena *arena)
+{
+    if (source_is_needed(s)) {
+        draft->parts[MODEL_CONNECT].read_ms = MAX(draft->parts[MODEL_CONNECT].read_ms, s->read_ms);
+        report_connect_gap(draft, s->error, false);
+        report_connect_gap(draft,
+                           s->is_loaded
+                               ? s->detail_error
+                               : TEXT_FORMAT("waiting for Connect cluster %s", s->endpoint.name),
+                           false);
+    }
+    FOR_EACH(parsed, s->parsed.connectors, s->parsed.connector_count) {
+        struct model_connector *c = &all->connectors[all->connector_count++];
+        const json_t *topics = json_object_get(s->topics, parsed->name);
+        *c = *parsed;
+        c->last_seen_ms = s->error[0] != '\0' ? s->read_ms : 0;
+        if (!c->has_topics && json_is_string(topics)) {
+            connect_set_topics(arena, c, json_string_value(topics));
+        }
+        if (wants_topics_of(s, c)) {
+            report_connect_gap(
+                draft,
+                json_is_true(topics)
+                    ? "Kafka Connect refuses to list some topics; check topic.tracking.enable"
+                    : "the topics of some connectors have not been read",
+                json_is_true(topics));
+        }
+        if (s->poller->detail == CONNECT_CONFIG && c->config_count == 0 &&
+            str_equal(c->name, s->listing.described)) {
+            report_connect_gap(
+                draft, "the config is hidden until the worker reports which settings are passwords",
+                false);
+        }
+    }
+    FOR_EACH(plugin, s->parsed.plugins, s->parsed.plugin_count) {
+        all->plugins[all->plugin_count++] = *plugin;
+    }
+    if (s->parsed.offsets_of != NULL) {
+        all->offsets_of = s->parsed.offsets_of;
+        all->offsets = s->parsed.offsets;
+        all->offset_count = s->parsed.offset_count;
+    }
+}
+
+void connect_poller_apply(const struct connect_poller *p, struct model *draft, bool is_final)
+{
+    LOCAL_ARENA(arena);
+    struct connect_cluster clusters[CONNECT_MAX_CLUSTERS];
+    struct model_connect all = {.clusters = clusters};
+    draft->parts[MODEL_CONNECT] = (struct model_part){.state = MODEL_READ};
+    if (p->count == 0) {
+        report_connect_gap(draft, CONNECT_UNCONFIGURED_TEXT, false);
+        return;
+    }
+    all.connectors = fields_new(&arena, &connector_fields,
+                                ARRAY_SUM(int, s, p->sources, p->count, s->parsed.connector_count));
+    all.plugins = fields_new(&arena, &connect_plugin_fields,
+                             ARRAY_SUM(int, s, p->sources, p->count, s->parsed.plugin_count));
+    FOR_EACH(s, p->sources, p->count) {
+        const char *silence = is_final && s->read_ms == 0 ? "no response yet" : NULL;
+        clusters[all.cluster_count++] = (struct connect_cluster){
+            s->endpoint.name, s->error[0] != '\0' ? s->error : silence, s->read_ms};
+        merge_source(s, draft, &all, &arena);
+    }
+    ARRAY_SORT(all.connectors, all.connector_count, connector_compare);
+    draft->connect = arena_dup(&draft->arena, &all, sizeof all);
+    fields_copy(&draft->arena, &connect_fields, draft->connect);
+    FOR_EACH_MUTABLE(g, draft->groups, draft->group_count) {
+        g->connector = NULL;
+    }
+    FOR_EACH_CONNECTOR(c, draft) {
+        struct model_group *g = c->group == NULL ? NULL : model_find_group(draft, c->group);
+        if (g != NULL) {
+            g->connector = c->id;
+        }
+    }
+}
+
+struct connect_poller *connect_poller_new(struct uv_loop_s *loop, const struct settings *settings,
+                                          int64_t request_ms, void (*changed)(void *ctx), void *ctx)
+{
+    struct connect_endpoint endpoints[CONNECT_MAX_CLUSTERS];
+    struct connect_poller *p = MEM_NEW(struct connect_poller, loop, settings, request_ms, changed,
+                                       ctx, .count = connect_config_list(settings, endpoints));
+    FOR_EACH_MUTABLE(s, p->sources, p->count) {
+        s->poller = p;
+        s->endpoint = endpoints[s - p->sources];
+        s->listing = (struct connect_listing){s->endpoint.name, .passwords = json_object()};
+        s->topics = json_object();
+        s->client = rest_client_new(loop, &(struct rest_options){"Kafka Connect", settings,
+                                                                 s->endpoint.prefix,
+                                                                 .timeout_ms = request_ms});
+    }
+    return p;
+}
+
+void connect_poller_free(struct connect_poller *p)
+{
+    if (p == NULL) {
+        return;
+    }
+    FOR_EACH_MUTABLE(s, p->sources, p->count) {
+        rest_client_free(s->client);
+        json_decref(s->listing.body);
+        json_decref(s->listing.passwords);
+        json_decref(s->topics);
+        arena_free(&s->arena);
+        arena_free(&s->detail_arena);
+    }
+    mem_free(p->connector);
+    mem_free(p);
+}
