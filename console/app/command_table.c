@@ -26,6 +26,11 @@ extern const struct action_ops action_apply, action_elect_file, action_reassign_
 extern const struct action_ops action_begin_maintenance, action_end_maintenance,
     action_healing_accept, action_healing_cancel, action_healing_pause, action_healing_resume;
 
+extern const struct action_ops action_connector_config, action_connector_create,
+    action_connector_delete, action_connector_offsets, action_connector_pause,
+    action_connector_reset, action_connector_restart, action_connector_resume,
+    action_connector_stop;
+
 #define GOAL_SYNOPSIS   "rebuild|drain|fill|rack|disk|rebalance [BROKER]"
 #define SAVE_OPTIONS    "save-plan save-rollback"
 #define MOVE_OPTIONS    SAVE_OPTIONS " throttle"
@@ -352,8 +357,33 @@ static const struct command commands[] = {
     {"connector describe", "CONNECTOR",
      "show a connector's tasks, topics, masked config and stack traces", .view = &view_connector,
      .example = "archive"},
+    {"connector create", "CONNECTOR|@FILE [@FILE] [KEY=VALUE]...",
+     "create a connector from JSON, a properties file or arguments",
+     .action = &action_connector_create, .example = "@archive.json initial_state=STOPPED"},
+    {"connector alter-config", "CONNECTOR @FILE|KEY[=VALUE]...",
+     "change a connector's settings; KEY without a value removes it, and a file replaces them all",
+     .action = &action_connector_config, .example = "archive tasks.max=4"},
+    {"connector restart", "CONNECTOR [failed|TASK]",
+     "restart a connector and its tasks, only what has failed, or one task",
+     .action = &action_connector_restart, .example = "archive failed"},
+    {"connector pause", "CONNECTOR", "suspend a connector's tasks",
+     .action = &action_connector_pause, .example = "archive"},
+    {"connector stop", "CONNECTOR",
+     "shut down a connector's tasks, so that its offsets can be changed",
+     .action = &action_connector_stop, .example = "archive"},
+    {"connector resume", "CONNECTOR", "start a paused or stopped connector",
+     .action = &action_connector_resume, .example = "archive"},
+    {"connector delete", "CONNECTOR", "delete a connector; its offsets remain",
+     .action = &action_connector_delete, .confirm = "CONNECTOR if its config has secrets",
+     .example = "archive"},
     {"connector offsets", "CONNECTOR", "list a connector's offsets",
      .view = &view_connector_offsets, .example = "archive"},
+    {"connector alter-offsets", "CONNECTOR @FILE|PARTITION=OFFSET...",
+     "set a stopped connector's offsets: a number, earliest or latest for a sink, JSON for a "
+     "source, or none",
+     .action = &action_connector_offsets, .example = "archive orders-0=42"},
+    {"connector reset-offsets", "CONNECTOR", "remove all offsets of a stopped connector",
+     .action = &action_connector_reset, .example = "archive"},
     {"connector plugins", "", "list the connector classes, converters and transformations",
      .view = &view_connector_plugins},
 

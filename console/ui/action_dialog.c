@@ -6,6 +6,8 @@
 #include "console/actions/engine/copy_progress.h"
 #include "console/actions/journal/journal.h"
 #include "console/ui/views/security.h"
+#include "console/model/connect.h"
+#include "console/model/connector_secrets.h"
 #include "console/model/damage.h"
 #include "console/model/dir_contents.h"
 
@@ -704,6 +706,72 @@ static void start_healing_action(struct ui *ui, enum input input)
     }
 }
 
+/* Opens the prompt with the selected setting or offset. It omits a masked or overlong value. */
+static void edit_connector(struct ui *ui, const struct model_connector *c)
+{
+    LOCAL_ARENA(arena);
+    const struct view *v = ui_view(ui);
+    const struct row *row = selected_row(ui);
+    bool is_offset = v->id == VIEW_CONNECTOR_OFFSETS;
+    struct connect_setting edited = {0};
+    if (row != NULL && is_offset) {
+        edited = (struct connect_setting){row->id.name,
+                                          ((const struct connect_offset *)row->item)->offset};
+    } else if (row != NULL && v->id == VIEW_CONNECTOR) {
+        struct cell line = {0};
+        column_fill(&v->ops->columns[1], v->model, row, &line);
+        FOR_EACH(s, c->config, c->config_count) {
+            edited = starts_with(line.text, TEXT_FORMAT("%s=", s->name)) ? *s : edited;
+        }
+    }
+    const char *start = arena_printf(&arena, "connector alter-%s %s %s%s",
+                                     is_offset ? "offsets" : "config", command_quote(&arena, c->id),
+                                     edited.name == NULL ? "" : command_quote(&arena, edited.name),
+                                     edited.name == NULL ? "" : "=");
+    const char *whole =
+        edited.value == NULL || strstr(edited.value, CONNECTOR_SECRET_MASK) != NULL ||
+                !str_equal(edited.value, TEXT_SAFE(edited.value))
+            ? start
+            : arena_printf(&arena, "%s%s", start, command_quote(&arena, edited.value));
+    if (strlen(start) < PROMPT_MAX_BYTES) {
+        command_open_prompt(ui, strlen(whole) < PROMPT_MAX_BYTES ? whole : start);
+    } else {
+        UI_WARN(ui, "the names are too long; run the command in a shell");
+    }
+}
+
+/* Returns false if the key does not apply to a connector in this view. */
+static bool start_connector_action(struct ui *ui, enum input input)
+{
+    static const char *const verbs[INPUT_QUIT + 1] = {[INPUT_RESTART] = "restart",
+                                                      [INPUT_STOP] = "stop",
+                                                      [INPUT_EDIT] = "",
+                                                      [INPUT_PAUSE_HEALING] = "pause",
+                                                      [INPUT_RESET] = "reset-offsets",
+                                                      [INPUT_DELETE] = "delete"};
+    const struct view *v = ui_view(ui);
+    if (verbs[input] == NULL || !view_supports_key(v->ops, INPUT_RESTART)) {
+        return false;
+    }
+    const struct row *row = v->id == VIEW_CONNECTORS ? selected_row(ui) : NULL;
+    const char *id = row != NULL ? row->id.name : v->scope.connector;
+    const struct model_connector *c =
+        id == NULL || v->model == NULL ? NULL : connector_find(v->model, id);
+    if (c == NULL) {
+        UI_INFORM(ui, "select one connector");
+    } else if (input == INPUT_EDIT) {
+        edit_connector(ui, c);
+    } else {
+        bool resumes = input == INPUT_PAUSE_HEALING &&
+                       (c->status.state == CONNECT_PAUSED || c->status.state == CONNECT_STOPPED);
+        bool only_failed =
+            input == INPUT_RESTART && connector_worst_status(c)->state == CONNECT_FAILED;
+        start_named(ui, TEXT_FORMAT("connector %s", resumes ? "resume" : verbs[input]),
+                    (const char *const[]){c->id, "failed"}, 1 + only_failed);
+    }
+    return true;
+}
+
 void action_dialog_start(struct ui *ui, enum input input)
 {
     static void (*const handlers[INPUT_QUIT + 1])(struct ui * ui) = {
@@ -721,6 +789,9 @@ void action_dialog_start(struct ui *ui, enum input input)
         [INPUT_EVACUATE] = evacuate_or_restore,
     };
     const struct view *v = ui_view(ui);
+    if (start_connector_action(ui, input)) {
+        return;
+    }
     if (input == INPUT_ACCEPT || input == INPUT_PAUSE_HEALING ||
         (input == INPUT_CANCEL && v->id == VIEW_HEALING)) {
         start_healing_action(ui, input);

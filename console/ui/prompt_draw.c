@@ -1,5 +1,6 @@
 /* Draws the prompt, and above it the command's usage and the choices for the current word. */
 
+#include "console/model/connector_secrets.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
 
@@ -8,13 +9,23 @@ enum { MAX_HELP_ROWS = 3 };
 /* Draws the input, scrolled so that the cursor is visible. */
 static void draw_input(const struct prompt *p, struct screen *s, int row)
 {
-    char before[PROMPT_MAX_BYTES + 1];
-    snprintf(before, sizeof before, "%.*s", (int)p->cursor, p->text);
+    LOCAL_ARENA(arena);
+    const char *before = arena_printf(&arena, "%.*s", (int)p->cursor, p->text);
+    const char *after = p->text + p->cursor;
+    if (strstr(p->text, "connector create ") != NULL ||
+        strstr(p->text, "connector alter-config ") != NULL) {
+        /* Both parts come from the masked line, because half of a secret may not be recognized. */
+        const char *whole = connector_secret_mask(&arena, "", p->text, false);
+        size_t cursor =
+            whole == p->text ? p->cursor : strlen(connector_secret_mask(&arena, "", before, false));
+        before = arena_printf(&arena, "%.*s", (int)cursor, whole);
+        after = whole + strlen(before);
+    }
     const char *visible = text_suffix(before, screen_columns(s) - 4);
     int at = screen_put(s, row, 0, STYLE_KEY, (char[]){p->lead, '\0'});
     at = screen_put(s, row, at, STYLE_DIM, visible == before ? "" : glyph(GLYPH_ELLIPSIS));
     at = screen_put(s, row, at, STYLE_NORMAL, TEXT_SAFE(visible));
-    screen_put(s, row, at, STYLE_NORMAL, TEXT_SAFE(p->text + p->cursor));
+    screen_put(s, row, at, STYLE_NORMAL, TEXT_SAFE(after));
     screen_cursor(s, row, at);
 }
 

@@ -320,6 +320,8 @@ ACTIONS = {
     'partition skip-damage': Elsewhere('tests/integration/test_damage.py'),
     **dict.fromkeys(['healing accept', 'healing cancel', 'healing pause', 'healing resume', 'broker begin-maintenance',
                      'broker end-maintenance'], Elsewhere('tests/console/test_healing.py')),
+    **{'connector ' + verb: Elsewhere('tests/console/test_connector_actions.py')
+       for verb in 'create alter-config restart pause stop resume delete alter-offsets reset-offsets'.split()},
     'token create': Elsewhere('tests/console/test_tokens.py'),
     'token renew': Elsewhere('tests/console/test_tokens.py'),
     'token expire': Elsewhere('tests/console/test_tokens.py'),

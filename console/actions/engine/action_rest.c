@@ -72,6 +72,12 @@ void action_rest_query(struct action_query *q, const char *method, const char *p
     }
 }
 
+void action_rest_repeat_query(struct action_query *q)
+{
+    q->action->running_query = NULL;
+    q->action = NULL;
+}
+
 static void on_change_response(void *ctx, const struct rest_response *response)
 {
     struct admin_request *r = ctx;

@@ -16,6 +16,8 @@ typedef void action_rest_read_fn(struct action_query *q, const struct rest_respo
 /* Sends a request that changes nothing. `body` may be NULL; it and `path` are copied. */
 void action_rest_query(struct action_query *q, const char *method, const char *path,
                        const json_t *body, action_rest_read_fn *read, void *item);
+/* Discards the query, which the engine starts again after the next poll. The caller bounds this. */
+void action_rest_repeat_query(struct action_query *q);
 
 /* Sends the one request that applies all rows of r->batch. The kind's read_response(), if any,
  * receives the struct rest_response, and may rewrite r->message. */

@@ -53,26 +53,34 @@ json_t *connect_parse_passwords(const json_t *body)
     return names;
 }
 
+bool connect_find_plugin(const json_t *config, const char *key, char plugin[TEXT_MAX],
+                         char prefix[TEXT_MAX])
+{
+    const char *value = string_at(config, key);
+    bool is_step = (starts_with(key, "transforms.") || starts_with(key, "predicates.")) &&
+                   ends_with(key, ".type");
+    bool is_converter = ends_with(key, ".converter");
+    if (value == NULL || !(is_step || is_converter || str_equal(key, "connector.class"))) {
+        return false;
+    }
+    value += strspn(value, " "); /* Kafka trims the name of a class. */
+    text_format(plugin, "%.*s", (int)strcspn(value, " "), value);
+    size_t size = is_step ? strlen(key) - strlen(".type") : is_converter ? strlen(key) : 0;
+    text_format(prefix, "%.*s%s", (int)size, key, size > 0 ? "." : "");
+    return plugin[0] != '\0';
+}
+
 /* Returns a new value for connector_parser.passwords. */
 static json_t *find_password_keys(const struct connect_listing *listing, json_t *config)
 {
     json_auto_t *keys = json_object();
     bool is_complete = true;
     for (void *at = json_object_iter(config); at != NULL; at = json_object_iter_next(config, at)) {
-        const char *key = json_object_iter_key(at);
-        const char *plugin = string_at(config, key);
-        bool is_step = (starts_with(key, "transforms.") || starts_with(key, "predicates.")) &&
-                       ends_with(key, ".type");
-        const char *prefix = str_equal(key, "connector.class") ? ""
-                             : ends_with(key, ".converter")    ? TEXT_FORMAT("%s.", key)
-                             : is_step
-                                 ? TEXT_FORMAT("%.*s", (int)(strlen(key) - strlen("type")), key)
-                                 : NULL;
-        if (prefix == NULL || plugin == NULL) {
+        char plugin[TEXT_MAX];
+        char prefix[TEXT_MAX];
+        if (!connect_find_plugin(config, json_object_iter_key(at), plugin, prefix)) {
             continue;
         }
-        plugin += strspn(plugin, " "); /* Kafka trims the name of a class. */
-        plugin = TEXT_FORMAT("%.*s", (int)strcspn(plugin, " "), plugin);
         json_t *names = json_object_get(listing->passwords, plugin);
         if (names == NULL && json_object_size(listing->passwords) < CONNECT_MAX_CLASSES) {
             json_object_set_new(listing->passwords, plugin, json_null());

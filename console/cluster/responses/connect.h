@@ -29,6 +29,9 @@ char *connect_root_cause(const char *trace, char out[TEXT_MAX]);
 /* Masks an error, which may quote the config of the described connector. */
 const char *connect_mask_error(struct arena *arena, const struct connect_listing *listing,
                                const char *error);
+/* If the setting `key` selects a plug-in, writes its class and the prefix of its own settings. */
+bool connect_find_plugin(const json_t *config, const char *key, char plugin[TEXT_MAX],
+                         char prefix[TEXT_MAX]);
 /* Returns a new array of the settings of the type PASSWORD in GET /connector-plugins/P/config. */
 json_t *connect_parse_passwords(const json_t *body);
 /* Returns the topics in GET /connectors/NAME/topics as a new string with commas, or NULL. */

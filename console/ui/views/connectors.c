@@ -64,6 +64,7 @@ const struct view_ops view_connectors = {
     .load = load,
     .has_problem = has_problem,
     .opens = VIEW_CONNECTOR,
+    .add_command = "connector create ",
 };
 
 struct line {

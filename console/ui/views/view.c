@@ -24,7 +24,13 @@ bool view_is_specific_key(enum input input)
 
 bool view_supports_key(const struct view_ops *ops, enum input input)
 {
+    bool has_connector =
+        ops == &view_connectors || ops == &view_connector || ops == &view_connector_offsets;
     switch ((int)input) {
+    case INPUT_RESTART:
+    case INPUT_STOP:
+    case INPUT_EDIT:
+        return has_connector;
     case INPUT_OPEN:
         return ops->open != NULL || ops->opens != VIEW_OVERVIEW || ops == &view_configs ||
                ops == &view_contexts || ops == &view_policies;
@@ -40,8 +46,9 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops == &view_reassignments || ops == &view_messages || ops == &view_dir_replicas ||
                ops == &view_healing;
     case INPUT_ACCEPT:
-    case INPUT_PAUSE_HEALING:
         return ops == &view_healing;
+    case INPUT_PAUSE_HEALING:
+        return ops == &view_healing || has_connector;
     case INPUT_MOVE_DIR:
         return ops == &view_log_dirs || ops == &view_dir_replicas;
     case INPUT_UNDO:
@@ -56,7 +63,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_ABORT:
         return ops->rows_from == MODEL_TRANSACTIONS;
     case INPUT_RESET:
-        return ops->resets;
+        return ops->resets || has_connector;
     case INPUT_MUTE:
     case INPUT_MEMBERS:
         return ops == &view_groups || view_is_of_group(view_id_of(ops));
@@ -67,7 +74,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_ADD:
         return ops->add_command != NULL;
     case INPUT_DELETE:
-        return ops->deletes;
+        return ops->deletes || has_connector;
     case INPUT_DESCRIBE:
         return ops->has_settings;
     case INPUT_QUOTA:

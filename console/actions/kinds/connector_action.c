@@ -1,0 +1,482 @@
+/* Happy path: the worker accepts the request, later queries show the planned values, and the
+ * connector and its tasks stay in their target state for SETTLE_MS.
+ *
+ * Failure modes: workers accept configs that cannot start, and apply changes asynchronously. The
+ * action is only partly done if something fails afterwards or the change does not appear. */
+#include "console/actions/kinds/connector_action.h"
+
+#include "common/base/properties.h"
+#include "common/secrets/read_file.h"
+#include "console/cluster/config/connect_config.h"
+#include "console/cluster/responses/connect.h"
+
+enum {
+    SETTLE_MS = 3000,
+    /* For a status that may be from before the change. A task has 5 s to stop by default. */
+    STALE_STATUS_MS = 10000,
+    MAX_REPEATED_QUERIES = 8,
+    MAX_PLUGIN_LOOKUPS = 64
+};
+
+struct connector_request {
+    const char *method;
+    const char *path;
+    const char *body;
+    bool had_failure;
+};
+
+const char *connector_text(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+
+bool connector_is_masked(const char *key, const char *value)
+{
+    LOCAL_ARENA(arena);
+    return value != NULL && (strstr(value, CONNECTOR_SECRET_MASK) != NULL ||
+                             (value[strspn(value, "*")] == '\0' &&
+                              connector_secret_mask(&arena, key, value, false) != value));
+}
+
+const char *connector_scrub(struct arena *arena, const struct connector *c, const char *text)
+{
+    /* One pass for all configs, because masking by pattern could split a later config's secret. */
+    json_t *configs[] = {c->wanted, c->config, c->former};
+    json_auto_t *all = json_object();
+    json_auto_t *passwords = json_object();
+    const char *key = NULL;
+    json_t *value = NULL;
+    for (size_t i = 0; i < ARRAY_LENGTH(configs); i++) {
+        json_object_foreach(configs[i], key, value)
+        {
+            const char *unique = arena_printf(
+                arena, "%*s%s", json_equal(value, json_object_get(all, key)) ? 0 : (int)i, "", key);
+            json_object_set(all, unique, value);
+            json_object_set(passwords, unique, json_object_get(c->passwords, key));
+        }
+    }
+    return connector_secret_scrub(arena, text, all, passwords);
+}
+
+const char *connector_error(const struct rest_response *response)
+{
+    const char *message = connector_text(response->body, "message");
+    return message != NULL && response->error != ERR_ACCESS ? message : response->message;
+}
+
+json_t *connector_new_object(struct action_query *q)
+{
+    json_t *object = json_object();
+    json_array_append_new(q->bodies, object);
+    return object;
+}
+
+static enum err add_property(void *object, int line, const char *key, const char *value,
+                             struct err_text *text)
+{
+    return json_object_set_new(object, key, json_string(value)) == 0
+               ? ERR_NONE
+               : ERR_FAIL(text, ERR_INVALID, "line %d is not valid Unicode", line);
+}
+
+json_t *connector_read_file(const char *path, struct err_text *text)
+{
+    char *data = NULL;
+    size_t size = 0;
+    json_error_t error;
+    if (file_read(path, &data, &size, text) != ERR_NONE) {
+        return NULL;
+    }
+    bool is_json = data[strspn(data, " \t\r\n")] == '{' || ends_with(path, ".json");
+    json_auto_t *object =
+        is_json ? json_loadb(data, size, JSON_REJECT_DUPLICATES, &error) : json_object();
+    bool is_valid = is_json
+                        ? json_is_object(object)
+                        : properties_read(path, data, size, add_property, object, text) == ERR_NONE;
+    if (is_json && !is_valid) { /* The parser's own message quotes the input. */
+        err_set(text, "%s:%d: expected a JSON object without duplicate keys", path,
+                MAX(error.line, 1));
+    }
+    file_wipe(data, size);
+    return is_valid ? json_incref(object) : NULL;
+}
+
+enum err connector_set_id(struct action_spec *spec, const char *word, struct err_text *text)
+{
+    ((struct connector_args *)spec->data)->id = arena_strdup_or_null(&spec->arena, word);
+    return word != NULL ? ERR_NONE : ERR_FAIL(text, ERR_INVALID, "the connector's name is missing");
+}
+
+enum err connector_undo(struct action_spec *spec, struct err_text *text)
+{
+    return connector_set_id(spec, spec->entry->row_count > 0 ? spec->entry->rows[0].detail : NULL,
+                            text);
+}
+
+enum err connector_service(const struct action_spec *spec, struct rest_options *o,
+                           struct err_text *text)
+{
+    static struct connect_endpoint endpoint; /* The engine copies the prefix at once. */
+    const struct connector_args *args = spec->data;
+    o->service = "Kafka Connect";
+    o->prefix = endpoint.prefix;
+    return connect_config_resolve(o->settings, args->id, &endpoint, text) != NULL ? ERR_NONE
+                                                                                  : ERR_INVALID;
+}
+
+/* Masks every setting of a plug-in whose types exist but are not available. */
+static void hide_settings(struct connector *c, const char *prefix)
+{
+    const char *key = NULL;
+    json_t *value = NULL;
+    json_auto_t *all = json_object();
+    json_object_update(all, c->config);
+    json_object_update(all, c->wanted);
+    json_object_foreach(all, key, value)
+    {
+        if (starts_with(key, prefix) && strcmp(key, "name") != 0) {
+            json_object_set(c->passwords, key, json_true());
+        }
+    }
+}
+
+static void read_types(struct action_query *q, const struct rest_response *r, void *prefix)
+{
+    struct connector *c = q->data;
+    for (size_t i = 0; i < json_array_size(r->body); i++) {
+        const json_t *definition = json_array_get(r->body, i);
+        const char *name = connector_text(definition, "name");
+        if (name != NULL && str_equal(connector_text(definition, "type"), "PASSWORD")) {
+            json_object_set(c->passwords, TEXT_FORMAT("%s%s", (char *)prefix, name), json_true());
+        }
+    }
+    if (r->error != ERR_NONE && r->error != ERR_NOT_FOUND) {
+        hide_settings(c, prefix);
+    }
+}
+
+/* Reads the types of each plug-in that `config` names and `known` does not (KIP-769). */
+static void query_types(struct action_query *q, json_t *config, const json_t *known)
+{
+    const char *key = NULL;
+    json_t *value = NULL;
+    json_object_foreach(config, key, value)
+    {
+        char prefix[TEXT_MAX];
+        char plugin[TEXT_MAX];
+        if (!connect_find_plugin(config, key, plugin, prefix) ||
+            json_equal(value, json_object_get(known, key))) {
+            continue;
+        }
+        if (q->pending > MAX_PLUGIN_LOOKUPS) {
+            hide_settings(q->data, "");
+            return;
+        }
+        action_rest_query(
+            q, "GET", TEXT_FORMAT("/connector-plugins/%s/config", rest_escape(&q->arena, plugin)),
+            NULL, read_types, arena_strdup(&q->arena, prefix));
+    }
+}
+
+/* Returns false, and fails the query, unless the worker has sent `member` or knows no such object.
+ */
+static bool check_response(struct action_query *q, const struct rest_response *r,
+                           const char *member)
+{
+    struct connector_args *args = q->action->spec.data;
+    if ((r->status == 409 || r->status == 500) && args->repeated_queries++ < MAX_REPEATED_QUERIES) {
+        action_rest_repeat_query(q); /* The workers may be rebalancing. */
+        return false;
+    }
+    if (r->error == ERR_NONE && !json_is_object(json_object_get(r->body, member))) {
+        return ERR_FAIL(&q->error, false,
+                        "the response of %s has no \"%s\"; check that it is a Kafka Connect worker",
+                        q->server, member);
+    }
+    return r->error == ERR_NONE || r->error_code == 404 ||
+           ERR_FAIL(&q->error, false, "%s%s", r->message,
+                    r->status == 409 ? "; try again in a few seconds" : "");
+}
+
+static void read_status(struct action_query *q, const struct rest_response *r, UNUSED void *item)
+{
+    struct connector *c = q->data;
+    c->status = check_response(q, r, "connector") ? r->body : NULL;
+    const char *state = connector_text(json_object_get(c->status, "connector"), "state");
+    c->state = state != NULL ? state : c->state;
+}
+
+/* Without this optional response, the version and the Kafka cluster are unknown. */
+static void read_worker(struct action_query *q, const struct rest_response *r, UNUSED void *item)
+{
+    ((struct connector *)q->data)->worker = r->body;
+}
+
+static void read_config(struct action_query *q, const struct rest_response *r, UNUSED void *item)
+{
+    struct connector *c = q->data;
+    if (!check_response(q, r, "config")) {
+        return;
+    }
+    c->config = c->values = json_object_get(r->body, "config");
+    c->is_sink = str_equal(connector_text(r->body, "type"), "sink");
+    action_rest_query(q, "GET", arena_printf(&q->arena, "%s/status", c->path), NULL, read_status,
+                      NULL);
+    if (c->read_more != NULL) {
+        c->read_more(q);
+    }
+    if (q->action->sent_count == 0) {
+        c->former = c->config;
+        action_rest_query(q, "GET", "/", NULL, read_worker, NULL);
+        query_types(q, c->config, NULL);
+        query_types(q, c->wanted, c->config);
+    }
+}
+
+void connector_query_with(struct action_query *q, void (*read_more)(struct action_query *q))
+{
+    const struct connector_args *args = q->action->spec.data;
+    const struct connector *previous = q->action->spec.queried;
+    struct connector *c = q->data = arena_alloc(&q->arena, sizeof *c);
+    struct connect_endpoint endpoint;
+    const char *name =
+        connect_config_resolve(q->action->host->settings, args->id, &endpoint, &q->error);
+    if (name == NULL) {
+        return;
+    }
+    if (strpbrk(name, "/%\\") != NULL || name[strspn(name, ".")] == '\0') {
+        err_set(&q->error, "Kafka Connect cannot address a connector whose name has /, %% or \\, "
+                           "or only dots; for CLUSTER/NAME, set connect.CLUSTER.url");
+        return;
+    }
+    *c =
+        (struct connector){.id = name, .name = name, .state = "UNASSIGNED", .read_more = read_more};
+    if (strcmp(endpoint.name, CONNECT_DEFAULT_CLUSTER) != 0) {
+        c->id = arena_printf(&q->arena, "%s/%s", endpoint.name, name);
+    }
+    c->path = arena_printf(&q->arena, "/connectors/%s", rest_escape(&q->arena, name));
+    action_rest_query(q, "GET", c->path, NULL, read_config, NULL);
+    c->passwords = connector_new_object(q);
+    if (previous != NULL) { /* Stack traces can quote the old secrets after the change. */
+        json_object_update(c->passwords, previous->passwords);
+        json_array_append(q->bodies, c->former = previous->former);
+        json_array_append(q->bodies, c->wanted = previous->wanted);
+    }
+}
+
+void connector_query(struct action_query *q, UNUSED const struct action_spec *spec,
+                     UNUSED const struct model *m)
+{
+    connector_query_with(q, NULL);
+}
+
+bool connector_is_target_state(const char *state)
+{
+    return str_equal(state, "RUNNING") || str_equal(state, "PAUSED") || str_equal(state, "STOPPED");
+}
+
+static int count_tasks(const struct connector *c, const char *state)
+{
+    const json_t *tasks = json_object_get(c->status, "tasks");
+    int count = 0;
+    for (size_t i = 0; i < json_array_size(tasks); i++) {
+        count +=
+            state == NULL || str_equal(connector_text(json_array_get(tasks, i), "state"), state);
+    }
+    return count;
+}
+
+int connector_failure_count(const struct connector *c)
+{
+    return count_tasks(c, "FAILED") + str_equal(c->state, "FAILED");
+}
+
+bool connector_plan_begin(struct action_plan *plan, const struct connector *c, const char *verb,
+                          size_t rows, struct err_text *text)
+{
+    text_add(plan->title, "%s connector %s", verb, TEXT_SAFE(c->id));
+    action_resource_begin(plan, (int)rows + 1);
+    /* If the name was left out, a setting has taken its place. */
+    return c->config != NULL ||
+           ERR_FAIL(text, false, "connector %.*s does not exist", (int)strcspn(c->id, "="), c->id);
+}
+
+struct action_row *connector_plan_row(struct action_plan *plan, const struct connector *c,
+                                      const char *name, const char *from, const char *to,
+                                      struct connector_value expected)
+{
+    struct action_row *row = action_resource_row(plan, name, from, to);
+    expected.key = arena_strdup_or_null(&plan->arena, expected.key);
+    expected.value = arena_strdup_or_null(&plan->arena, expected.value);
+    row->data = arena_dup(&plan->arena, &expected, sizeof expected);
+    row->detail = arena_strdup(&plan->arena, c->id);
+    return row;
+}
+
+void connector_plan_request(struct action_plan *plan, const struct connector *c, const char *method,
+                            const char *path, const json_t *body)
+{
+    AUTO_FREE char *text = json_dumps(body, JSON_COMPACT);
+    struct connector_request request = {method, arena_strdup(&plan->arena, path),
+                                        arena_strdup_or_null(&plan->arena, text),
+                                        connector_failure_count(c) > 0};
+    const struct connector_request *shown = plan->previewed != NULL ? plan->previewed->data : NULL;
+    plan->data = arena_dup(&plan->arena, &request, sizeof request);
+    plan->possible = plan->needs_verification = true;
+    /* Equal rows do not imply equal requests, because rows are masked. */
+    text_add(plan->fingerprint, "%d", shown == NULL || str_equal(shown->body, text));
+}
+
+bool connector_row_is_masked(const struct action_row *row)
+{
+    return connector_is_masked("", row->topic) || connector_is_masked("", row->from_text) ||
+           connector_is_masked("", row->to_text);
+}
+
+bool connector_restores(struct action_plan *plan, const struct action_row *row, const char *current)
+{
+    bool is_masked = connector_row_is_masked(row);
+    bool is_restored = !is_masked && str_equal(current, row->from_text);
+    bool is_unchanged = !is_masked && str_equal(current, row->to_text);
+    if (plan != NULL && !is_restored && !is_unchanged) {
+        action_leave_out(plan, row->topic, -1,
+                         is_masked ? "the journal does not keep secrets" : "it has changed since");
+    }
+    return is_unchanged && !is_restored;
+}
+
+void connector_format_row(const struct action_row *row, char out[TEXT_MAX])
+{
+    if (row->skip_reason != NULL) {
+        text_add(out, "%s", TEXT_SAFE(row->skip_reason));
+    } else {
+        text_add(out, "%s -> %s",
+                 row->from_text == NULL ? "not set"
+                                        : TEXT_SAFE(TEXT_FORMAT("%.200s", row->from_text)),
+                 row->to_text == NULL ? "not set" : TEXT_SAFE(row->to_text));
+    }
+}
+
+static void mask_response(struct admin_request *r, const void *body)
+{
+    const struct rest_response *response = body;
+    const struct action *const *a = r->data;
+    if (response->error != ERR_NONE && connector_error(response) != response->message) {
+        err_set(&r->message, "Kafka Connect returned HTTP %d: %s", response->status,
+                connector_scrub(&r->arena, (*a)->spec.queried, connector_error(response)));
+    }
+}
+
+void connector_send(struct admin_request *r, const struct action *a)
+{
+    const struct connector_request *request = a->plan.data;
+    json_auto_t *body = json_loads(request->body, JSON_ALLOW_NUL, NULL);
+    r->data = arena_dup(&r->arena, &a, sizeof(void *));
+    r->read_response = mask_response;
+    action_rest_send(r, a, request->method, request->path, body);
+}
+
+const char *connector_advice(int16_t status)
+{
+    return status == 409
+               ? "Nothing was changed. If the workers are rebalancing, try again in a few seconds."
+           : status == 404 || status == 405
+               ? "Nothing was changed. Stopping needs Kafka Connect 3.5, and changing offsets 3.6."
+               : "Nothing was changed.";
+}
+
+/* Compares the connector's instance and its tasks with `state`, and explains the result in `why`.
+ */
+static enum connector_progress check_status(const struct connector *c,
+                                            const struct connector_args *args, const char *state,
+                                            char why[TEXT_MAX])
+{
+    LOCAL_ARENA(arena);
+    const json_t *tasks = json_object_get(c->status, "tasks");
+    bool is_running = str_equal(state, "RUNNING");
+    enum connector_progress progress =
+        is_running && json_array_size(tasks) == 0 ? CONNECTOR_IDLE : CONNECTOR_READY;
+    for (size_t i = args->has_task; i <= json_array_size(tasks); i++) {
+        const json_t *part =
+            i == 0 ? json_object_get(c->status, "connector") : json_array_get(tasks, i - 1);
+        json_int_t id = json_integer_value(json_object_get(part, "id"));
+        const char *name = i == 0 ? "the connector" : TEXT_FORMAT("task %lld", id);
+        const char *now = connector_text(part, "state");
+        bool has_failed = str_equal(now, "FAILED");
+        /* Pausing leaves a failed task as it is. */
+        if ((args->has_task && id != args->task) ||
+            (has_failed && i > 0 && c->former != NULL && str_equal(args->state, "PAUSED"))) {
+            continue;
+        }
+        if (has_failed) {
+            const char *trace = connector_scrub(&arena, c, connector_text(part, "trace"));
+            text_format(why, "%s has failed: %s", name,
+                        trace == NULL ? "the worker gives no cause"
+                                      : connect_root_cause(trace, TEXT_BUFFER));
+            return CONNECTOR_FAILING;
+        }
+        if (!connector_is_target_state(now) || (!args->has_task && !str_equal(now, state))) {
+            text_format(why, "%s is still %s", name, now == NULL ? "UNASSIGNED" : now);
+            progress = CONNECTOR_PENDING;
+        }
+    }
+    return progress;
+}
+
+static enum connector_progress check_change(const struct action *a, char why[TEXT_MAX])
+{
+    const struct connector *c = a->spec.queried;
+    const struct connector_args *args = a->spec.data;
+    const struct connector_request *request = a->plan.data;
+    bool deletes = str_equal(request->method, "DELETE") && str_equal(request->path, c->path);
+    if (deletes || c->config == NULL) {
+        text_format(why, "the connector %s", deletes ? "still exists" : "does not exist");
+        return deletes && c->config == NULL ? CONNECTOR_READY : CONNECTOR_PENDING;
+    }
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        const struct connector_value *expected = row->data;
+        const char *now = connector_text(c->values, expected->key);
+        if (!str_equal(now, expected->value) && !connector_is_masked(expected->key, now)) {
+            text_format(why, "the worker does not report the new value of %s", row->topic);
+            return CONNECTOR_PENDING;
+        }
+    }
+    /* Changing offsets starts nothing. */
+    return c->partitions != NULL
+               ? CONNECTOR_READY
+               : check_status(c, args, args->state != NULL ? args->state : c->state, why);
+}
+
+enum batch_step connector_advance(struct action *a, UNUSED const struct model *m,
+                                  char why[TEXT_MAX])
+{
+    const struct connector *c = a->spec.queried;
+    const struct connector_request *request = a->plan.data;
+    struct connector_args *args = a->spec.data;
+    enum connector_progress progress = check_change(a, why);
+    int64_t now_ms = a->query->started_ms;
+    args->progress_ms = progress == args->progress ? args->progress_ms : now_ms;
+    args->progress = progress;
+    int64_t settle_ms = progress == CONNECTOR_IDLE ? STALE_STATUS_MS
+                        : progress == CONNECTOR_FAILING
+                            ? (request->had_failure ? STALE_STATUS_MS : 0)
+                        : c->config != NULL && str_equal(c->state, "RUNNING") ? SETTLE_MS
+                                                                              : 0;
+    if (now_ms - a->response_ms < ACTION_VERIFY_TIMEOUT_MS &&
+        (progress == CONNECTOR_PENDING || now_ms - args->progress_ms < settle_ms)) {
+        return BATCH_STEP_WAIT;
+    }
+    batch_mark_rows(a, progress == CONNECTOR_PENDING ? ACTION_ROW_FAILED : ACTION_ROW_DONE);
+    return progress >= CONNECTOR_IDLE ? BATCH_STEP_END : BATCH_STEP_STOP;
+}
+
+bool connector_verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
+{
+    const struct connector *c = a->spec.queried;
+    text_add(now, "%s", c->config == NULL ? "does not exist" : TEXT_SAFE(c->state));
+    if (c->config != NULL) {
+        text_add(now, "; tasks: %d, of which %d running and %d failed", count_tasks(c, NULL),
+                 count_tasks(c, "RUNNING"), count_tasks(c, "FAILED"));
+    }
+    return a->sent_count > 0 && check_change(a, TEXT_BUFFER) != CONNECTOR_PENDING;
+}
