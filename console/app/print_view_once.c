@@ -321,11 +321,12 @@ static const struct model *add_connect_results(struct once *o, const struct mode
                                                bool is_required)
 {
     enum { GRACE_MS = 1500, STEP_MS = 5 };
+    int64_t grace_ms = o->options->has_timeout ? options_stage_ms(o->options) : GRACE_MS;
     const struct connect_poller *connect = poll_connect_poller(o->session.poll);
     poll_set_paused(o->session.poll, true);
     o->duration_ms = NULL;
     while (connect_poller_is_loading(connect) &&
-           (is_required || uv_now(&o->session.loop) < o->began_ms + GRACE_MS)) {
+           (is_required || uv_now(&o->session.loop) < o->began_ms + (uint64_t)grace_ms)) {
         session_set_deadline(&o->session, STEP_MS);
         session_run(&o->session);
     }

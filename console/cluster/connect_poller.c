@@ -29,7 +29,7 @@ struct connect_source {
     uint64_t hash;
     size_t listing_bytes;
     /* Maps a connector to connect_parse_topics(), to true if the worker refuses to tell, or to
-     * false if the request is pending or has failed. */
+     * false if the request has failed. */
     json_t *topics;
     struct model_connect parsed;
     struct arena arena;        /* Holds parsed.connectors. */
@@ -43,6 +43,7 @@ struct connect_source {
     bool is_loaded;
     bool needs_detail;
     bool has_changed;
+    bool has_retried;
     bool has_new_passwords;
 };
 
@@ -128,8 +129,8 @@ static void on_connect_topics(struct connect_source *s, const char *name,
 {
     json_t *topics = is_lasting_refusal(r) ? json_true() : connect_parse_topics(r->body, name);
     bool fits = r->body_bytes * (size_t)s->parsed.connector_count <= CONNECT_TOPIC_BYTES;
-    if (topics != NULL) {
-        json_object_set(s->topics, name, fits ? topics : json_false());
+    if (topics != NULL || json_object_get(s->topics, name) == NULL) {
+        json_object_set(s->topics, name, fits && topics != NULL ? topics : json_false());
     }
     json_decref(topics);
 }
@@ -199,8 +200,7 @@ static const char *next_connect_request(struct connect_source *s, struct connect
         if (wants_topics_of(s, c) && strlen(c->name) < TEXT_MAX &&
             (value == NULL || s->considered <= CONNECT_TOPIC_TURNS ||
              s->listing.described != NULL)) {
-            json_object_set(s->topics, text_format(call->name, "%s", c->name),
-                            value != NULL ? value : json_false());
+            text_format(call->name, "%s", c->name);
             call->handle = on_connect_topics;
             return arena_printf(arena, "/connectors/%s/topics", rest_escape(arena, c->name));
         }
@@ -213,11 +213,30 @@ static bool source_is_idle(const struct connect_source *s)
     return ARRAY_ALL(call, s->calls, CONNECT_CALLS, call->handle == NULL);
 }
 
+static void on_connect_response(void *ctx, const struct rest_response *r);
+
+static void send_connect_listing(struct connect_source *s)
+{
+    s->calls[0] = (struct connect_call){s, on_connect_listing, ""};
+    rest_client_send(s->client,
+                     &(struct rest_request){.path = "/connectors?expand=status&expand=info",
+                                            .done = on_connect_response,
+                                            .ctx = s->calls,
+                                            .known_hash = s->hash});
+}
+
 static void on_connect_response(void *ctx, const struct rest_response *r)
 {
     LOCAL_ARENA(arena);
     struct connect_call *done = ctx;
     struct connect_source *s = done->source;
+    /* A worker can fail a single request during a rebalance. */
+    if (done->handle == on_connect_listing && (r->status == 409 || r->status == 500) &&
+        !s->has_retried) {
+        s->has_retried = true;
+        send_connect_listing(s);
+        return;
+    }
     done->handle(s, done->name, r);
     done->handle = NULL;
     FOR_EACH_MUTABLE(call, s->calls, CONNECT_CALLS) {
@@ -273,13 +292,8 @@ void connect_poller_start(struct connect_poller *p, const struct poll_scope *sco
         uint64_t gap_ms =
             s->listing_bytes / CONNECT_BYTES_PER_MS + (p->is_shown ? 0 : CONNECT_BACKGROUND_MS);
         if (source_is_idle(s) && (!s->is_loaded || uv_now(p->loop) >= s->listed_ms + gap_ms)) {
-            s->has_changed = false;
-            s->calls[0] = (struct connect_call){s, on_connect_listing, ""};
-            rest_client_send(s->client,
-                             &(struct rest_request){.path = "/connectors?expand=status&expand=info",
-                                                    .done = on_connect_response,
-                                                    .ctx = s->calls,
-                                                    .known_hash = s->hash});
+            s->has_changed = s->has_retried = false;
+            send_connect_listing(s);
         }
     }
 }

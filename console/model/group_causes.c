@@ -233,7 +233,10 @@ bool model_group_cause(const struct model_group *g, struct model_cause *out)
                     symptoms[0] != '\0' ? ", " : "", symptoms);
         /* The advice for consumers does not apply to tasks, which the workers start and stop. */
         if (!g->in_outage && g->progress != MODEL_BLOCKED) {
-            out->remedy[0] = '\0';
+            text_format(out->remedy, "%s",
+                        g->member_count == 0
+                            ? "if its tasks show RUNNING, their worker may be down; "
+                            : "");
             advice_add(out->remedy, "see: barnabas connector describe %s",
                        ADVICE_NAME(g->connector));
         }

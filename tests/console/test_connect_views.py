@@ -69,6 +69,7 @@ class Connect(unittest.TestCase):
         self.assertEqual(self.connect.changes(), [])
 
     def test_health(self):
+        self.connect.failures = [('/connectors', 500, 'rebalancing')]
         self.run_command('cluster check')
         self.connect.fail('search')
         self.assertRegex(self.run_command('cluster check', 1), 'task 0 of connector search failed: %s; see: barnabas .*describe search' % CAUSE)
@@ -97,7 +98,7 @@ class Connect(unittest.TestCase):
         self.assertIn('HTML instead of JSON', self.read_json('connector plugins', 3)[0]['incomplete'])
         self.connect.delay_s = 600
         self.assertIn('no response within', self.run_command('connector list --timeout 1', 3))
-        self.assertIn('connectors may be missing', self.run_command('topic describe orders --timeout 600'))
+        self.assertIn('connectors may be missing: waiting for Connect', self.run_command('topic describe orders --timeout 10'))
         self.connect.close()
         self.assertRegex(self.run_command('cluster check', 1), 'cannot read Connect cluster default: .*connect.url')
 

@@ -137,7 +137,7 @@ class ResourceUse(unittest.TestCase):
         connect = MockConnect()
         self.addCleanup(connect.close)
         connect.add_many(500)
-        with Mock(topics=[{'name': 'topic-%d', 'count': 250}]) as mock, Console(mock.bootstrap, '--connect-url', connect.url) as console:
+        with Mock(topics=[{'name': 'topic-%d', 'count': 250}], groups=[]) as mock, Console(mock.bootstrap, '--connect-url', connect.url) as console:
             console.expect(b'connector-000')
             for connect.delay_s in 0, 60:
                 times = []
