@@ -143,6 +143,7 @@ run_maintenance() {
     integration ../console/test_advice ALL_VARIANTS=1
     integration ../console/test_healing ALL_VARIANTS=1
     integration ../console/test_what_if ALL_VARIANTS=1
+    integration ../console/test_registry CHECK_TIMES=1
     integration ../console/test_resource_use CHECK_TIMES=1 MOCK_CLUSTER=build/release/tests/support/mock_cluster \
         CONSOLE_DRIVER=build/release/tests/console/console_driver
     echo "Rebuilding and draining one of six brokers, with 1,000 partitions"

@@ -70,13 +70,7 @@ static int print_listing(struct backup_listing *l, const struct options *o, int 
     struct table *t = &l->view.table;
     table_end(t);
     if (o->format == FORMAT_JSON) {
-        json_t *list = json_array();
-        FOR_EACH(row, t->rows, t->row_count) {
-            json_array_append_new(list,
-                                  json_of_struct(l->view.ops->fields, NULL, row->owner, row->item));
-        }
-        json_text_print(list, stdout);
-        json_decref(list);
+        json_text_print_new(json_of_view(&l->view), stdout);
     } else if (o->format == FORMAT_CSV) {
         csv_print(&l->view, &(struct gaps){0}, stdout);
     } else {

@@ -3,6 +3,7 @@
 #include "console/app/backup_list.h"
 #include "console/app/commands.h"
 #include "console/app/print_view_once.h"
+#include "console/app/registry_session.h"
 #include "console/ui/commands.h"
 
 extern const struct action_ops action_abort_transaction, action_acl_allow, action_acl_delete,
@@ -21,7 +22,8 @@ extern const struct action_ops action_abort_transaction, action_acl_allow, actio
 
 extern const struct action_ops action_apply, action_elect_file, action_reassign_file,
     action_reset_file, action_unclean_file, action_backup_claim, action_backup_restore,
-    action_backup_take_over, action_topic_purge, action_topic_undelete;
+    action_backup_take_over, action_topic_purge, action_topic_undelete, action_schema_level,
+    action_schema_register;
 
 extern const struct action_ops action_begin_maintenance, action_end_maintenance,
     action_healing_accept, action_healing_cancel, action_healing_pause, action_healing_resume;
@@ -32,6 +34,7 @@ extern const struct action_ops action_connector_config, action_connector_create,
     action_connector_stop;
 
 #define GOAL_SYNOPSIS   "rebuild|drain|fill|rack|disk|rebalance [BROKER]"
+#define SCHEMA_SYNOPSIS "SUBJECT FILE [avro|json|protobuf] [NAME=SUBJECT:VERSION]..."
 #define SAVE_OPTIONS    "save-plan save-rollback"
 #define MOVE_OPTIONS    SAVE_OPTIONS " throttle"
 #define RESTART_OPTIONS "exec node-timeout allow-outage dry-run confirm"
@@ -53,6 +56,7 @@ static const struct command_noun nouns[] = {
     {"client", "producers and consumers, and their traffic"},
     {"connector", "Kafka Connect's connectors, their tasks and offsets"},
     {"subscription", "the metrics that clients send to the brokers"},
+    {"schema", "the subjects and versions in a schema registry"},
     {"transaction", "open and hanging transactions"},
     {"quorum", "the controllers that keep the cluster's metadata"},
     {"user", "SCRAM credentials"},
@@ -412,6 +416,24 @@ static const struct command commands[] = {
     {"quorum remove-voter", "NODE", "remove a voter from the quorum",
      .action = &action_quorum_voter, .confirm = "NODE", .example = "4 --confirm 4"},
 
+    {"schema list", "[TOPIC]", "list the registry's subjects, or those named after a topic",
+     .view = &view_subjects, .run = registry_session_run, .example = "orders"},
+    {"schema describe", "SUBJECT", "list a subject's versions and references",
+     .view = &view_subject, .run = registry_session_run, .example = "orders-value"},
+    {"schema show", "SUBJECT [VERSION]", "print a schema, by default the latest",
+     .view = &view_schema_text, .formats = "raw", .run = registry_session_run,
+     .example = "orders-value 2"},
+    {"schema diff", "SUBJECT [OLD [NEW]]", "compare two versions, by default the last two",
+     .view = &view_schema_diff, .run = registry_session_run, .example = "orders-value 1 3"},
+    {"schema check", SCHEMA_SYNOPSIS,
+     "test a schema, with its references; exits with 0 (compatible), 1 (not) or 3 (unknown)",
+     .run = registry_session_run, .formats = "csv", .example = "orders-value order.avsc"},
+    {"schema register", SCHEMA_SYNOPSIS, "add a schema as the subject's next version",
+     .action = &action_schema_register, .example = "orders-value order.proto money.proto=money:1"},
+    {"schema set-compatibility", "SUBJECT LEVEL",
+     "set a subject's level, such as BACKWARD or FULL_TRANSITIVE; global removes it",
+     .action = &action_schema_level, .example = "orders-value FULL"},
+
     {"user list", "", "list the users that have SCRAM credentials, ACLs or quotas",
      .view = &view_users},
     {"user create", "NAME [scram-sha-256|scram-sha-512] [iterations=N]",
@@ -549,6 +571,7 @@ static const struct command_alias aliases[] = {
     {"clients", "client list"},
     {"connectors", "connector list"},
     {"transactions", "transaction list"},
+    {"schemas", "schema list"},
     {"users", "user list"},
     {"acls", "acl list"},
     {"quotas", "quota list"},

@@ -27,15 +27,17 @@ static const struct source {
     [VIEW_CHANGE] = {NULL, {"changes", "left_out"}},
 };
 
-static json_t *collect_rows(const struct view *v)
+json_t *json_of_view(const struct view *v)
 {
     const char *const *lists = sources[v->id].lists;
     json_t *rows = json_array();
     if (v->ops->fields != NULL) {
         for (size_t i = 0; i < v->table.shown_count; i++) {
             const struct row *row = &v->table.rows[v->table.shown[i]];
-            json_array_append_new(rows,
-                                  json_of_struct(v->ops->fields, v->model, row->owner, row->item));
+            if (row->item != NULL) { /* A row of wrapped text has none. */
+                json_array_append_new(
+                    rows, json_of_struct(v->ops->fields, v->model, row->owner, row->item));
+            }
         }
         return rows;
     }
@@ -166,7 +168,7 @@ void csv_print(const struct view *v, const struct gaps *gaps, FILE *to)
 {
     const struct field_table *t = v->ops->fields != NULL ? v->ops->fields : sources[v->id].fields;
     bool is_incomplete = gaps->counts[GAP_INCOMPLETE] > 0;
-    json_auto_t *rows = collect_rows(v);
+    json_auto_t *rows = json_of_view(v);
     json_auto_t *columns = json_object();
     if (t != NULL) {
         add_field_columns(columns, t);

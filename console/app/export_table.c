@@ -7,18 +7,21 @@
 #include "console/app/json_output.h"
 #include "console/app/listing_gaps.h"
 #include "console/app/record_output.h"
+#include "console/app/registry_session.h"
 
 static bool ends_in(const char *path, const char *ending)
 {
     return strlen(path) > strlen(ending) && ends_with(path, ending);
 }
 
+static enum output_format format_of_path(const char *path)
+{
+    return ends_in(path, ".json") ? FORMAT_JSON : ends_in(path, ".csv") ? FORMAT_CSV : FORMAT_TABLE;
+}
+
 static void print_records(const struct view *v, const char *path, FILE *to)
 {
-    struct record_output output = {.to = to, .json_array = true};
-    output.format = ends_in(path, ".json")  ? FORMAT_JSON
-                    : ends_in(path, ".csv") ? FORMAT_CSV
-                                            : FORMAT_TABLE;
+    struct record_output output = {.to = to, .json_array = true, .format = format_of_path(path)};
     if (v->message != NULL) {
         record_output_print(&output, v->message);
     }
@@ -34,6 +37,8 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
     struct gaps gaps = listing_gaps_find(ui_displayed_model(ui), &v->scope, 0);
     if (v->ops->shows_records) {
         print_records(v, path, to);
+    } else if (v->registry != NULL) {
+        registry_session_print(v, format_of_path(path), to);
     } else if (v->id == VIEW_CONTEXTS && ends_in(path, ".json")) {
         json_print_contexts(v->contexts, to);
     } else if (v->history != NULL && ends_in(path, ".json")) {
@@ -53,9 +58,9 @@ static void write_rows(struct ui *ui, const char *path)
 {
     bool json = ends_in(path, ".json");
     const struct view *v = ui_view(ui);
-    bool unread = v->id == VIEW_CONTEXTS ? v->contexts == NULL
-
-                                         : ui_displayed_model(ui) == NULL;
+    bool unread = v->id == VIEW_CONTEXTS   ? v->contexts == NULL
+                  : v->ops->shows_registry ? v->registry == NULL
+                                           : ui_displayed_model(ui) == NULL;
     bool csv = ends_in(path, ".csv");
     if ((json || csv) && (v->id == VIEW_HELP || v->id == VIEW_SCHEMA || unread ||
                           (v->ops->shows_changes && v->history == NULL))) {
@@ -73,7 +78,8 @@ static void write_rows(struct ui *ui, const char *path)
     if (written) {
         ui_set_message(ui, STYLE_GOOD, "exported to %s%s", path,
                        v->records != NULL ? " (only the records on this page)"
-                       : json || (csv && v->ops->fields == NULL && !v->ops->shows_records)
+                       : (json && v->registry == NULL) ||
+                               (csv && v->ops->fields == NULL && !v->ops->shows_records)
                            ? " (all fields, unfiltered)"
                            : "");
     } else {

@@ -225,13 +225,17 @@ void json_add_gaps(json_t *object, const struct gaps *gaps)
 void json_print(const struct model *m, const struct view_target *target, const struct gaps *gaps,
                 FILE *to)
 {
-    json_t *document = json_document(m, target);
-    const struct field_table *fields = view_ops_of(target->id)->fields;
+    json_print_listing(json_document(m, target), view_ops_of(target->id)->fields, gaps, to);
+}
+
+void json_print_listing(json_t *document, const struct field_table *fields, const struct gaps *gaps,
+                        FILE *to)
+{
     if (json_is_object(document)) {
         json_add_gaps(document, gaps);
     } else if (json_array_size(document) == 0 && gaps->counts[GAP_INCOMPLETE] > 0) {
         /* An empty array would pass for "there are none". */
-        json_array_append_new(document, fields != NULL ? json_of_struct(fields, m, NULL, NULL)
+        json_array_append_new(document, fields != NULL ? json_of_struct(fields, NULL, NULL, NULL)
                                                        : json_object());
     }
     for (size_t i = 0; i < json_array_size(document); i++) {

@@ -20,6 +20,9 @@ void json_add_gaps(struct json_t *object, const struct gaps *gaps);
 /* Each of these prints one JSON document followed by a newline. */
 void json_print(const struct model *m, const struct view_target *target, const struct gaps *gaps,
                 FILE *to);
+/* Also releases `document`, whose rows have `fields` unless that is NULL. */
+void json_print_listing(struct json_t *document, const struct field_table *fields,
+                        const struct gaps *gaps, FILE *to);
 void json_print_contexts(const struct view_contexts *c, FILE *to);
 /* Prints the result of cluster check. */
 void json_print_check(const struct model *m, enum model_health health, const char *summary,
@@ -34,3 +37,4 @@ void json_print_action(const struct action *a, int status, const char *ending, F
  * v->ops->fields is set. If the listing is incomplete, a last column has the reasons, and there is
  * at least one row. */
 void csv_print(const struct view *v, const struct gaps *gaps, FILE *to);
+struct json_t *json_of_view(const struct view *v); /* Returns those rows as a new array. */

@@ -1,6 +1,7 @@
 #include "console/app/record_session.h"
 
 #include "console/actions/record_producer.h"
+#include "console/app/registry_session.h"
 #include "console/records/scanner.h"
 
 enum { REDRAW_MS = 100 };
@@ -116,6 +117,7 @@ void record_session_update(struct record_session *s)
     update_scan(s);
     key_session_update(s);
     schema_session_update(s);
+    registry_session_update(s);
     if (s->ui->outgoing != NULL && s->producer == NULL) {
         s->producer = record_producer_new(s->redraw.loop, &s->target, s->ui->outgoing_topic,
                                           s->timeout_ms, NULL);
@@ -127,6 +129,7 @@ void record_session_update(struct record_session *s)
 bool record_session_is_idle(const struct record_session *s)
 {
     return s->producer == NULL && s->keys.scanner == NULL && s->schemas.decoder == NULL &&
+           registry_session_is_idle(s->registry) &&
            (s->list == NULL || s->list->paused || s->list->report.caught_up);
 }
 
@@ -135,6 +138,7 @@ void record_session_stop(struct record_session *s)
     stop_scan(s);
     key_session_stop(s);
     schema_session_stop(s);
+    registry_session_free(s->registry);
     if (s->producer != NULL) {
         fprintf(stderr, "barnabas: closed while producing. %s\n",
                 record_producer_describe(s->producer, TEXT_BUFFER));

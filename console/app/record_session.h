@@ -24,6 +24,7 @@ struct record_session {
     struct record_producer *producer;
     struct key_session keys;
     struct schema_session schemas;
+    struct registry_session *registry;
 };
 
 void record_session_start(struct record_session *s, uv_loop_t *loop);

@@ -250,7 +250,13 @@ static enum err read_rest_response(const struct rest_call *call, struct rest_res
                         status, reason != NULL ? reason : "access denied", prefix, prefix);
     }
     if (reason != NULL) {
-        err_set(text, "HTTP %ld: %s", status, reason);
+        /* A reason may quote an indented document, so each run of white space becomes a space. */
+        err_set(text, "HTTP %ld: ", status);
+        for (size_t at = strlen(text->text); *reason != '\0' && at + 1 < sizeof text->text; at++) {
+            size_t spaces = strspn(reason, " \t\r\n");
+            snprintf(text->text + at, 2, "%c", spaces > 0 ? ' ' : *reason);
+            reason += MAX(spaces, 1);
+        }
     } else {
         err_set(text, "HTTP %ld with %s; check the server and %surl", status,
                 r->body != NULL || data->size == 0                     ? "no explanation"

@@ -30,6 +30,7 @@ struct rest_options {
     size_t max_response_bytes; /* 0 means 32 MiB. */
 };
 
+#define REGISTRY_URL_HINT " (Apicurio's URL ends in /apis/ccompat/v7 or v6)"
 #define REST_REGISTRY_OPTIONS(...)                                                                 \
     (&(struct rest_options){"the schema registry", .prefix = "schema.registry.", "", __VA_ARGS__})
 

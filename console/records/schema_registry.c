@@ -59,7 +59,7 @@ static void keep_response(void *ctx, const struct rest_response *response)
     json_incref(response->body);
     err_set(&r->failure, "%s%s", response->message,
             response->error == ERR_NONE ? "the response has no schema; check schema.registry.url"
-            : response->status == 404   ? " (Apicurio's URL ends in /apis/ccompat/v7 or v6)"
+            : response->status == 404   ? REGISTRY_URL_HINT
                                         : "");
 }
 

@@ -23,11 +23,12 @@ static bool open_view(struct ui *ui, const struct command_call *call, struct err
         !command_target_parse(&t, call->command, call->words, call->count, why)) {
         return false;
     }
-    if (m == NULL && call->count > 0) {
+    bool names_object = call->count > 0 && !call->command->view->shows_registry;
+    if (m == NULL && names_object) {
         return ERR_FAIL(why, false, "the cluster has not responded yet");
     }
     /* Transactions are listed only once their view is open. */
-    if (call->count > 0 && t.view.transaction == NULL && !command_target_exists(&t.view, m, why)) {
+    if (names_object && t.view.transaction == NULL && !command_target_exists(&t.view, m, why)) {
         return false;
     }
     view_stack_open_target(ui, &t.view);

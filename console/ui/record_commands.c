@@ -314,8 +314,12 @@ bool record_commands_handle_key(struct ui *ui, int key)
         }
     } else if (input == INPUT_PRODUCE || input == INPUT_REPUBLISH) {
         prompt_for_destination(ui, input == INPUT_REPUBLISH);
-    } else if (input == INPUT_SCHEMA && view_supports_key(v->ops, input)) {
+    } else if (input == INPUT_SCHEMA && v->ops->shows_records) {
         open_schema(ui);
+    } else if (input == INPUT_SCHEMA) {
+        bool has_topic = v->id == VIEW_TOPICS || v->id == VIEW_PARTITION || v->ops->row_partitions;
+        view_stack_push(ui,
+                        &VIEW_TARGET(VIEW_SUBJECTS, .topic = has_topic ? require_topic(ui) : NULL));
     } else if (input == INPUT_COPY && selected != NULL) {
         copy_value(ui, selected);
     } else {

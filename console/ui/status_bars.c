@@ -3,6 +3,7 @@
 #include <time.h>
 
 #include "console/term/panel.h"
+#include "console/cluster/registry_api.h"
 #include "console/model/freshness.h"
 #include "console/ui/ui_internal.h"
 #include "console/ui/views/security.h"
@@ -231,6 +232,9 @@ static const char *incomplete_reason(const struct ui *ui, char hidden[TEXT_MAX])
 /* Returns the text that explains why the table is empty. */
 static const char *empty_table_text(const struct view *v)
 {
+    if (v->registry != NULL && (v->registry->is_pending || v->registry->error.text[0] != '\0')) {
+        return v->registry->is_pending ? "(not loaded yet)" : "(failed to load)";
+    }
     if (v->model != NULL && v->table.row_count == 0 &&
         v->model->parts[v->ops->rows_from].state == MODEL_UNAUTHORIZED) {
         return "(hidden by ACLs)";
@@ -463,9 +467,9 @@ static void draw_view(struct ui *ui, struct screen *s, int top, int bottom)
     }
     /* The statement of what was searched, decided or hidden must not be cut off. In a view of a
      * group, a topic's name may fill a line. */
-    int most = v->ops->shows_records || security_is_view(v->id) ? bottom
-               : view_is_of_group(v->id)                        ? 7
-                                                                : 2;
+    int most = v->ops->shows_records || v->ops->shows_registry || security_is_view(v->id) ? bottom
+               : view_is_of_group(v->id)                                                  ? 7
+                                                                                          : 2;
     struct view_head head = view_head_of(v);
     for (const struct cell *line = head.lines; top < bottom && line < head.lines + head.count;
          line++) {

@@ -34,10 +34,12 @@ void view_stack_push(struct ui *ui, const struct view_target *to)
 {
     bool unscoped = to->topic == NULL && to->group == NULL && to->transaction == NULL &&
                     to->command == NULL && to->client == NULL && to->change == NULL &&
-                    to->rack == NULL && to->nodes == NULL && to->connector == NULL &&
-                    to->broker == MODEL_NO_BROKER && to->reason == MODEL_REASON_NONE;
+                    to->rack == NULL && to->nodes == NULL && to->subject == NULL &&
+                    to->connector == NULL && to->broker == MODEL_NO_BROKER &&
+                    to->reason == MODEL_REASON_NONE;
     bool kept = unscoped && to->id < VIEW_NAMED_COUNT;
-    if (kept ? ui_view(ui) == ui->screens[to->id] : unscoped && ui_view(ui)->id == to->id) {
+    if (kept ? ui_view(ui) == ui->screens[to->id]
+             : unscoped && ui_view(ui)->id == to->id && ui_view(ui)->scope.topic == NULL) {
         return;
     }
     if (ui->depth == UI_MAX_DEPTH) {

@@ -47,10 +47,11 @@ foreach(shard RANGE 1 4)
     ENVIRONMENT "SHARD=${shard}/4;MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;CONSOLE_DRIVER=$<TARGET_FILE:console_driver>;BARNABAS=$<TARGET_FILE:barnabas>")
 endforeach()
 add_test(NAME console_incomplete_listings COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_incomplete_listings.py)
+add_test(NAME console_registry COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_registry.py -v)
 add_test(NAME console_resource_use COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_resource_use.py)
 add_test(NAME console_backup COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_backup.py -v)
 add_test(NAME console_connect_views COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_connect_views.py -v)
-set_tests_properties(console_connect_views console_incomplete_listings console_resource_use console_backup PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
+set_tests_properties(console_connect_views console_incomplete_listings console_registry console_resource_use console_backup PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;CONSOLE_DRIVER=$<TARGET_FILE:console_driver>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
 
 foreach(case Users Acls Quotas Policies Logins)

@@ -264,6 +264,8 @@ ACTIONS = {
     'cluster balance-leaders': of_partitions(''),
     'cluster balance-bytes': of_partitions(''),
     'change undo': of_partitions('last', lambda: (apply_layout(), run('partition lead t-1 2', 'ann'))),
+    'schema register': Elsewhere('tests/console/test_registry.py'),
+    'schema set-compatibility': Elsewhere('tests/console/test_registry.py'),
     'change resume': Elsewhere('tests/console/test_evacuate_broker.py'),
     'partition move-dir': Reversible('t-1 1 {d2}', directories, move_to_third_directory, gather_replicas),
     'broker empty-dir': Reversible('1 {d1}', directories, move_to_third_directory, gather_replicas),

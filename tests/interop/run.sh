@@ -122,6 +122,8 @@ console_schemas() {
     try console-schema-limits env ALL_VARIANTS=1 python3 -B tests/console/test_schemas.py Schemas.test_binary_keys_that_resemble_ids
     [ -z "$HAVE_JAVA" ] ||
         TIME_LIMIT=600 try console-apicurio $HERE/with_apicurio.sh "$python" -B $HERE/python/check_schemas.py "$ADDRESS"
+    [ -z "$HAVE_JAVA" ] ||
+        TIME_LIMIT=600 try console-registry $HERE/with_apicurio.sh python3 -B tests/console/test_registry.py --apicurio
 }
 
 node_client() {

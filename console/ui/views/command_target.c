@@ -30,6 +30,15 @@ bool command_target_parse(struct command_target *out, const struct command *c,
     if (security_is_view(to->id)) {
         return parse_security_filter(out, c, words, count, text);
     }
+    to->subject = starts_with_placeholder(c, "SUBJECT") ? words[0] : NULL;
+    to->has_base = to->id == VIEW_SCHEMA_DIFF && count > 1;
+    for (int i = 1; to->subject != NULL && i < count; i++) {
+        int64_t *version = to->has_base && i == 1 ? &to->base_version : &to->version;
+        if (!str_equal(words[i], "latest") &&
+            (!str_parse_unsigned(words[i], INT32_MAX, version) || *version == 0)) {
+            return ERR_FAIL(text, false, "%s: expected a version number or latest", words[i]);
+        }
+    }
     to->topic = starts_with_placeholder(c, "TOPIC") ? words[0] : NULL;
     to->group = starts_with_placeholder(c, "GROUP") ? words[0] : NULL;
     to->connector = starts_with_placeholder(c, "CONNECTOR") ? words[0] : NULL;

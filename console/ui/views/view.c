@@ -1,6 +1,7 @@
 #include "console/ui/views/view.h"
 
 #include "console/actions/journal/change_history.h"
+#include "console/cluster/registry_api.h"
 #include "console/model/transactions.h"
 
 static const struct view_ops *const views[VIEW_COUNT] = {
@@ -87,7 +88,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_SEEK:
         return ops == &view_messages;
     case INPUT_SCHEMA:
-        return ops == &view_messages || ops == &view_message;
+        return ops == &view_messages || ops == &view_message || ops == &view_topics;
     case INPUT_REPUBLISH:
     case INPUT_FORMAT:
         return ops->shows_records;
@@ -163,8 +164,9 @@ struct view *view_new(const struct view_target *to)
     v->ops = view_ops_of(to->id);
     v->scope = *to;
     struct view_target *s = &v->scope;
-    const char **names[] = {&s->topic,  &s->group, &s->transaction, &s->directory, &s->change,
-                            &s->client, &s->rack,  &s->nodes,       &s->command,   &s->connector};
+    const char **names[] = {&s->topic,   &s->group,   &s->transaction, &s->directory,
+                            &s->change,  &s->client,  &s->rack,        &s->nodes,
+                            &s->subject, &s->command, &s->connector};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         *names[i] = arena_strdup_or_null(&v->scope_arena, *names[i]);
     }
@@ -216,7 +218,10 @@ void view_reload(struct view *v)
     v->table.model = v->model;
     v->table.keep = v->problems_only ? v->ops->has_problem : NULL;
     free_row_data(v);
-    if (v->model != NULL || v->ops->parts == 0) {
+    if (v->registry != NULL) {
+        v->registry->arena = &v->arena;
+    }
+    if (v->ops->shows_registry ? v->registry != NULL : v->model != NULL || v->ops->parts == 0) {
         v->ops->load(v);
     }
     table_end(&v->table);
@@ -285,8 +290,8 @@ char *view_title(const struct view *v, char out[TEXT_MAX])
     }
     const struct view_target *s = &v->scope;
     const char *const parts[][2] = {
-        {"", s->group},       {"", s->change},        {"", s->client},   {"in ", s->directory},
-        {"", s->transaction}, {"for rack ", s->rack}, {"", s->connector}};
+        {"", s->group},       {"", s->change},     {"", s->client},        {"in ", s->directory},
+        {"", s->transaction}, {"of ", s->subject}, {"for rack ", s->rack}, {"", s->connector}};
     for (size_t i = 0; i < sizeof parts / sizeof *parts; i++) {
         if (parts[i][1] != NULL) {
             text_add(out, " %s%s", parts[i][0], TEXT_SAFE(parts[i][1]));

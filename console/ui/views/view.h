@@ -44,6 +44,10 @@
     X(VIEW_MESSAGE, view_message) /* One record in full. */ \
     X(VIEW_DRAFT, view_draft) /* The preview of a record to produce. */ \
     X(VIEW_SCHEMA, view_schema) /* The schemas of one record's key and value. */ \
+    X(VIEW_SUBJECTS, view_subjects) /* The subjects of the schema registry. */ \
+    X(VIEW_SUBJECT, view_subject) /* The versions of one of them. */ \
+    X(VIEW_SCHEMA_TEXT, view_schema_text) \
+    X(VIEW_SCHEMA_DIFF, view_schema_diff) \
     X(VIEW_CONTEXTS, view_contexts) /* The clusters defined in console.ini. */ \
     X(VIEW_EXPLAIN, view_explain) /* How the ACLs decide one request. */ \
     X(VIEW_TRANSACTION, view_transaction) /* The partitions of one transaction. */ \
@@ -93,6 +97,10 @@ struct view_target {
     struct record_list *records;
     struct position from;
     const struct message *message;
+    const char *subject;
+    int64_t version;      /* Of the subject; 0 is the latest. */
+    int64_t base_version; /* With `has_base`, a diff starts here, and not one version earlier. */
+    bool has_base;
 };
 
 /* A target that is not limited to one broker: the view, and any other members by name. */
@@ -143,6 +151,7 @@ struct view {
         struct bytes text;
     } schema;
     enum record_format format;
+    struct registry_reader *registry; /* Borrowed; NULL until registry_session.h sets it. */
     /* The health of each configured cluster, for the cluster list. Not owned; NULL until loaded. */
     const struct view_contexts *contexts;
     struct change_history *history; /* Owned; NULL until view_read_changes() has run. */
@@ -199,6 +208,9 @@ struct view_ops {
     /* Fills the view's table by calling table_add() for each row. The cluster state v->model is
      * non-NULL, except in views that need no cluster data. */
     void (*load)(struct view *v);
+    bool shows_registry; /* load() reads v->registry instead of a snapshot. */
+    /* Asks v->registry for the details of a visible row. May be NULL. */
+    void (*request_row)(struct view *v, const struct row *row);
     /* Returns true if the row should be shown in "problems only" mode (the `!` key). May be
      * NULL. */
     bool (*has_problem)(const struct row *row);

@@ -9,6 +9,7 @@
 
 #include "common/base/mem.h"
 #include "common/secrets/read_file.h"
+#include "console/model/registry.h"
 #include "console/ui/views/view.h"
 
 static const char *const unit_names[UNIT_SECTION + 1] = {
@@ -110,8 +111,9 @@ static bool expand_marker(struct document *d, const char *line)
                                         : strcmp(name, "backup-partitions") == 0
                                             ? &catalog_partition_fields
                                         : strcmp(name, "deleted-topics") == 0 ? &held_topic_fields
-                                        : strcmp(name, "blocked-users") == 0  ? &blocked_user_fields
-                                                                              : NULL;
+                                        : strcmp(name, "schema-check") == 0 ? &registry_check_fields
+                                        : strcmp(name, "blocked-users") == 0 ? &blocked_user_fields
+                                                                             : NULL;
     for (enum view_id id = 0; id < VIEW_COUNT; id++) {
         const struct field_table *t = listing != NULL ? listing : table_of(id);
         if (t != NULL && (t == listing || strcmp(view_ops_of(id)->name, name) == 0)) {

@@ -1,0 +1,239 @@
+/* The views of a schema registry: subjects, versions, one version's text, and a comparison. */
+#include "common/base/utf8.h"
+#include "console/cluster/registry_api.h"
+#include "console/model/json_strings.h"
+#include "console/ui/views/view.h"
+
+enum { MAX_LINES = 50000, MAX_DIFF_CELLS = 4 << 20, CONTEXT_LINES = 3, LINE_CELLS = 76 };
+
+static void read_details(struct view *v, struct registry_version *item)
+{
+    bool is_version = v->id != VIEW_SUBJECTS;
+    *item = registry_read_version(v->registry, item->subject,
+                                  is_version ? item->version : REGISTRY_LATEST, is_version);
+    if (is_version) {
+        registry_read_referrers(v->registry, item);
+    } else {
+        registry_read_level(v->registry, item);
+    }
+}
+
+static void request_row(struct view *v, const struct row *row)
+{
+    read_details(v, &(struct registry_version){row->id.name, .version = row->id.number});
+}
+
+/* Accepts the names that Confluent's TopicNameStrategy and TopicRecordNameStrategy give. */
+static bool is_subject_of(const char *subject, const char *topic)
+{
+    const char *dash = strrchr(subject, '-');
+    return dash != NULL && (size_t)(dash - subject) == strlen(topic) && starts_with(subject, topic);
+}
+
+DEFINE_ORDER(compare_ids, struct row_id, strcmp(a->name, b->name), COMPARE(b->number, a->number))
+
+static void load_list(struct view *v)
+{
+    const char *subject = v->scope.subject;
+    const json_t *list = subject != NULL ? registry_list_versions(v->registry, subject, false)
+                                         : registry_list_subjects(v->registry);
+    struct row_id *ids = arena_array(&v->arena, json_array_size(list) + 1, sizeof *ids);
+    size_t count = 0;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const json_t *one = json_array_get(list, i);
+        const char *name = subject != NULL ? subject : json_text_decode(&v->arena, one);
+        ids[count] = (struct row_id){name, json_integer_value(one)};
+        count += name != NULL && (v->scope.topic == NULL || is_subject_of(name, v->scope.topic));
+    }
+    ARRAY_SORT(ids, count, compare_ids);
+    v->registry->is_passive = true;
+    FOR_EACH(id, ids, count) {
+        struct registry_version item = {id->name, .version = id->number};
+        read_details(v, &item);
+        table_add(&v->table, (struct row){*id, arena_dup(&v->arena, &item, sizeof item), NULL});
+    }
+    v->registry->is_passive = false;
+    if (list != NULL && count == 0 && v->scope.topic != NULL) {
+        v->summary = "No subject is named after this topic. Press I on a record to see its schema.";
+    }
+}
+
+static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+{
+    to->subject = v->id == VIEW_SUBJECTS ? row->id.name : v->scope.subject;
+    to->version = v->id == VIEW_SUBJECT ? row->id.number : v->scope.version;
+    return true;
+}
+
+/* Adds the rows of one wrapped line. Only the first has `item`, and the whole line as its owner. */
+static void add_line(struct view *v, const char *prefix, const char *text, const void *item)
+{
+    const char *whole = arena_printf(&v->arena, "%s%s", prefix, text);
+    do {
+        int size = (int)utf8_prefix_size(text, strnlen(text, TEXT_MAX), TEXT_MAX - 1);
+        size = (int)text_line(TEXT_FORMAT("%.*s", size, text), LINE_CELLS);
+        const char *part = arena_printf(&v->arena, "%s%.*s", prefix, size, text);
+        table_add(&v->table, (struct row){{part, (int64_t)v->table.row_count}, item, whole});
+        item = whole = NULL;
+        text += size;
+    } while (*text != '\0');
+}
+
+/* Returns the escaped lines of the indented schema, and then of its references if it is compared.
+ */
+static struct field_value split_lines(struct view *v, const struct registry_version *version)
+{
+    struct field_value lines = {0};
+    LOCAL_BYTES(text);
+    record_format_full(message_text_bytes(version->schema), INT32_MAX, RECORD_FORMAT_AUTO, &text);
+    FOR_EACH(e, version->references.entries,
+             (v->id == VIEW_SCHEMA_DIFF ? version->references.number : 0)) {
+        bytes_printf(&text, "\nreference %s", TEXT_SAFE(e->text));
+    }
+    for (char *rest = arena_strdup(&v->arena, (char *)text.data); rest != NULL && *rest != '\0';) {
+        if (lines.number == MAX_LINES) {
+            return ERR_FAIL(&v->registry->error, lines, "only %d lines were read", MAX_LINES);
+        }
+        value_append(&v->arena, &lines)->text = strsep(&rest, "\n");
+    }
+    return lines;
+}
+
+static void load_text(struct view *v)
+{
+    struct registry_version item = {v->scope.subject, .version = v->scope.version};
+    read_details(v, &item);
+    if (item.schema == NULL) {
+        return;
+    }
+    struct field_value lines = split_lines(v, &item);
+    FOR_EACH(line, lines.entries, lines.number) {
+        add_line(v, "", line->text,
+                 line == lines.entries ? arena_dup(&v->arena, &item, sizeof item) : NULL);
+    }
+    v->summary =
+        arena_printf(&v->arena, "version %s, id %s, %s. Press Enter to see what it changed.",
+                     TEXT_NUMBER(item.version), TEXT_NUMBER(item.id), item.type);
+}
+
+/* Aligns the lines by their longest common subsequence, and returns the length of `out`. If the
+ * part between the common start and end exceeds MAX_DIFF_CELLS, the result is correct but not
+ * minimal. */
+static int64_t align_lines(struct field_value a, struct field_value b,
+                           struct registry_diff_line *out)
+{
+#define IS_SAME(i, k)                                                                              \
+    ((i) < a.number && (k) < b.number && str_equal(a.entries[i].text, b.entries[k].text))
+#define COMMON(i, k) common[((i)-start) * (b_end - start + 1) + (k)-start]
+    int64_t start = 0, a_end = a.number, b_end = b.number, count = 0;
+    while (IS_SAME(start, start)) {
+        start++;
+    }
+    while (a_end > start && b_end > start && IS_SAME(a_end - 1, b_end - 1)) {
+        a_end--, b_end--;
+    }
+    size_t cells = (size_t)((a_end - start + 1) * (b_end - start + 1));
+    AUTO_FREE uint16_t *common = cells <= MAX_DIFF_CELLS ? mem_array(cells, sizeof *common) : NULL;
+    for (int64_t i = a_end - 1; common != NULL && i >= start; i--) {
+        for (int64_t k = b_end - 1; k >= start; k--) {
+            COMMON(i, k) = (uint16_t)(IS_SAME(i, k) ? COMMON(i + 1, k + 1) + 1
+                                                    : MAX(COMMON(i + 1, k), COMMON(i, k + 1)));
+        }
+    }
+    for (int64_t i = 0, k = 0; i < a.number || k < b.number;) {
+        bool is_kept = (i < a_end) == (k < b_end) && IS_SAME(i, k);
+        bool is_removed = !is_kept && i < a_end &&
+                          (k == b_end || (common != NULL ? COMMON(i + 1, k) >= COMMON(i, k + 1)
+                                                         : a_end - i >= b_end - k));
+        out[count].text = is_removed ? a.entries[i].text : b.entries[k].text;
+        out[count].old_line = is_kept || is_removed ? ++i : MODEL_NONE;
+        out[count++].new_line = is_removed ? MODEL_NONE : ++k;
+    }
+    return count;
+}
+
+static void load_diff(struct view *v)
+{
+    struct registry_reader *r = v->registry;
+    const struct view_target *s = &v->scope;
+    const json_t *versions = registry_list_versions(r, s->subject, false);
+    struct registry_version to = registry_read_version(r, s->subject, s->version, true);
+    int64_t base = s->has_base ? s->base_version : registry_version_below(versions, to.version);
+    struct registry_version from = base != MODEL_NONE
+                                       ? registry_read_version(r, s->subject, base, true)
+                                       : (struct registry_version){.schema = ""};
+    if (versions == NULL || from.schema == NULL || to.schema == NULL) {
+        return;
+    }
+    struct field_value a = split_lines(v, &from), b = split_lines(v, &to);
+    struct registry_diff_line *lines =
+        arena_array(&v->arena, (size_t)(a.number + b.number + 1), sizeof *lines);
+    int64_t count = align_lines(a, b, lines);
+    for (int64_t i = 0, next = 0; i < count; i++) {
+        int64_t first = MAX(i - CONTEXT_LINES, 0), end = MIN(i + CONTEXT_LINES + 1, count);
+        if (ARRAY_ANY(l, lines + first, end - first, l->old_line < 0 || l->new_line < 0)) {
+            if (i > next) {
+                add_line(v, "@ line ", TEXT_NUMBER(lines[i].new_line), NULL);
+            }
+            add_line(v,
+                     lines[i].old_line < 0   ? "+ "
+                     : lines[i].new_line < 0 ? "- "
+                                             : "  ",
+                     lines[i].text, &lines[i]);
+            next = i + 1;
+        }
+    }
+    v->summary = base == MODEL_NONE
+                     ? "There is no earlier version."
+                     : arena_printf(&v->arena, "from version %s (%s) to version %s (%s)%s",
+                                    TEXT_NUMBER(from.version), from.type, TEXT_NUMBER(to.version),
+                                    to.type, v->table.row_count == 0 ? ": no difference" : "");
+}
+
+static void add_head(const struct view *v, struct view_head *h)
+{
+    if (v->registry == NULL) {
+        view_head_text(h, STYLE_WARNING, "Recordings do not contain schemas.");
+        return;
+    }
+    view_head_text(h, STYLE_WARNING, v->registry->error.text);
+    view_head_text(h, STYLE_NORMAL, v->summary);
+}
+
+static void show_line(const struct row *row, struct cell *c)
+{
+    const char *text = row->id.name;
+    cell_styled(c, *text == '+' ? STYLE_GOOD : *text == '-' ? STYLE_CRITICAL : STYLE_NORMAL, text);
+}
+
+static const struct column subject_columns[] = {
+    {FIELD(registry_subject, "subject"), 16, 80, TEXT_NAME, 0},
+    {FIELD(registry_subject, "type"), 8, 0, TEXT_LEFT, 1},
+    {FIELD(registry_subject, "version"), 7, 0, TEXT_RIGHT, 0},
+    {FIELD(registry_subject, "id"), 4, 0, TEXT_RIGHT, 2},
+    {FIELD(registry_subject, "compatibility"), 13, 0, TEXT_LEFT, 0},
+    {FIELD(registry_subject, "compatibility_scope"), 7, 0, TEXT_LEFT, 3},
+};
+static const struct column version_columns[] = {
+    {FIELD(registry_version, "version"), 7, 0, TEXT_RIGHT, 0},
+    {FIELD(registry_version, "id"), 4, 0, TEXT_RIGHT, 0},
+    {FIELD(registry_version, "type"), 8, 0, TEXT_LEFT, 1},
+    {FIELD(registry_version, "references"), 10, 80, TEXT_LEFT, 0},
+    {FIELD(registry_version, "referenced_by"), 13, 80, TEXT_LEFT, 0},
+};
+static const struct column text_columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = view_show_name}};
+static const struct column diff_columns[] = {{"", 20, 0, TEXT_LEFT, 0, .value = show_line}};
+
+#define REGISTRY_VIEW(title, columns, table, loader)                                               \
+    .name = title, VIEW_COLUMNS(columns), .fields = &registry_##table##_fields, .load = loader,    \
+    .head = add_head, .shows_registry = true, .add_command = "schema register "
+
+const struct view_ops view_subjects = {
+    REGISTRY_VIEW("schemas", subject_columns, subject, load_list), .request_row = request_row,
+    .opens = VIEW_SUBJECT, .open = open_row};
+const struct view_ops view_subject = {
+    REGISTRY_VIEW("versions", version_columns, version, load_list), .request_row = request_row,
+    .opens = VIEW_SCHEMA_TEXT, .open = open_row};
+const struct view_ops view_schema_text = {REGISTRY_VIEW("text", text_columns, version, load_text),
+                                          .opens = VIEW_SCHEMA_DIFF, .open = open_row};
+const struct view_ops view_schema_diff = {REGISTRY_VIEW("diff", diff_columns, diff, load_diff)};

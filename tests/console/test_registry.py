@@ -1,0 +1,244 @@
+"""Tests the schema commands and views. With the argument --apicurio URL, it runs the shared cases against that real registry."""
+import csv
+import io
+import json
+import os
+import pathlib
+import random
+import sys
+import unittest
+import urllib.parse
+import urllib.request
+
+from records_fixture import RecordsTest
+import cluster_fixture
+from mock_registry import APICURIO, KARAPACE, MockRegistry
+
+# The module with the pseudo-terminal requires these variables.
+os.environ.update(BARNABAS=cluster_fixture.BARNABAS, CONSOLE_DRIVER=cluster_fixture.CONSOLE_DRIVER, MOCK_CLUSTER='')
+from test_resource_use import CHECK_TIMES, Console
+
+REAL_URL = sys.argv[2] if sys.argv[1:2] == ['--apicurio'] else None
+MONEY = 'syntax = "proto3";\nmessage Money {\n  int64 cents = 1;\n}\n'
+PRICE = 'syntax = "proto3";\nimport "money.proto";\nmessage Price {\n  Money net = 1;\n}\n'
+
+
+def record(**fields):
+    return json.dumps({'type': 'record', 'name': 'Order', 'fields': [
+        {'name': name, 'type': kind, 'default': 0 if kind == 'int' else ''} for name, kind in fields.items()]})
+
+
+def setUpModule():
+    os.environ['no_proxy'] = '*'
+    RegistryTest.servers = cluster_fixture.Cluster(1).start()
+    unittest.addModuleCleanup(RegistryTest.servers.close)
+
+
+class RegistryTest(RecordsTest):
+    product = KARAPACE
+
+    def setUp(self):
+        super().setUp()
+        self.mock = MockRegistry(self.product)
+        self.addCleanup(self.mock.close)
+        self.url = REAL_URL or self.mock.url
+        self.command += ['--schema-registry', self.url]
+        self.topic += '.%s%d' % (self.product[0], os.getpid())
+        self.subject = self.topic + '-value'
+        self.call('PUT', '/config', compatibility='BACKWARD')
+
+    def call(self, method, path, **body):
+        request = urllib.request.Request(self.url + path, json.dumps(body).encode(), {'Content-Type': 'application/json'}, method=method)
+        urllib.request.urlopen(request).close()
+
+    def add(self, *schemas, subject=None, **more):
+        for schema in schemas:
+            self.call('POST', '/subjects/%s/versions' % urllib.parse.quote(subject or self.subject, safe=''), schema=schema, **more)
+
+    def file(self, text, name='order.avsc'):
+        pathlib.Path(self.home, name).write_text(text)
+        return os.path.join(self.home, name)
+
+    def schema(self, verb, *args, **options):
+        return self.barnabas('schema', verb, self.subject, *args, **options) + self.stderr
+
+    def rows(self, *args, **options):
+        return json.loads(self.barnabas('schema', *args, '--format', 'json', **options))
+
+    def level(self):
+        row, = self.rows('list', self.topic)
+        return row['compatibility'], row['compatibility_scope']
+
+
+class Karapace(RegistryTest):
+    def test_listings(self):
+        self.add(record(a='int'), record(a='int', note='string'))
+        self.add(record(), subject=self.topic + '-eu-value')
+        self.add(record(), subject=self.topic + '-a/b ?%')
+        self.command[2] = '127.0.0.1:1'  # No broker is needed.
+        self.assertEqual([(row['subject'], row['version'], row['type'], row['compatibility']) for row in self.rows('list', self.topic)],
+                         [(self.topic + '-a/b ?%', 1, 'AVRO', 'BACKWARD'), (self.subject, 2, 'AVRO', 'BACKWARD')])
+        self.assertEqual(json.loads(self.schema('show', '1')), json.loads(record(a='int')))
+        self.assertRegex(self.schema('diff'), r'(?s)from version 1 .*\n\+ +"name": "note"')
+        self.assertRegex(self.schema('diff', 'latest', '1'), r'\n- +"name": "note"')
+        self.assertIn('no difference', self.schema('diff', '2'))
+        for args in ['list'], ['describe', self.subject], ['show', self.subject], ['diff', self.subject], ['check', self.subject, self.file(record())]:
+            table = list(csv.DictReader(io.StringIO(self.barnabas('schema', *args, '--format', 'csv'))))
+            self.assertTrue(table)
+            self.assertEqual([list(row) for row in table], [list(row) for row in self.rows(*args)])
+        self.assertIn('HTTP 404', self.schema('show', '9', status=3))
+        self.assertIn('absent', self.rows('describe', 'absent', status=3)[0]['incomplete'])
+        self.schema('show', '-1', status=2)
+
+    def test_check(self):
+        self.assertIn('does not exist yet', self.schema('check', self.file(record())))
+        self.add(record(total='int'), record())
+        changed = self.file(record(total='string'))
+        self.assertIn('is compatible at level BACKWARD', self.schema('check', changed))
+        self.call('PUT', '/config/' + self.subject, compatibility='BACKWARD_TRANSITIVE')
+        self.assertEqual(self.rows('check', self.subject, changed, status=1)[0]['reasons'], ['total'] * (self.product == KARAPACE))
+        self.assertIn('order.avsc:2: not valid JSON', self.schema('check', self.file('{\n,'), status=2))
+        self.assertIn('add avro, json or protobuf', self.schema('check', self.file('{}', 'a.json'), status=2))
+        self.schema('check', self.file(record()), 'a=b', status=2)
+        for kind, text, old in ('PROTOBUF', MONEY, 'int64'), ('JSON', '{"type":"object","properties":{"a":{"type":"number"}}}', 'number'):
+            self.subject += kind
+            self.add(text, schemaType=kind)
+            self.assertIn('already version 1', self.schema('check', self.file(text, 'a'), kind.lower()))
+            self.assertIn('NOT compatible', self.schema('check', self.file(text.replace(old, 'string'), 'a'), kind, status=1))
+
+    def test_register(self):
+        self.add(record())
+        self.schema('register', self.file(record(total='int')), '--dry-run')
+        self.assertEqual(len(self.rows('describe', self.subject)), 1)
+        self.assertIn('the schema is version 2', self.schema('register', 'order.avsc'))
+        self.assertIn('already version 2, the latest', self.schema('register', 'order.avsc'))
+        self.assertIn('cannot be undone', self.barnabas('change', 'undo', 'last', status=1) + self.stderr)
+        self.assertIn('would not make it the latest', self.schema('register', self.file(record()), status=1))
+        self.assertRegex(self.schema('register', self.file(record(total='string')), status=1),
+                         'reason:? +total' if self.product == KARAPACE else 'HTTP 409: Incompatible artifact: .*total')
+        self.assertEqual([row['version'] for row in self.rows('describe', self.subject)], [2, 1])
+
+    def test_references(self):
+        self.add(MONEY, MONEY + 'message Rate {}\n', subject=self.topic, schemaType='PROTOBUF')
+        self.assertEqual(self.barnabas('schema', 'show', self.topic, '1', '--format', 'raw'), self.rows('show', self.topic, '1')[0]['schema'])
+        reference = 'money.proto=%s:1' % self.topic
+        self.schema('register', self.file(PRICE + '// ' + self.topic, 'price.proto'), reference)
+        self.assertEqual(self.rows('describe', self.subject)[0]['references'], [reference])
+        self.assertEqual([row['referenced_by'] for row in self.rows('describe', self.topic)], [[], [self.subject + ':1']])
+        self.assertIn('+ reference ' + reference, self.schema('diff'))
+        if self.product == APICURIO:  # It finds a schema by its text alone.
+            self.assertIsNone(self.rows('check', self.subject, 'price.proto', reference[:-1] + '2')[0]['registered_version'])
+
+    def test_levels(self):
+        self.add(record())
+        self.schema('set-compatibility', 'full', '--dry-run')
+        self.assertEqual(self.level(), ('BACKWARD', 'global'))
+        self.schema('set-compatibility', 'full')
+        self.assertEqual(self.level(), ('FULL', 'subject'))
+        self.barnabas('change', 'undo', 'last')
+        self.assertEqual(self.level(), ('BACKWARD', 'global'))
+        self.schema('set-compatibility', 'NONE', status=int(self.product == APICURIO))
+        self.assertEqual(self.level(), ('BACKWARD', 'global') if self.product == APICURIO else ('NONE', 'subject'))
+        if self.product == KARAPACE:
+            self.call('PUT', '/config/' + self.subject, compatibility='FORWARD')
+            self.assertIn('changed since', self.barnabas('change', 'undo', 'last', status=1))
+        self.schema('set-compatibility', 'sideways', status=2)
+        self.barnabas('schema', 'set-compatibility', '', 'NONE', status=2)
+
+    def test_terminal(self):
+        self.create()
+        self.add(record(a='int'))
+        with Console(self.servers.bootstrap, '--schema-registry', self.url, columns=120) as console:
+            def see(keys, text):
+                console.press(keys.encode())
+                cluster_fixture.wait_for(text, lambda: os.write(console.fd, b'\x0c') and list(iter(console.read, b'')) and text.encode() in console.output)
+
+            console.expect(b'overview')
+            see('3', self.topic)
+            see('/%s\rI' % self.topic, 'BACKWARD')
+            see('\r', 'AVRO')
+            os.write(console.fd, ('+%s %s\r' % (self.subject, self.file(record(a='int', note='string')))).encode())
+            console.expect(b'compatible')
+            cluster_fixture.wait_for('the new version', lambda: list(iter(console.read, b'')) is None or
+                                     os.write(console.fd, b'y') and len(self.rows('describe', self.subject)) == 2)
+            console.expect(b'Done')
+            os.write(console.fd, b':')
+            see('schema show %s\r' % self.subject, '"note"')
+            see('\r', 'from version 1')
+            see(':write %s/diff.json\r' % self.home, 'exported')
+            self.assertEqual(json.loads(cluster_fixture.read(self.home + '/diff.json')), self.rows('diff', self.subject))
+            self.assertEqual(console.quit(), 0)
+
+
+class Apicurio(Karapace):
+    product = APICURIO
+
+
+class Limits(RegistryTest):
+    def test_errors(self):
+        self.command[-1] = self.url.replace('//', '//alice:hunter2@')
+        for fault, text in (((200, b'\n<html>'), 'HTTP 200 with HTML'), ((502, b'<html>'), 'HTTP 502 with HTML'), ((401, b''), 'basic.auth.user.info'),
+                            ((404, 'No\x1b path'), 'No? path (Apicurio'), ((200, {}), "not a schema registry's"), ('disconnect', 'check schema.registry.url')):
+            self.mock.faults[''] = fault
+            self.assertIn(text, self.rows('list', status=3)[0]['incomplete'])
+            self.assertNotIn('hunter2', self.stderr)
+        self.mock.faults[''] = 'silent'
+        self.assertIn('no response within 100 ms', self.schema('check', self.file(record()), '--timeout', '0.1', status=3))
+        for password in 'hunter2', 'hunter2/x':
+            self.command[-1] = 'http://alice:%s@127.0.0.1:1' % password
+            self.assertIn('the schema registry at 127.0.0.1:1: ', self.schema('describe', status=3))
+        del self.command[-2:]
+        self.assertIn('--schema-registry', self.schema('describe', status=2))
+
+    def test_a_change_is_sent_once(self):
+        self.command[-1] = 'http://127.0.0.1:1,%s,%s/' % (self.url, self.url)
+        self.mock.faults['PUT'] = 'disconnect'
+        self.assertRegex(self.schema('set-compatibility', 'FULL', status=3), '(?i)unknown')
+        self.assertEqual(self.mock.requests.count('PUT /config/' + self.subject), 1)
+
+    def test_a_change_is_read_back(self):
+        self.mock.faults['POST /subjects/.*/versions'] = 200, {'id': 1}
+        self.assertIn("not among the subject's versions", self.schema('register', self.file(record()), status=1))
+
+    def test_a_diff_leads_to_the_new_version(self):
+        rng = random.Random(1)
+        texts = [[rng.choice('abcd') for _ in range(size)] for size in (1, 9, 30, 30, 2, 2500, 2600)]
+        for lines in texts:
+            self.mock.add(self.subject, {'schema': '\n'.join(lines), 'schemaType': 'PROTOBUF'})
+        for version in range(1, len(texts)):
+            rows = self.rows('diff', self.subject, str(version), str(version + 1))
+            removed = {row['old_line'] for row in rows if row['new_line'] is None}
+            lines = [line for number, line in enumerate(texts[version - 1], 1) if number not in removed]
+            for row in rows:
+                if row['old_line'] is None:
+                    lines.insert(row['new_line'] - 1, row['text'])
+            self.assertEqual(lines, texts[version])
+
+    def test_ten_thousand_subjects(self):
+        for i in range(10000):
+            self.mock.add('s%04d-value' % i, {'schema': '"int"'})
+        first, last, text = self.screens('I', 'G', 'Enter')
+        self.assertRegex(first, 's0000-value +AVRO')
+        self.assertRegex(last, 's9999-value +AVRO')
+        self.assertIn('versions of s9999-value', text)
+        self.assertLess(len(set(self.mock.requests)), 200)
+        self.mock.faults['GET /subjects/s9'] = 'silent'
+        with Console(self.servers.bootstrap, '--schema-registry', self.url, '--timeout', '600') as console:
+            console.expect(b'overview')
+            console.press(b'I')
+            console.expect(b's0001')
+            times = []
+            for key, shown in ((b'G', b's9999'), (b'g', b's0001')) * 15:
+                while console.read(0.01):
+                    pass
+                console.press(key)
+                times.append(console.expect(shown))
+            self.assertEqual(console.quit(), 0)
+        times.sort()
+        print('10,000 subjects, from key press to repaint: median %.1f ms, slowest %.1f ms' % (times[15] * 1e3, times[-1] * 1e3))
+        if CHECK_TIMES:
+            self.assertLess(times[-4], 0.05)
+
+
+if __name__ == '__main__':
+    unittest.main(argv=[sys.argv[0], 'Apicurio'] if REAL_URL else None)
