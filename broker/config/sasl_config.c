@@ -369,7 +369,8 @@ static enum err check_jaas(const char *name, const char *config, bool dynamic,
     enum sasl_mechanism mechanism = sasl_mechanism_in_name(name);
     if (mechanism == SASL_UNSUPPORTED) {
         problem = "name the setting listener.name.LISTENER.MECHANISM.sasl.jaas.config";
-    } else if (dynamic && jaas.module != sasl_mechanisms[mechanism].module) {
+    } else if ((dynamic || jaas.module == JAAS_IAM) &&
+               jaas.module != sasl_mechanisms[mechanism].module) {
         problem = "the login module does not belong to the mechanism in the setting's name";
     }
     jaas_free(&jaas);

@@ -12,6 +12,7 @@
 #include "common/jvm/jvm_options.h"
 
 enum {
+    SOURCE_PROFILES_MAX = 5,
     LOCAL_TIMEOUT_MS = 2000,
     STS_TIMEOUT_MS = 20000,
     RENEW_INTERVAL_MS = 60000,
@@ -113,16 +114,21 @@ static const char *copy_member(struct search *search, const json_t *object, cons
     return value != NULL ? arena_strdup(&search->arena, value) : NULL;
 }
 
-static enum err download_json(struct search *search, const char *url, const char *header)
+static void read_json(struct search *search, const char *document, const char *token_name)
 {
-    const char *document = NULL;
-    enum err e = ask_local_service(search, "GET", url, header, &document);
-    json_t *object = e == ERR_NONE ? json_loads(document, 0, NULL) : NULL;
+    json_t *object = json_loads(document, 0, NULL);
     search->access_key_id = copy_member(search, object, "AccessKeyId");
     search->secret_access_key = copy_member(search, object, "SecretAccessKey");
-    search->session_token = copy_member(search, object, "Token");
+    search->session_token = copy_member(search, object, token_name);
     search->expiration = copy_member(search, object, "Expiration");
     json_decref(object);
+}
+
+static enum err download_json(struct search *search, const char *url, const char *header)
+{
+    const char *document = "";
+    enum err e = ask_local_service(search, "GET", url, header, &document);
+    read_json(search, document, "Token");
     return e;
 }
 
@@ -184,33 +190,72 @@ static enum err search_environment(struct search *search)
     return ERR_NONE;
 }
 
-/* Without `role` or `token_path`, the source is not configured. `session` may be NULL. */
-static enum err assume_role(struct search *search, const char *role, const char *session,
-                            const char *token_path)
+static bool copy_value(char *to, size_t size, const char *value)
 {
-    const char *token = NULL;
-    search->is_configured = role != NULL && token_path != NULL;
-    if (!search->is_configured || read_file(search, token_path, &token) != ERR_NONE) {
-        return ERR_NOT_FOUND;
+    value = value != NULL ? value : "";
+    return is_header_value(value) && (size_t)snprintf(to, size, "%s", value) < size;
+}
+
+static enum err take_credentials(const struct search *search, struct credentials *out)
+{
+    struct tm utc = {0};
+    const char *zone =
+        search->expiration != NULL ? strptime(search->expiration, "%Y-%m-%dT%H:%M:%S", &utc) : "";
+    if (!copy_value(out->access_key_id, sizeof out->access_key_id, search->access_key_id) ||
+        !copy_value(out->secret_access_key, sizeof out->secret_access_key,
+                    search->secret_access_key) ||
+        !copy_value(out->session_token, sizeof out->session_token, search->session_token) ||
+        out->access_key_id[0] == '\0' || out->secret_access_key[0] == '\0' || zone == NULL) {
+        err_set(search->text, "the access key id, the secret, the token or the expiry time is "
+                              "missing, too long or malformed");
+        return ERR_INVALID;
     }
+    /* A credential_process may report local time. */
+    int64_t offset_s =
+        strptime(zone + strspn(zone, ".0123456789"), "%z", &utc) != NULL ? utc.tm_gmtoff : 0;
+    out->expires_ms = search->expiration != NULL ? (timegm(&utc) - offset_s) * 1000 : INT64_MAX;
+    return ERR_NONE;
+}
+
+/* Gets the credentials of a role, for a web identity `token`, or for the credentials that have been
+ * found if that is NULL. */
+static enum err assume_role(struct search *search, struct credentials_role role, const char *token)
+{
     struct arena *arena = &search->arena;
-    const char *region = get_option(search, "aws.region", "AWS_REGION", search->config->region);
+    const char *region = role.sts_region != NULL ? role.sts_region
+                                                 : get_option(search, "aws.region", "AWS_REGION",
+                                                              search->config->region);
+    region = str_equal(region, "aws-global") ? "us-east-1" : region;
+    const char *proof = token != NULL ? token : role.external_id;
     const char *form = arena_printf(
-        arena,
-        "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=%s&RoleSessionName=%s&"
-        "WebIdentityToken=%s",
-        signature_encode(role, "", arena),
-        signature_encode(session != NULL ? session : search->config->program, "", arena),
-        signature_encode(token, "", arena));
+        arena, "Action=AssumeRole%s&Version=2011-06-15&RoleArn=%s&RoleSessionName=%s",
+        token != NULL ? "WithWebIdentity" : "", signature_encode(role.arn, "", arena),
+        signature_encode(role.session != NULL ? role.session : search->config->program, "", arena));
+    if (proof != NULL) {
+        form =
+            arena_printf(arena, "%s&%s=%s", form, token != NULL ? "WebIdentityToken" : "ExternalId",
+                         signature_encode(proof, "", arena));
+    }
     const char *url =
         arena_printf(arena, "https://sts.%s.%s/", region, credentials_amazon_domain(region));
     url = get_option(search, "aws.endpointUrlSts", "AWS_ENDPOINT_URL_STS",
                      get_option(search, "", "AWS_ENDPOINT_URL", url));
+    struct signed_request post = {"sts", "POST", "/", "",
+                                  .payload_hash = signature_hash(form, strlen(form), arena)};
+    if (token == NULL) {
+        struct credentials caller;
+        RETURN_IF_ERROR(take_credentials(search, &caller));
+        const char *host = strstr(url, "//") != NULL ? strstr(url, "//") + 2 : url;
+        int size = (int)strcspn(host, "/");
+        post.path = host[size] != '\0' ? host + size : "/";
+        signature_add_header(&post, "host", arena_printf(arena, "%.*s", size, host), arena);
+        signature_sign(&post, &caller, region, search->now_ms, arena);
+    }
     struct credentials_request request = {
         .method = "POST",
         .url = url,
         .body = form,
-        .headers = (const char *[]){NULL},
+        .headers = post.headers,
         .truststore = get_option(search, "", "AWS_CA_BUNDLE",
                                  get_option(search, "javax.net.ssl.trustStore", "", NULL)),
         .truststore_password = get_option(search, "javax.net.ssl.trustStorePassword", "", NULL),
@@ -222,7 +267,7 @@ static enum err assume_role(struct search *search, const char *role, const char 
     if (e == ERR_NONE && status != 200) {
         err_set(search->text,
                 "STS responded with HTTP %d %.40s; check the role %.100s and its trust policy",
-                status, xml_find(&xml, "Code"), role);
+                status, xml_find(&xml, "Code"), role.arn);
         e = ERR_ACCESS;
     }
     search->access_key_id = xml_find(&xml, "AccessKeyId");
@@ -232,9 +277,21 @@ static enum err assume_role(struct search *search, const char *role, const char 
     return e;
 }
 
+/* Without `arn` or `token_path`, the source is not configured. `session` may be NULL. */
+static enum err use_web_identity(struct search *search, const char *arn, const char *session,
+                                 const char *token_path)
+{
+    const char *token = NULL;
+    search->is_configured = arn != NULL && token_path != NULL;
+    if (!search->is_configured || read_file(search, token_path, &token) != ERR_NONE) {
+        return ERR_NOT_FOUND;
+    }
+    return assume_role(search, (struct credentials_role){.arn = arn, .session = session}, token);
+}
+
 static enum err search_web_identity(struct search *search)
 {
-    return assume_role(
+    return use_web_identity(
         search, get_option(search, "aws.roleArn", "AWS_ROLE_ARN", NULL),
         get_option(search, "aws.roleSessionName", "AWS_ROLE_SESSION_NAME", NULL),
         get_option(search, "aws.webIdentityTokenFile", "AWS_WEB_IDENTITY_TOKEN_FILE", NULL));
@@ -281,27 +338,42 @@ static const char *get_entry(struct search *search, const char *key)
     return profile_get(&search->files, search->profile, key, &search->arena);
 }
 
-static enum err search_profile(struct search *search)
+/* Reads search->profile, which is the source_profile of `depth` others. */
+static enum err use_profile(struct search *search, int depth)
 {
-    static const char *const UNSUPPORTED[] = {"sso_session",       "sso_start_url",
-                                              "login_session",     "source_profile",
+    static const char *const UNSUPPORTED[] = {"sso_session", "sso_start_url", "login_session",
                                               "credential_source", "credential_process"};
-    enum err e = read_profiles(search);
-    if (e == ERR_NONE) {
-        e = assume_role(search, get_entry(search, "role_arn"),
-                        get_entry(search, "role_session_name"),
-                        get_entry(search, "web_identity_token_file"));
-    }
+    struct credentials_role role = {get_entry(search, "role_arn"),
+                                    get_entry(search, "role_session_name"),
+                                    get_entry(search, "external_id"), NULL};
+    const char *source = get_entry(search, "source_profile");
+    const char *command = get_entry(search, "credential_process");
+    enum err e = use_web_identity(search, role.arn, role.session,
+                                  get_entry(search, "web_identity_token_file"));
     if (search->is_configured) {
+        return e;
+    }
+    search->is_configured = true;
+    if (source != NULL && role.arn != NULL) {
+        err_set(search->text, "the chain of source_profile entries is circular or too long");
+        search->profile = source;
+        e = depth < SOURCE_PROFILES_MAX ? use_profile(search, depth + 1) : ERR_INVALID;
+        search->is_configured = true;
+        return e != ERR_NONE ? e : assume_role(search, role, NULL);
+    }
+    if (command != NULL && search->config->run != NULL) {
+        struct bytes output = {0};
+        e = search->config->run(search->config->ctx, command, &output, search->text);
+        read_json(search, take_text(search, &output), "SessionToken");
         return e;
     }
     for (size_t i = 0; i < sizeof UNSUPPORTED / sizeof UNSUPPORTED[0]; i++) {
         if (get_entry(search, UNSUPPORTED[i]) != NULL) {
-            search->is_configured = true;
             return ERR_FAIL(search->text, ERR_UNSUPPORTED,
-                            "profile %.60s uses %s, which is not supported; give it keys, or "
-                            "role_arn with web_identity_token_file",
-                            search->profile, UNSUPPORTED[i]);
+                            "profile %.60s uses %s, which is not supported; give it keys, or %s",
+                            search->profile, UNSUPPORTED[i],
+                            search->config->run != NULL ? "use `aws configure export-credentials`"
+                                                        : "role_arn with web_identity_token_file");
         }
     }
     search->access_key_id = get_entry(search, "aws_access_key_id");
@@ -310,6 +382,21 @@ static enum err search_profile(struct search *search)
     search->is_configured = search->access_key_id != NULL;
     err_set(search->text, "profile %.60s has no credentials", search->profile);
     return search->is_configured ? ERR_NONE : ERR_NOT_FOUND;
+}
+
+static enum err search_profile(struct search *search)
+{
+    RETURN_IF_ERROR(read_profiles(search));
+    search->profile = search->config->profile != NULL ? search->config->profile : search->profile;
+    return use_profile(search, 0);
+}
+
+void credentials_find_region(const struct credentials_config *config, char *out, size_t size)
+{
+    struct search search = {.config = config};
+    const char *region = read_profiles(&search) == ERR_NONE ? get_entry(&search, "region") : NULL;
+    copy_value(out, size, get_option(&search, "aws.region", "AWS_REGION", region));
+    arena_free(&search.arena);
 }
 
 /* Amazon ECS task roles and EKS Pod Identity. */
@@ -389,10 +476,10 @@ static enum err search_instance(struct search *search)
 
 static const struct source {
     enum aws_credential_source kind;
-    const char *origin;
+    const char *origin; /* NULL stands for credentials_config.key_origin. */
     enum err (*search)(struct search *search);
 } SOURCES[] = {
-    {AWS_CREDENTIALS_ANY, "rsm.config.storage.aws.*", search_settings},
+    {AWS_CREDENTIALS_ANY, NULL, search_settings},
     {AWS_CREDENTIALS_ANY, "rsm.config.storage.aws.credentials.file", search_credentials_file},
     {AWS_CREDENTIALS_ANY, "the -Daws.* options in KAFKA_OPTS", search_properties},
     {AWS_CREDENTIALS_ENVIRONMENT, "the AWS_* environment variables", search_environment},
@@ -401,30 +488,6 @@ static const struct source {
     {AWS_CREDENTIALS_CONTAINER, "the container's credential service", search_container},
     {AWS_CREDENTIALS_INSTANCE, "the instance metadata", search_instance},
 };
-
-static bool copy_value(char *to, size_t size, const char *value)
-{
-    value = value != NULL ? value : "";
-    return is_header_value(value) && (size_t)snprintf(to, size, "%s", value) < size;
-}
-
-static enum err take_credentials(const struct search *search, struct credentials *out)
-{
-    struct tm utc = {0};
-    if (!copy_value(out->access_key_id, sizeof out->access_key_id, search->access_key_id) ||
-        !copy_value(out->secret_access_key, sizeof out->secret_access_key,
-                    search->secret_access_key) ||
-        !copy_value(out->session_token, sizeof out->session_token, search->session_token) ||
-        out->access_key_id[0] == '\0' || out->secret_access_key[0] == '\0' ||
-        (search->expiration != NULL &&
-         strptime(search->expiration, "%Y-%m-%dT%H:%M:%S", &utc) == NULL)) {
-        err_set(search->text, "the access key id, the secret, the token or the expiry time is "
-                              "missing, too long or malformed");
-        return ERR_INVALID;
-    }
-    out->expires_ms = search->expiration != NULL ? (int64_t)timegm(&utc) * 1000 : INT64_MAX;
-    return ERR_NONE;
-}
 
 static enum err fetch_credentials(const struct credentials_config *config, int64_t now_ms,
                                   struct credentials *out, struct err_text *text)
@@ -439,16 +502,20 @@ static enum err fetch_credentials(const struct credentials_config *config, int64
         err_set(text, "that source is not configured");
         struct search search = {.config = config, .now_ms = now_ms, .text = text};
         enum err e = source->search(&search);
+        bool assumes_role = e == ERR_NONE && search.is_configured && config->role.arn != NULL;
+        e = assumes_role ? assume_role(&search, config->role, NULL) : e;
         if (e == ERR_NONE) {
             e = search.is_configured ? take_credentials(&search, out) : ERR_NOT_FOUND;
         }
         arena_free(&search.arena);
-        out->origin = source->origin;
+        out->origin = assumes_role             ? "STS"
+                      : source->origin != NULL ? source->origin
+                                               : config->key_origin;
         if (e == ERR_NONE || e == ERR_CANCELLED) {
             return e;
         }
         if (search.is_configured || is_required) {
-            err_wrap(text, "cannot get credentials from %s", source->origin);
+            err_wrap(text, "cannot get credentials from %s", out->origin);
             return ERR_ACCESS;
         }
         profile_problem = source->kind == AWS_CREDENTIALS_PROFILE ? *text : profile_problem;

@@ -25,6 +25,14 @@ struct credentials_request {
     int64_t timeout_ms;
 };
 
+/* A role to assume with STS. Each field may be NULL. */
+struct credentials_role {
+    const char *arn;
+    const char *session;
+    const char *external_id;
+    const char *sts_region;
+};
+
 /* The program's settings and I/O. A string that is not set is NULL. The functions block, append
  * their result to `out`, and may return ERR_CANCELLED. */
 struct credentials_config {
@@ -33,13 +41,18 @@ struct credentials_config {
     const char *secret_access_key;
     const char *session_token;
     const char *credentials_file; /* The broker's properties file with those three. */
+    const char *profile;          /* Overrides AWS_PROFILE. */
+    struct credentials_role role; /* Assumed with the credentials that are found. */
     const char *region;           /* For STS, unless the environment names one. Required. */
     const char *program;          /* The default name of a role's session. */
+    const char *key_origin;       /* For messages: where access_key_id was set. */
     const char *key_settings;     /* For messages: what the user sets to supply keys. */
     enum err (*read_file)(void *ctx, const char *path, struct bytes *out, struct err_text *text);
     /* Any HTTP status is a success. */
     enum err (*send)(void *ctx, const struct credentials_request *request, int *status,
                      struct bytes *out, struct err_text *text);
+    /* Runs a credential_process. If NULL, such a profile is refused. */
+    enum err (*run)(void *ctx, const char *command, struct bytes *out, struct err_text *text);
     void *ctx;
 };
 
@@ -66,5 +79,7 @@ enum err credentials_get(struct credentials_cache *cache, const struct credentia
 /* Makes the next call fetch the credentials again, but not more often than once a second. */
 void credentials_note_rejection(struct credentials_cache *cache);
 
+/* Writes the region of -Daws.region, AWS_REGION or the profile, or else "". Blocks. */
+void credentials_find_region(const struct credentials_config *config, char *out, size_t size);
 /* Returns the domain of Amazon's endpoints in a region. */
 const char *credentials_amazon_domain(const char *region);

@@ -83,32 +83,70 @@ static const char *hash_request(struct signed_request *request, const char **nam
     return signature_hash(canonical.data, canonical.size, arena);
 }
 
+struct scope {
+    char timestamp[32];
+    const char *text; /* "DATE/REGION/SERVICE/aws4_request" */
+};
+
+static struct scope make_scope(const char *service, const char *region, int64_t wall_ms,
+                               struct arena *arena)
+{
+    struct scope scope = {0};
+    struct tm utc;
+    strftime(scope.timestamp, sizeof scope.timestamp, "%Y%m%dT%H%M%SZ",
+             gmtime_r(&(time_t){wall_ms / 1000}, &utc));
+    scope.text = arena_printf(arena, "%.8s/%s/%s/aws4_request", scope.timestamp, region, service);
+    return scope;
+}
+
+static const char *sign_hash(const char *request_hash, const struct credentials *credentials,
+                             const struct scope *scope, struct arena *arena)
+{
+    const char *secret = arena_printf(arena, "AWS4%s", credentials->secret_access_key);
+    char *steps = arena_strdup(arena, scope->text);
+    struct digest key = compute_hmac(secret, strlen(secret), strsep(&steps, "/"));
+    while (steps != NULL) {
+        key = compute_hmac(key.bytes, sizeof key.bytes, strsep(&steps, "/"));
+    }
+    const char *text = arena_printf(arena, "AWS4-HMAC-SHA256\n%s\n%s\n%s", scope->timestamp,
+                                    scope->text, request_hash);
+    return to_hex(compute_hmac(key.bytes, sizeof key.bytes, text), arena);
+}
+
 void signature_sign(struct signed_request *request, const struct credentials *credentials,
                     const char *region, int64_t wall_ms, struct arena *arena)
 {
-    char timestamp[32] = "";
-    struct tm utc;
-    strftime(timestamp, sizeof timestamp, "%Y%m%dT%H%M%SZ",
-             gmtime_r(&(time_t){wall_ms / 1000}, &utc));
+    struct scope scope = make_scope(request->service, region, wall_ms, arena);
     const char *token = credentials->session_token;
     signature_add_header(request, "x-amz-content-sha256", request->payload_hash, arena);
-    signature_add_header(request, "x-amz-date", timestamp, arena);
+    signature_add_header(request, "x-amz-date", scope.timestamp, arena);
     signature_add_header(request, "x-amz-security-token", token[0] != '\0' ? token : NULL, arena);
 
     const char *names = NULL;
-    const char *request_hash = hash_request(request, &names, arena);
-    const char *date = arena_printf(arena, "%.8s", timestamp);
-    const char *scope = arena_printf(arena, "%s/%s/s3/aws4_request", date, region);
-    const char *secret = arena_printf(arena, "AWS4%s", credentials->secret_access_key);
-    const char *steps[] = {
-        region, "s3", "aws4_request",
-        arena_printf(arena, "AWS4-HMAC-SHA256\n%s\n%s\n%s", timestamp, scope, request_hash)};
-    struct digest digest = compute_hmac(secret, strlen(secret), date);
-    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-        digest = compute_hmac(digest.bytes, sizeof digest.bytes, steps[i]);
-    }
-    const char *authorization =
-        arena_printf(arena, " AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s",
-                     credentials->access_key_id, scope, names, to_hex(digest, arena));
+    const char *hash = hash_request(request, &names, arena);
+    const char *authorization = arena_printf(
+        arena, " AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s",
+        credentials->access_key_id, scope.text, names, sign_hash(hash, credentials, &scope, arena));
     signature_add_header(request, "authorization", authorization, arena);
+}
+
+const char *signature_presign(struct signed_request *request, const char *host,
+                              const struct credentials *credentials, const char *region,
+                              int64_t wall_ms, struct arena *arena)
+{
+    struct scope scope = make_scope(request->service, region, wall_ms, arena);
+    const char *token = signature_encode(credentials->session_token, "", arena);
+    request->query =
+        arena_printf(arena,
+                     "%s&X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Credential=%s%%2F%s&X-Amz-Date=%s&"
+                     "X-Amz-Expires=900%s%s&X-Amz-SignedHeaders=host",
+                     request->query, signature_encode(credentials->access_key_id, "", arena),
+                     signature_encode(scope.text, "", arena), scope.timestamp,
+                     token[0] != '\0' ? "&X-Amz-Security-Token=" : "", token);
+    request->payload_hash = signature_hash("", 0, arena);
+    signature_add_header(request, "host", host, arena);
+    const char *names = NULL;
+    return arena_printf(
+        arena, "%s&X-Amz-Signature=%s", request->query,
+        sign_hash(hash_request(request, &names, arena), credentials, &scope, arena));
 }

@@ -1,4 +1,4 @@
-/* AWS Signature Version 4, for S3.
+/* AWS Signature Version 4.
  *
  * libcurl can sign too, but version 7.88 sorts the two headers of a KMS key in the wrong order.
  * Source: "Authenticating Requests: Using the Authorization Header", Amazon S3 API Reference. */
@@ -9,6 +9,7 @@
 enum { SIGNATURE_HEADERS_MAX = 16 };
 
 struct signed_request {
+    const char *service; /* "s3" */
     const char *method;
     const char *path;  /* Percent-encoded. */
     const char *query; /* Percent-encoded and sorted, with '=' after every name. May be "". */
@@ -25,6 +26,11 @@ void signature_add_header(struct signed_request *request, const char *name, cons
  * covers all headers. */
 void signature_sign(struct signed_request *request, const struct credentials *credentials,
                     const char *region, int64_t wall_ms, struct arena *arena);
+/* Signs a request without headers and body for 15 minutes, and returns its new query. The request's
+ * own parameters must sort before "X-Amz-". */
+const char *signature_presign(struct signed_request *request, const char *host,
+                              const struct credentials *credentials, const char *region,
+                              int64_t wall_ms, struct arena *arena);
 /* Returns the SHA-256 digest in hexadecimal. */
 const char *signature_hash(const void *data, size_t size, struct arena *arena);
 /* Percent-encodes all but the unreserved characters of RFC 3986 and those in `kept`. */

@@ -6,15 +6,11 @@
 static enum err read_store(void *ctx, const char *path, struct bytes *out, struct err_text *text)
 {
     const struct tls_config *config = ctx;
-    char *data = NULL;
-    size_t size = 0;
-    enum err e = file_read(path, &data, &size, text);
+    enum err e = file_read_into(NULL, path, out, text);
     if (e != ERR_NONE) {
         err_wrap(text, "ssl.%s.location",
                  path == config->keystore.path ? "keystore" : "truststore");
     }
-    bytes_append(out, data, size);
-    file_wipe(data, size);
     return e;
 }
 

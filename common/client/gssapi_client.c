@@ -7,10 +7,9 @@
  * Failure modes: if the connection closes first, the thread frees the exchange. After a failure,
  * the next login waits for a moment, to spare the KDC. After a rejection it uses new tickets,
  * because the broker may have a new key. */
-#include <pthread.h>
-#include <signal.h>
 #include <time.h>
 
+#include "common/base/thread.h"
 #include "common/client/sasl_client_internal.h"
 #include "common/kerberos/kerberos.h"
 
@@ -84,20 +83,15 @@ static void register_exit_handler(void)
     ASSERT(error == 0);
 }
 
-/* Returns 0 or an errno value. The thread blocks all signals, which belong to the event loop. */
+/* Returns 0 or an errno value. */
 static int start_thread(struct gssapi *g)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     pthread_once(&once, register_exit_handler);
     pthread_t thread;
-    sigset_t blocked;
-    sigset_t previous;
     g->stage = RUNNING;
     thread_count++;
-    sigfillset(&blocked);
-    pthread_sigmask(SIG_BLOCK, &blocked, &previous);
-    int error = pthread_create(&thread, NULL, run_step, g);
-    pthread_sigmask(SIG_SETMASK, &previous, NULL);
+    int error = thread_start(&thread, NULL, run_step, g);
     if (error == 0) {
         pthread_detach(thread);
     } else {

@@ -4,6 +4,8 @@
 
 #include "common/jvm/jvm_options.h"
 
+enum { MAX_RESPONSE_BYTES = 256 << 10 };
+
 CURL *http_request_new(long timeout_ms)
 {
     CURL *request = curl_easy_init();
@@ -92,4 +94,32 @@ void http_request_set_url(CURL *request, const char *url, const char *socks5, bo
     curl_easy_setopt(request, CURLOPT_IPRESOLVE,
                      (long)(jvm_is_ipv4_only() ? CURL_IPRESOLVE_V4 : CURL_IPRESOLVE_WHATEVER));
     arena_free(&arena);
+}
+
+static size_t on_data(char *data, size_t size, size_t count, void *ctx)
+{
+    struct bytes *body = ctx;
+    bytes_append(body, data, size * count);
+    return body->size > MAX_RESPONSE_BYTES ? 0 : size * count;
+}
+
+static int on_progress(void *cancelled, UNUSED curl_off_t to_receive, UNUSED curl_off_t received,
+                       UNUSED curl_off_t to_send, UNUSED curl_off_t sent)
+{
+    return *(_Atomic bool *)cancelled;
+}
+
+CURLcode http_request_perform(CURL *request, _Atomic bool *cancelled, int *status,
+                              struct bytes *body)
+{
+    curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
+    curl_easy_setopt(request, CURLOPT_WRITEDATA, body);
+    curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
+    curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, on_progress);
+    curl_easy_setopt(request, CURLOPT_XFERINFODATA, cancelled);
+    CURLcode result = curl_easy_perform(request);
+    long code = 0;
+    curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &code);
+    *status = (int)code;
+    return result;
 }

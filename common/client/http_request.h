@@ -12,3 +12,7 @@ CURL *http_request_new(long timeout_ms);
  * http.proxyHost also applies to HTTPS and to loopback addresses, as in the AWS SDK for Java.
  * Source: Java's DefaultProxySelector; the SDK's ProxySystemPropertyConfigProvider. */
 void http_request_set_url(CURL *request, const char *url, const char *socks5, bool is_aws);
+/* Blocks until the response has been appended to `body`, or exceeds 256 KiB. Returns within a
+ * second once another thread sets *cancelled. */
+CURLcode http_request_perform(CURL *request, _Atomic bool *cancelled, int *status,
+                              struct bytes *body);

@@ -8,10 +8,9 @@
 #include "common/client/oauth_login.h"
 
 #include <jose/b64.h>
-#include <pthread.h>
-#include <signal.h>
 #include <time.h>
 
+#include "common/base/thread.h"
 #include "common/client/sasl_client.h"
 #include "common/client/client_tls.h"
 #include "common/client/http_request.h"
@@ -19,13 +18,7 @@
 
 #define URL_SETTING "sasl.oauthbearer.token.endpoint.url"
 
-enum {
-    TIMEOUT_S = 10,
-    MAX_RESPONSE_BYTES = 256 << 10,
-    MAX_BACKOFF_S = 16,
-    ASSUMED_LIFETIME_S = 300,
-    MAX_LIFETIME_S = 24 * 3600
-};
+enum { TIMEOUT_S = 10, MAX_BACKOFF_S = 16, ASSUMED_LIFETIME_S = 300, MAX_LIFETIME_S = 24 * 3600 };
 
 struct oauth_login {
     /* The source of the token, or of the assertion if there is a request. May be NULL. */
@@ -55,21 +48,6 @@ static json_t *claims_of(const char *token)
     json_t *claims = jose_b64_dec_load(encoded);
     json_decref(encoded);
     return claims;
-}
-
-static size_t on_data(char *data, size_t size, size_t count, void *ctx)
-{
-    struct bytes *body = ctx;
-    bytes_append(body, data, size * count);
-    return body->size > MAX_RESPONSE_BYTES ? 0 : size * count;
-}
-
-static int on_progress(void *ctx, curl_off_t to_receive, curl_off_t received, curl_off_t to_send,
-                       curl_off_t sent)
-{
-    struct oauth_login *l = ctx;
-    (void)to_receive, (void)received, (void)to_send, (void)sent;
-    return l->stopping;
 }
 
 static time_t lifetime_of(const json_t *response, const char *token)
@@ -108,13 +86,11 @@ static bool set_form(struct oauth_login *l, struct err_text *text)
     return true;
 }
 
-static char *request_token(CURL *request, time_t *lifetime, struct err_text *text)
+static char *request_token(struct oauth_login *l, time_t *lifetime, struct err_text *text)
 {
     struct bytes body = {0};
-    long status = 0;
-    curl_easy_setopt(request, CURLOPT_WRITEDATA, &body);
-    CURLcode result = curl_easy_perform(request);
-    curl_easy_getinfo(request, CURLINFO_RESPONSE_CODE, &status);
+    int status = 0;
+    CURLcode result = http_request_perform(l->request, &l->stopping, &status, &body);
     json_t *response = json_loadb((const char *)body.data, body.size, 0, NULL);
     const char *value = json_string_value(json_object_get(response, "access_token"));
     value = value != NULL ? value : json_string_value(json_object_get(response, "id_token"));
@@ -130,8 +106,7 @@ static char *request_token(CURL *request, time_t *lifetime, struct err_text *tex
                 untrusted ? "the ssl.truststore.location option of sasl.jaas.config" : URL_SETTING);
     } else {
         code = code == NULL ? "no access_token" : code;
-        err_set(text,
-                "the endpoint returned HTTP %ld (%.*s); check the client id, secret and scope",
+        err_set(text, "the endpoint returned HTTP %d (%.*s); check the client id, secret and scope",
                 status, (int)strspn(code, "abcdefghijklmnopqrstuvwxyz_ "), code);
     }
     json_decref(response);
@@ -144,7 +119,7 @@ static void refresh(struct oauth_login *l)
     struct err_text error;
     time_t lifetime = ASSUMED_LIFETIME_S;
     char *token = l->request == NULL    ? jwt_source_next(l->source, &error)
-                  : set_form(l, &error) ? request_token(l->request, &lifetime, &error)
+                  : set_form(l, &error) ? request_token(l, &lifetime, &error)
                                         : NULL;
     pthread_mutex_lock(&l->lock);
     if (token == NULL) {
@@ -262,10 +237,6 @@ static bool prepare_request(struct oauth_login *l, const struct oauth_settings *
     l->headers = curl_slist_append(NULL, "Accept: application/json");
     curl_easy_setopt(request, CURLOPT_HTTPHEADER, l->headers);
     http_request_set_url(request, OAUTH_SETTING(settings_string, s, URL_SETTING), s->socks5, false);
-    curl_easy_setopt(request, CURLOPT_WRITEFUNCTION, on_data);
-    curl_easy_setopt(request, CURLOPT_NOPROGRESS, 0L);
-    curl_easy_setopt(request, CURLOPT_XFERINFOFUNCTION, on_progress);
-    curl_easy_setopt(request, CURLOPT_XFERINFODATA, l);
     if (client_tls_apply(find_tls_option, jaas, request, text) != ERR_NONE) {
         err_wrap(text, "sasl.jaas.config");
         return false;
@@ -306,15 +277,9 @@ static bool configure(struct oauth_login *l, const struct oauth_settings *s,
     return l->source != NULL;
 }
 
-/* The thread blocks all signals, because their handlers belong to the event loop. */
 static bool start_thread(struct oauth_login *l, struct err_text *text)
 {
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    int error = pthread_create(&l->thread, NULL, keep_refreshing, l);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    int error = thread_start(&l->thread, NULL, keep_refreshing, l);
     l->has_thread = error == 0;
     if (error != 0) {
         err_set(text, "cannot start the thread that refreshes OAuth tokens: %s", strerror(error));

@@ -139,6 +139,8 @@ static const char *read_module(struct parser *p, struct jaas *out)
         out->module = JAAS_OAUTHBEARER;
     } else if (strcmp(name, "Krb5LoginModule") == 0) {
         out->module = JAAS_KERBEROS;
+    } else if (strcmp(name, "IAMLoginModule") == 0) {
+        out->module = JAAS_IAM;
     } else {
         return "the login module must be Kafka's PlainLoginModule, ScramLoginModule or "
                "OAuthBearerLoginModule, or Java's Krb5LoginModule, with its package name";
@@ -230,7 +232,7 @@ static char *find_option(const char *text, bool (*matches)(const char *name, con
 static bool is_password(const char *name, const char *value)
 {
     return (strcmp(name, "password") == 0 || strcmp(name, "clientSecret") == 0 ||
-            strncmp(name, "user_", strlen("user_")) == 0) &&
+            strcmp(name, "awsRoleSecretAccessKey") == 0 || starts_with(name, "user_")) &&
            !secret_text_has_placeholder(value);
 }
 

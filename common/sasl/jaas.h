@@ -4,7 +4,14 @@
 
 #include "common/base/prelude.h"
 
-enum jaas_module { JAAS_PLAIN, JAAS_SCRAM, JAAS_OAUTHBEARER, JAAS_KERBEROS, JAAS_MODULES };
+enum jaas_module {
+    JAAS_PLAIN,
+    JAAS_SCRAM,
+    JAAS_OAUTHBEARER,
+    JAAS_KERBEROS,
+    JAAS_IAM,
+    JAAS_MODULES
+};
 
 /* Returns true if a client's entry consists of the options "username" and "password". */
 static inline bool jaas_module_has_password(enum jaas_module module)

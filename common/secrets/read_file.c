@@ -66,3 +66,14 @@ enum err file_read(const char *path, char **data, size_t *size, struct err_text 
     *size = used;
     return ERR_NONE;
 }
+
+enum err file_read_into(UNUSED void *ctx, const char *path, struct bytes *out,
+                        struct err_text *text)
+{
+    char *data = NULL;
+    size_t size = 0;
+    enum err e = file_read(path, &data, &size, text);
+    bytes_append(out, data, size);
+    file_wipe(data, size);
+    return e;
+}

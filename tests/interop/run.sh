@@ -220,6 +220,11 @@ console_transaction_tests() {
     done
 }
 
+msk_iam() {
+    download_kafka_jars msk_iam && "$CACHE/python/bin/pip" install -q aws-msk-iam-sasl-signer-python==1.0.2 &&
+        MSK_JARS="$CACHE/msk_iam/jars/*" MOCK_CLUSTER=$BUILD/tests/support/mock_cluster timeout 300 "$CACHE/python/bin/python" -B $HERE/msk_iam/compare.py
+}
+
 long_tests() {
     TIME_LIMIT=600 try migration "$CACHE/python/bin/python" -B $HERE/migration.py dynamic
     TIME_LIMIT=600 try migration-static "$CACHE/python/bin/python" -B $HERE/migration.py static
@@ -231,6 +236,7 @@ long_tests() {
     try console-kafka-group-types python3 -B $HERE/console_group_types.py kafka
     try client-telemetry "$CACHE/python/bin/python" -B $HERE/client_telemetry.py
     TIME_LIMIT=1800 try startup python3 -B -m tests.interop.startup
+    try msk-iam msk_iam
     try migration-check python3 -B $HERE/migration_check.py
     TIME_LIMIT=900 try self-healing python3 -B $HERE/self_healing.py kafka
     try share-state-files "$CACHE/python/bin/python" -B -m tests.interop.differential.share_state_files
@@ -337,7 +343,7 @@ compare_dumps() {
 packages_need $PACKAGES_BUILD $PACKAGES_TEST && packages_unpack_kerberos || exit 2
 if [ -n "$PRESET" ]; then
     [ -f "$BUILD/build.ninja" ] || cmake --preset "$PRESET" >"$WORK/configure.out" 2>&1 || { cat "$WORK/configure.out"; exit 1; }
-    cmake --build --preset "$PRESET" --target barnabasd barnabas console_driver sequence_producer test_object_store write_log_for_kafka read_log_from_kafka generate_tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
+    cmake --build --preset "$PRESET" --target barnabasd barnabas console_driver mock_cluster sequence_producer test_object_store write_log_for_kafka read_log_from_kafka generate_tls_files >"$WORK/build.out" 2>&1 || { tail -n 30 "$WORK/build.out"; exit 1; }
 fi
 export TLS_FILES=$BUILD/tests/support/generate_tls_files BARNABASD=$BUILD/broker/barnabasd BARNABAS=$BUILD/console/barnabas SEQUENCE_PRODUCER=$BUILD/tests/integration/sequence_producer LOG_IMPORT=$BUILD/tests/unit/log/read_log_from_kafka
 export CACHE JARS=$CACHE/java/jars CLASSES=$WORK/classes

@@ -20,7 +20,7 @@ BANNED = [
     (r"uv_\w+", "the functions in broker/env/env.h"),
     (r"rand|srand|random|srandom|drand48|arc4random|getrandom", "env_random"),
     (r"getenv|secure_getenv", "a setting"),
-    (r"pthread_\w+|thrd_\w+|mtx_\w+|fork|system|popen", "a job: env_job_submit"),
+    (r"pthread_\w+|thread_start|thrd_\w+|mtx_\w+|fork|system|popen", "a job: env_job_submit"),
     (r"open|openat|creat|fopen|freopen|fdopen|mmap|pread|pwrite|preadv|pwritev|fsync|fdatasync",
      "a job with env_fs_*"),
     (r"socket|getaddrinfo|epoll_\w+|poll|select", "env_listen, env_connect"),

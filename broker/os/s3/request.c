@@ -201,6 +201,7 @@ static struct signed_request sign_request(const struct exchange *x)
     bool has_slash = request->key != NULL || !config->path_style;
     /* The signature covers Content-MD5, so a second pass over the body would add little. */
     struct signed_request out = {
+        .service = "s3",
         .method = request->method,
         .path = arena_printf(arena, "%s%s%s", x->store->bucket_path, has_slash ? "/" : "", key),
         .query = request->query != NULL ? request->query : "",
@@ -268,6 +269,7 @@ static enum err get_credentials(struct exchange *x, struct err_text *text)
         .credentials_file = s3->credentials_file,
         .region = s3->region,
         .program = "barnabasd",
+        .key_origin = "rsm.config.storage.aws.*",
         .key_settings =
             "rsm.config.storage.aws.access.key.id and rsm.config.storage.aws.secret.access.key",
         .read_file = read_credentials_file,

@@ -1,5 +1,7 @@
 #include "console/cluster/config/client_config.h"
 
+#include "console/cluster/config/iam_login.h"
+
 #define ROW(name_, type_, default_, choices_, flags_, doc_)                                        \
     {                                                                                              \
         .name = (name_), .type = (type_), .default_text = (default_), .choices = (choices_),       \
@@ -69,7 +71,7 @@ const struct setting_def client_config_defs[] = {
     ROW("security.protocol", SETTING_STRING, "PLAINTEXT", "PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL",
         SETTING_ANY_CASE, "protocol used to connect to brokers"),
     ROW("sasl.mechanism", SETTING_STRING, "GSSAPI", NULL, 0,
-        "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER or GSSAPI (Kerberos)"),
+        "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, AWS_MSK_IAM or GSSAPI (Kerberos)"),
     TEXT("sasl.kerberos.service.name",
          "the first part of the brokers' Kerberos principals, such as kafka"),
     ROW("sasl.jaas.config", SETTING_PASSWORD, NULL, NULL, 0,
@@ -197,12 +199,13 @@ const struct setting_def client_config_defs[] = {
     JAVA("sasl.client.callback.handler.class",
          SECURITY "authenticator.SaslClientCallbackHandler|" SECURITY
                   "kerberos.KerberosClientCallbackHandler|" OAUTH
-                  "internals.OAuthBearerSaslClientCallbackHandler",
+                  "internals.OAuthBearerSaslClientCallbackHandler|"
+                  "software.amazon.msk.auth.iam.IAMClientCallbackHandler|" IAM_OAUTH_HANDLER,
          NO_LOGIN_PLUGINS),
     JAVA("sasl.login.callback.handler.class",
          OAUTH "OAuthBearerLoginCallbackHandler|" OAUTH
                "secured.OAuthBearerLoginCallbackHandler|" OAUTH
-               "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler",
+               "internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler|" IAM_OAUTH_HANDLER,
          NO_LOGIN_PLUGINS),
     JAVA("sasl.login.class",
          SECURITY "authenticator.DefaultLogin|" SECURITY "kerberos.KerberosLogin|" OAUTH

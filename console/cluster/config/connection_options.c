@@ -11,6 +11,7 @@
 #include "console/cluster/config/client_config.h"
 #include "common/client/client_tls.h"
 #include "common/secrets/read_file.h"
+#include "console/cluster/config/iam_login.h"
 #include "console/cluster/config/password_source.h"
 #include "common/client/oauth_login.h"
 #include "common/jvm/jvm_options.h"
@@ -37,6 +38,7 @@ struct connection_options {
     struct net_tls *tls;              /* NULL if TLS is disabled. */
     struct client_credentials *login; /* NULL unless SASL uses a password or Kerberos. */
     struct oauth_login *oauth;        /* NULL unless SASL uses an OAuth token. */
+    struct iam_login *iam;            /* NULL unless SASL uses AWS IAM. */
     struct arena arena;               /* Holds `user` and `peers`. */
     const char *user;
     struct peer *peers; /* The addresses of all TLS connections so far. */
@@ -55,6 +57,7 @@ void connection_options_free(struct connection_options *c)
         net_tls_free(c->tls);
         client_credentials_free(c->login);
         oauth_login_free(c->oauth);
+        iam_login_free(c->iam);
         arena_free(&c->arena);
         mem_free(c->mappings);
         mem_free(c);
@@ -102,10 +105,16 @@ static enum err read_jaas_file(const char *path, enum jaas_module module, struct
     return e;
 }
 
+static enum jaas_module get_login_module(const struct settings *s)
+{
+    const char *name = settings_string(s, "sasl.mechanism");
+    return str_equal(name, IAM_MECHANISM) ? JAAS_IAM
+                                          : sasl_mechanisms[sasl_mechanism_of(name)].module;
+}
+
 /* Reads sasl.jaas.config, or else the JAAS file that Kafka's tools would use. `out` stays empty if
  * there is neither. */
-static enum err read_login(const struct settings *s, enum sasl_mechanism mechanism,
-                           struct jaas *out, struct err_text *text)
+static enum err read_login(const struct settings *s, struct jaas *out, struct err_text *text)
 {
     LOCAL_ARENA(arena);
     const char *config = settings_string(s, "sasl.jaas.config");
@@ -118,7 +127,7 @@ static enum err read_login(const struct settings *s, enum sasl_mechanism mechani
             err_wrap(text, "%s: sasl.jaas.config", settings_origin(s, "sasl.jaas.config"));
         }
     } else if (path != NULL) {
-        e = read_jaas_file(path, sasl_mechanisms[mechanism].module, out, text);
+        e = read_jaas_file(path, get_login_module(s), out, text);
         if (e != ERR_NONE) {
             err_wrap(text, JAAS_FILE_PROPERTY " in KAFKA_OPTS");
         }
@@ -178,9 +187,20 @@ static enum err read_kerberos_login(struct connection_options *c, const struct s
     return e == ERR_NONE ? client_credentials_new(&o, &c->login, text) : e;
 }
 
+static enum err read_iam_login(struct connection_options *c, const struct settings *s,
+                               const struct jaas *jaas, struct err_text *text)
+{
+    c->iam =
+        iam_login_new(get_login_module(s) != JAAS_IAM, jaas, settings_string(s, "socks5"), text);
+    return c->iam != NULL ? ERR_NONE : ERR_INVALID;
+}
+
 static enum err read_oauth_login(struct connection_options *c, const struct settings *s,
                                  const struct jaas *jaas, struct err_text *text)
 {
+    if (str_equal(settings_string(s, "sasl.login.callback.handler.class"), IAM_OAUTH_HANDLER)) {
+        return read_iam_login(c, s, jaas, text);
+    }
     struct oauth_settings settings = {.values = s,
                                       .socks5 = settings_string(s, "socks5"),
                                       .encodes_header =
@@ -195,16 +215,14 @@ static enum err read_sasl(struct connection_options *c, const struct settings *s
     static enum err (*const readers[JAAS_MODULES])(struct connection_options *,
                                                    const struct settings *, const struct jaas *,
                                                    struct err_text *) = {
-        [JAAS_PLAIN] = read_password_login,
-        [JAAS_SCRAM] = read_password_login,
-        [JAAS_OAUTHBEARER] = read_oauth_login,
-        [JAAS_KERBEROS] = read_kerberos_login,
+        [JAAS_PLAIN] = read_password_login,    [JAAS_SCRAM] = read_password_login,
+        [JAAS_OAUTHBEARER] = read_oauth_login, [JAAS_KERBEROS] = read_kerberos_login,
+        [JAAS_IAM] = read_iam_login,
     };
-    enum sasl_mechanism mechanism = sasl_mechanism_of(settings_string(s, "sasl.mechanism"));
     struct jaas jaas;
-    enum err e = read_login(s, mechanism, &jaas, text);
+    enum err e = read_login(s, &jaas, text);
     if (e == ERR_NONE) {
-        e = readers[sasl_mechanisms[mechanism].module](c, s, &jaas, text);
+        e = readers[get_login_module(s)](c, s, &jaas, text);
     }
     jaas_free(&jaas);
     return e;
@@ -275,14 +293,12 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
 
 bool connection_options_need_prompt(const struct settings *s)
 {
-    enum sasl_mechanism mechanism = sasl_mechanism_of(settings_string(s, "sasl.mechanism"));
     struct jaas jaas = {0};
     struct err_text text;
-    bool lacks_password = client_config_uses(s, "SASL") &&
-                          jaas_module_has_password(sasl_mechanisms[mechanism].module) &&
-                          read_login(s, mechanism, &jaas, &text) == ERR_NONE &&
-                          jaas_option(&jaas, "username") != NULL &&
-                          jaas_option(&jaas, "password") == NULL;
+    bool lacks_password =
+        client_config_uses(s, "SASL") && jaas_module_has_password(get_login_module(s)) &&
+        read_login(s, &jaas, &text) == ERR_NONE && jaas_option(&jaas, "username") != NULL &&
+        jaas_option(&jaas, "password") == NULL;
     jaas_free(&jaas);
     return lacks_password && settings_string(s, "password.file") == NULL &&
            getenv("BARNABAS_PASSWORD") == NULL;
@@ -291,12 +307,14 @@ bool connection_options_need_prompt(const struct settings *s)
 static struct client_sasl *start_sasl(void *ctx, const char *host)
 {
     struct connection_options *c = ctx;
-    return c->oauth != NULL ? oauth_login_start(c->oauth, host) : client_sasl_start(c->login, host);
+    return c->iam != NULL     ? iam_login_start(c->iam, host)
+           : c->oauth != NULL ? oauth_login_start(c->oauth, host)
+                              : client_sasl_start(c->login, host);
 }
 
 void connection_options_apply(struct connection_options *c, struct cluster_options *options)
 {
-    if (c != NULL && (c->login != NULL || c->oauth != NULL)) {
+    if (c != NULL && (c->login != NULL || c->oauth != NULL || c->iam != NULL)) {
         options->create_sasl = start_sasl;
         options->sasl_ctx = c;
     }
@@ -368,8 +386,8 @@ bool connection_options_use_tls(const struct connection_options *c)
 
 const char *connection_options_user(const struct connection_options *c)
 {
-    if (c != NULL && c->oauth != NULL) {
-        return oauth_login_subject(c->oauth);
+    if (c != NULL && (c->oauth != NULL || c->iam != NULL)) {
+        return c->oauth != NULL ? oauth_login_subject(c->oauth) : NULL;
     }
     return c == NULL || (c->user == NULL && c->login == NULL) ? "ANONYMOUS" : c->user;
 }

@@ -154,7 +154,8 @@ static void the_signature_matches_the_reference(void **state)
     struct credentials credentials = {.access_key_id = "AKIAIOSFODNN7EXAMPLE",
                                       .secret_access_key =
                                           "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY"};
-    struct signed_request request = {.method = "GET",
+    struct signed_request request = {.service = "s3",
+                                     .method = "GET",
                                      .path = "/test.txt",
                                      .query = "",
                                      .payload_hash = signature_hash("", 0, &arena)};
@@ -419,7 +420,7 @@ static void an_unusable_profile_ends_the_search(void **state)
            {"DELETE *=TASK/*", 204, NULL, NULL});
     expect(delete_with_config_file("[default]\nregion=a"), ERR_NONE, "");
     static const char *const FAILURES[][2] = {
-        {"[default]\nrole_arn=a\nsource_profile=b", "source_profile, which is not"},
+        {"[default]\nrole_arn=a\nsource_profile=b", "profile b has no credentials"},
         {"[default]\nrole_arn=a\ncredential_source=x", "credential_source, which is not"},
         {"[default]\nrole_arn=a\nweb_identity_token_file=/no/token", "/no/token"},
         {"[default]\nsso_session=a", "sso_session, which is not supported"},
