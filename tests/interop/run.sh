@@ -222,7 +222,8 @@ console_transaction_tests() {
 
 msk_iam() {
     download_kafka_jars msk_iam && "$CACHE/python/bin/pip" install -q aws-msk-iam-sasl-signer-python==1.0.2 &&
-        MSK_JARS="$CACHE/msk_iam/jars/*" MOCK_CLUSTER=$BUILD/tests/support/mock_cluster timeout 300 "$CACHE/python/bin/python" -B $HERE/msk_iam/compare.py
+        MSK_JARS="$CACHE/msk_iam/jars/*" MOCK_CLUSTER=$BUILD/tests/support/mock_cluster CONSOLE_DRIVER= \
+            timeout 300 "$CACHE/python/bin/python" -B $HERE/msk_iam/compare.py
 }
 
 long_tests() {

@@ -57,6 +57,8 @@ unit_test(test_console_key_bindings
   SOURCES test_console_key_bindings.c cluster_snapshot_fixture.c
   USES console_app console_ui console_views console_term console_model base)
 
+unit_test(test_console_iam_signatures SOURCES test_console_iam_signatures.c USES console_config base)
+
 unit_test(test_console_cluster_selection
   SOURCES test_console_cluster_selection.c
   USES console_config base)
