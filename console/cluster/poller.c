@@ -565,9 +565,17 @@ enum {
                            1u << MODEL_RESTORES
 };
 
-static void on_response(void *ctx, const struct client_result *result)
+static void transmit_call(struct call *c);
+
+static void on_response(void *ctx, const struct client_result *received)
 {
     struct call *c = ctx;
+    if (poll_should_repeat(c, received)) {
+        transmit_call(c);
+        return;
+    }
+    const struct client_result reviewed = poll_review_result(c, received);
+    const struct client_result *result = &reviewed;
     struct poll *p = c->poll;
     bool is_awaited = c->awaited && poll_call_is_current(c);
     bool has_metadata = result->error == ERR_NONE && c->stage == STAGE_CLUSTER;
@@ -584,10 +592,12 @@ static void on_response(void *ctx, const struct client_result *result)
         (result->not_sent || result->error == ERR_UNSUPPORTED || result->error == ERR_CORRUPT)) {
         p->draft->quorum.unanswered_ms = 0;
     }
+    if (received->error == ERR_NONE) {
+        clear_late(p, c->broker);
+    }
     if (result->error == ERR_NONE && !has_room(c)) {
         record_failure(c, ERR_TOO_LARGE, "the cluster's data exceeds the console's memory limit");
     } else if (result->error == ERR_NONE) {
-        clear_late(p, c->broker);
         p->draft->has_same_layout &= (LAYOUT_NEUTRAL_PARTS >> c->part & 1) != 0;
         c->handler(c, result->response);
     } else if (is_awaited && p->stage == STAGE_CLUSTER && result->error == ERR_UNSUPPORTED &&
@@ -617,18 +627,24 @@ void poll_extend_stage(struct poll *p)
     uv_timer_start(&p->stage_timer, on_stage_timer, (uint64_t)(p->stage_ms + p->allowance_ms), 0);
 }
 
-void poll_call_send(struct call *c, int16_t min_version)
+static void transmit_call(struct call *c)
 {
     struct client_request r = client_request_of(
         c->api->key, c->request, c->poll->request_ms + c->poll->allowance_ms, on_response, c);
-    r.min_version = min_version;
+    r.min_version = c->min_version;
     r.max_version = c->max_version;
-    c->awaited = poll_call_is_current(c) && !broker_is_late(c->poll, c->broker);
-    c->poll->outstanding += c->awaited;
     poll_count_request(c->poll, c->broker);
-    admin_client_send(c->poll->client,
+    admin_client_send(poll_route_call(c, &r),
                       c->destination == ANY_BROKER ? cluster_any() : cluster_broker(c->destination),
                       &r);
+}
+
+void poll_call_send(struct call *c, int16_t min_version)
+{
+    c->min_version = min_version;
+    c->awaited = poll_call_is_current(c) && !broker_is_late(c->poll, c->broker);
+    c->poll->outstanding += c->awaited;
+    transmit_call(c);
 }
 
 enum err poll_new(struct uv_loop_s *loop, const char *bootstrap,
@@ -678,6 +694,11 @@ void poll_free(struct poll *p)
 {
     admin_client_free(p->client);
     connect_poller_free(p->connect);
+    FOR_EACH(refusal, p->refusals, REFUSABLE_APIS) {
+        if (refusal->client != NULL) {
+            admin_client_free(refusal->client);
+        }
+    }
     poll_free_probes(p);
     LIST_FOREACH(node, &p->calls) {
         call_free(CONTAINER_OF(node, struct call, link));

@@ -52,6 +52,18 @@ struct statistics_poll {
     bool groups_confirmed; /* Every live broker has reported its groups in this poll. */
 };
 
+enum { REFUSABLE_APIS = 4 };
+
+/* Whether the cluster forbids one kind of request (poll_refusals.c). Times are from uv_now(). */
+struct refusal {
+    bool has_succeeded;
+    int16_t code;
+    const char *cause;
+    uint64_t first_ms;
+    uint64_t retry_ms;
+    struct admin_client *client; /* For this kind alone, once it may have closed a connection. */
+};
+
 struct poll {
     struct connect_poller *connect; /* NULL until a scope asks for Kafka Connect. */
     uv_loop_t *loop;
@@ -107,6 +119,8 @@ struct poll {
     struct statistics_poll statistics;
     struct group_listing listing;
     struct transaction_poll transactions;
+    struct refusal refusals[REFUSABLE_APIS];
+    uint64_t suspect_round; /* The last poll whose requests could close a shared connection. */
     uint64_t listing_round; /* The last poll that sent ListGroups, and its start. */
     uint64_t groups_listed_ms;
     int32_t *listed; /* Brokers that responded to ListGroups in this poll. */
@@ -151,6 +165,10 @@ struct call {
     const struct wire_api *api;
     void *request;       /* The request body. */
     int16_t max_version; /* The highest API version to use; unlimited by default. */
+    int16_t min_version;
+    int repeats;
+    bool is_replaced; /* ApiVersions was sent instead. */
+    bool is_isolated; /* It was sent with refusal.client. */
     enum model_part_id part;
     /* True to ignore a failure of this request, since older brokers may lack the API. */
     bool optional;
@@ -202,6 +220,11 @@ void poll_request_broker_configs(struct poll *p, int32_t broker,
 void poll_send_probes(struct poll *p);
 void poll_note_overdue_requests(struct poll *p);
 void poll_free_probes(struct poll *p);
+/* See poll_refusals.c. These choose the client and may replace the request; decide whether to send
+ * it again; and turn a refusal into ERR_UNSUPPORTED or a response with an authorization error. */
+struct admin_client *poll_route_call(struct call *c, struct client_request *request);
+bool poll_should_repeat(struct call *c, const struct client_result *result);
+struct client_result poll_review_result(struct call *c, const struct client_result *result);
 /* See poll_security.c. */
 void poll_request_security(struct poll *p);
 void poll_read_identities(struct poll *p);

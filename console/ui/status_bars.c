@@ -242,8 +242,10 @@ static const char *empty_table_text(const struct view *v)
     if (v->model != NULL && v->table.row_count == 0 && v->ops->parts != 0 &&
         !(v->id == VIEW_HEALING && v->model->parts[MODEL_HEALING].is_unsupported) &&
         v->model->parts[v->ops->rows_from].read_ms == 0) {
-        return v->model->parts[v->ops->rows_from].error == NULL ? "(not loaded yet)"
-                                                                : "(failed to load)";
+        const struct model_part *part = &v->model->parts[v->ops->rows_from];
+        return part->error == NULL    ? "(not loaded yet)"
+               : part->is_unsupported ? "(not available)"
+                                      : "(failed to load)";
     }
     return v->table.row_count == 0      ? "(nothing to show)"
            : v->table.filter[0] == '\0' ? "(no problems)"

@@ -54,7 +54,7 @@ add_test(NAME console_connect_views COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CUR
 set_tests_properties(console_connect_views console_incomplete_listings console_registry console_resource_use console_backup PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77
   ENVIRONMENT "BARNABASD=$<TARGET_FILE:barnabasd>;MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;CONSOLE_DRIVER=$<TARGET_FILE:console_driver>;BARNABAS=$<TARGET_FILE:barnabas>;SANITIZED=${BARNABAS_SANITIZE}")
 
-foreach(name iam_login)
+foreach(name iam_login forbidden_apis)
   add_test(NAME console_${name} COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
   set_tests_properties(console_${name} PROPERTIES TIMEOUT 300
     ENVIRONMENT "MOCK_CLUSTER=$<TARGET_FILE:mock_cluster>;CONSOLE_DRIVER=$<TARGET_FILE:console_driver>;BARNABAS=$<TARGET_FILE:barnabas>")

@@ -2,6 +2,7 @@
 
 #include "console/actions/engine/action_ops.h"
 #include "console/model/dir_contents.h"
+#include "console/model/freshness.h"
 
 char *action_add_detail(struct action_plan *plan, const char *label)
 {
@@ -52,7 +53,7 @@ bool action_reassignments_fresh(const struct action_spec *spec, const struct mod
                                 int64_t since_ms, char why[TEXT_MAX])
 {
     const struct model_part *moves = &m->parts[MODEL_REASSIGNMENTS];
-    if (m->parts[MODEL_CLUSTER].read_ms >= since_ms && moves->state == MODEL_UNAUTHORIZED) {
+    if (m->parts[MODEL_CLUSTER].read_ms >= since_ms && model_part_is_refused(moves)) {
         text_add(why, "%s", moves->error);
     }
     return action_cluster_fresh(spec, m, since_ms, why) && moves->state == MODEL_READ &&

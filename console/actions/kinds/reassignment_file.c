@@ -12,6 +12,7 @@
 #include "console/actions/engine/replication_throttle.h"
 #include "console/actions/kinds/json_file.h"
 #include "console/actions/kinds/rebalance.h"
+#include "console/model/freshness.h"
 
 enum { PHASES = 1 << ACTION_PHASE_DIRS | 1 << ACTION_PHASE_REPLICAS };
 
@@ -42,7 +43,7 @@ static bool begin_plan(struct action_plan *plan, const struct json_file *f, cons
     plan->phases = PHASES;
     plan->rows = arena_array(&plan->arena, (size_t)f->count + 1, sizeof *plan->rows);
     if (moves->state != MODEL_READ) {
-        plan->pending = moves->state != MODEL_UNAUTHORIZED;
+        plan->pending = !model_part_is_refused(moves);
         text_add(plan->notice, "%s the reassignments in progress.",
                  plan->pending ? "Waiting for" : "This user may not list");
         return false;

@@ -257,6 +257,7 @@ static void read_faults(struct parser *r, const json_t *root)
         f->mute = get_bool(o, "mute");
         f->cut = get_bool(o, "cut");
         f->garbage = get_bool(o, "garbage");
+        f->broker_configs = get_bool(o, "broker_configs");
         f->absent = get_bool(o, "absent");
         if (api != NULL && f->api_key < 0) {
             fail(r, "faults", i, "api must be a Kafka API name, such as ListOffsets");

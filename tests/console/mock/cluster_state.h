@@ -63,6 +63,7 @@ struct mock_fault {
     bool cut;
     bool garbage;
     bool absent;
+    bool broker_configs;
 };
 
 struct mock_cluster {

@@ -94,12 +94,17 @@ static void send_after(struct client *c, struct buf *frame, int64_t delay_ms)
     uv_timer_start(&l->timer, on_delay_expired, wait_ms, 0);
 }
 
-static struct mock_fault fault_of(const struct mock *m, int16_t api_key, int32_t broker)
+static struct mock_fault fault_of(const struct mock *m, int16_t api_key, int32_t broker,
+                                  const void *request)
 {
+    const struct describe_configs_request *configs = request;
+    bool is_broker_config = api_key == WIRE_DESCRIBE_CONFIGS && configs->resources.count > 0 &&
+                            configs->resources.items[0].resource_type == 4;
     struct mock_fault sum = {0};
     for (int i = 0; i < m->cluster.fault_count; i++) {
         const struct mock_fault *f = &m->cluster.faults[i];
-        if ((f->api_key < 0 || f->api_key == api_key) && (f->broker < 0 || f->broker == broker)) {
+        if ((f->api_key < 0 || f->api_key == api_key) && (f->broker < 0 || f->broker == broker) &&
+            (!f->broker_configs || is_broker_config)) {
             sum.delay_ms = f->delay_ms > sum.delay_ms ? f->delay_ms : sum.delay_ms;
             sum.error = f->error != 0 ? f->error : sum.error;
             sum.mute |= f->mute;
@@ -137,12 +142,14 @@ static bool handle_request(struct client *c, struct wire_in *in,
     struct mock *m = c->listener->mock;
     struct arena arena = {0};
     const struct wire_api *api = wire_api_of(h->api_key);
-    struct mock_fault fault = fault_of(m, h->api_key, c->listener->broker);
+    struct mock_fault fault = {0};
     void *request = arena_alloc(&arena, wire_message_size(api->request));
-    struct mock_call call = {&m->cluster, &arena, c->listener->broker, fault.error, request};
+    struct mock_call call = {&m->cluster, &arena, c->listener->broker, 0, request};
     struct buf *frame = NULL;
     m->cluster.now_ms = clock_ms();
     if (wire_decode(api->request, h->api_version, in, request, &arena) == ERR_NONE) {
+        fault = fault_of(m, h->api_key, c->listener->broker, request);
+        call.error = fault.error;
         const void *response = mock_dispatch(&call, h->api_key);
         frame = response == NULL ? NULL : encode_frame(h, response, fault.garbage);
     }

@@ -17,7 +17,7 @@
  * - faults: an array of {api, broker, delay_ms, error, mute, cut, garbage, absent}. `api` (a name)
  *   and `broker` select requests and default to all. `error` returns that Kafka error code, `mute`
  *   drops the response, `cut` closes the connection, `garbage` corrupts the response, and `absent`
- *   omits the API from ApiVersions. */
+ *   omits the API from ApiVersions. `broker_configs` selects only DescribeConfigs for a broker. */
 #pragma once
 
 #include <stdint.h>
