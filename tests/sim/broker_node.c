@@ -416,8 +416,8 @@ static void restart(void *ctx)
     server_start(server);
     if (!run->recovering && (run->fault_kinds & (1U << FAULT_AT_START)) &&
         !faults_is_protected(run, server) && random_chance(run, 40)) {
-        server_crash_at_op(server, (uint64_t)random_below(run, START_OPS) + 1,
-                           (enum sim_crash)random_below(run, 3), FAULT_AT_START);
+        enum sim_crash how = (enum sim_crash)random_below(run, 3);
+        server_crash_at_op(server, (uint64_t)random_below(run, START_OPS) + 1, how, FAULT_AT_START);
     }
 }
 

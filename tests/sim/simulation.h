@@ -329,7 +329,8 @@ const struct topic_plan *simulation_topic_of(const struct simulation *run, int p
                                              int32_t *partition);
 /* Returns 0 while producers run, 1 after that, and 2 after the final crash. */
 int simulation_pass(const struct simulation *run);
-/* Returns a random number in [0, bound). */
+/* Returns a random number in [0, bound). Do not draw for two operands or arguments of one
+ * expression: their order is unspecified, and a seed would run differently under sanitizers. */
 int64_t random_below(struct simulation *run, int64_t bound);
 bool random_chance(struct simulation *run, int percent);
 

@@ -119,9 +119,9 @@ static void schedule_error(struct simulation *run, struct server *server, enum f
          * because its page cache may hold data that is not on disk. */
         server_crash_at_op(server, 0, SIM_KILL, FAULT_AT_OP);
     }
+    bool is_permanent = random_chance(run, FOREVER_PERCENT);
     sim_disk_fail(server->node, ops_of(fault), second ? "/data/b" : NULL,
-                  (uint64_t)random_below(run, NEXT_OPS) + 1, ERR_IO,
-                  random_chance(run, FOREVER_PERCENT));
+                  (uint64_t)random_below(run, NEXT_OPS) + 1, ERR_IO, is_permanent);
 }
 
 void faults_disk(struct simulation *run, struct server *server, enum fault fault)

@@ -88,7 +88,8 @@ static void stall_all_but(struct simulation *run, struct server *server)
 static void drift(struct simulation *run)
 {
     int64_t max_ppm = random_chance(run, 70) ? DRIFT_MAX_PPM : DRIFT_WILD_PPM;
-    sim_node_drift(any_server(run)->node, random_below(run, 2 * max_ppm) - max_ppm);
+    int64_t ppm = random_below(run, 2 * max_ppm) - max_ppm;
+    sim_node_drift(any_server(run)->node, ppm);
 }
 
 /* Injects a fault that affects one server. */
@@ -105,10 +106,11 @@ static void inject_server_fault(struct simulation *run, struct server *server, e
     case FAULT_POWER_CUT:
         server_crash(server, SIM_POWER_CUT);
         break;
-    case FAULT_AT_OP:
-        server_crash_at_op(server, (uint64_t)random_below(run, near) + 1,
-                           (enum sim_crash)random_below(run, 3), FAULT_AT_OP);
+    case FAULT_AT_OP: {
+        enum sim_crash how = (enum sim_crash)random_below(run, 3);
+        server_crash_at_op(server, (uint64_t)random_below(run, near) + 1, how, FAULT_AT_OP);
         break;
+    }
     case FAULT_STOP:
         server_stop(server);
         break;
@@ -277,7 +279,8 @@ void faults_on_snapshot_fetch(struct simulation *run)
 void faults_begin(struct simulation *run)
 {
     run->fault_gap_ms = 100 + random_below(run, 1500);
-    run->fault_kinds = (unsigned)random_below(run, 1 << FAULTS) | (1U << random_below(run, 3));
+    run->fault_kinds = (unsigned)random_below(run, 1 << FAULTS);
+    run->fault_kinds |= 1U << random_below(run, 3);
     run->fault_kinds |= (unsigned)run->wipes_often << FAULT_WIPE;
     if (run->quorum_only) {
         run->leader_faults_until_us = INT64_MAX;

@@ -104,7 +104,8 @@ static void alter_journal(struct simulation *run, struct copied_file *file)
     if (random_chance(run, DAMAGED_JOURNAL_PERCENT)) {
         /* About a quarter of the headers and commits. */
         for (size_t at = 0; at < file->content.size; at += ENV_BLOCK_BYTES) {
-            file->content.data[at + (size_t)random_below(run, 100)] ^= random_chance(run, 25);
+            bool flips = random_chance(run, 25);
+            file->content.data[at + (size_t)random_below(run, 100)] ^= flips;
         }
     }
 }

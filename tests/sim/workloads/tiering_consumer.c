@@ -155,7 +155,8 @@ static const struct image_partition *aim_at_leader(struct tiering_consumer *cons
 static void read_anywhere(struct tiering_consumer *consumer)
 {
     struct simulation *run = consumer->actor.simulation;
-    consumer->slot = (int)(random_below(run, TOPICS) * ROUTE_PARTITIONS_MAX + random_below(run, 2));
+    consumer->slot = (int)random_below(run, TOPICS) * ROUTE_PARTITIONS_MAX;
+    consumer->slot += (int)random_below(run, 2);
     const struct image_partition *partition = aim_at_leader(consumer);
     const struct log *log = partition != NULL ? leader_log(consumer) : NULL;
     if (log == NULL || log_end(log) == 0) {
