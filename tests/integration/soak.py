@@ -3,7 +3,7 @@
     SOAK_SECONDS=7200 SEED=7 APACHE_KAFKA_JARS=DIR soak.py
 
 The faults and history checks are those of test_network_faults.py, except that broker 1 is never killed. soak_features.py
-adds the other features and their checks. Broker 1's resident and allocated memory (heap_usage_reporter.c) may grow by at most
+and soak_recovery.py add the other features and their checks. Broker 1's resident and allocated memory (heap_usage_reporter.c) may grow by at most
 1 MiB. Its open file count must be stable, and no broker may log an ERROR.
 
 The broker keeps up to 32 MiB of free buffers, and releases them after a minute in which it used under 10% of a core
@@ -28,6 +28,7 @@ import cluster_fixture  # noqa: E402
 import history_checker  # noqa: E402
 import netns_cluster_fixture  # noqa: E402
 import soak_features  # noqa: E402
+import soak_recovery  # noqa: E402
 import test_network_faults as faults  # noqa: E402
 
 SOAK_S = int(os.environ.get('SOAK_SECONDS', '7200'))
@@ -41,8 +42,7 @@ NO_CACHES = 'GLIBC_TUNABLES=glibc.malloc.tcache_count=0'
 faults.PER_SECOND = 60  # A low rate, because the history checker keeps every record in memory.
 # Each segment and leader epoch costs memory. Short retention and frequent metadata snapshots keep their number
 # constant.
-SETTINGS = ('deleted.topic.retention.ms=30000',
-            'log.segment.bytes=1048576', 'log.retention.bytes=2097152', 'log.retention.check.interval.ms=30000',
+SETTINGS = ('log.segment.bytes=1048576', 'log.retention.bytes=2097152', 'log.retention.check.interval.ms=30000',
             'internal.metadata.log.segment.bytes=262144', 'metadata.max.retention.bytes=1048576',
             'metadata.log.max.snapshot.interval.ms=300000')
 
@@ -99,7 +99,7 @@ class TopicChurn(faults.TopicCreator):
         while not self.stopping.wait(1):
             name = 'p-%d' % self.requested
             self.requested += 1
-            if self.retry(lambda conn: conn.create_topic(name, 1, 3, timeout_ms=2000), 36):
+            if self.retry(lambda conn: conn.create_topic(name, 1, 3, timeout_ms=2000, configs=[('deleted.topic.retention.ms', '30000')]), 36):
                 while not self.retry(lambda conn: conn.delete_topic(name, timeout_ms=2000), 3) and not self.stopping.wait(1):
                     pass
 
@@ -108,7 +108,7 @@ class Soak(faults.Namespaces):
     test_faults = None
 
     def setUp(self):
-        self.servers = netns_cluster_fixture.Cluster(3, 'min.insync.replicas=2', *SETTINGS)
+        self.servers = netns_cluster_fixture.Cluster(3, 'min.insync.replicas=2', *SETTINGS, *soak_recovery.SETTINGS)
         self.network = self.servers.network
         self.addCleanup(self.servers.close)
         self.addCleanup(self.save_logs)
@@ -134,6 +134,7 @@ class Soak(faults.Namespaces):
         for i in range(2):
             self.run_client(['kcat', '-b', self.servers.bootstrap, '-G', 'soak', '-q', '-f', '', 'h'], 'g%d' % i, faults.signal.SIGTERM)
         self.features = soak_features.Features(self, secured)
+        self.recovery = soak_recovery.Recovery(self.features)
 
     def save_logs(self):
         shutil.rmtree(LOGS, ignore_errors=True)
@@ -151,7 +152,9 @@ class Soak(faults.Namespaces):
 
     def kill(self, brokers, description):
         brokers = [broker for broker in brokers if broker.node_id != 1]
-        return super().kill(brokers, description + ' (except broker 1)') if brokers else ('no broker killed', lambda: None)
+        if not brokers:
+            return super().kill([self.servers.broker(random.choice((2, 3)))], 'another broker in place of ' + description)
+        return super().kill(brokers, description + ' (except broker 1)')
 
     def read_all(self):
         stored = super().read_all()
@@ -188,12 +191,14 @@ class Soak(faults.Namespaces):
             for fault in random.sample(self.ALL, len(self.ALL)):
                 if time.monotonic() >= end:
                     break
+                self.recovery.delete_or_undelete()
                 self.inject(fault)
                 self.features.wait_more(fault.__name__)
                 # Broker 1 is never killed, so it would otherwise come to lead everything, and its memory would grow with that.
                 self.creator.retry(lambda conn: conn.elect_preferred(2000), 0)
                 injected += 1
                 time.sleep(random.random() * 10)
+            self.recovery.rehearse_restore()
         usage.end()
         self.creator.end()
         print('%d faults in %d s, %d topics created and deleted' % (injected, SOAK_S, self.creator.requested))
@@ -202,7 +207,8 @@ class Soak(faults.Namespaces):
                   'transactions': features.check_transactions, 'streams': features.check_streams,
                   'share group': lambda: features.check_share_group(self.read_all()), 'compaction': features.check_compaction,
                   'tiering': features.check_tiering, 'monitoring': features.check_monitoring,
-                  'logs': lambda: self.assertFalse(self.errors()[:20])}
+                  'self-healing': self.recovery.check_self_healing, 'undelete': self.recovery.check_undelete,
+                  'backups': self.recovery.check_backups, 'logs': lambda: self.assertFalse(self.errors()[:20])}
         for name, check in checks.items():
             with self.subTest(name):  # One failure must not hide the other results of a long run.
                 check()

@@ -45,7 +45,7 @@ TOPICS = {'ledger': 'segment.ms=60000 retention.ms=600000', 'counts': 'segment.m
           'tiered': 'remote.storage.enable=true local.retention.bytes=1 retention.bytes=%d' % TIERED_RETENTION_BYTES}
 # Each pattern must match a scrape at least once, as evidence that the feature was at work.
 EVIDENCE = {'telemetry': r'barnabas_client_reported\S* ', 'the quota': r'\w*throttle\w*(\{.*\})? [0.]*[1-9]',
-            'remote reads': r'\w*remotefetchbytes\w*(\{.*\})? [1-9]'}
+            'remote reads': r'\w*remotefetchbytes\w*(\{.*\})? [1-9]', 'self-healing': r'barnabas_self_healing_completed_moves_total\S* [1-9]'}
 
 
 def configure(cluster):
