@@ -160,9 +160,7 @@ static void print_program_help(FILE *to)
     for (const struct command_noun *n = command_table.nouns; n->name != NULL; n++) {
         fprintf(to, "  %-13s%s\n", n->name, n->summary);
     }
-    fprintf(to, "  -b, --bootstrap-server HOST:PORT   the cluster (default: 127.0.0.1:9092)\n"
-                "  -c NAME, --command-config FILE     a named cluster; TLS and SASL properties\n"
-                "      --format json, --dry-run       output for scripts; preview a change\n"
+    fprintf(to, "Options: -b HOST:PORT, -c CONTEXT, --command-config FILE, --format, --dry-run\n"
                 "More: barnabas NOUN --help, barnabas help options|completion, man barnabas\n");
 }
 

@@ -172,6 +172,8 @@ class Karapace(RegistryTest):
 
 class Apicurio(Karapace):
     product = APICURIO
+    if not REAL_URL:
+        test_terminal = None
 
 
 class Limits(RegistryTest):

@@ -221,7 +221,7 @@ static bool verify(const struct action *a, UNUSED const struct model *m, char no
     }
     text_add(now, "the schema is %s",
              own->version < 0
-                 ? "not among the subject's versions"
+                 ? "not among the subject's versions, or has other references there"
                  : TEXT_FORMAT("version %" PRId64 ", with id %" PRId64, own->version, own->id));
     return own->version >= 0;
 }
