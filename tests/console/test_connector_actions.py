@@ -82,6 +82,8 @@ class Actions(unittest.TestCase):
         self.connect.failures = [('PATCH', 409, 'stale configuration'), ('PATCH', 400, 'x' * 440 + ' SECRET2 SECRET5')]
         self.do('alter-config a x=1', 1, 'try again')
         self.do('alter-config a unlock.phrase=SECRET5', 1, 'HTTP 400')
+        self.connect.failures = [('PATCH', 403, 'SECRET2 is not allowed')]
+        self.do('alter-config a x=1', 1, 'HTTP 403')
         self.connect.html = 200
         self.refuse('resume a', 'HTML')
 

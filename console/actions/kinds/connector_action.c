@@ -364,6 +364,9 @@ static void mask_response(struct admin_request *r, const void *body)
     if (response->error != ERR_NONE && connector_error(response) != response->message) {
         err_set(&r->message, "Kafka Connect returned HTTP %d: %s", response->status,
                 connector_scrub(&r->arena, (*a)->spec.queried, connector_error(response)));
+    } else if (response->body != NULL) {
+        err_set(&r->message, "%s",
+                connector_scrub(&r->arena, (*a)->spec.queried, response->message));
     }
 }
 
