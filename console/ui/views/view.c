@@ -23,15 +23,18 @@ bool view_is_specific_key(enum input input)
            !view_supports_key(&view_help, input);
 }
 
+static bool has_connector(const struct view_ops *ops)
+{
+    return ops == &view_connectors || ops == &view_connector || ops == &view_connector_offsets;
+}
+
 bool view_supports_key(const struct view_ops *ops, enum input input)
 {
-    bool has_connector =
-        ops == &view_connectors || ops == &view_connector || ops == &view_connector_offsets;
     switch ((int)input) {
     case INPUT_RESTART:
     case INPUT_STOP:
     case INPUT_EDIT:
-        return has_connector;
+        return has_connector(ops);
     case INPUT_OPEN:
         return ops->open != NULL || ops->opens != VIEW_OVERVIEW || ops == &view_configs ||
                ops == &view_contexts || ops == &view_policies;
@@ -47,9 +50,8 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
         return ops == &view_reassignments || ops == &view_messages || ops == &view_dir_replicas ||
                ops == &view_healing;
     case INPUT_ACCEPT:
-        return ops == &view_healing;
     case INPUT_PAUSE_HEALING:
-        return ops == &view_healing || has_connector;
+        return ops == &view_healing || (input != INPUT_ACCEPT && has_connector(ops));
     case INPUT_MOVE_DIR:
         return ops == &view_log_dirs || ops == &view_dir_replicas;
     case INPUT_UNDO:
@@ -64,7 +66,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_ABORT:
         return ops->rows_from == MODEL_TRANSACTIONS;
     case INPUT_RESET:
-        return ops->resets || has_connector;
+        return ops->resets || has_connector(ops);
     case INPUT_MUTE:
     case INPUT_MEMBERS:
         return ops == &view_groups || view_is_of_group(view_id_of(ops));
@@ -75,7 +77,7 @@ bool view_supports_key(const struct view_ops *ops, enum input input)
     case INPUT_ADD:
         return ops->add_command != NULL;
     case INPUT_DELETE:
-        return ops->deletes || has_connector;
+        return ops->deletes || has_connector(ops);
     case INPUT_DESCRIBE:
         return ops->has_settings;
     case INPUT_QUOTA:
