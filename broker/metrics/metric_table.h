@@ -4,245 +4,508 @@
  * tests/integration/kafka_metric_names.txt. Our own names follow the Prometheus conventions. */
 #pragma once
 
-/* The order matters: scrape_add_totals() takes ranges of adjacent metrics. */
-enum metric {
-    METRIC_BUILD_INFO,
-    METRIC_BROKER_INFO,
-    METRIC_READY,
-    METRIC_BROKER_STATE,
-    METRIC_LOOP_DELAY,
-    METRIC_TURN_CPU,
-    METRIC_LONGEST_TURN,
-    METRIC_LONG_TURNS,
-    METRIC_OFFLOADED_CONNECTIONS,
-    METRIC_THREAD_IDLE,
-    METRIC_SCRAPE_SLICE,
-    METRIC_SCRAPE_OMITTED,
-    METRIC_CPU,
-    METRIC_RESIDENT_MEMORY,
-    METRIC_OPEN_FDS,
-    METRIC_MAX_FDS,
-    METRIC_START_TIME,
+/* Each row has the ID of a metric and the fields of its metric_def.
+ * The order matters: scrape_add_totals() takes ranges of adjacent metrics. */
+#define METRIC_TABLE(X)                                                                            \
+    X(METRIC_BUILD_INFO, "barnabas_build_info", "gauge", "version, node_id, cluster_id",           \
+      "Always 1. The labels identify the node.", "Node")                                           \
+    X(METRIC_BROKER_INFO, "kafka_broker_info", "gauge", "id, address",                             \
+      "Always 1. The address is that of the broker's first client listener.")                      \
+    X(METRIC_READY, "barnabas_ready", "gauge", "",                                                 \
+      "1 if the node is ready, as /readyz reports it, and otherwise 0.")                           \
+    X(METRIC_BROKER_STATE, "kafka_server_kafkaserver_brokerstate", "gauge", "",                    \
+      "1: starting, 2: recovering, 3: running, 6: in controlled shutdown, 7: stopping.")           \
+    X(METRIC_LOOP_DELAY, "barnabas_event_loop_delay_seconds", "histogram", "",                     \
+      "How late the event loop runs a timer that is due every 100 ms. Up to 2 ms is normal.")      \
+    X(METRIC_TURN_CPU, "barnabas_event_loop_turn_cpu_seconds", "histogram", "",                    \
+      "The CPU time of the event loop's turns that took 2 ms or more.")                            \
+    X(METRIC_LONGEST_TURN, "barnabas_event_loop_longest_turn_cpu_seconds", "gauge", "",            \
+      "The CPU time of the longest turn since the start, or 0 if none took 2 ms.")                 \
+    X(METRIC_LONG_TURNS, "barnabas_event_loop_long_turns_total", "counter", "",                    \
+      "Turns that took over 100 ms of CPU time. The log names the API and the principal.")         \
+    X(METRIC_OFFLOADED_CONNECTIONS, "barnabas_network_thread_connections", "gauge", "",            \
+      "Connections on network threads. They move there while the event loop is busy.")             \
+    X(METRIC_THREAD_IDLE, "barnabas_thread_idle_seconds_total", "counter", "thread",               \
+      "The time since the start in which the event loop or a network thread has used no CPU.")     \
+    X(METRIC_SCRAPE_SLICE, "barnabas_scrape_longest_slice_seconds", "gauge", "clock",              \
+      "The longest time for which this scrape held the event loop, as elapsed time and as CPU "    \
+      "time.")                                                                                     \
+    X(METRIC_SCRAPE_OMITTED, "barnabas_scrape_omitted_objects", "gauge", "",                       \
+      "Objects whose series did not fit in this scrape (metrics.detail).")                         \
+    X(METRIC_CPU, "process_cpu_seconds_total", "counter", "", "User and system CPU time.")         \
+    X(METRIC_RESIDENT_MEMORY, "process_resident_memory_bytes", "gauge", "",                        \
+      "Resident memory, without the page cache.")                                                  \
+    X(METRIC_OPEN_FDS, "process_open_fds", "gauge", "", "Open file descriptors.")                  \
+    X(METRIC_MAX_FDS, "process_max_fds", "gauge", "", "The limit on open file descriptors.")       \
+    X(METRIC_START_TIME, "process_start_time_seconds", "gauge", "",                                \
+      "The Unix time at which the node started.")                                                  \
+    X(METRIC_REQUESTS, "kafka_network_requestmetrics_requests_total", "counter",                   \
+      "request, version",                                                                          \
+      "Completed requests. Each Fetch also counts as FetchConsumer or FetchFollower.",             \
+      "Requests and connections")                                                                  \
+    X(METRIC_ERRORS, "kafka_network_requestmetrics_errors_total", "counter", "request, error",     \
+      "Error codes in responses, including NONE.")                                                 \
+    X(METRIC_REQUEST_QUANTILES, "kafka_network_requestmetrics_totaltimems", "gauge",               \
+      "request, quantile", "Request time in milliseconds, over the last one to two minutes.")      \
+    X(METRIC_REQUEST_QUEUE_TIME, "kafka_network_requestmetrics_requestqueuetimems", "gauge",       \
+      "request, quantile",                                                                         \
+      "The part of it in which a request waits only for its turn on the event loop.")              \
+    X(METRIC_REQUEST_LOCAL_TIME, "kafka_network_requestmetrics_localtimems", "gauge",              \
+      "request, quantile", "The part until the request's handler responds or first waits.")        \
+    X(METRIC_REQUEST_REMOTE_TIME, "kafka_network_requestmetrics_remotetimems", "gauge",            \
+      "request, quantile",                                                                         \
+      "The rest: waiting for replicas, new records, worker threads and the disk.")                 \
+    X(METRIC_RESPONSE_QUEUE_TIME, "kafka_network_requestmetrics_responsequeuetimems", "gauge",     \
+      "request, quantile",                                                                         \
+      "The further time for which a response waits for earlier ones on its connection.")           \
+    X(METRIC_REQUEST_MEAN, "barnabas_request_recent_mean_seconds", "gauge", "request, phase",      \
+      "The mean of those times for Produce, FetchConsumer and FetchFollower, by phase: queue, "    \
+      "local, remote, total or response_queue.")                                                   \
+    X(METRIC_REQUEST_MAX, "barnabas_request_recent_max_seconds", "gauge", "request, phase",        \
+      "Their maximum.")                                                                            \
+    X(METRIC_REQUEST_COUNT, "kafka_network_requestmetrics_totaltimems_count_total", "counter",     \
+      "request", "Completed requests of all versions.")                                            \
+    X(METRIC_REQUEST_DURATION, "barnabas_request_duration_seconds", "histogram", "request",        \
+      "The time from a request's arrival on the event loop until its response is encoded. It "     \
+      "includes waiting for replicas or for new records.")                                         \
+    X(METRIC_REQUEST_QUEUE_SIZE, "kafka_network_requestchannel_requestqueuesize", "gauge", "",     \
+      "Requests that wait only for their turn on the event loop.")                                 \
+    X(METRIC_RESPONSE_QUEUE_SIZE, "kafka_network_requestchannel_responsequeuesize", "gauge", "",   \
+      "Responses that wait for earlier ones on their connections.")                                \
+    X(METRIC_THROTTLED, "barnabas_throttled_seconds_total", "counter", "quota",                    \
+      "The sum of the delays that quotas have imposed on requests.")                               \
+    X(METRIC_FETCH_SESSIONS, "kafka_server_fetchsessioncache_numincrementalfetchsessions",         \
+      "gauge", "", "Open fetch sessions.")                                                         \
+    X(METRIC_FETCH_SESSION_EVICTIONS,                                                              \
+      "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total", "counter", "",      \
+      "Fetch sessions that were ended to make room for another.")                                  \
+    X(METRIC_CONNECTIONS, "kafka_server_socket_server_metrics_connection_count", "gauge",          \
+      "listener, networkProcessor", "Open inbound connections. The processor is always 0.")        \
+    X(METRIC_CONNECTIONS_OPENED, "kafka_server_socket_server_metrics_connection_creation_total",   \
+      "counter", "listener, networkProcessor", "Accepted connections.")                            \
+    X(METRIC_CONNECTIONS_CLOSED, "kafka_server_socket_server_metrics_connection_close_total",      \
+      "counter", "listener, networkProcessor", "Those that have been closed.")                     \
+    X(METRIC_CONNECTIONS_BY_SOFTWARE, "kafka_server_socket_server_metrics_connections_software",   \
+      "gauge", "listener, networkProcessor, clientSoftwareName, clientSoftwareVersion",            \
+      "Open connections by client library. Beyond 32 versions on a listener, they count as "       \
+      "unknown.")                                                                                  \
+    X(METRIC_FAILED_AUTHENTICATIONS,                                                               \
+      "kafka_server_socket_server_metrics_failed_authentication_total", "counter",                 \
+      "listener, networkProcessor", "Failed TLS handshakes and SASL authentications.")             \
+    X(METRIC_CERTIFICATE_EXPIRY, "barnabas_certificate_expiry_timestamp_seconds", "gauge",         \
+      "listener", "The earliest expiry in the listener's certificate chain, as Unix time.")        \
+    X(METRIC_QUOTA_LIMIT, "barnabas_quota_limit", "gauge", "quota, user, client_id",               \
+      "The quota's value when it was last used. For each kind, up to 256 of its heaviest users "   \
+      "and client ids are reported, until they have been idle for an hour.",                       \
+      "Each client that has a quota")                                                              \
+    X(METRIC_QUOTA_USED, "barnabas_quota_used_total", "counter", "quota, user, client_id",         \
+      "Its use: bytes, partitions, or hundredths of a second. The rate is comparable to the "      \
+      "limit.")                                                                                    \
+    X(METRIC_QUOTA_THROTTLED_REQUESTS, "barnabas_quota_throttled_requests_total", "counter",       \
+      "quota, user, client_id", "Requests that the quota has delayed.")                            \
+    X(METRIC_QUOTA_THROTTLED, "barnabas_quota_throttled_seconds_total", "counter",                 \
+      "quota, user, client_id", "The sum of their delays.")                                        \
+    X(METRIC_SHARE_SESSIONS, "barnabas_share_sessions", "gauge", "", "Open share sessions.",       \
+      "Share consumers")                                                                           \
+    X(METRIC_SHARE_PARTITIONS, "barnabas_share_partitions", "gauge", "",                           \
+      "Pairs of a share group and a partition that the broker serves.")                            \
+    X(METRIC_SHARE_ACKNOWLEDGEMENTS, "barnabas_share_acknowledged_records_total", "counter",       \
+      "type", "Acknowledged offsets, by type: gap, accept, release, reject or renew.")             \
+    X(METRIC_SHARE_EXPIRED_LOCKS, "barnabas_share_expired_locks_total", "counter", "",             \
+      "Records whose acquisition lock expired before they were acknowledged.")                     \
+    X(METRIC_DEAD_LETTERS_WRITTEN, "barnabas_share_dead_letters_written_total", "counter", "",     \
+      "Records that were written to a dead-letter topic.")                                         \
+    X(METRIC_DEAD_LETTERS_DROPPED, "barnabas_share_dead_letters_dropped_total", "counter", "",     \
+      "Records that were archived without the dead letter that their group asks for.")             \
+    X(METRIC_MEMORY_BUDGET, "barnabas_client_memory_budget_bytes", "gauge", "",                    \
+      "The value of client.memory.max.bytes that is in effect.", "Client memory")                  \
+    X(METRIC_MEMORY_USED, "barnabas_client_memory_bytes", "gauge", "pool, use",                    \
+      "The memory that clients make the node keep.")                                               \
+    X(METRIC_MEMORY_LIMIT, "barnabas_client_memory_limit_bytes", "gauge", "pool",                  \
+      "The pool's part of the budget. Its last eighth is reserved for principals that use "        \
+      "little.")                                                                                   \
+    X(METRIC_MEMORY_SHARE, "barnabas_client_memory_share_bytes", "gauge", "pool",                  \
+      "The part of the pool that one principal may use.")                                          \
+    X(METRIC_MEMORY_REFUSALS, "barnabas_client_memory_refusals_total", "counter", "pool, use",     \
+      "How often a request failed or waited, or a connection was closed, for lack of memory.")     \
+    X(METRIC_PRINCIPAL_MEMORY, "barnabas_principal_memory_bytes", "gauge", "principal",            \
+      "The memory of the ten largest principals. The label is empty for data without a known "     \
+      "owner.")                                                                                    \
+    X(METRIC_LIMIT_REACHED, "barnabas_shared_limit_reached_total", "counter", "limit",             \
+      "How often a limit that all principals share refused or delayed a principal.")               \
+    X(METRIC_MESSAGES_IN, "kafka_server_brokertopicmetrics_messagesin_total", "counter", "topic",  \
+      "Records appended as leader.", "Traffic")                                                    \
+    X(METRIC_BYTES_IN, "kafka_server_brokertopicmetrics_bytesin_total", "counter", "topic",        \
+      "Bytes appended as leader.")                                                                 \
+    X(METRIC_BYTES_OUT, "kafka_server_brokertopicmetrics_bytesout_total", "counter", "topic",      \
+      "Bytes of records sent to consumers.")                                                       \
+    X(METRIC_PRODUCE_REQUESTS, "kafka_server_brokertopicmetrics_totalproducerequests_total",       \
+      "counter", "topic", "Partitions in Produce requests.")                                       \
+    X(METRIC_FAILED_PRODUCE_REQUESTS,                                                              \
+      "kafka_server_brokertopicmetrics_failedproducerequests_total", "counter", "topic",           \
+      "Partitions in Produce requests that failed, except through outdated metadata.")             \
+    X(METRIC_FETCH_REQUESTS, "kafka_server_brokertopicmetrics_totalfetchrequests_total",           \
+      "counter", "topic", "Partitions in Fetch responses.")                                        \
+    X(METRIC_FAILED_FETCH_REQUESTS, "kafka_server_brokertopicmetrics_failedfetchrequests_total",   \
+      "counter", "topic",                                                                          \
+      "Partitions in Fetch responses that failed, except through outdated metadata or offsets.")   \
+    X(METRIC_REPLICATION_BYTES_IN, "kafka_server_brokertopicmetrics_replicationbytesin_total",     \
+      "counter", "", "Bytes of records fetched from leaders.")                                     \
+    X(METRIC_REPLICATION_BYTES_OUT, "kafka_server_brokertopicmetrics_replicationbytesout_total",   \
+      "counter", "", "Bytes of records sent to followers.")                                        \
+    X(METRIC_REPLICAS, "kafka_server_replicamanager_partitioncount", "gauge", "",                  \
+      "Replicas on this broker.", "Replication")                                                   \
+    X(METRIC_OFFLINE_REPLICAS, "kafka_server_replicamanager_offlinereplicacount", "gauge", "",     \
+      "Replicas on this broker that are offline because of a storage error.")                      \
+    X(METRIC_CONFLICTING_REPLICAS, "barnabas_conflicting_replicas", "gauge", "",                   \
+      "Followers on this broker that keep committed records which their leader lacks.")            \
+    X(METRIC_RECOVERING_LEADERS, "barnabas_recovering_leaders", "gauge", "",                       \
+      "Partitions that are unavailable while this restarted broker compares its log with the "     \
+      "other replicas.")                                                                           \
+    X(METRIC_LEADERS, "kafka_server_replicamanager_leadercount", "gauge", "",                      \
+      "Partitions that this broker leads.")                                                        \
+    X(METRIC_UNDER_REPLICATED, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",   \
+      "", "Led partitions whose ISR is smaller than the replication factor.")                      \
+    X(METRIC_AT_MIN_ISR, "kafka_server_replicamanager_atminisrpartitioncount", "gauge", "",        \
+      "Led partitions whose ISR has exactly min.insync.replicas members.")                         \
+    X(METRIC_UNDER_MIN_ISR, "kafka_server_replicamanager_underminisrpartitioncount", "gauge", "",  \
+      "Led partitions whose ISR is smaller than min.insync.replicas.")                             \
+    X(METRIC_COMPACTION_WAITING, "barnabas_compaction_waiting_partitions", "gauge", "",            \
+      "Led partitions that keep expired tombstones or transaction markers for a follower.")        \
+    X(METRIC_REASSIGNING, "kafka_server_replicamanager_reassigningpartitions", "gauge", "",        \
+      "Led partitions that are being reassigned.")                                                 \
+    X(METRIC_ISR_SHRINKS, "kafka_server_replicamanager_isrshrinks_total", "counter", "",           \
+      "Times that the ISR of a led partition shrank.")                                             \
+    X(METRIC_ISR_EXPANDS, "kafka_server_replicamanager_isrexpands_total", "counter", "",           \
+      "Times that the ISR of a led partition grew.")                                               \
+    X(METRIC_LINK_DOWN, "barnabas_replication_link_down", "gauge", "peer, direction",              \
+      "1 if the peer does not respond to this broker (outbound), or if its requests no longer "    \
+      "arrive (inbound).")                                                                         \
+    X(METRIC_OVERDUE_FETCHES, "barnabas_replication_overdue_fetches_total", "counter", "",         \
+      "Fetch connections that were replaced because the leader responded only on other "           \
+      "connections.")                                                                              \
+    X(METRIC_MAX_FETCHER_LAG, "kafka_server_replicafetchermanager_maxlag", "gauge", "clientId",    \
+      "The largest lag of a follower replica on this broker, in offsets.")                         \
+    X(METRIC_LOG_SIZE, "kafka_log_log_size", "gauge", "topic, partition",                          \
+      "The size of the log's segments in bytes.", "Each replica")                                  \
+    X(METRIC_LOG_START, "kafka_log_log_logstartoffset", "gauge", "topic, partition",               \
+      "The log start offset.")                                                                     \
+    X(METRIC_LOG_END, "kafka_log_log_logendoffset", "gauge", "topic, partition",                   \
+      "The log end offset.")                                                                       \
+    X(METRIC_FETCHER_LAG, "kafka_server_fetcherlagmetrics_consumerlag", "gauge",                   \
+      "clientId, topic, partition",                                                                \
+      "On a follower, the offsets by which it trails the last high watermark that it received.")   \
+    X(METRIC_HIGH_WATERMARK, "kafka_topic_partition_current_offset", "gauge", "topic, partition",  \
+      "The high watermark.", "Each partition that the broker leads")                               \
+    X(METRIC_PREFERRED_LEADER, "kafka_topic_partition_leader_is_preferred", "gauge",               \
+      "topic, partition", "1 if this broker is the first replica.")                                \
+    X(METRIC_TOPIC_PARTITIONS, "kafka_topic_partitions", "gauge", "topic",                         \
+      "The topic's partitions. Only the leader of its first online partition reports them.")       \
+    X(METRIC_PARTITION_REPLICAS, "kafka_cluster_partition_replicascount", "gauge",                 \
+      "topic, partition", "The replication factor.")                                               \
+    X(METRIC_PARTITION_ISR, "kafka_cluster_partition_insyncreplicascount", "gauge",                \
+      "topic, partition", "The size of the ISR.")                                                  \
+    X(METRIC_PARTITION_UNDER_REPLICATED, "kafka_cluster_partition_underreplicated", "gauge",       \
+      "topic, partition", "1 if the ISR is smaller than the replication factor.")                  \
+    X(METRIC_PARTITION_AT_MIN_ISR, "kafka_cluster_partition_atminisr", "gauge",                    \
+      "topic, partition", "1 if the ISR has exactly min.insync.replicas members.")                 \
+    X(METRIC_PARTITION_UNDER_MIN_ISR, "kafka_cluster_partition_underminisr", "gauge",              \
+      "topic, partition", "1 if the ISR is smaller than min.insync.replicas.")                     \
+    X(METRIC_STABLE_OFFSET_LAG, "kafka_cluster_partition_laststableoffsetlag", "gauge",            \
+      "topic, partition",                                                                          \
+      "The offsets that open transactions withhold from read_committed consumers.")                \
+    X(METRIC_HANGING_TRANSACTION, "barnabas_partition_hanging_transaction", "gauge",               \
+      "topic, partition",                                                                          \
+      "1 if a transaction has been open for 20 minutes. Absent at full detail.")                   \
+    X(METRIC_FOLLOWER_LAG, "barnabas_partition_follower_lag", "gauge", "topic, partition",         \
+      "The offsets by which the slowest follower trails the log end, even if it is down. A "       \
+      "follower that has not fetched counts from the start of the leader epoch.")                  \
+    X(METRIC_OFFLINE_DIRS, "kafka_log_logmanager_offlinelogdirectorycount", "gauge", "",           \
+      "Log directories that are offline.", "Storage")                                              \
+    X(METRIC_DIR_FREE, "barnabas_log_dir_free_bytes", "gauge", "path",                             \
+      "Free space on the volume of an online log directory, or 0 while it is full.")               \
+    X(METRIC_DIR_SIZE, "barnabas_log_dir_size_bytes", "gauge", "path",                             \
+      "The size of the volume of an online log directory.")                                        \
+    X(METRIC_DIR_STALL, "barnabas_log_dir_stall_seconds", "gauge", "path",                         \
+      "The age of the oldest unfinished file operation in a log directory.")                       \
+    X(METRIC_DIR_HUNG, "barnabas_log_dir_hung", "gauge", "path",                                   \
+      "1 while a log directory exceeds log.dir.hang.timeout.ms.")                                  \
+    X(METRIC_JOURNAL_COMMITS, "barnabas_journal_commits_total", "counter", "path",                 \
+      "Group commits that went through the write-ahead journal.")                                  \
+    X(METRIC_JOURNAL_BYTES, "barnabas_journal_written_bytes_total", "counter", "path",             \
+      "The size of those commits, including padding.")                                             \
+    X(METRIC_JOURNAL_CHECKPOINTS, "barnabas_journal_checkpoints_total", "counter", "path",         \
+      "Times that the segments were synced to free the journal.")                                  \
+    X(METRIC_FSYNC_DURATION, "barnabas_fsync_duration_seconds", "histogram", "",                   \
+      "The duration of fsync, fdatasync and syncfs calls, and of writes to a journal.")            \
+    X(METRIC_FSYNC_QUANTILES, "kafka_log_logflushstats_logflushrateandtimems", "gauge",            \
+      "quantile", "Sync time in milliseconds, over the last one to two minutes.")                  \
+    X(METRIC_FSYNC_MAX, "barnabas_fsync_recent_max_seconds", "gauge", "",                          \
+      "The longest sync in that period.")                                                          \
+    X(METRIC_CACHE_HITS, "barnabas_batch_cache_hits_total", "counter", "",                         \
+      "Reads that the cache of recent batches served.")                                            \
+    X(METRIC_CACHE_MISSES, "barnabas_batch_cache_misses_total", "counter", "",                     \
+      "Small reads of recent batches that missed the cache (see log.batch.cache.bytes).")          \
+    X(METRIC_DISK_READ, "kafka_server_kafkaserver_linux_disk_read_bytes", "gauge", "",             \
+      "Bytes that the process has read from storage, if the kernel counts them.")                  \
+    X(METRIC_DISK_WRITTEN, "kafka_server_kafkaserver_linux_disk_write_bytes", "gauge", "",         \
+      "Bytes that the process has written to storage, if the kernel counts them.")                 \
+    X(METRIC_DAMAGED_RANGES, "barnabas_damaged_ranges", "gauge", "state",                          \
+      "Ranges of offsets that this broker cannot read, by state: repairing, source_unavailable "   \
+      "or no_copy.",                                                                               \
+      "Damage and scrubbing")                                                                      \
+    X(METRIC_DAMAGED_RANGE_BYTES, "barnabas_damaged_range_bytes", "gauge",                         \
+      "topic, partition, state, first_offset, last_offset",                                        \
+      "The size of a damaged range. At most 100 ranges of each state are reported.")               \
+    X(METRIC_DAMAGE_FOUND, "barnabas_damage_found_total", "counter", "path",                       \
+      "Damaged ranges that were found in a log directory.")                                        \
+    X(METRIC_DAMAGE_REPAIRED, "barnabas_damage_repaired_total", "counter", "path",                 \
+      "Damaged ranges that were repaired.")                                                        \
+    X(METRIC_DAMAGE_REPAIRED_BYTES, "barnabas_damage_repaired_bytes_total", "counter", "path",     \
+      "Bytes of batches that repairs have put in place.")                                          \
+    X(METRIC_DAMAGE_SKIPPED, "barnabas_damage_skipped_total", "counter", "path",                   \
+      "Damaged ranges whose records an operator has given up.")                                    \
+    X(METRIC_REBUILT_FILES, "barnabas_damage_rebuilt_files_total", "counter", "path",              \
+      "Indexes and other derived files that were rebuilt from the segments.")                      \
+    X(METRIC_SCRUB_RUNNING, "barnabas_scrub_running", "gauge", "path",                             \
+      "1 during a pass of the scrubber, and 0 between passes. The scrub metrics are absent while " \
+      "it is disabled.")                                                                           \
+    X(METRIC_SCRUB_CHECKED, "barnabas_scrub_checked_bytes", "gauge", "path",                       \
+      "Bytes that the current or last pass has checked.")                                          \
+    X(METRIC_SCRUB_PASS_SIZE, "barnabas_scrub_pass_bytes", "gauge", "path",                        \
+      "The estimated size of that pass.")                                                          \
+    X(METRIC_SCRUB_PASSES, "barnabas_scrub_passes_total", "counter", "path",                       \
+      "Completed passes, including those before a restart.")                                       \
+    X(METRIC_SCRUB_COMPLETED, "barnabas_scrub_last_completed_timestamp_seconds", "gauge", "path",  \
+      "The Unix time at which the last pass ended, or 0 if none has.")                             \
+    X(METRIC_REMOTE_COPY_BYTES, "kafka_server_brokertopicmetrics_remotecopybytes_total",           \
+      "counter", "topic", "Bytes of segments that were copied to remote storage.",                 \
+      "Tiered storage, if it is enabled")                                                          \
+    X(METRIC_REMOTE_COPY_REQUESTS, "kafka_server_brokertopicmetrics_remotecopyrequests_total",     \
+      "counter", "topic", "Attempts to copy a segment.")                                           \
+    X(METRIC_REMOTE_COPY_ERRORS, "kafka_server_brokertopicmetrics_remotecopyerrors_total",         \
+      "counter", "topic", "Failed attempts to copy a segment.")                                    \
+    X(METRIC_REMOTE_DELETE_REQUESTS, "kafka_server_brokertopicmetrics_remotedeleterequests_total", \
+      "counter", "topic", "Attempts to delete a remote segment.")                                  \
+    X(METRIC_REMOTE_DELETE_ERRORS, "kafka_server_brokertopicmetrics_remotedeleteerrors_total",     \
+      "counter", "topic", "Failed attempts to delete a remote segment.")                           \
+    X(METRIC_REMOTE_FETCH_BYTES, "kafka_server_brokertopicmetrics_remotefetchbytes_total",         \
+      "counter", "topic", "Bytes that were read from remote storage.")                             \
+    X(METRIC_REMOTE_FETCH_REQUESTS, "kafka_server_brokertopicmetrics_remotefetchrequests_total",   \
+      "counter", "topic", "Reads from remote storage.")                                            \
+    X(METRIC_REMOTE_FETCH_ERRORS, "kafka_server_brokertopicmetrics_remotefetcherrors_total",       \
+      "counter", "topic", "Failed reads from remote storage.")                                     \
+    X(METRIC_REMOTE_BUILD_STATE_REQUESTS,                                                          \
+      "kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total", "counter", "topic",  \
+      "Attempts by new followers to load leader epochs and producers from remote storage.")        \
+    X(METRIC_REMOTE_BUILD_STATE_ERRORS,                                                            \
+      "kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total", "counter", "topic",    \
+      "Failures of those attempts.")                                                               \
+    X(METRIC_REMOTE_SIZE, "kafka_server_brokertopicmetrics_remotelogsizebytes", "gauge", "topic",  \
+      "The size of the remote segments of led partitions.")                                        \
+    X(METRIC_REMOTE_SEGMENTS, "kafka_server_brokertopicmetrics_remotelogmetadatacount", "gauge",   \
+      "topic", "The number of those segments.")                                                    \
+    X(METRIC_REMOTE_COPY_LAG_BYTES, "kafka_server_brokertopicmetrics_remotecopylagbytes", "gauge", \
+      "topic", "The size of the closed segments of led partitions that have not been copied.")     \
+    X(METRIC_REMOTE_COPY_LAG_SEGMENTS, "kafka_server_brokertopicmetrics_remotecopylagsegments",    \
+      "gauge", "topic", "The number of those segments.")                                           \
+    X(METRIC_REMOTE_DELETE_LAG_BYTES, "kafka_server_brokertopicmetrics_remotedeletelagbytes",      \
+      "gauge", "topic",                                                                            \
+      "The size of the expired remote segments of led partitions that have not been deleted.")     \
+    X(METRIC_REMOTE_DELETE_LAG_SEGMENTS,                                                           \
+      "kafka_server_brokertopicmetrics_remotedeletelagsegments", "gauge", "topic",                 \
+      "The number of those segments.")                                                             \
+    X(METRIC_REMOTE_FAILING_PARTITIONS, "barnabas_tiering_failing_partitions", "gauge", "topic",   \
+      "Led partitions whose last copy or deletion failed, or whose copies are overdue.")           \
+    X(METRIC_REMOTE_FAILING, "barnabas_remote_storage_failing_seconds", "gauge", "component",      \
+      "The time for which the object_store, the metadata topic or the cluster_description has "    \
+      "been failing, or 0.")                                                                       \
+    X(METRIC_BACKUP_EXPOSURE, "barnabas_backup_exposure_seconds", "gauge", "topic",                \
+      "The age of the oldest record of the led partitions that a restore would lack, or 0.")       \
+    X(METRIC_BACKUP_OVERDUE, "barnabas_backup_overdue_partitions", "gauge", "topic",               \
+      "Led partitions whose exposure exceeds remote.backup.target.ms. Absent if there are none.")  \
+    X(METRIC_REMOTE_CACHE_BYTES, "barnabas_remote_cache_bytes", "gauge", "cache",                  \
+      "The memory that holds remote batches and indexes.")                                         \
+    X(METRIC_REMOTE_CACHE_HITS, "barnabas_remote_cache_hits_total", "counter", "",                 \
+      "Remote reads whose batches had been downloaded ahead.")                                     \
+    X(METRIC_REMOTE_CACHE_MISSES, "barnabas_remote_cache_misses_total", "counter", "",             \
+      "Remote reads that waited for a download.")                                                  \
+    X(METRIC_REMOTE_CACHE_WASTED, "barnabas_remote_cache_unread_bytes_total", "counter", "",       \
+      "Bytes that were downloaded and dropped unread. If they keep growing, raise "                \
+      "remote.log.reader.cache.bytes.")                                                            \
+    X(METRIC_REMOTE_QUEUED_READS, "barnabas_remote_queued_reads", "gauge", "",                     \
+      "Downloads that wait for memory, a thread or the quota.")                                    \
+    X(METRIC_ACTIVE_CONTROLLER, "kafka_controller_kafkacontroller_activecontrollercount", "gauge", \
+      "", "1 on the active controller, and 0 on the others.", "Each controller, active or not")    \
+    X(METRIC_LONGEST_PING_GAP, "barnabas_controller_longest_ping_gap_seconds", "gauge", "",        \
+      "The longest time between two pings of a broker while this controller was active. Compare "  \
+      "it with broker.unresponsive.timeout.ms.")                                                   \
+    X(METRIC_ACTIVE_BROKERS, "kafka_controller_kafkacontroller_activebrokercount", "gauge", "",    \
+      "Registered brokers that are not fenced.")                                                   \
+    X(METRIC_FENCED_BROKERS, "kafka_controller_kafkacontroller_fencedbrokercount", "gauge", "",    \
+      "Registered brokers that are fenced.")                                                       \
+    X(METRIC_DELEGATION_TOKENS, "barnabas_controller_delegation_tokens", "gauge", "",              \
+      "Delegation tokens, including expired ones that have not been removed yet.")                 \
+    X(METRIC_TOPICS, "kafka_controller_kafkacontroller_globaltopiccount", "gauge", "",             \
+      "Topics in the cluster.")                                                                    \
+    X(METRIC_PARTITIONS, "kafka_controller_kafkacontroller_globalpartitioncount", "gauge", "",     \
+      "Partitions in the cluster.")                                                                \
+    X(METRIC_OFFLINE_PARTITIONS, "kafka_controller_kafkacontroller_offlinepartitionscount",        \
+      "gauge", "", "Partitions without a leader.")                                                 \
+    X(METRIC_IMBALANCED_PARTITIONS,                                                                \
+      "kafka_controller_kafkacontroller_preferredreplicaimbalancecount", "gauge", "",              \
+      "Partitions that their preferred replica does not lead.")                                    \
+    X(METRIC_UNCLEAN_ELECTIONS, "kafka_controller_controllerstats_uncleanleaderelections_total",   \
+      "counter", "", "Elections by this controller that may have lost records.")                   \
+    X(METRIC_METADATA_ERRORS, "kafka_controller_kafkacontroller_metadataerrorcount", "gauge", "",  \
+      "Invalid records that this controller has generated and discarded. A committed record that " \
+      "cannot be applied stops the node instead.")                                                 \
+    X(METRIC_APPLIED_RECORD_LAG, "kafka_controller_kafkacontroller_lastappliedrecordlagms",        \
+      "gauge", "",                                                                                 \
+      "The age of the last applied metadata record in milliseconds, or 0 while the node is up to " \
+      "date with the leader.")                                                                     \
+    X(METRIC_CONTROLLER_QUEUE_TIME, "kafka_controller_controllereventmanager_eventqueuetimems",    \
+      "gauge", "quantile",                                                                         \
+      "The milliseconds for which requests wait for the active controller, over the last one to "  \
+      "two minutes.")                                                                              \
+    X(METRIC_CONTROLLER_PROCESSING_TIME,                                                           \
+      "kafka_controller_controllereventmanager_eventqueueprocessingtimems", "gauge", "quantile",   \
+      "The milliseconds from then until their records are appended.")                              \
+    X(METRIC_HEALING_STATE, "barnabas_self_healing_state", "gauge", "state",                       \
+      "1 for the current state: active, paused, halted or unsupported. Only the active "           \
+      "controller reports the metrics of this section.",                                           \
+      "Self-healing")                                                                              \
+    X(METRIC_HEALING_GOALS, "barnabas_self_healing_goals", "gauge", "trigger, state",              \
+      "Goals by trigger (rebuild, drain, rack, disk, fill or rebalance) and state (waiting, "      \
+      "planning, proposed, running, blocked or done).")                                            \
+    X(METRIC_HEALING_RUNNING, "barnabas_self_healing_running_moves", "gauge", "trigger",           \
+      "Reassignments of self-healing that are in progress.")                                       \
+    X(METRIC_HEALING_WAITING, "barnabas_self_healing_waiting_moves", "gauge", "trigger",           \
+      "Moves of running goals that have not started.")                                             \
+    X(METRIC_HEALING_BYTES_LEFT, "barnabas_self_healing_remaining_bytes", "gauge", "trigger",      \
+      "Bytes that the running and waiting moves have yet to copy.")                                \
+    X(METRIC_HEALING_COMPLETED, "barnabas_self_healing_completed_moves_total", "counter",          \
+      "trigger", "Moves that have completed.")                                                     \
+    X(METRIC_HEALING_CANCELLED, "barnabas_self_healing_cancelled_moves_total", "counter",          \
+      "trigger", "Moves that the controller or an operator has cancelled.")                        \
+    X(METRIC_HEALING_BYTES_MOVED, "barnabas_self_healing_moved_bytes_total", "counter", "trigger", \
+      "The size of the replicas whose moves have completed.")                                      \
+    X(METRIC_QUORUM_STATE, "kafka_server_raft_metrics_current_state", "gauge", "state",            \
+      "Always 1. The label gives the node's role in the quorum.", "Metadata quorum")               \
+    X(METRIC_QUORUM_LEADER, "kafka_server_raft_metrics_current_leader", "gauge", "",               \
+      "The leader's node id, or -1 if it is unknown.")                                             \
+    X(METRIC_QUORUM_VOTE, "kafka_server_raft_metrics_current_vote", "gauge", "",                   \
+      "The node for which this one has voted in the current epoch, or -1.")                        \
+    X(METRIC_QUORUM_EPOCH, "kafka_server_raft_metrics_current_epoch", "gauge", "",                 \
+      "The quorum's epoch, which rises with each election.")                                       \
+    X(METRIC_QUORUM_VOTERS, "kafka_server_raft_metrics_number_of_voters", "gauge", "",             \
+      "The size of the voter set.")                                                                \
+    X(METRIC_QUORUM_HIGH_WATERMARK, "kafka_server_raft_metrics_high_watermark", "gauge", "",       \
+      "The high watermark of the metadata log, or -1 if it is unknown.")                           \
+    X(METRIC_QUORUM_LOG_END, "kafka_server_raft_metrics_log_end_offset", "gauge", "",              \
+      "The end offset of this node's metadata log.")                                               \
+    X(METRIC_QUORUM_COMMIT_LATENCY, "kafka_server_raft_metrics_commit_latency_avg", "gauge", "",   \
+      "On the leader, the mean milliseconds from append to commit over the last one to two "       \
+      "minutes, or else those of the latest commit.")                                              \
+    X(METRIC_QUORUM_ELECTION_LATENCY, "kafka_server_raft_metrics_election_latency_max", "gauge",   \
+      "",                                                                                          \
+      "The longest deciding round of this node's candidacies in that period, or else the latest, " \
+      "in milliseconds.")                                                                          \
+    X(METRIC_QUORUM_APPENDED, "barnabas_quorum_appended_records_total", "counter", "",             \
+      "Metadata records appended as leader.")                                                      \
+    X(METRIC_QUORUM_FETCHED, "barnabas_quorum_fetched_records_total", "counter", "",               \
+      "Metadata records fetched from the leader.")                                                 \
+    X(METRIC_QUORUM_REQUESTS, "barnabas_quorum_requests_total", "counter", "",                     \
+      "Raft requests that this node has tried to send.")                                           \
+    X(METRIC_QUORUM_BYTES_OUT, "barnabas_quorum_request_bytes_total", "counter", "",               \
+      "Their size, without headers.")                                                              \
+    X(METRIC_QUORUM_RESPONSES, "barnabas_quorum_responses_total", "counter", "",                   \
+      "Responses to those requests.")                                                              \
+    X(METRIC_QUORUM_BYTES_IN, "barnabas_quorum_response_bytes_total", "counter", "",               \
+      "Their size.")                                                                               \
+    X(METRIC_METADATA_OFFSET, "kafka_server_broker_metadata_metrics_last_applied_record_offset",   \
+      "gauge", "", "The offset of the last metadata record that this node has applied.")           \
+    X(METRIC_GROUP_OFFSET, "kafka_consumergroup_current_offset", "gauge",                          \
+      "consumergroup, topic, partition", "The committed offset.",                                  \
+      "Groups that the broker coordinates")                                                        \
+    X(METRIC_GROUP_LAG, "kafka_consumergroup_lag", "gauge", "consumergroup, topic, partition",     \
+      "The leader's high watermark minus the committed offset. Absent if the leader is "           \
+      "unavailable.")                                                                              \
+    X(METRIC_GROUP_LAG_SUM, "kafka_consumergroup_lag_sum", "gauge", "consumergroup, topic",        \
+      "The group's lag on a topic. Absent if the lag of any partition is unknown.")                \
+    X(METRIC_GROUP_STALLED, "barnabas_consumergroup_stalled_partitions", "gauge",                  \
+      "consumergroup, topic",                                                                      \
+      "Partitions with new records but no progress in 10 minutes. Absent at full detail.")         \
+    X(METRIC_GROUP_MEMBERS, "kafka_consumergroup_members", "gauge", "consumergroup",               \
+      "The group's members.")                                                                      \
+    X(METRIC_UNKNOWN_LAGS, "barnabas_consumergroup_unknown_lags", "gauge", "",                     \
+      "Committed offsets whose lag this scrape could not determine.")                              \
+    X(METRIC_CONSUMER_GROUPS,                                                                      \
+      "kafka_server_group_coordinator_metrics_protocol_consumer_group_count", "gauge", "",         \
+      "Groups that use the consumer protocol (KIP-848).")                                          \
+    X(METRIC_STREAMS_GROUPS,                                                                       \
+      "kafka_server_group_coordinator_metrics_protocol_streams_group_count", "gauge", "",          \
+      "Streams groups (KIP-1071).")                                                                \
+    X(METRIC_STREAMS_GROUPS_NOT_READY,                                                             \
+      "kafka_server_group_coordinator_metrics_state_notready_streams_group_count", "gauge", "",    \
+      "Streams groups whose members get no tasks, because topics are missing or have the wrong "   \
+      "number of partitions.")                                                                     \
+    X(METRIC_CLASSIC_GROUPS, "kafka_coordinator_group_groupmetadatamanager_numgroups", "gauge",    \
+      "", "Classic groups.")                                                                       \
+    X(METRIC_GROUPS_EMPTY, "kafka_coordinator_group_groupmetadatamanager_numgroupsempty", "gauge", \
+      "", "Classic groups without members.")                                                       \
+    X(METRIC_GROUPS_PREPARING,                                                                     \
+      "kafka_coordinator_group_groupmetadatamanager_numgroupspreparingrebalance", "gauge", "",     \
+      "Classic groups that are waiting for members to join.")                                      \
+    X(METRIC_GROUPS_COMPLETING,                                                                    \
+      "kafka_coordinator_group_groupmetadatamanager_numgroupscompletingrebalance", "gauge", "",    \
+      "Classic groups that are waiting for an assignment.")                                        \
+    X(METRIC_GROUPS_STABLE, "kafka_coordinator_group_groupmetadatamanager_numgroupsstable",        \
+      "gauge", "", "Classic groups that are stable.")                                              \
+    X(METRIC_SHARE_GROUPS, "kafka_server_group_coordinator_metrics_protocol_share_group_count",    \
+      "gauge", "", "Share groups (KIP-932).")                                                      \
+    X(METRIC_OFFSETS, "kafka_coordinator_group_groupmetadatamanager_numoffsets", "gauge", "",      \
+      "Committed offsets.")                                                                        \
+    X(METRIC_TELEMETRY_GAUGE, "barnabas_client_reported", "gauge",                                 \
+      "user, host, client_id, client_instance_id, name, topic, partition, node_id, attributes",    \
+      "The latest value of a client's own metric. Empty labels after the name are omitted.",       \
+      "Client telemetry")                                                                          \
+    X(METRIC_TELEMETRY_COUNTER, "barnabas_client_reported_total", "counter",                       \
+      "user, host, client_id, client_instance_id, name, topic, partition, node_id, attributes",    \
+      "A client's own counter, since the client began to send its metrics to this broker.")        \
+    X(METRIC_TELEMETRY_INSTANCES, "barnabas_telemetry_instances", "gauge", "",                     \
+      "Client instances that have recently asked for their subscription or sent metrics.")         \
+    X(METRIC_TELEMETRY_PUSHES, "barnabas_telemetry_pushes_total", "counter", "",                   \
+      "Accepted PushTelemetry requests.")                                                          \
+    X(METRIC_TELEMETRY_REJECTED, "barnabas_telemetry_rejected_pushes_total", "counter", "",        \
+      "PushTelemetry requests that were early, outdated, too large or malformed.")                 \
+    X(METRIC_TELEMETRY_DROPPED, "barnabas_telemetry_dropped_points_total", "counter", "",          \
+      "Values that were not kept, because of a limit or an unsupported type or name.")             \
+    X(METRIC_TRANSACTIONAL_IDS, "barnabas_transactional_ids", "gauge", "",                         \
+      "Transactional ids that have not expired.", "Transactions that the broker coordinates")      \
+    X(METRIC_OPEN_TRANSACTIONS, "barnabas_open_transactions", "gauge", "",                         \
+      "Transactions that are ongoing or whose markers are being written.")                         \
+    X(METRIC_OLDEST_TRANSACTION, "barnabas_oldest_transaction_age_seconds", "gauge", "",           \
+      "The age of the oldest open transaction, or 0 if there is none.")                            \
+    X(METRIC_TRANSACTION_TIMEOUTS, "barnabas_transaction_timeouts_total", "counter", "",           \
+      "Transactions that were aborted for exceeding their timeout.")                               \
+    X(METRIC_SHARE_STATES, "barnabas_share_state_partitions", "gauge", "",                         \
+      "Share partitions whose state the broker stores as coordinator.",                            \
+      "The stored state of share groups")                                                          \
+    X(METRIC_SHARE_GROUP_LAG, "barnabas_share_group_lag", "gauge", "group, topic, partition",      \
+      "The records of such a partition that are neither acknowledged nor archived. Absent until "  \
+      "a start offset is stored, and if the leader is unavailable.")                               \
+    X(METRIC_SHARE_STATE_UPDATES, "barnabas_share_state_updates_total", "counter", "",             \
+      "ShareUpdate records that the coordinator has written.")                                     \
+    X(METRIC_SHARE_STATE_SNAPSHOTS, "barnabas_share_state_snapshots_total", "counter", "",         \
+      "ShareSnapshot records that the coordinator has written.")                                   \
+    X(METRIC_SHARE_STATE_PRUNED, "barnabas_share_state_pruned_records_total", "counter", "",       \
+      "Obsolete records that the coordinator has deleted.")                                        \
+    X(METRIC_SHARE_STATE_TIMEOUTS, "barnabas_share_state_timeouts_total", "counter", "",           \
+      "Reads and writes by this broker that found no share coordinator in time.")
 
-    METRIC_REQUESTS,
-    METRIC_ERRORS,
-    METRIC_REQUEST_QUANTILES,
-    METRIC_REQUEST_QUEUE_TIME,
-    METRIC_REQUEST_LOCAL_TIME,
-    METRIC_REQUEST_REMOTE_TIME,
-    METRIC_RESPONSE_QUEUE_TIME,
-    METRIC_REQUEST_MEAN,
-    METRIC_REQUEST_MAX,
-    METRIC_REQUEST_COUNT,
-    METRIC_REQUEST_DURATION,
-    METRIC_REQUEST_QUEUE_SIZE,
-    METRIC_RESPONSE_QUEUE_SIZE,
-    METRIC_THROTTLED,
-    METRIC_FETCH_SESSIONS,
-    METRIC_FETCH_SESSION_EVICTIONS,
-    METRIC_CONNECTIONS,
-    METRIC_CONNECTIONS_OPENED,
-    METRIC_CONNECTIONS_CLOSED,
-    METRIC_CONNECTIONS_BY_SOFTWARE,
-    METRIC_FAILED_AUTHENTICATIONS,
-    METRIC_CERTIFICATE_EXPIRY,
-
-    METRIC_QUOTA_LIMIT,
-    METRIC_QUOTA_USED,
-    METRIC_QUOTA_THROTTLED_REQUESTS,
-    METRIC_QUOTA_THROTTLED,
-
-    METRIC_SHARE_SESSIONS,
-    METRIC_SHARE_PARTITIONS,
-    METRIC_SHARE_ACKNOWLEDGEMENTS,
-    METRIC_SHARE_EXPIRED_LOCKS,
-    METRIC_DEAD_LETTERS_WRITTEN,
-    METRIC_DEAD_LETTERS_DROPPED,
-
-    METRIC_MEMORY_BUDGET,
-    METRIC_MEMORY_USED,
-    METRIC_MEMORY_LIMIT,
-    METRIC_MEMORY_SHARE,
-    METRIC_MEMORY_REFUSALS,
-    METRIC_PRINCIPAL_MEMORY,
-    METRIC_LIMIT_REACHED,
-
-    METRIC_MESSAGES_IN,
-    METRIC_BYTES_IN,
-    METRIC_BYTES_OUT,
-    METRIC_PRODUCE_REQUESTS,
-    METRIC_FAILED_PRODUCE_REQUESTS,
-    METRIC_FETCH_REQUESTS,
-    METRIC_FAILED_FETCH_REQUESTS,
-    METRIC_REPLICATION_BYTES_IN,
-    METRIC_REPLICATION_BYTES_OUT,
-
-    METRIC_REPLICAS,
-    METRIC_OFFLINE_REPLICAS,
-    METRIC_CONFLICTING_REPLICAS,
-    METRIC_RECOVERING_LEADERS,
-    METRIC_LEADERS,
-    METRIC_UNDER_REPLICATED,
-    METRIC_AT_MIN_ISR,
-    METRIC_UNDER_MIN_ISR,
-    METRIC_COMPACTION_WAITING,
-    METRIC_REASSIGNING,
-    METRIC_ISR_SHRINKS,
-    METRIC_ISR_EXPANDS,
-    METRIC_LINK_DOWN,
-    METRIC_OVERDUE_FETCHES,
-    METRIC_MAX_FETCHER_LAG,
-
-    METRIC_LOG_SIZE,
-    METRIC_LOG_START,
-    METRIC_LOG_END,
-    METRIC_FETCHER_LAG,
-
-    METRIC_HIGH_WATERMARK,
-    METRIC_PREFERRED_LEADER,
-    METRIC_TOPIC_PARTITIONS,
-    METRIC_PARTITION_REPLICAS,
-    METRIC_PARTITION_ISR,
-    METRIC_PARTITION_UNDER_REPLICATED,
-    METRIC_PARTITION_AT_MIN_ISR,
-    METRIC_PARTITION_UNDER_MIN_ISR,
-    METRIC_STABLE_OFFSET_LAG,
-    METRIC_HANGING_TRANSACTION,
-    METRIC_FOLLOWER_LAG,
-
-    METRIC_OFFLINE_DIRS,
-    METRIC_DIR_FREE,
-    METRIC_DIR_SIZE,
-    METRIC_DIR_STALL,
-    METRIC_DIR_HUNG,
-    METRIC_JOURNAL_COMMITS,
-    METRIC_JOURNAL_BYTES,
-    METRIC_JOURNAL_CHECKPOINTS,
-    METRIC_FSYNC_DURATION,
-    METRIC_FSYNC_QUANTILES,
-    METRIC_FSYNC_MAX,
-    METRIC_CACHE_HITS,
-    METRIC_CACHE_MISSES,
-    METRIC_DISK_READ,
-    METRIC_DISK_WRITTEN,
-
-    METRIC_DAMAGED_RANGES,
-    METRIC_DAMAGED_RANGE_BYTES,
-    METRIC_DAMAGE_FOUND,
-    METRIC_DAMAGE_REPAIRED,
-    METRIC_DAMAGE_REPAIRED_BYTES,
-    METRIC_DAMAGE_SKIPPED,
-    METRIC_REBUILT_FILES,
-    METRIC_SCRUB_RUNNING,
-    METRIC_SCRUB_CHECKED,
-    METRIC_SCRUB_PASS_SIZE,
-    METRIC_SCRUB_PASSES,
-    METRIC_SCRUB_COMPLETED,
-
-    METRIC_REMOTE_COPY_BYTES,
-    METRIC_REMOTE_COPY_REQUESTS,
-    METRIC_REMOTE_COPY_ERRORS,
-    METRIC_REMOTE_DELETE_REQUESTS,
-    METRIC_REMOTE_DELETE_ERRORS,
-    METRIC_REMOTE_FETCH_BYTES,
-    METRIC_REMOTE_FETCH_REQUESTS,
-    METRIC_REMOTE_FETCH_ERRORS,
-    METRIC_REMOTE_BUILD_STATE_REQUESTS,
-    METRIC_REMOTE_BUILD_STATE_ERRORS,
-    METRIC_REMOTE_SIZE,
-    METRIC_REMOTE_SEGMENTS,
-    METRIC_REMOTE_COPY_LAG_BYTES,
-    METRIC_REMOTE_COPY_LAG_SEGMENTS,
-    METRIC_REMOTE_DELETE_LAG_BYTES,
-    METRIC_REMOTE_DELETE_LAG_SEGMENTS,
-    METRIC_REMOTE_FAILING_PARTITIONS,
-    METRIC_REMOTE_FAILING,
-    METRIC_BACKUP_EXPOSURE,
-    METRIC_BACKUP_OVERDUE,
-    METRIC_REMOTE_CACHE_BYTES,
-    METRIC_REMOTE_CACHE_HITS,
-    METRIC_REMOTE_CACHE_MISSES,
-    METRIC_REMOTE_CACHE_WASTED,
-    METRIC_REMOTE_QUEUED_READS,
-
-    METRIC_ACTIVE_CONTROLLER,
-    METRIC_LONGEST_PING_GAP,
-    METRIC_ACTIVE_BROKERS,
-    METRIC_FENCED_BROKERS,
-    METRIC_DELEGATION_TOKENS,
-    METRIC_TOPICS,
-    METRIC_PARTITIONS,
-    METRIC_OFFLINE_PARTITIONS,
-    METRIC_IMBALANCED_PARTITIONS,
-    METRIC_UNCLEAN_ELECTIONS,
-    METRIC_METADATA_ERRORS,
-    METRIC_APPLIED_RECORD_LAG,
-    METRIC_CONTROLLER_QUEUE_TIME,
-    METRIC_CONTROLLER_PROCESSING_TIME,
-
-    METRIC_HEALING_STATE,
-    METRIC_HEALING_GOALS,
-    METRIC_HEALING_RUNNING,
-    METRIC_HEALING_WAITING,
-    METRIC_HEALING_BYTES_LEFT,
-    METRIC_HEALING_COMPLETED,
-    METRIC_HEALING_CANCELLED,
-    METRIC_HEALING_BYTES_MOVED,
-
-    METRIC_QUORUM_STATE,
-    METRIC_QUORUM_LEADER,
-    METRIC_QUORUM_VOTE,
-    METRIC_QUORUM_EPOCH,
-    METRIC_QUORUM_VOTERS,
-    METRIC_QUORUM_HIGH_WATERMARK,
-    METRIC_QUORUM_LOG_END,
-    METRIC_QUORUM_COMMIT_LATENCY,
-    METRIC_QUORUM_ELECTION_LATENCY,
-    METRIC_QUORUM_APPENDED,
-    METRIC_QUORUM_FETCHED,
-    METRIC_QUORUM_REQUESTS,
-    METRIC_QUORUM_BYTES_OUT,
-    METRIC_QUORUM_RESPONSES,
-    METRIC_QUORUM_BYTES_IN,
-    METRIC_METADATA_OFFSET,
-
-    METRIC_GROUP_OFFSET,
-    METRIC_GROUP_LAG,
-    METRIC_GROUP_LAG_SUM,
-    METRIC_GROUP_STALLED,
-    METRIC_GROUP_MEMBERS,
-    METRIC_UNKNOWN_LAGS,
-    METRIC_CONSUMER_GROUPS,
-    METRIC_STREAMS_GROUPS,
-    METRIC_STREAMS_GROUPS_NOT_READY,
-    METRIC_CLASSIC_GROUPS,
-    METRIC_GROUPS_EMPTY,
-    METRIC_GROUPS_PREPARING,
-    METRIC_GROUPS_COMPLETING,
-    METRIC_GROUPS_STABLE,
-    METRIC_SHARE_GROUPS,
-    METRIC_OFFSETS,
-
-    METRIC_TELEMETRY_GAUGE,
-    METRIC_TELEMETRY_COUNTER,
-    METRIC_TELEMETRY_INSTANCES,
-    METRIC_TELEMETRY_PUSHES,
-    METRIC_TELEMETRY_REJECTED,
-    METRIC_TELEMETRY_DROPPED,
-
-    METRIC_TRANSACTIONAL_IDS,
-    METRIC_OPEN_TRANSACTIONS,
-    METRIC_OLDEST_TRANSACTION,
-    METRIC_TRANSACTION_TIMEOUTS,
-
-    METRIC_SHARE_STATES,
-    METRIC_SHARE_GROUP_LAG,
-    METRIC_SHARE_STATE_UPDATES,
-    METRIC_SHARE_STATE_SNAPSHOTS,
-    METRIC_SHARE_STATE_PRUNED,
-    METRIC_SHARE_STATE_TIMEOUTS,
-    METRICS
-};
+#define METRIC_ID(id, ...) id,
+enum metric { METRIC_TABLE(METRIC_ID) METRICS };
 
 struct metric_def {
     const char *name;

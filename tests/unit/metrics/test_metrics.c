@@ -15,7 +15,7 @@ static struct bytes reference_page(void)
 {
     struct bytes page = {0};
     bytes_printf(
-        &page, "<!-- Generated from broker/metrics/metric_table.c by test_metrics --write. -->\n"
+        &page, "<!-- Generated from broker/metrics/metric_table.h by test_metrics --write. -->\n"
                "# Metrics\n\n[Monitoring](monitoring.md) explains how to collect these metrics.\n\n"
                "As in Kafka, each traffic counter also has a series without `topic`, which is the "
                "broker's total.\n"
