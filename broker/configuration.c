@@ -7,7 +7,6 @@
 #include "broker/connections/listener_tls.h"
 #include "broker/os/log_output.h"
 #include "broker/rpc/node_tokens.h"
-#include "broker/security/jwt.h"
 #include "broker/security/sasl_server.h"
 #include "common/client/client_tls.h"
 #include "common/secrets/secrets.h"
@@ -71,8 +70,7 @@ static struct broker_settings *finish_load(struct broker_settings *settings,
         }
     }
     if (report->totals[CONFIG_ERROR] > 0 || (is_strict && report->totals[CONFIG_INSECURE] > 0)) {
-        broker_settings_free(settings);
-        settings = NULL;
+        RELEASE_AND_NULL(broker_settings_free, settings);
     }
     config_report_free(report);
     return settings;
@@ -139,9 +137,8 @@ static void log_notes(const struct broker_settings *settings, const struct optio
     }
 }
 
-static void print_message(void *ctx, const struct logger_record *record)
+static void print_message(void *ctx UNUSED, const struct logger_record *record)
 {
-    (void)ctx;
     fprintf(stderr, "%s %s\n", logger_level_name(record->level), record->message);
 }
 
@@ -157,13 +154,12 @@ static bool check_key_set(struct os *os, const struct broker_settings *settings,
     struct oauth_config config = sasl_oauth_config(settings, listener);
     bool is_valid = true;
     if (config.jwks_path != NULL) {
-        struct bytes document = {0};
+        LOCAL_BYTES(document);
         struct jwks *keys = read_file(os_fs(os), config.jwks_path, &document, text) == ERR_NONE
                                 ? jwks_parse(document.data, document.size, text)
                                 : NULL;
         is_valid = keys != NULL;
         jwks_free(keys);
-        bytes_free(&document);
     } else if (config.jwks_url != NULL && strncmp(config.jwks_url, "https:", 6) == 0) {
         struct jaas jaas = sasl_listener_jaas(settings, listener, SASL_OAUTHBEARER);
         struct net_tls *tls = NULL;

@@ -1,7 +1,6 @@
 /* Connects the configuration loader to this process: its arguments, environment, files and log. */
 #pragma once
 
-#include "broker/config/broker_config.h"
 #include "broker/options.h"
 #include "broker/os/os.h"
 

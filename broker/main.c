@@ -5,15 +5,11 @@
 #include "broker/config/memory_plan.h"
 #include "broker/env/audit.h"
 #include "broker/log/write/batch_validator.h"
-#include "broker/server/broker.h"
 #include "broker/monitoring.h"
-#include "broker/options.h"
 #include "broker/reload.h"
 #include "broker/service.h"
-#include "broker/os/os.h"
 #include "broker/os/log_output.h"
 #include "broker/config/config_loader.h"
-#include "broker/configuration.h"
 #include "common/base/hash.h"
 #include "common/base/version.h"
 #include "common/kerberos/kerberos.h"
@@ -135,29 +131,26 @@ static int run(struct os *os, struct logger *logger, struct broker_settings *set
 static int recover_quorum(struct os *os, const struct broker_settings *settings,
                           const struct options *options)
 {
-    struct bytes report = {0};
+    LOCAL_BYTES(report);
     struct err_text text = {""};
     enum err error = quorum_recover(os_fs(os), settings, &options->recovery,
                                     env_wall_ms(os_env(os)), &report, &text);
     fputs(report.size > 0 ? (const char *)report.data : "", stdout);
     fflush(stdout);
-    bytes_free(&report);
     return error == ERR_NONE ? BROKER_EXIT_OK : report_error(BROKER_EXIT_REFUSED, text.text);
 }
 
-static void print_line(void *ctx, const char *line)
+static void print_line(void *ctx UNUSED, const char *line)
 {
-    (void)ctx;
     puts(line);
 }
 
 static void print_man(const struct broker_settings *settings)
 {
-    struct bytes page = {0};
+    LOCAL_BYTES(page);
     options_man(&page);
     broker_settings_man(settings, &page);
     fwrite(page.data, 1, page.size, stdout);
-    bytes_free(&page);
 }
 
 static void print_settings(const struct broker_settings *settings)
@@ -174,10 +167,9 @@ static void print_settings(const struct broker_settings *settings)
 
 static void print_config(const struct broker_settings *settings)
 {
-    struct bytes lines = {0};
+    LOCAL_BYTES(lines);
     broker_settings_print(settings, &lines);
     fwrite(lines.data, 1, lines.size, stdout);
-    bytes_free(&lines);
 }
 
 static int with_settings(struct os *os, struct logger *logger, const struct options *options)
@@ -207,11 +199,10 @@ static int with_settings(struct os *os, struct logger *logger, const struct opti
 static enum inspect_status dump_files(struct env_fs *fs, const struct options *options)
 {
     enum inspect_status status = INSPECT_INTACT;
-    char *list = mem_strdup(options->dump_files != NULL ? options->dump_files : "");
+    AUTO_FREE char *list = mem_strdup(options->dump_files != NULL ? options->dump_files : "");
     for (char *rest = list; options->dump_files != NULL && rest != NULL;) {
         status = inspect_worst(status, inspect_dump_file(fs, strsep(&rest, ","), &options->dump));
     }
-    mem_free(list);
     for (int i = 0; i < options->path_count; i++) {
         status = inspect_worst(status, inspect_dump_file(fs, options->paths[i], &options->dump));
     }

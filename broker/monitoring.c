@@ -110,9 +110,8 @@ static void refresh(void *ctx)
     if (monitoring->unlogged_failure.text[0] != '\0' &&
         logger_limit_is_first(&monitoring->warning, env_now_ms(monitoring->env),
                               WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(monitoring->env),
-                    "metrics: refused a client at %s (%lld refusals since the start)",
-                    monitoring->unlogged_failure.text, (long long)monitoring->failure_count);
+        env_warn(monitoring->env, "metrics: refused a client at %s (%lld refusals since the start)",
+                 monitoring->unlogged_failure.text, (long long)monitoring->failure_count);
         monitoring->unlogged_failure.text[0] = '\0';
     }
 }
@@ -159,10 +158,10 @@ bool monitoring_start(struct os *os, const struct broker_settings *settings, str
         monitoring_stop(monitoring);
         return false;
     }
-    logger_info(env_logger(monitoring->env),
-                "metrics: serving /metrics, /healthz and /readyz on %s over %s; /metrics needs %s",
-                address, config.tls_listener != NULL ? "HTTPS" : "HTTP",
-                describe_authentication(monitoring));
+    env_info(monitoring->env,
+             "metrics: serving /metrics, /healthz and /readyz on %s over %s; /metrics needs %s",
+             address, config.tls_listener != NULL ? "HTTPS" : "HTTP",
+             describe_authentication(monitoring));
     *out = monitoring;
     return true;
 }

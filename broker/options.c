@@ -150,7 +150,7 @@ static const struct command_row {
      "024567", offsetof(struct options, verify), "log directory"},
 };
 
-enum { COMMANDS = sizeof commands / sizeof commands[0], MAX_OPTIONS = 64 };
+enum { COMMANDS = ARRAY_LENGTH(commands), MAX_OPTIONS = 64 };
 /* getopt_long returns POSITIONAL for a non-option, and FIRST_OPTION + i for option i. */
 enum { POSITIONAL = 1, FIRST_OPTION = 256 };
 
@@ -453,7 +453,7 @@ void options_help(const struct command_row *command)
         }
     }
     printf("\nexit codes:\n");
-    for (size_t i = 0; i < sizeof exits / sizeof exits[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(exits); i++) {
         if (strstr(command->exit_codes, exits[i].code) != NULL) {
             print_entry(exits[i].code, 2, exits[i].meaning);
         }
@@ -504,7 +504,7 @@ void options_man(struct bytes *to)
              "If 1, a crash may write a core dump, which contains passwords and keys.");
     man_term(to, "STATE_DIRECTORY", "The default log directory.");
     man_heading(to, "EXIT STATUS");
-    for (size_t i = 0; i < sizeof exits / sizeof exits[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(exits); i++) {
         man_term(to, exits[i].code, exits[i].meaning);
     }
     man_heading(to, "SEE ALSO");

@@ -54,7 +54,7 @@ static void log_progress(struct service *service, const struct broker_status *st
             (is_stalled ? STALL_LOG_INTERVAL_MS : PROGRESS_LOG_INTERVAL_MS)) {
             return;
         }
-        logger_info(env_logger(env), "%s", status->text);
+        env_info(env, "%s", status->text);
     }
     service->logged = *status;
     service->logged_ms = env_now_ms(env);

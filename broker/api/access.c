@@ -4,7 +4,6 @@
  * its existence. As in Kafka, an unknown topic id gets UNKNOWN_TOPIC_ID: ids cannot be guessed. */
 #include "broker/api/handlers.h"
 #include "broker/controller/controller.h"
-#include "broker/env/audit.h"
 #include "broker/memory/budget.h"
 #include "common/wire/acl_operations.h"
 

@@ -2,7 +2,6 @@
  * log directories only by ID. A broker accepts only its own paths. A controller accepts from a
  * client only the paths that are cordoned already. One invalid value rejects the whole request. */
 #include "broker/api/handlers.h"
-#include "broker/config/cordoned_dirs.h"
 
 #define KEY "cordoned.log.dirs"
 
@@ -19,10 +18,7 @@ struct validation {
 static struct setting_list split(struct arena *arena, struct wire_str value)
 {
     size_t size = value.size > 0 ? (size_t)value.size : 0;
-    size_t capacity = 1;
-    for (size_t i = 0; i < size; i++) {
-        capacity += value.data[i] == ',';
-    }
+    size_t capacity = 1 + ARRAY_SUM(size_t, c, value.data, size, *c == ',');
     const char **items = arena_array(arena, capacity, sizeof *items);
     struct setting_list list = {items, 0};
     for (const char *at = size > 0 ? wire_str_dup(arena, value) : NULL; at != NULL;) {
@@ -84,10 +80,8 @@ static int16_t check_value(struct validation *validation, struct wire_str broker
         broker.size <= 0 || value.size <= 0 || value.size > INT16_MAX) {
         return KAFKA_NONE;
     }
-    struct arena arena = {0};
-    int16_t error = check_paths(validation, &arena, broker, value, appends);
-    arena_free(&arena);
-    return error;
+    LOCAL_ARENA(arena);
+    return check_paths(validation, &arena, broker, value, appends);
 }
 
 /* Responds with one error for every resource. Both config APIs use the same field names. */

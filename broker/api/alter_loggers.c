@@ -3,7 +3,6 @@
  * results are merged. */
 
 #include "broker/api/handlers.h"
-#include "broker/env/audit.h"
 
 typedef struct incremental_alter_configs_request_resource request_resource;
 typedef struct incremental_alter_configs_response_response resource_result;
@@ -18,7 +17,7 @@ static bool level_of(struct wire_str name, enum logger_level *level)
         enum logger_level level;
     } levels[] = {{"FATAL", LOGGER_ERROR}, {"ERROR", LOGGER_ERROR}, {"WARN", LOGGER_WARN},
                   {"INFO", LOGGER_INFO},   {"DEBUG", LOGGER_DEBUG}, {"TRACE", LOGGER_DEBUG}};
-    for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(levels); i++) {
         if (wire_str_is(name, levels[i].name)) {
             *level = levels[i].level;
             return true;
@@ -75,8 +74,7 @@ static void fill_logger_results(struct request *request, void *message)
     const struct incremental_alter_configs_request *body = request->body;
     struct incremental_alter_configs_response *response = message;
     int32_t next = 0;
-    for (int32_t i = 0; i < body->resources.count; i++) {
-        request_resource *resource = &body->resources.items[i];
+    FOR_EACH_MUTABLE(resource, body->resources.items, body->resources.count) {
         if (resource->resource_type != API_BROKER_LOGGER) {
             continue;
         }

@@ -7,8 +7,6 @@
  * REQUEST_TIMED_OUT, the move still goes on.
  */
 #include "broker/api/handlers.h"
-#include "broker/config/cordoned_dirs.h"
-#include "broker/env/audit.h"
 #include "broker/log/move/log_move.h"
 
 /* Returns the log directory with this path, or NULL. */

@@ -10,21 +10,14 @@
 #include "broker/api/access.h"
 #include "broker/api/fetch_session.h"
 #include "broker/api/statistics/statistics.h"
-#include "broker/env/scheduler.h"
 #include "broker/coordinator/group/group.h"
 #include "broker/coordinator/transaction/transaction.h"
-#include "broker/memory/account.h"
-#include "broker/metadata/image.h"
 #include "broker/metrics/client_table.h"
 #include "broker/quorum/quorum.h"
-#include "broker/replica/replica.h"
 #include "broker/security/authorizer.h"
 #include "broker/security/principal.h"
-#include "broker/config/broker_config.h"
-#include "common/wire/request_response.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
-#include "common/wire/wire.h"
 
 struct request;
 struct api_row;
@@ -288,3 +281,10 @@ bool api_topic_name_valid(struct wire_str name);
  * unknown. */
 const struct image_topic *api_topic(const struct image *image, struct wire_str name,
                                     const struct uuid *id);
+
+/* Serves the calls that this broker sends to itself (broker/rpc/rpc.h) with the ordinary handlers.
+ * Such a request has no connection. A Fetch therefore copies its records into memory. */
+
+/* These implement struct rpc_handler. `api` is the struct api_context. */
+void *local_request_start(void *api, struct rpc_call *call);
+void local_request_cancel(void *state);

@@ -224,7 +224,7 @@ static const struct api_row rows[] = {
 };
 /* clang-format on */
 
-enum { ROW_COUNT = sizeof rows / sizeof rows[0] };
+enum { ROW_COUNT = ARRAY_LENGTH(rows) };
 
 const struct api_row *api_table(int *count)
 {
@@ -234,10 +234,5 @@ const struct api_row *api_table(int *count)
 
 const struct api_row *api_row_of(int16_t key)
 {
-    for (int i = 0; i < ROW_COUNT; i++) {
-        if (rows[i].key == key) {
-            return &rows[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(row, rows, ROW_COUNT, row->key == key);
 }

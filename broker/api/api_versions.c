@@ -19,23 +19,26 @@ static bool is_advertised(const struct request *request, int16_t key)
     return key < WIRE_FIRST_PRIVATE_KEY || wire_str_is(body->client_software_name, "barnabas");
 }
 
+static void add_range(struct api_versions_response *response, int16_t key)
+{
+    const struct wire_api *api = wire_api_of(key);
+    ASSERT(api != NULL);
+    __auto_type range = &response->api_keys.items[response->api_keys.count++];
+    range->api_key = api->key;
+    range->min_version = wire_api_advertised_min(api);
+    range->max_version = wire_api_advertised_max(api);
+}
+
 static void fill_ranges(struct request *request, struct api_versions_response *response)
 {
     int count = 0;
     const struct api_row *rows = api_table(&count);
-    API_ARRAY(request, response->api_keys, count);
-    response->api_keys.count = 0;
+    API_RESERVE(request, response->api_keys, count);
     for (int i = 0; i < count; i++) {
-        if (!(rows[i].listeners & (int)request->context.listener) ||
-            !is_advertised(request, rows[i].key)) {
-            continue;
+        if ((rows[i].listeners & (int)request->context.listener) &&
+            is_advertised(request, rows[i].key)) {
+            add_range(response, rows[i].key);
         }
-        const struct wire_api *api = wire_api_of(rows[i].key);
-        ASSERT(api != NULL);
-        int32_t n = response->api_keys.count++;
-        response->api_keys.items[n].api_key = api->key;
-        response->api_keys.items[n].min_version = wire_api_advertised_min(api);
-        response->api_keys.items[n].max_version = wire_api_advertised_max(api);
     }
 }
 
@@ -77,8 +80,7 @@ static void fill_features(struct request *request, struct api_versions_response 
 {
     int32_t known = 0;
     const struct image_feature_range *own = own_features(request, &known);
-    API_ARRAY(request, response->supported_features, known);
-    response->supported_features.count = 0;
+    API_RESERVE(request, response->supported_features, known);
     for (int32_t i = 0; i < known; i++) {
         /* Tools would offer to upgrade the private feature, which is never finalized. */
         if (strcmp(own[i].name, BARNABAS_FEATURE) == 0 ||
@@ -91,8 +93,7 @@ static void fill_features(struct request *request, struct api_versions_response 
         response->supported_features.items[n].min_version = own[i].min;
         response->supported_features.items[n].max_version = own[i].max;
     }
-    API_ARRAY(request, response->finalized_features, FEATURES_MAX);
-    response->finalized_features.count = 0;
+    API_RESERVE(request, response->finalized_features, FEATURES_MAX);
     struct feature_fill fill = {request, response};
     image_each_feature(request->api->image, add_finalized, &fill);
     /* kraft.version comes from the quorum, not from a FeatureLevelRecord. */
@@ -137,12 +138,9 @@ void api_api_versions(struct request *request)
     const struct api_versions_request *body = request->body;
     struct api_versions_response *response = api_response(request);
     if (request->unsupported_version) {
-        const struct wire_api *api = wire_api_of(WIRE_API_VERSIONS);
         response->error_code = KAFKA_UNSUPPORTED_VERSION;
-        API_ARRAY(request, response->api_keys, 1);
-        response->api_keys.items[0].api_key = WIRE_API_VERSIONS;
-        response->api_keys.items[0].min_version = wire_api_advertised_min(api);
-        response->api_keys.items[0].max_version = wire_api_advertised_max(api);
+        API_RESERVE(request, response->api_keys, 1);
+        add_range(response, WIRE_API_VERSIONS);
     } else if (request->header.api_version >= 3 &&
                !(software_label_is_valid(body->client_software_name) &&
                  software_label_is_valid(body->client_software_version))) {

@@ -38,10 +38,9 @@ static void job_free(struct validation_job *job)
     mem_free(job);
 }
 
-static void run(struct env_job *env_job, struct env_fs *fs)
+static void run(struct env_job *env_job, struct env_fs *fs UNUSED)
 {
     struct validation_job *job = CONTAINER_OF(env_job, struct validation_job, job);
-    (void)fs;
     int64_t start_us = env_thread_cpu_us(job->api->env);
     for (size_t cost = 0; job->result_count < job->batch_count && cost < COST_MAX;) {
         size_t i = job->result_count++;

@@ -6,7 +6,6 @@
  * Failure modes: an error affects only its partition. A timeout returns REQUEST_TIMED_OUT, although
  * the deletion continues. A leader change during the wait returns NOT_LEADER_OR_FOLLOWER. */
 #include "broker/api/handlers.h"
-#include "broker/env/audit.h"
 
 enum { NO_LOW_WATERMARK = -1 };
 /* Kafka waits for no checkpoint, so with one replica it succeeds whatever the timeout is. */
@@ -168,8 +167,7 @@ static void delete_all(struct delete_records *operation)
     struct delete_part *part = operation->parts;
     for (int32_t i = 0; i < body->topics.count; i++) {
         __typeof__(&body->topics.items[0]) requested = &body->topics.items[i];
-        __typeof__(&operation->response->topics.items[0]) out =
-            &operation->response->topics.items[i];
+        __auto_type out = &operation->response->topics.items[i];
         const struct image_topic *topic = api_topic(request->api->image, requested->name, NULL);
         out->name = requested->name;
         API_ARRAY(request, out->partitions, requested->partitions.count);

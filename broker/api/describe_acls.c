@@ -68,8 +68,7 @@ static void list_acls(struct request *request, void *message)
     qsort(matches.items, matches.count, sizeof(struct acl *), by_pattern);
     struct listing listing = {.response = message};
     listing.next = arena_array(&request->arena, matches.count, sizeof *listing.next);
-    API_ARRAY(request, listing.response->resources, matches.count);
-    listing.response->resources.count = 0;
+    API_RESERVE(request, listing.response->resources, matches.count);
     for (size_t i = 0; i < matches.count; i++) {
         add_acl(&listing, matches.items[i]);
     }

@@ -80,8 +80,7 @@ static bool add_quota(void *ctx, const struct image_entry *from)
             &response->entries.items[response->entries.count++];
         listing->last = entity;
         entry->values.items = listing->next_value;
-        API_ARRAY(listing->request, entry->entity, IMAGE_QUOTA_TYPES);
-        entry->entity.count = 0;
+        API_RESERVE(listing->request, entry->entity, IMAGE_QUOTA_TYPES);
         for (int type = 0; type < IMAGE_QUOTA_TYPES; type++) {
             if (entity->has[type]) {
                 entry->entity.items[entry->entity.count++] =
@@ -106,8 +105,7 @@ static void list_quotas(struct request *request, void *message)
     response->entries.count = -1;
     if (response->error_code == KAFKA_NONE) {
         size_t count = image_entry_count(request_image(request), IMAGE_QUOTA);
-        API_ARRAY(request, response->entries, count);
-        response->entries.count = 0;
+        API_RESERVE(request, response->entries, count);
         listing.next_value = arena_array(&request->arena, count, sizeof *listing.next_value);
         image_each_entry(request_image(request), IMAGE_QUOTA, add_quota, &listing);
     }

@@ -58,8 +58,7 @@ static void describe_unformatted(struct fill *fill)
     response->error_message =
         wire_str("this node is waiting for the cluster id from the quorum voters; retry later");
     response->controller_id = fill->request->api->broker_id;
-    API_ARRAY(fill->request, response->brokers, voters->count);
-    response->brokers.count = 0;
+    API_RESERVE(fill->request, response->brokers, voters->count);
     FOR_EACH(voter, voters->items, voters->count) {
         struct image_endpoint endpoint = {.host = voter->host, .port = voter->port};
         add(fill, voter->id, &endpoint, NULL, false);
@@ -93,16 +92,14 @@ void api_describe_cluster(struct request *request)
     if (request->api->cluster_id[0] == '\0') {
         describe_unformatted(&fill);
     } else if (listener_type == ENDPOINT_BROKERS) {
-        API_ARRAY(request, response->brokers, image_broker_count(image));
-        response->brokers.count = 0;
+        API_RESERVE(request, response->brokers, image_broker_count(image));
         image_each_broker(image, add_broker, &fill);
         if (response->brokers.count > 0) {
             uint64_t pick = env_random(request->api->env) % (uint64_t)response->brokers.count;
             response->controller_id = response->brokers.items[pick].broker_id;
         }
     } else {
-        API_ARRAY(request, response->brokers, CONTROLLERS_MAX);
-        response->brokers.count = 0;
+        API_RESERVE(request, response->brokers, CONTROLLERS_MAX);
         image_each_controller(image, add_controller, &fill);
         response->controller_id =
             request->api->quorum != NULL ? quorum_leader(request->api->quorum) : -1;

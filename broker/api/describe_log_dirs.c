@@ -2,7 +2,6 @@
  * of each log directory. A private tagged field adds the damaged ranges and the scrubber's progress
  * for a client that asks for them. */
 #include "broker/api/handlers.h"
-#include "broker/config/cordoned_dirs.h"
 #include "broker/log/repair/damage.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/metadata/stored_tables.h"

@@ -31,8 +31,7 @@ static void add_producers(struct description *state)
         producer->current_txn_start_offset = known.txn_first_offset;
     }
     if (state->producer_count == 0) {
-        producer_list_free(state->producers);
-        state->producers = NULL;
+        RELEASE_AND_NULL(producer_list_free, state->producers);
     }
 }
 
@@ -64,8 +63,7 @@ static void free_state(struct request *request)
 {
     struct description *state = request->state;
     api_seen_free(&state->seen);
-    producer_list_free(state->producers);
-    state->producers = NULL;
+    RELEASE_AND_NULL(producer_list_free, state->producers);
 }
 
 static bool step(struct request *request)
@@ -82,8 +80,7 @@ static bool step(struct request *request)
         return false;
     }
     __typeof__(&body->topics.items[0]) requested = &body->topics.items[state->topic];
-    __typeof__(&state->response->topics.items[0]) out =
-        &state->response->topics.items[state->topic];
+    __auto_type out = &state->response->topics.items[state->topic];
     if (state->partition == 0) {
         out->name = requested->name;
         API_ARRAY(request, out->partitions, requested->partition_indexes.count);

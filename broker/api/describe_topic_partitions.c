@@ -36,8 +36,7 @@ static void fill_partition(struct request *request, response_partition *out,
     API_COPY_IDS(request, out->isr_nodes, partition->isr);
     API_COPY_IDS(request, out->eligible_leader_replicas, partition->elr);
     API_COPY_IDS(request, out->last_known_elr, partition->last_known_elr);
-    API_ARRAY(request, out->offline_replicas, partition->replicas.count);
-    out->offline_replicas.count = 0;
+    API_RESERVE(request, out->offline_replicas, partition->replicas.count);
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         if (api_replica_offline(request, partition, i)) {
             out->offline_replicas.items[out->offline_replicas.count++] = partition->replicas.ids[i];
@@ -130,10 +129,7 @@ static int compare(struct wire_str a, struct wire_str b)
     return order != 0 ? order : (a.size > b.size) - (a.size < b.size);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return compare(*(const struct wire_str *)a, *(const struct wire_str *)b);
-}
+DEFINE_ORDER(by_name, struct wire_str, compare(*a, *b))
 
 static void describe_name(struct pages *pages, int32_t i)
 {

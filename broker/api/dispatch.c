@@ -143,9 +143,8 @@ int16_t request_decode_body(struct request *request, struct wire_in *in, struct 
         return reject_large_request(api, limit, why);
     }
     if (error != ERR_NONE) {
-        err_set(why, "cannot decode %s request version %d: %s", api->name,
-                request->header.api_version, err_name(error));
-        return KAFKA_INVALID_REQUEST;
+        return ERR_FAIL(why, KAFKA_INVALID_REQUEST, "cannot decode %s request version %d: %s",
+                        api->name, request->header.api_version, err_name(error));
     }
     return KAFKA_NONE;
 }

@@ -50,7 +50,7 @@ void api_envelope(struct request *request)
     int16_t error = open_envelope(request, &why);
     if (error != KAFKA_NONE) {
         /* The forwarding broker logs the failure as a warning. */
-        logger_debug(env_logger(request->api->env), "rejected an Envelope request: %s", why.text);
+        env_debug(request->api->env, "rejected an Envelope request: %s", why.text);
         api_reject_envelope(request, error);
         return;
     }

@@ -94,8 +94,7 @@ static void detach(struct fetch *fetch, bool has_responded)
             fetch_part_queue(part);
         }
         drop_range(part);
-        mem_free(part->result);
-        part->result = NULL;
+        MEM_FREE_AND_NULL(part->result);
     }
     set->fetch = NULL;
     long_poll_stop(&fetch->poll);
@@ -340,9 +339,8 @@ static void apply_read_result(struct fetch *fetch)
         /* The log was deleted or truncated during the read, so make the client retry. */
         fetch_error(part, KAFKA_NOT_LEADER_OR_FOLLOWER);
     } else {
-        logger_warn(env_logger(fetch->poll.request->api->env),
-                    "cannot read records for a Fetch request: %s (%s)", read->text.text,
-                    err_name(read->error));
+        env_warn(fetch->poll.request->api->env, "cannot read records for a Fetch request: %s (%s)",
+                 read->text.text, err_name(read->error));
         fetch_error(part, KAFKA_KAFKA_STORAGE_ERROR);
     }
 }
@@ -381,8 +379,7 @@ static bool start_read(struct fetch *fetch, struct fetch_part *part, struct repl
     *read = (struct log_read){0};
     read->offset = part->requested.fetch_offset;
     read->limit_offset = part->result->limit_offset;
-    int64_t wanted =
-        part->requested.partition_max_bytes < left ? part->requested.partition_max_bytes : left;
+    int64_t wanted = MIN(part->requested.partition_max_bytes, left);
     read->max_bytes = wanted > 0 ? (uint32_t)wanted : 0;
     /* The first batch may exceed the size limits (KIP-74). */
     read->min_one_batch = fetch->bytes == 0;

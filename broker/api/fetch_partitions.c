@@ -39,11 +39,6 @@ static const uint8_t *key_of(const struct fetch_set *set, struct bytes *buffer,
     return buffer->data;
 }
 
-static struct fetch_part *find(struct fetch_set *set, const uint8_t *key, size_t size)
-{
-    return HASH_GET(set->parts, key, size);
-}
-
 static int64_t part_bytes(size_t key_size)
 {
     return memory_block_bytes(sizeof(struct fetch_part) + key_size) +
@@ -96,8 +91,7 @@ void fetch_set_free(struct fetch_set *set)
     HASH_FOREACH(part, set->parts) {
         part_free(part);
     }
-    session_clock_unref(set->pulse);
-    set->pulse = NULL;
+    RELEASE_AND_NULL(session_clock_unref, set->pulse);
 }
 
 bool fetch_set_free_slice(struct fetch_set *set, struct env *env)
@@ -157,7 +151,7 @@ void fetch_set_update(struct fetch_set *set, const struct fetch_request *body)
         FOR_EACH_ITEM(requested, topic->partitions) {
             const uint8_t *key =
                 key_of(set, &buffer, topic->topic, &topic->topic_id, requested->partition);
-            struct fetch_part *part = find(set, key, buffer.size);
+            struct fetch_part *part = HASH_GET(set->parts, key, buffer.size);
             update_part(part != NULL ? part : part_new(set, key, buffer.size), requested);
         }
     }
@@ -189,7 +183,7 @@ void fetch_set_forget(struct fetch_set *set, const struct fetch_request *body,
         for (int32_t k = 0; k < topic->partitions.count; k++) {
             const uint8_t *key =
                 key_of(set, &buffer, topic->topic, &topic->topic_id, topic->partitions.items[k]);
-            struct fetch_part *part = find(set, key, buffer.size);
+            struct fetch_part *part = HASH_GET(set->parts, key, buffer.size);
             if (part != NULL) {
                 forget(part, replicas);
             }

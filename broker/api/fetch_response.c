@@ -133,7 +133,7 @@ struct fetch_response *fetch_response_build(struct request *request, struct fetc
                                             struct list *checked, bool may_have_errors)
 {
     struct fetch_response *response = api_response(request);
-    struct bytes chosen = {0};
+    LOCAL_BYTES(chosen);
     select_partitions(set, checked, &chosen);
     struct fetch_part **parts = (void *)chosen.data;
     int32_t count = (int32_t)(chosen.size / sizeof(struct fetch_part *));
@@ -141,7 +141,6 @@ struct fetch_response *fetch_response_build(struct request *request, struct fetc
         add_leader_hints(request, response, parts, count);
     }
     put_parts(request, response, parts, count);
-    bytes_free(&chosen);
     response->session_id = set->session != NULL ? fetch_session_id(set->session) : 0;
     return response;
 }

@@ -364,12 +364,9 @@ static bool has_memory(const struct fetch_sessions *cache, struct memory_account
 
 static bool has_valid_names(const struct fetch_request *body)
 {
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        if (body->topics.items[i].topic.size > CACHED_NAME_MAX_BYTES) {
-            return false; /* No such topic can exist, and each partition would store its name. */
-        }
-    }
-    return true;
+    /* No topic with a longer name can exist, and each partition would store its name. */
+    return ARRAY_ALL(item, body->topics.items, body->topics.count,
+                     item->topic.size <= CACHED_NAME_MAX_BYTES);
 }
 
 static void add_to_owner(struct fetch_sessions *cache, struct fetch_session *session,

@@ -44,13 +44,12 @@ void inspect_produce_request(const struct env *env, struct buf *frame, UNUSED in
         return;
     }
     int64_t start_us = env_thread_cpu_us(env);
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct produce_request request;
     if (wire_decode_within(&wire_produce_request, header.api_version, &in, &request, &arena,
                            DECODED_MAX_BYTES) == ERR_NONE) {
         summarize_batches(frame, &request);
     }
-    arena_free(&arena);
     frame_summary_set_cpu_us(frame, env_thread_cpu_us(env) - start_us);
 }
 

@@ -16,15 +16,9 @@ bool api_topic_name_valid(struct wire_str name)
     if (name.size <= 0 || name.size > 249 || wire_str_is(name, ".") || wire_str_is(name, "..")) {
         return false;
     }
-    for (int32_t i = 0; i < name.size; i++) {
-        char c = name.data[i];
-        bool valid = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-                     c == '.' || c == '_' || c == '-';
-        if (!valid) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(c, name.data, name.size,
+                     (*c >= 'a' && *c <= 'z') || (*c >= 'A' && *c <= 'Z') ||
+                         (*c >= '0' && *c <= '9') || *c == '.' || *c == '_' || *c == '-');
 }
 
 const struct image_topic *api_topic(const struct image *image, struct wire_str name,
@@ -100,9 +94,8 @@ bool api_seen(struct request *request, struct api_seen **set, const void *what)
 
 bool api_seen_key(struct request *request, struct api_seen **set, const void *key, size_t size)
 {
-    struct api_seen *seen = NULL;
     key = size > 0 ? key : "";
-    HASH_FIND(hh, *set, key, size, seen);
+    struct api_seen *seen = HASH_GET(*set, key, size);
     if (seen != NULL) {
         return true;
     }

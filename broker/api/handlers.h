@@ -1,7 +1,6 @@
 /* Private to the api module: shared helpers, and the handlers that api_table.c lists. */
 #pragma once
 
-#include "broker/api/api.h"
 #include "broker/api/large_request.h"
 #include "common/wire/reflection.h"
 
@@ -9,6 +8,9 @@
 #define API_ARRAY(request, field, n)                                                               \
     ((field).count = (int32_t)(n),                                                                 \
      (field).items = arena_array(&(request)->arena, (size_t)(n), sizeof *(field).items))
+
+/* Like API_ARRAY, but the array starts empty, and has capacity for `n` items. */
+#define API_RESERVE(request, field, n) (API_ARRAY(request, field, n), (field).count = 0)
 
 /* Copies a list of broker ids from the metadata image into an array field of the response. */
 #define API_COPY_IDS(request, field, from)                                                         \

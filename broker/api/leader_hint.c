@@ -18,11 +18,6 @@ struct api_leader api_leader_hint(const struct request *request, const struct uu
     return leader;
 }
 
-static bool contains_broker(const struct api_leader_endpoint *list, int32_t count, int32_t id)
-{
-    return ARRAY_ANY(item, list, count, item->id == id);
-}
-
 int32_t api_leader_endpoints(struct request *request, const struct api_leader *leaders,
                              int32_t count, struct api_leader_endpoint **out)
 {
@@ -30,7 +25,7 @@ int32_t api_leader_endpoints(struct request *request, const struct api_leader *l
     *out = arena_array(&request->arena, (size_t)count, sizeof **out);
     for (int32_t i = 0; i < count; i++) {
         const struct image_endpoint *endpoint = api_endpoint(request, leaders[i].id);
-        if (endpoint == NULL || contains_broker(*out, known, leaders[i].id)) {
+        if (endpoint == NULL || ARRAY_ANY(item, *out, known, item->id == leaders[i].id)) {
             continue;
         }
         const struct image_broker *broker = image_broker(request->api->image, leaders[i].id);

@@ -308,12 +308,10 @@ static void add_next_query(struct list_offsets *operation)
     struct request *request = operation->request;
     const struct list_offsets_request *body = request->body;
     __typeof__(&body->topics.items[0]) requested = &body->topics.items[operation->next_topic];
-    __typeof__(&operation->response->topics.items[0]) out =
-        &operation->response->topics.items[operation->next_topic];
+    __auto_type out = &operation->response->topics.items[operation->next_topic];
     if (operation->next_partition == 0) {
         out->name = requested->name;
-        API_ARRAY(request, out->partitions, requested->partitions.count);
-        out->partitions.count = 0;
+        API_RESERVE(request, out->partitions, requested->partitions.count);
     }
     if (operation->next_partition == requested->partitions.count) {
         operation->next_topic++;

@@ -1,4 +1,4 @@
-#include "broker/api/local_request.h"
+#include "broker/api/api.h"
 
 struct local_request {
     struct env *env;

@@ -81,8 +81,7 @@ static void fill_partition(struct request *request, struct metadata_response_par
             out->error_code = KAFKA_REPLICA_NOT_AVAILABLE;
         }
     }
-    API_ARRAY(request, out->offline_replicas, partition->replicas.count);
-    out->offline_replicas.count = 0;
+    API_RESERVE(request, out->offline_replicas, partition->replicas.count);
     for (int32_t i = 0; i < partition->replicas.count; i++) {
         if (api_replica_offline(request, partition, i)) {
             out->offline_replicas.items[out->offline_replicas.count++] = partition->replicas.ids[i];
@@ -113,8 +112,7 @@ static void add_partitions(struct fill *fill)
     struct metadata_response_topic *out =
         &fill->response->topics.items[fill->response->topics.count - 1];
     if (out->partitions.count == 0) {
-        API_ARRAY(fill->request, out->partitions, topic->partition_count);
-        out->partitions.count = 0;
+        API_RESERVE(fill->request, out->partitions, topic->partition_count);
     }
     for (int n = 0; n < PARTITIONS_PER_STEP && out->partitions.count < topic->partition_count;
          n++) {
@@ -292,8 +290,7 @@ void api_metadata(struct request *request)
     struct fill *fill = arena_alloc(&request->arena, sizeof *fill);
     fill->request = request;
     fill->response = response;
-    API_ARRAY(request, response->brokers, image_broker_count(image));
-    response->brokers.count = 0;
+    API_RESERVE(request, response->brokers, image_broker_count(image));
     image_each_broker(image, add_broker, fill);
     response->cluster_id = wire_str(request->api->cluster_id);
     response->cluster_authorized_operations = api_authorized_operations(

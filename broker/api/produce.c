@@ -513,9 +513,7 @@ static int16_t authorize_topic(const struct request *request, const struct image
         body->transactional_id.size < 0
             ? KAFKA_NONE
             : api_authorize(request, ACL_WRITE, ACL_TRANSACTIONAL_ID, body->transactional_id);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     if (topic == NULL && by_id) {
         return KAFKA_UNKNOWN_TOPIC_ID;
     }

@@ -73,8 +73,7 @@ int16_t sequence_guard_record(struct sequence_guard *guard, const struct sequenc
     struct sequence_guard_entry *entry = find(guard, key, now_ms);
     if (error != KAFKA_NONE && kafka_error_retriable(error)) {
         entry = entry != NULL ? entry : replace_oldest(guard, key);
-        entry->lowest_sequence =
-            sequence < entry->lowest_sequence ? sequence : entry->lowest_sequence;
+        entry->lowest_sequence = MIN(sequence, entry->lowest_sequence);
         entry->error = error;
         entry->until_ms = guard->until_ms = now_ms + REMEMBER_MS;
     }

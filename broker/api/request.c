@@ -105,15 +105,6 @@ static const char *encode_response(const struct wire_request_header *header, int
     return wire_encode_fields(wire_api_of(header->api_key)->response, version, response, out);
 }
 
-static void log_invalid_field(const struct request *request, const char *field)
-{
-    logger_error(env_logger(request->api->env),
-                 "cannot encode the %s response for %.200s: version %d cannot represent the "
-                 "value of its field %s",
-                 wire_api_of(request->header.api_key)->name, request->context.principal->text,
-                 request->encode_version, field);
-}
-
 /* All clients of the forwarding broker share this connection. An embedded response that cannot be
  * sent therefore fails only its Envelope. */
 static const char *encode_in_envelope(const struct request *request, const void *response,
@@ -172,7 +163,11 @@ void request_send_encoded(struct request *request, struct wire_out *out, const c
 {
     int64_t size = (int64_t)out->bytes.size - BUF_HEADER_BYTES + out->spliced_bytes - 4;
     if (invalid_field != NULL) {
-        log_invalid_field(request, invalid_field);
+        env_error(request->api->env,
+                  "cannot encode the %s response for %.200s: version %d cannot represent the "
+                  "value of its field %s",
+                  wire_api_of(request->header.api_key)->name, request->context.principal->text,
+                  request->encode_version, invalid_field);
     }
     if (request->envelope != NULL) {
         invalid_field = NULL; /* The Envelope reports the failure. */

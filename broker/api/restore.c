@@ -2,7 +2,6 @@
 #include "broker/tier/restore/restore.h"
 
 #include "broker/api/handlers.h"
-#include "broker/env/audit.h"
 #include "broker/metadata/restores.h"
 
 static void on_restore_request_done(void *ctx, const void *response, const char *change)

@@ -118,25 +118,17 @@ static struct result *add_result(struct share_call *call, const struct share_par
     return call->results[call->result_count++] = result;
 }
 
-static int compare_results(const void *left, const void *right)
-{
-    const struct result *a = *(struct result *const *)left;
-    const struct result *b = *(struct result *const *)right;
-    int order = memcmp(&a->key.topic_id, &b->key.topic_id, sizeof a->key.topic_id);
-    if (order != 0 || a->key.partition != b->key.partition) {
-        return order != 0 ? order : a->key.partition < b->key.partition ? -1 : 1;
-    }
-    return COMPARE(a->position, b->position);
-}
+DEFINE_ORDER(compare_results, struct result *,
+             memcmp(&(*a)->key.topic_id, &(*b)->key.topic_id, sizeof(struct uuid)),
+             COMPARE((*a)->key.partition, (*b)->key.partition),
+             COMPARE((*a)->position, (*b)->position))
 
 /* Sorts the results and leaves one for each partition. A fetch's result is the latest one, and
  * takes over the first acknowledgement error. */
 static void merge_results(struct share_call *call)
 {
     size_t count = 0;
-    if (call->result_count > 1) {
-        qsort((void *)call->results, call->result_count, sizeof(struct result *), compare_results);
-    }
+    ARRAY_SORT(call->results, call->result_count, compare_results);
     for (size_t i = 0; i < call->result_count; i++) {
         struct result *result = call->results[i];
         const struct result *last = count > 0 ? call->results[count - 1] : NULL;
@@ -541,14 +533,9 @@ static void use_session(struct share_call *call)
 
 static bool has_acknowledgements(const struct share_fetch_request *body)
 {
-    for (int32_t i = 0; i < body->topics.count; i++) {
-        for (int32_t k = 0; k < body->topics.items[i].partitions.count; k++) {
-            if (body->topics.items[i].partitions.items[k].acknowledgement_batches.count > 0) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return ARRAY_ANY(topic, body->topics.items, body->topics.count,
+                     ARRAY_ANY(partition, topic->partitions.items, topic->partitions.count,
+                               partition->acknowledgement_batches.count > 0));
 }
 
 /* Returns why the request is invalid, or NULL. */

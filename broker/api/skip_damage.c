@@ -7,7 +7,6 @@
  * (OFFSET_OUT_OF_RANGE) and its repair has failed (OPERATION_NOT_ATTEMPTED). After
  * REQUEST_TIMED_OUT, the range may still be skipped. */
 #include "broker/api/handlers.h"
-#include "broker/env/audit.h"
 #include "broker/log/repair/damage.h"
 
 enum { SKIP_TIMEOUT_MS = 10000 };
@@ -68,7 +67,7 @@ static void on_skipped(void *ctx, enum err error, const struct err_text *text)
     struct pending_skip *skip = ctx;
     struct request *request = skip->request;
     const char *message = error == ERR_NONE ? "done" : text->text;
-    logger_warn(env_logger(skip->api->env), "%s: %s", skip->description, message);
+    env_warn(skip->api->env, "%s: %s", skip->description, message);
     if (kafka_error_of(error) == KAFKA_NONE || kafka_error_of(error) == KAFKA_KAFKA_STORAGE_ERROR) {
         audit_write(skip->api->env, &skip->audit, error == ERR_NONE);
     } else {

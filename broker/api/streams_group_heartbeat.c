@@ -26,7 +26,7 @@ static int16_t check_topics(struct request *request,
     struct wire_value subtopologies = wire_value_field(topology, "subtopologies");
     int16_t error = KAFKA_NONE;
     for (int32_t s = 0; error == KAFKA_NONE && s < wire_value_count(subtopologies); s++) {
-        for (size_t k = 0; k < sizeof lists / sizeof lists[0]; k++) {
+        for (size_t k = 0; k < ARRAY_LENGTH(lists); k++) {
             struct wire_value list = wire_value_field(wire_value_item(subtopologies, s), lists[k]);
             for (int32_t i = 0; error == KAFKA_NONE && i < wire_value_count(list); i++) {
                 error = check(request, wire_value_name(wire_value_item(list, i)));
@@ -192,9 +192,7 @@ void api_streams_group_heartbeat(struct request *request)
     struct coordinator_call *call = api_coordinator_call(request);
     struct streams_group_heartbeat_response *response = call->response;
     response->error_code = check_topics(request, check_name);
-    if (response->error_code == KAFKA_NONE) {
-        response->error_code = check_topics(request, check_rights);
-    }
+    ERR_CHAIN(response->error_code, check_topics(request, check_rights));
     if (response->error_code != KAFKA_NONE) {
         request_respond(request, response);
         return;

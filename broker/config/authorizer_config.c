@@ -41,7 +41,7 @@ bool broker_settings_starts_early(const struct broker_settings *bs, const char *
 static void check_super_users(const struct broker_settings *bs, struct config_report *report)
 {
     const char *origin = settings_origin(bs->values, "super.users");
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct setting_list users = broker_settings_super_users(bs, &arena);
     if (users.count > 0 && !broker_settings_has_authorizer(bs)) {
         config_report_add(report, CONFIG_INSECURE,
@@ -62,7 +62,6 @@ static void check_super_users(const struct broker_settings *bs, struct config_re
                               origin, user);
         }
     }
-    arena_free(&arena);
 }
 
 static void check_early_listeners(const struct broker_settings *bs, struct config_report *report)

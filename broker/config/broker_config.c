@@ -13,11 +13,10 @@ static const struct setting_def *const GROUP_PARTS[] = {table_per_group};
 struct broker_settings *broker_settings_new(void)
 {
     struct broker_settings *bs = mem_zalloc(sizeof *bs);
-    bs->broker_table =
-        settings_table_new(BROKER_PARTS, sizeof BROKER_PARTS / sizeof BROKER_PARTS[0]);
+    bs->broker_table = settings_table_new(BROKER_PARTS, ARRAY_LENGTH(BROKER_PARTS));
     settings_table_scope(bs->broker_table, "listener.name.");
-    bs->topic_table = settings_table_new(TOPIC_PARTS, sizeof TOPIC_PARTS / sizeof TOPIC_PARTS[0]);
-    bs->group_table = settings_table_new(GROUP_PARTS, sizeof GROUP_PARTS / sizeof GROUP_PARTS[0]);
+    bs->topic_table = settings_table_new(TOPIC_PARTS, ARRAY_LENGTH(TOPIC_PARTS));
+    bs->group_table = settings_table_new(GROUP_PARTS, ARRAY_LENGTH(GROUP_PARTS));
     bs->subscription_table =
         settings_table_new((const struct setting_def *[]){table_subscription}, 1);
     bs->values = settings_new(bs->broker_table);
@@ -65,13 +64,11 @@ const char *split_assignment(char *assignment, struct err_text *text)
 enum err broker_settings_set(struct broker_settings *bs, const char *assignment,
                              struct err_text *text)
 {
-    char *key = mem_strdup(assignment);
+    AUTO_FREE char *key = mem_strdup(assignment);
     const char *value = split_assignment(key, text);
-    enum err error =
-        value == NULL ? ERR_INVALID
-                      : settings_set(bs->values, key, value, SETTING_FROM_ARGUMENT, "--set", text);
-    mem_free(key);
-    return error;
+    return value == NULL
+               ? ERR_INVALID
+               : settings_set(bs->values, key, value, SETTING_FROM_ARGUMENT, "--set", text);
 }
 
 struct channel_config channel_config_of(const struct broker_settings *bs, const char *listener,

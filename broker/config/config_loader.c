@@ -20,9 +20,8 @@ static void report_error(void *ctx, const struct err_text *text)
 }
 
 static enum err add_file_entry(void *ctx, int line, const char *key, const char *value,
-                               struct err_text *text)
+                               struct err_text *text UNUSED)
 {
-    (void)text;
     struct config_loader *loader = ctx;
     const char *origin = arena_printf(&loader->arena, "%.200s:%d", loader->sources->file, line);
     const struct setting_def *def = settings_table_resolve(loader->settings->broker_table, key);
@@ -217,8 +216,7 @@ static bool apply_entries(struct config_loader *loader)
 {
     bool has_topology = true;
     for (int pass = 0; pass < LENIENCY_PASSES; pass++) {
-        for (size_t i = 0; i < loader->count; i++) {
-            const struct config_entry *entry = &loader->entries[i];
+        FOR_EACH(entry, loader->entries, loader->count) {
             if (leniency_pass_of(entry->name) == pass && !config_providers_is_option(entry->name) &&
                 !apply_entry(loader, entry)) {
                 has_topology = has_topology && !affects_topology(entry->name);
@@ -320,10 +318,9 @@ static void check_default_truststore(struct config_loader *loader)
     if (path == NULL || path[0] == '\0') {
         return;
     }
-    struct bytes file = {0};
+    LOCAL_BYTES(file);
     struct err_text text = {""};
     enum err error = loader->sources->read_file(loader->sources->ctx, path, &file, &text);
-    bytes_free(&file);
     if (error != ERR_NONE && error != ERR_TOO_LARGE) {
         config_report_add(loader->report, CONFIG_WARNING,
                           "%s: %s: %s; TLS connections that have no other truststore will fail. "
@@ -366,9 +363,9 @@ static void report_ignored_options(struct config_loader *loader)
     }
 }
 
-static enum err note_keytab(void *loader, const struct kerberos_login *login, struct err_text *text)
+static enum err note_keytab(void *loader, const struct kerberos_login *login,
+                            struct err_text *text UNUSED)
 {
-    (void)text;
     loader_found_secret(loader, login->keytab, "Kerberos keys");
     return ERR_NONE;
 }

@@ -1,5 +1,5 @@
 /* Matches cordoned.log.dirs against the log directories. */
-#include "broker/config/cordoned_dirs.h"
+#include "broker/config/broker_config.h"
 
 static size_t length_without_slashes(const char *path)
 {
@@ -10,15 +10,9 @@ static size_t length_without_slashes(const char *path)
     return length;
 }
 
-static int compare_paths(const void *left, const void *right)
-{
-    const char *a = *(const char *const *)left;
-    const char *b = *(const char *const *)right;
-    size_t a_length = length_without_slashes(a);
-    size_t b_length = length_without_slashes(b);
-    return a_length != b_length ? (a_length > b_length) - (a_length < b_length)
-                                : memcmp(a, b, a_length);
-}
+DEFINE_ORDER(compare_paths, const char *,
+             COMPARE(length_without_slashes(*a), length_without_slashes(*b)),
+             memcmp(*a, *b, length_without_slashes(*a)))
 
 static bool has_path(const char *const *sorted, size_t count, const char *path)
 {

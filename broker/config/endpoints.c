@@ -5,7 +5,7 @@
 #include "broker/config/config_internal.h"
 
 static const char *const PROTOCOLS[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
-enum { PROTOCOL_COUNT = sizeof PROTOCOLS / sizeof PROTOCOLS[0] };
+enum { PROTOCOL_COUNT = ARRAY_LENGTH(PROTOCOLS) };
 
 const char *security_protocol_name(enum security_protocol protocol)
 {
@@ -28,12 +28,8 @@ static bool host_is_valid(const char *host, size_t size, bool is_ipv6)
 {
     static const char valid[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._%";
-    for (size_t i = 0; i < size; i++) {
-        if (strchr(valid, host[i]) == NULL && !(is_ipv6 && host[i] == ':')) {
-            return false;
-        }
-    }
-    return !is_ipv6 || size > 0;
+    return ARRAY_ALL(c, host, size, strchr(valid, *c) != NULL || (is_ipv6 && *c == ':')) &&
+           (!is_ipv6 || size > 0);
 }
 
 bool host_port_parse(const char *text, char host[ENDPOINT_HOST_BYTES], uint16_t *port)
@@ -157,8 +153,7 @@ enum err endpoints_parse(struct setting_list listeners, const char *map, struct 
         struct endpoint endpoint = {.port = 0};
         enum err error = endpoint_parse(listeners.items[i], map, &endpoint, text);
         if (error == ERR_NONE && endpoints_find(out, endpoint.name) != NULL) {
-            err_set(text, "listener %s is given twice", endpoint.name);
-            error = ERR_INVALID;
+            error = ERR_FAIL(text, ERR_INVALID, "listener %s is given twice", endpoint.name);
         }
         if (error != ERR_NONE) {
             endpoints_free(out);
@@ -198,12 +193,7 @@ static bool voter_parse(const char *item, struct voter *out)
     return true;
 }
 
-static int by_id(const void *a, const void *b)
-{
-    const struct voter *x = a;
-    const struct voter *y = b;
-    return (x->id > y->id) - (x->id < y->id);
-}
+DEFINE_ORDER(by_id, struct voter, COMPARE(a->id, b->id))
 
 enum err voters_parse(struct setting_list voters, struct voter_list *out, struct err_text *text)
 {
@@ -288,9 +278,7 @@ enum err address_limit_find(const char *limits, const char *address, int32_t *ou
     struct address_limit entry;
     for (enum err error; (error = address_limit_next(&limits, &entry)) != ERR_NOT_FOUND;) {
         uint8_t ip[16];
-        if (error != ERR_NONE) {
-            return error;
-        }
+        RETURN_IF_ERROR(error);
         if (is_numeric && parse_ip(entry.host, ip) && memcmp(ip, wanted, sizeof ip) == 0) {
             found = entry.limit;
         }

@@ -43,7 +43,7 @@ static bool has_other_purpose(const char *variable)
                                            "*_PORT",     "*_PORT_*",      "*_SERVICE_HOST"};
     bool found =
         ARRAY_ANY(pattern, PATTERNS, ARRAY_LENGTH(PATTERNS), fnmatch(*pattern, variable, 0) == 0);
-    for (size_t i = 0; i < sizeof SECRET_FILES / sizeof SECRET_FILES[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(SECRET_FILES); i++) {
         found = found || strcmp(SECRET_FILES[i].variable, variable) == 0;
     }
     return found;
@@ -80,9 +80,8 @@ struct assignment {
 };
 
 static enum err put_line(void *ctx, int line, const char *key, const char *value,
-                         struct err_text *text)
+                         struct err_text *text UNUSED)
 {
-    (void)text;
     const struct assignment *assignment = ctx;
     struct config_loader *loader = assignment->loader;
     if (line == 1 || settings_table_resolve(loader->settings->broker_table, key) != NULL) {
@@ -128,9 +127,8 @@ static bool variable_contains(const struct config_loader *loader, const char *na
 
 static bool is_readable(const struct config_loader *loader, const char *path, struct err_text *text)
 {
-    struct bytes contents = {0};
+    LOCAL_BYTES(contents);
     enum err error = loader->sources->read_file(loader->sources->ctx, path, &contents, text);
-    bytes_free(&contents);
     return error == ERR_NONE;
 }
 
@@ -187,7 +185,7 @@ static void add_truststore_options(struct config_loader *loader)
 {
     static const char *const NAMES[] = {"javax.net.ssl.trustStore",
                                         "javax.net.ssl.trustStorePassword"};
-    for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(NAMES); i++) {
         const char *value =
             jvm_find_property(&loader->arena, loader_java_options(loader), NAMES[i]);
         if (value != NULL && loader_find(loader, NAMES[i]) == NULL) {
@@ -204,7 +202,7 @@ static void add_implied_listeners(struct config_loader *loader)
         loader_find(loader, "listeners") != NULL) {
         return;
     }
-    struct bytes listeners = {0};
+    LOCAL_BYTES(listeners);
     for (char *rest = arena_strdup(&loader->arena, advertised->value); rest != NULL;) {
         const char *item = strsep(&rest, ",");
         const char *port = strrchr(item, ':');
@@ -216,7 +214,6 @@ static void add_implied_listeners(struct config_loader *loader)
     if (listeners.size > 0) {
         put(loader, "listeners", (const char *)listeners.data, "KAFKA_ADVERTISED_LISTENERS");
     }
-    bytes_free(&listeners);
 }
 
 /* Adds the variables with Bitnami's prefix, or the others. Returns true if one is a setting. */
@@ -247,7 +244,7 @@ void loader_add_environment(struct config_loader *loader)
     add_truststore_options(loader);
     bool has_settings = add_variables(loader, true);
     has_settings = add_variables(loader, false) || has_settings;
-    for (size_t i = 0; i < sizeof SECRET_FILES / sizeof SECRET_FILES[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(SECRET_FILES); i++) {
         add_secret_file(loader, SECRET_FILES[i].variable, SECRET_FILES[i].setting);
     }
     add_implied_listeners(loader);

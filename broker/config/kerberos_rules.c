@@ -162,7 +162,7 @@ char *kerberos_rules_apply(struct setting_list rules, const char *default_realm,
                            const char *principal, struct err_text *text)
 {
     char user[JAVA_REGEX_NAME_BYTES];
-    char *copy = mem_strdup(principal);
+    AUTO_FREE char *copy = mem_strdup(principal);
     struct name_parts name;
     enum err error = ERR_NOT_FOUND;
     if (!split_principal(copy, &name)) {
@@ -175,7 +175,6 @@ char *kerberos_rules_apply(struct setting_list rules, const char *default_realm,
         error = error != ERR_NONE ? error : apply_rule(&rule, &name, default_realm, user, text);
         rule_free(&rule);
     }
-    mem_free(copy);
     if (error == ERR_NOT_FOUND) {
         err_set(text, "no rule applies, and DEFAULT covers only the realm '%.100s'; add a rule",
                 default_realm);

@@ -39,7 +39,7 @@ static const char *find_listener(struct config_loader *loader, const char *name)
 {
     static const char *const KEYS[] = {"listeners", "controller.listener.names"};
     name += strlen(LISTENER_PREFIX);
-    for (size_t k = 0; k < sizeof KEYS / sizeof KEYS[0]; k++) {
+    for (size_t k = 0; k < ARRAY_LENGTH(KEYS); k++) {
         struct setting_list list = settings_list(loader->settings->values, KEYS[k]);
         for (size_t i = 0; i < list.count; i++) {
             size_t size = strcspn(list.items[i], ":");
@@ -98,7 +98,7 @@ bool leniency_has_upper_case_prefix(const char *name)
 static const char *remove_repetitions(struct setting_list list, const char *value,
                                       struct arena *arena)
 {
-    struct bytes joined = {0};
+    LOCAL_BYTES(joined);
     size_t count = 0;
     for (size_t i = 0; i < list.count; i++) {
         size_t first = 0;
@@ -110,7 +110,6 @@ static const char *remove_repetitions(struct setting_list list, const char *valu
         }
     }
     value = count < list.count ? arena_strdup(arena, (const char *)joined.data) : value;
-    bytes_free(&joined);
     return value;
 }
 
@@ -122,7 +121,7 @@ const char *leniency_adjust(struct config_loader *loader, const struct config_en
     bool has_type = setting_parse(&unbounded, value, &parsed, NULL) == ERR_NONE;
     value = remove_repetitions(parsed.list, value, &loader->arena);
     setting_value_free(&parsed);
-    for (size_t i = 0; i < sizeof SUBSTITUTES / sizeof SUBSTITUTES[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(SUBSTITUTES); i++) {
         struct err_text text = {""};
         if (strcmp(def->name, SUBSTITUTES[i].name) == 0 &&
             (has_type || def->type == SETTING_BOOL) &&

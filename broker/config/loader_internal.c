@@ -18,7 +18,7 @@ void loader_put(struct config_loader *loader, struct config_entry entry)
 
 char *loader_read_text(struct config_loader *loader, const char *path, struct err_text *text)
 {
-    struct bytes file = {0};
+    LOCAL_BYTES(file);
     char *contents = NULL;
     if (loader->sources->read_file(loader->sources->ctx, path, &file, text) == ERR_NONE) {
         bytes_append(&file, "", 1);
@@ -28,7 +28,6 @@ char *loader_read_text(struct config_loader *loader, const char *path, struct er
             err_set(text, "%s contains a NUL byte, but it must be plain text", path);
         }
     }
-    bytes_free(&file);
     return contents;
 }
 

@@ -25,7 +25,7 @@ static const char *format_double(double value, struct arena *arena)
 /* Joins the items of a list value with commas. If `is_set` is true, duplicate items are dropped. */
 static const char *format_list(struct setting_list list, bool is_set, struct arena *arena)
 {
-    struct bytes joined = {0};
+    LOCAL_BYTES(joined);
     for (size_t i = 0; i < list.count; i++) {
         bool repeated = false;
         for (size_t k = i; is_set && !repeated && k > 0; k--) {
@@ -35,9 +35,7 @@ static const char *format_list(struct setting_list list, bool is_set, struct are
             bytes_printf(&joined, "%s%s", i > 0 ? "," : "", list.items[i]);
         }
     }
-    const char *text = joined.size > 0 ? arena_strdup(arena, (const char *)joined.data) : "";
-    bytes_free(&joined);
-    return text;
+    return joined.size > 0 ? arena_strdup(arena, (const char *)joined.data) : "";
 }
 
 const char *setting_canonical(const struct setting_def *def, const char *text, struct arena *arena)

@@ -4,8 +4,7 @@
 
 static void append_endpoints(const struct endpoint_list *list, struct bytes *out)
 {
-    for (size_t i = 0; i < list->count; i++) {
-        const struct endpoint *e = &list->items[i];
+    FOR_EACH(e, list->items, list->count) {
         bool is_ipv6 = strchr(e->host, ':') != NULL;
         bytes_printf(out, "%s%s://%s%s%s:%u", out->size > 0 ? "," : "", e->name, is_ipv6 ? "[" : "",
                      e->host, is_ipv6 ? "]" : "", e->port);
@@ -60,13 +59,13 @@ static void append_line(const struct setting_info *info, const char *value, cons
 
 void broker_settings_print(const struct broker_settings *bs, struct bytes *out)
 {
-    struct bytes defaults = {0};
-    struct arena arena = {0};
+    LOCAL_BYTES(defaults);
+    LOCAL_ARENA(arena);
     for (size_t i = 0; i < settings_count(bs->values); i++) {
         struct setting_info info = settings_info(bs->values, i);
         bool is_set = info.source != SETTING_FROM_DEFAULT;
         const char *value = info.text != NULL ? setting_canonical(info.def, info.text, &arena) : "";
-        struct bytes derived = {0};
+        LOCAL_BYTES(derived);
         append_derived(bs, info.name, &derived);
         if (derived.size > 0 && strcmp((const char *)derived.data, value) != 0) {
             append_line(&info, (const char *)derived.data,
@@ -78,10 +77,7 @@ void broker_settings_print(const struct broker_settings *bs, struct bytes *out)
                    !(info.def->flags & SETTING_INTERNAL)) {
             append_line(&info, value, info.origin, &defaults);
         }
-        bytes_free(&derived);
     }
     bytes_append(out, "\n", 1);
     bytes_append(out, defaults.data, defaults.size);
-    bytes_free(&defaults);
-    arena_free(&arena);
 }

@@ -242,8 +242,7 @@ static void check_encryption(const struct checker *checker,
     bool has_active_pair = false;
     require(checker, settings_list(values, KEY_PAIRS).count <= REMOTE_KEY_PAIRS_MAX, KEY_PAIRS,
             "the list has more than 32 entries: remove those that no remote segment uses");
-    for (int i = 0; i < config->key_pair_count; i++) {
-        const struct remote_key_pair *pair = &config->key_pairs[i];
+    FOR_EACH(pair, config->key_pairs, config->key_pair_count) {
         struct err_text problem;
         err_set(&problem, "a key pair has no key: set " KEY_PAIRS ".%.100s.private.key.file",
                 pair->id);

@@ -395,7 +395,7 @@ static enum err check_class(const char *setting, const char *value, struct err_t
         {"sasl.oauthbearer.jwt.retriever.class", OAUTH_PACKAGE "JwtBearerJwtRetriever"},
         {"sasl.oauthbearer.jwt.retriever.class", OAUTH_PACKAGE "DefaultJwtRetriever"}};
     const char *alternative = NULL;
-    for (size_t i = 0; i < sizeof built_in / sizeof *built_in; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(built_in); i++) {
         if (strcmp(setting, built_in[i][0]) == 0) {
             alternative = built_in[i][1];
             if (strcmp(value, alternative) == 0) {
@@ -541,8 +541,7 @@ static enum err check_channel(const struct channel_config *channel, struct err_t
 void sasl_check_settings(const struct broker_settings *bs, struct config_report *report)
 {
     struct err_text text = {""};
-    for (size_t i = 0; i < bs->listeners.count; i++) {
-        const struct endpoint *listener = &bs->listeners.items[i];
+    FOR_EACH_ITEM(listener, bs->listeners) {
         if (security_protocol_uses_sasl(listener->protocol)) {
             check_listener(bs, listener->name, report);
         }

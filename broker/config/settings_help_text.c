@@ -80,8 +80,8 @@ static void write_table(const struct settings_table *table, const char *scope,
 {
     static const enum setting_effect ORDER[] = {EFFECT_IMPLEMENTED, EFFECT_UNSUPPORTED,
                                                 EFFECT_IGNORED};
-    struct arena arena = {0};
-    for (size_t k = 0; k < sizeof ORDER / sizeof ORDER[0]; k++) {
+    LOCAL_ARENA(arena);
+    for (size_t k = 0; k < ARRAY_LENGTH(ORDER); k++) {
         for (size_t i = 0; i < settings_table_count(table); i++) {
             const struct setting_def *def = settings_table_at(table, i);
             if (def->effect != ORDER[k]) {
@@ -97,7 +97,6 @@ static void write_table(const struct settings_table *table, const char *scope,
             }
         }
     }
-    arena_free(&arena);
 }
 
 static const char BROKER_INTRO[] =

@@ -6,8 +6,6 @@
 #include "broker/config/config_internal.h"
 #include "broker/config/memory_plan.h"
 #include "broker/config/metrics_config.h"
-#include "broker/config/cordoned_dirs.h"
-#include "broker/config/tiered_topic_config.h"
 
 /* Prefixes the error message with the place where the setting was set (such as file and line) and
  * the setting's name. Always returns ERR_INVALID. */
@@ -27,7 +25,7 @@ static enum err check_list_lengths(const struct broker_settings *bs, struct err_
         {"controller.quorum.voters", BROKER_VOTERS_MAX},
         {"controller.quorum.bootstrap.servers", BROKER_VOTERS_MAX},
     };
-    for (size_t i = 0; i < sizeof LIMITS / sizeof LIMITS[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(LIMITS); i++) {
         size_t count = settings_list(bs->values, LIMITS[i].key).count;
         if (count > LIMITS[i].max) {
             err_set(text, "the list has %zu entries, but at most %zu are allowed", count,
@@ -103,7 +101,7 @@ static bool names_secure_protocol(struct setting_list list)
     static const char *const SECURE[] = {"SSL", "SASL_SSL", "SASL_PLAINTEXT"};
     for (size_t i = 0; i < list.count; i++) {
         size_t size = strcspn(list.items[i], ":");
-        for (size_t k = 0; k < sizeof SECURE / sizeof SECURE[0]; k++) {
+        for (size_t k = 0; k < ARRAY_LENGTH(SECURE); k++) {
             if (size == strlen(SECURE[k]) && strncasecmp(list.items[i], SECURE[k], size) == 0) {
                 return true;
             }
@@ -133,7 +131,7 @@ static void check_protocol_conflicts(const struct broker_settings *bs, struct co
 {
     static const char KEY[] = "listener.security.protocol.map";
     const char *map = settings_string(bs->values, KEY);
-    char *entries = mem_strdup(map);
+    AUTO_FREE char *entries = mem_strdup(map);
     for (char *rest = entries; rest != NULL;) {
         const char *entry = strsep(&rest, ",");
         entry += strspn(entry, " \t\r\n");
@@ -150,7 +148,6 @@ static void check_protocol_conflicts(const struct broker_settings *bs, struct co
                               security_protocol_name(own), security_protocol_name(last));
         }
     }
-    mem_free(entries);
 }
 
 static bool every_interface(const struct endpoint *e)
@@ -423,10 +420,7 @@ static enum err check_voters(struct broker_settings *bs, struct err_text *text)
     }
     bool is_controller = (bs->roles & BROKER_ROLE_CONTROLLER) != 0;
     bs->voters_given = bs->voters.count > 0;
-    enum err error = check_bootstrap_servers(bs, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(check_bootstrap_servers(bs, text));
     if (bs->voters.count == 0 && (is_controller || bs->bootstrap_servers.count > 0)) {
         return ERR_NONE;
     }
@@ -547,7 +541,7 @@ static const struct {
 static void check_numbers(const struct broker_settings *bs, struct config_report *report)
 {
     struct err_text *text = &(struct err_text){""};
-    for (size_t i = 0; i < sizeof ORDERED / sizeof ORDERED[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(ORDERED); i++) {
         int64_t low = settings_long(bs->values, ORDERED[i].low);
         int64_t high = settings_long(bs->values, ORDERED[i].high);
         if (low * ORDERED[i].low_times > high) {

@@ -1,4 +1,4 @@
-#include "broker/config/tiered_topic_config.h"
+#include "broker/config/broker_config.h"
 
 enum { NO_LIMIT = -1, SAME_AS_TOTAL = -2 };
 
@@ -69,19 +69,17 @@ enum err tiered_topic_config_check(const struct broker_settings *bs,
 {
     bool has_target = topic->backup_target_ms >= 0;
     if ((topic->remote_storage_enable || has_target) && !is_system_enabled(bs)) {
-        err_set(text,
-                "%s needs tiered storage: set "
-                "remote.log.storage.system.enable=true on every broker and controller",
-                has_target ? "remote.backup.target.ms" : "remote.storage.enable");
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "%s needs tiered storage: set "
+                        "remote.log.storage.system.enable=true on every broker and controller",
+                        has_target ? "remote.backup.target.ms" : "remote.storage.enable");
     }
     int32_t min_ms = settings_int(bs->values, "remote.backup.target.min.ms");
     if (has_target && (topic->backup_target_ms < min_ms || topic->remote_log_copy_disable)) {
-        err_set(text,
-                "remote.backup.target.ms must be at least %d, and needs "
-                "remote.log.copy.disable=false; -1 sets no target",
-                min_ms);
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "remote.backup.target.ms must be at least %d, and needs "
+                        "remote.log.copy.disable=false; -1 sets no target",
+                        min_ms);
     }
     if (!topic->remote_storage_enable) {
         return ERR_NONE;

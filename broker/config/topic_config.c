@@ -2,7 +2,6 @@
  * corresponding broker setting, which takes precedence over the built-in default. */
 #include "broker/config/config_internal.h"
 #include "broker/config/memory_plan.h"
-#include "broker/config/cordoned_dirs.h"
 
 enum { MS_PER_MINUTE = 60 * 1000, MS_PER_HOUR = 60 * MS_PER_MINUTE };
 
@@ -51,17 +50,13 @@ static const struct {
 
 const struct topic_synonym *topic_synonyms(const char *name)
 {
-    for (size_t i = 0; i < sizeof SYNONYMS / sizeof SYNONYMS[0]; i++) {
-        if (strcmp(SYNONYMS[i].topic, name) == 0) {
-            return SYNONYMS[i].broker;
-        }
-    }
-    return NULL;
+    int at = FIND_INDEX(i, ARRAY_LENGTH(SYNONYMS), strcmp(SYNONYMS[i].topic, name) == 0);
+    return at >= 0 ? SYNONYMS[at].broker : NULL;
 }
 
 const struct topic_synonym *broker_synonyms(const char *name)
 {
-    for (size_t i = 0; i < sizeof SYNONYMS / sizeof SYNONYMS[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(SYNONYMS); i++) {
         for (const struct topic_synonym *s = SYNONYMS[i].broker; s->name != NULL; s++) {
             if (strcmp(s->name, name) == 0) {
                 return s;
@@ -115,8 +110,7 @@ void topic_defaults_free(struct broker_settings *bs)
          i++) {
         mem_free(bs->topic_defaults[i]);
     }
-    mem_free(bs->topic_defaults);
-    bs->topic_defaults = NULL;
+    MEM_FREE_AND_NULL(bs->topic_defaults);
 }
 
 struct resolving {
@@ -177,14 +171,9 @@ static enum topic_compression resolve_compression(const struct resolving *r)
 {
     static const char *const CODECS[] = {"uncompressed", "gzip", "snappy", "lz4", "zstd"};
     struct setting_value type = resolve(r, "compression.type", SETTING_STRING);
-    enum topic_compression codec = TOPIC_COMPRESSION_PRODUCER;
-    for (size_t i = 0; i < sizeof CODECS / sizeof CODECS[0]; i++) {
-        if (strcmp(type.string, CODECS[i]) == 0) {
-            codec = (enum topic_compression)i;
-        }
-    }
+    int codec = FIND_INDEX(i, ARRAY_LENGTH(CODECS), strcmp(type.string, CODECS[i]) == 0);
     setting_value_free(&type);
-    return codec;
+    return codec >= 0 ? (enum topic_compression)codec : TOPIC_COMPRESSION_PRODUCER;
 }
 
 struct topic_settings topic_settings_resolve(const struct broker_settings *bs,

@@ -20,13 +20,9 @@ static bool is_replica(const char *item)
 
 static bool is_replica_list(const struct setting_value *value)
 {
-    for (size_t i = 0; i < value->list.count; i++) {
-        const char *item = value->list.items[i];
-        if (item[0] != '\0' && !is_replica(item)) {
-            return value->list.count == 1 && strcmp(item, "*") == 0;
-        }
-    }
-    return true;
+    return (value->list.count == 1 && strcmp(value->list.items[0], "*") == 0) ||
+           ARRAY_ALL(item, value->list.items, value->list.count,
+                     (*item)[0] == '\0' || is_replica(*item));
 }
 
 static bool includes_classic(const struct setting_value *value)
@@ -136,15 +132,14 @@ static const struct {
  * one. */
 static bool is_built_in(const struct setting_def *def, const char *value)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *canonical = setting_canonical(def, value, &arena);
     bool result = canonical[0] == '\0' ||
                   (def->default_text != NULL && strcmp(canonical, def->default_text) == 0);
-    for (size_t i = 0; i < sizeof BUILT_IN / sizeof BUILT_IN[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(BUILT_IN); i++) {
         result = result || (strcmp(def->name, BUILT_IN[i].name) == 0 &&
                             strcmp(canonical, BUILT_IN[i].value) == 0);
     }
-    arena_free(&arena);
     return result;
 }
 
@@ -167,7 +162,7 @@ static enum err check_value(const struct setting_def *def, const char *name, con
     }
     struct setting_value parsed;
     enum err error = setting_parse(def, value, &parsed, text);
-    for (size_t i = 0; i < sizeof CONSTRAINTS / sizeof CONSTRAINTS[0] && error == ERR_NONE; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(CONSTRAINTS) && error == ERR_NONE; i++) {
         if (strcmp(CONSTRAINTS[i].name, def->name) == 0 && !CONSTRAINTS[i].is_valid(&parsed)) {
             err_set(text, "%s: '%.100s' is not valid (expected %s)", name, value,
                     CONSTRAINTS[i].expected);
@@ -245,10 +240,7 @@ enum err broker_settings_override_check(const struct broker_settings *bs, const 
                                         enum setting_layer layer, const char *value,
                                         struct err_text *text)
 {
-    enum err error = check_in_table(bs->broker_table, "broker", name, value, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(check_in_table(bs->broker_table, "broker", name, value, text));
     const struct setting_def *def = settings_table_resolve(bs->broker_table, name);
     ASSERT(def != NULL && layer < SETTING_LAYERS);
     if (!(def->flags & (SETTING_DYNAMIC_BROKER | SETTING_DYNAMIC_CLUSTER))) {

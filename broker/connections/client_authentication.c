@@ -135,8 +135,7 @@ static void respond(struct authentication *auth)
         respond_to_handshake(request, failed ? KAFKA_UNSUPPORTED_SASL_MECHANISM : KAFKA_NONE);
         return;
     }
-    struct sasl_authenticate_response response;
-    wire_defaults(&wire_sasl_authenticate_response, &response);
+    WIRE_MESSAGE(sasl_authenticate_response, response);
     if (failed) {
         response.error_code = KAFKA_SASL_AUTHENTICATION_FAILED;
         response.error_message = wire_str(
@@ -257,10 +256,9 @@ static void begin_session(struct authentication *auth)
     }
     auth->session_end_ms =
         lifetime_ms > 0 ? env_deadline_ms(env_now_ms(env), lifetime_ms) : INT64_MAX;
-    logger_debug(
-        env_logger(env), "connection from %s:%u on listener %s %sauthenticated as %s with %s",
-        conn->peer.host, conn->peer.port, conn->listener->name,
-        auth->session_mechanism != SASL_UNSUPPORTED ? "re-" : "", principal->text, mechanism);
+    env_debug(env, "connection from %s:%u on listener %s %sauthenticated as %s with %s",
+              conn->peer.host, conn->peer.port, conn->listener->name,
+              auth->session_mechanism != SASL_UNSUPPORTED ? "re-" : "", principal->text, mechanism);
     auth->session_mechanism = exchange->mechanism;
     auth->state = AUTHENTICATED;
     env_timer_cancel(env, &auth->deadline);
@@ -373,11 +371,10 @@ static void respond_illegal_state(struct request *request)
     request_respond(request, &response);
 }
 
-void authentication_handle(void *ctx, struct request *request)
+void authentication_handle(void *ctx UNUSED, struct request *request)
 {
     struct authentication *auth = ((struct conn *)request->conn)->authentication;
     bool is_handshake = request->header.api_key == WIRE_SASL_HANDSHAKE;
-    (void)ctx;
     if (auth == NULL ||
         (auth->state == AUTHENTICATED && (!is_handshake || auth->session_end_ms == INT64_MAX))) {
         respond_illegal_state(request);

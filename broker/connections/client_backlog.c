@@ -145,24 +145,15 @@ struct candidate {
     size_t position;
 };
 
-static int compare_candidates(const void *left, const void *right)
-{
-    const struct candidate *a = left;
-    const struct candidate *b = right;
-    if (a->account_bytes != b->account_bytes) {
-        return a->account_bytes > b->account_bytes ? -1 : 1;
-    }
-    if (a->conn->backlog.measured_bytes != b->conn->backlog.measured_bytes) {
-        return a->conn->backlog.measured_bytes > b->conn->backlog.measured_bytes ? -1 : 1;
-    }
-    return COMPARE(a->position, b->position);
-}
+DEFINE_ORDER(compare_candidates, struct candidate, COMPARE(b->account_bytes, a->account_bytes),
+             COMPARE(b->conn->backlog.measured_bytes, a->conn->backlog.measured_bytes),
+             COMPARE(a->position, b->position))
 
 /* Moves the connections whose accounts are at their limit to `out`, those of the largest account
  * first. Returns true if they all have the same account. */
 static bool select_candidates(struct socket_server *server, struct list *out)
 {
-    struct candidate *items = NULL;
+    AUTO_FREE struct candidate *items = NULL;
     size_t count = 0;
     size_t capacity = 0;
     bool is_one_account = true;
@@ -178,7 +169,6 @@ static bool select_candidates(struct socket_server *server, struct list *out)
         list_remove(&items[i].conn->backlog.node);
         list_push(out, &items[i].conn->backlog.node);
     }
-    mem_free(items);
     return is_one_account;
 }
 

@@ -40,8 +40,8 @@ static void log_closed(const struct conn *conn, enum logger_level level, const c
     } else if (level == LOGGER_WARN) {
         level = listener_rejection_level(conn->listener);
     }
-    logger_line(env_logger(conn->server->env), level, "connection from %s:%u closed: %s",
-                conn->peer.host, conn->peer.port, why);
+    env_log(conn->server->env, level, "connection from %s:%u closed: %s", conn->peer.host,
+            conn->peer.port, why);
 }
 
 static void drop_request(struct request *request)
@@ -239,10 +239,9 @@ static void close_after_earlier_responses(struct conn *conn, struct request *req
     }
 }
 
-static void send_response(void *ctx, struct request *request)
+static void send_response(void *ctx UNUSED, struct request *request)
 {
     struct conn *conn = request->conn;
-    (void)ctx;
     if (!conn->closed) {
         conn->response_bytes += response_size(request);
         connection_metrics_set_response_queued(conn, request, true);
@@ -251,20 +250,18 @@ static void send_response(void *ctx, struct request *request)
     }
 }
 
-static void hold_connection(void *ctx, struct request *request, bool held)
+static void hold_connection(void *ctx UNUSED, struct request *request, bool held)
 {
     struct conn *conn = request->conn;
-    (void)ctx;
     if (conn != NULL && !conn->closed) {
         conn->held = held;
         conn_update_pause(conn);
     }
 }
 
-static void validate_ahead(void *ctx, struct request *request, bool enabled)
+static void validate_ahead(void *ctx UNUSED, struct request *request, bool enabled)
 {
     const struct conn *conn = request->conn;
-    (void)ctx;
     if (conn != NULL) {
         env_conn_set_inspector(conn->server->env, conn->id,
                                enabled ? inspect_produce_request : NULL, 0);
@@ -286,31 +283,28 @@ static void throttle_until(struct conn *conn, int64_t until_ms)
     }
 }
 
-static void throttle_connection(void *ctx, struct request *request, const char *quota)
+static void throttle_connection(void *ctx UNUSED, struct request *request, const char *quota)
 {
     struct conn *conn = request->conn;
-    (void)ctx;
     if (conn == NULL) {
         return;
     }
     struct socket_server *server = conn->server;
-    logger_line(env_logger(server->env),
-                warning_limit_level(server->env, &server->quota_warning, KAFKA_NONE),
-                "throttling %.200s at %s for %lld ms: the client has exceeded its %s quota",
-                request->context.principal->text, request->context.peer.host,
-                (long long)(request->throttled_until_ms - env_now_ms(server->env)), quota);
+    env_log(server->env, warning_limit_level(server->env, &server->quota_warning, KAFKA_NONE),
+            "throttling %.200s at %s for %lld ms: the client has exceeded its %s quota",
+            request->context.principal->text, request->context.peer.host,
+            (long long)(request->throttled_until_ms - env_now_ms(server->env)), quota);
     throttle_until(conn, request->throttled_until_ms);
 }
 
-static void drop_connection(void *ctx, struct request *request, const char *why)
+static void drop_connection(void *ctx UNUSED, struct request *request, const char *why)
 {
     struct socket_server *server = ((struct conn *)request->conn)->server;
-    (void)ctx;
     /* Unlike log_closed(), this warns before the node is formatted: a voter that is missing from
      * super.users is rejected at that stage. */
     if (warning_limit_level(server->env, &server->dropped_warning, KAFKA_NONE) == LOGGER_WARN) {
-        logger_warn(env_logger(server->env), "connection from %s:%u closed: %s",
-                    request->context.peer.host, request->context.peer.port, why);
+        env_warn(server->env, "connection from %s:%u closed: %s", request->context.peer.host,
+                 request->context.peer.port, why);
     }
     close_after_earlier_responses(request->conn, request);
 }
@@ -507,19 +501,18 @@ static void on_frame(void *ctx, env_conn id, struct buf *frame)
     scheduler_end_turn(env);
 }
 
-static bool on_partial_frame(void *ctx, env_conn id, const struct env_partial_frame *progress)
+static bool on_partial_frame(void *ctx, env_conn id UNUSED,
+                             const struct env_partial_frame *progress)
 {
-    (void)id;
     bool may_allocate = request_memory_on_partial_frame(ctx, progress);
     conn_update_pause(ctx);
     return may_allocate;
 }
 
-static void on_tls_established(void *ctx, env_conn id)
+static void on_tls_established(void *ctx, env_conn id UNUSED)
 {
     struct conn *conn = ctx;
     struct err_text why;
-    (void)id;
     conn->in_tls_handshake = false;
     if (!listener_tls_authenticate(conn)) {
         conn_close(conn, LOGGER_DEBUG, "the client certificate has no principal", false);
@@ -531,16 +524,14 @@ static void on_tls_established(void *ctx, env_conn id)
     }
 }
 
-static void on_drained(void *ctx, env_conn id)
+static void on_drained(void *ctx, env_conn id UNUSED)
 {
-    (void)id;
     conn_update_pause(ctx);
 }
 
-static void on_closed(void *ctx, env_conn id, enum err reason, const char *why)
+static void on_closed(void *ctx, env_conn id UNUSED, enum err reason, const char *why)
 {
     struct conn *conn = ctx;
-    (void)id;
     conn->closed = true;
     bool sent_tls_to_plaintext = reason == ERR_UNSUPPORTED;
     if (sent_tls_to_plaintext || (reason != ERR_CLOSED && conn->in_tls_handshake)) {
@@ -578,10 +569,10 @@ static void *on_accepted(void *listener_ctx, env_conn id, const struct env_peer 
     const char *limit = connection_limits_check_address(listener, peer);
     int32_t delay_ms = limit != NULL ? -1 : connection_rate_admit(listener, peer, &limit);
     if (delay_ms < 0) {
-        logger_line(env_logger(listener->server->env),
-                    warning_limit_level(listener->server->env,
-                                        &listener->server->conn_limit_warning, KAFKA_NONE),
-                    "connection from %s:%u rejected: it exceeds %s", peer->host, peer->port, limit);
+        env_log(listener->server->env,
+                warning_limit_level(listener->server->env, &listener->server->conn_limit_warning,
+                                    KAFKA_NONE),
+                "connection from %s:%u rejected: it exceeds %s", peer->host, peer->port, limit);
         env_close(listener->server->env, id, false);
         return NULL;
     }

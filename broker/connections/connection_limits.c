@@ -3,7 +3,6 @@
 #include "broker/connections/client_connection.h"
 #include "broker/connections/host_limits.h"
 #include "broker/memory/budget.h"
-#include "common/base/hash.h"
 
 enum {
     NODE_RESERVE_DIVISOR = 8, /* An eighth of the connections is reserved for other nodes. */
@@ -80,11 +79,11 @@ bool connection_limits_can_accept(struct node_listener *listener)
 {
     struct capacity capacity = capacity_of(listener);
     if (capacity.free <= 0) {
-        logger_line(env_logger(listener->server->env),
-                    warning_limit_level(listener->server->env, &listener->full_warning, KAFKA_NONE),
-                    "listener %s is full with %d connections. New connections wait until others "
-                    "close. If this persists, raise %s",
-                    listener->name, listener->conn_count, capacity.limit);
+        env_log(listener->server->env,
+                warning_limit_level(listener->server->env, &listener->full_warning, KAFKA_NONE),
+                "listener %s is full with %d connections. New connections wait until others "
+                "close. If this persists, raise %s",
+                listener->name, listener->conn_count, capacity.limit);
     }
     const char *overrides =
         settings_string(listener->server->settings->values, ADDRESS_LIMITS_SETTING);
@@ -121,8 +120,8 @@ static bool take_principal_slot(struct conn *conn)
     struct capacity capacity = capacity_of(conn->listener);
     if (!memory_has_slot(conn->account, shared_limit_of(LIMIT_CONNECTION_SLOTS, capacity.size),
                          MIN(capacity.size - capacity.free, capacity.size) - 1)) {
-        logger_line(
-            env_logger(conn->server->env),
+        env_log(
+            conn->server->env,
             warning_limit_level(conn->server->env, &conn->server->conn_limit_warning, KAFKA_NONE),
             "connection of %.200s rejected: the rest of listener %s is reserved for principals "
             "with few connections. Check the client, or raise %s",
@@ -193,10 +192,10 @@ static enum logger_level listener_warning_level(const struct node_listener *list
     int64_t now_ms = env_now_ms(listener->server->env);
     (void)logger_limit_is_first(limit, now_ms, WINDOW_MS);
     if (limit->count == LOGGED_PER_WINDOW + 1) {
-        logger_warn(env_logger(listener->server->env),
-                    "listener %s: too many %s; those of the next %lld ms are "
-                    "logged at DEBUG level",
-                    listener->name, events, (long long)(limit->window_end_ms - now_ms));
+        env_warn(listener->server->env,
+                 "listener %s: too many %s; those of the next %lld ms are "
+                 "logged at DEBUG level",
+                 listener->name, events, (long long)(limit->window_end_ms - now_ms));
     }
     return limit->count <= LOGGED_PER_WINDOW ? LOGGER_WARN : LOGGER_DEBUG;
 }

@@ -53,8 +53,7 @@ void connection_metrics_update_software(struct conn *conn)
         return;
     }
     struct software_count *found = NULL;
-    for (int i = 0; i < LISTENER_SOFTWARE_MAX; i++) {
-        struct software_count *entry = &conn->listener->software[i];
+    FOR_EACH_MUTABLE(entry, conn->listener->software, LISTENER_SOFTWARE_MAX) {
         if (entry->conn_count == 0) {
             found = entry;
         } else if (strcmp(entry->software.name, software->name) == 0 &&

@@ -51,10 +51,10 @@ static struct rate_wait take_from_rates(struct node_listener *listener, const st
         check_rate(server, &server->connection_rate, RATE_SETTING, &wait);
     }
     if (wait.delay_ms > 0) {
-        logger_line(env_logger(env), warning_limit_level(env, &listener->full_warning, KAFKA_NONE),
-                    "listener %s has reached its rate of new connections, and further ones wait. "
-                    "If this persists, raise %s",
-                    listener->name, wait.key);
+        env_log(env, warning_limit_level(env, &listener->full_warning, KAFKA_NONE),
+                "listener %s has reached its rate of new connections, and further ones wait. "
+                "If this persists, raise %s",
+                listener->name, wait.key);
         struct memory_account *address = memory_account_of(env, "User:ANONYMOUS", peer->host);
         struct shared_limit limit =
             shared_limit_of(LIMIT_CONNECTION_RATE, wait.rate * RESERVE_PERIOD_S);

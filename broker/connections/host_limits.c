@@ -93,22 +93,19 @@ static void on_lookup_done(struct env_job *job)
     if (limits->has_changed) {
         start_lookup(&limits->retry);
     } else if (limits->unresolved.size > 0) {
-        logger_warn(env_logger(limits->env),
-                    ADDRESS_LIMITS_SETTING ": %s; max.connections.per.ip applies to that host "
-                                           "until a retry succeeds",
-                    limits->why.text);
+        env_warn(limits->env,
+                 ADDRESS_LIMITS_SETTING ": %s; max.connections.per.ip applies to that host "
+                                        "until a retry succeeds",
+                 limits->why.text);
         env_timer_after(limits->env, &limits->retry, RETRY_MS);
     }
 }
 
 struct host_limits *host_limits_new(struct env *env)
 {
-    struct host_limits *limits = mem_alloc(sizeof *limits);
-    *limits = (struct host_limits){.env = env,
-                                   .value = mem_strdup(""),
-                                   .retry.fire = start_lookup,
-                                   .job = {.run = look_up_names, .done = on_lookup_done}};
-    return limits;
+    return MEM_NEW(struct host_limits, .env = env, .value = mem_strdup(""),
+                   .retry.fire = start_lookup,
+                   .job = {.run = look_up_names, .done = on_lookup_done});
 }
 
 bool host_limits_update(struct host_limits *limits, const char *value)

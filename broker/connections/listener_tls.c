@@ -15,7 +15,7 @@ static struct ssl_principal_mapper *compile_mapping_rules(const struct broker_se
 static enum err load_listener(struct env *env, const struct channel_config *listener,
                               bool in_background, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct env_tls_config config;
     enum err error = tls_settings_read(listener, &arena, &config, text);
     if (error == ERR_NONE && in_background) {
@@ -28,7 +28,6 @@ static enum err load_listener(struct env *env, const struct channel_config *list
             err_wrap(text, "javax.net.ssl.trustStore");
         }
     }
-    arena_free(&arena);
     return error;
 }
 
@@ -75,9 +74,8 @@ void listener_tls_reload_all(struct socket_server *server)
          */
         struct err_text text = {""};
         if (load_listener(server->env, &listeners[i], server->serving, &text) != ERR_NONE) {
-            logger_error(env_logger(server->env),
-                         "listener %s: keeping the previous TLS certificates: %s",
-                         listeners[i].listener, text.text);
+            env_error(server->env, "listener %s: keeping the previous TLS certificates: %s",
+                      listeners[i].listener, text.text);
         }
     }
 }
@@ -112,15 +110,15 @@ bool listener_tls_authenticate(struct conn *conn)
         listener_tls_log_failure(conn, why.text);
         return false;
     }
-    logger_debug(env_logger(conn->server->env), "listener %s: %s:%u has the certificate of %s",
-                 conn->listener->name, conn->peer.host, conn->peer.port, principal->text);
+    env_debug(conn->server->env, "listener %s: %s:%u has the certificate of %s",
+              conn->listener->name, conn->peer.host, conn->peer.port, principal->text);
     conn_set_principal(conn, principal);
     return true;
 }
 
 void listener_tls_log_failure(const struct conn *conn, const char *why)
 {
-    logger_line(env_logger(conn->server->env), listener_auth_failure_level(conn->listener),
-                "listener %s: TLS connection from %s:%u failed: %s", conn->listener->name,
-                conn->peer.host, conn->peer.port, why);
+    env_log(conn->server->env, listener_auth_failure_level(conn->listener),
+            "listener %s: TLS connection from %s:%u failed: %s", conn->listener->name,
+            conn->peer.host, conn->peer.port, why);
 }

@@ -2,7 +2,6 @@
 
 #include "broker/memory/budget.h"
 #include "broker/connections/client_authentication.h"
-#include "broker/connections/client_connection.h"
 #include "common/wire/frame.h"
 
 enum {

@@ -1,7 +1,6 @@
 #include "broker/connections/socket_server.h"
 
 #include "broker/connections/client_authentication.h"
-#include "broker/connections/client_connection.h"
 #include "broker/connections/host_limits.h"
 #include "broker/connections/network_offload.h"
 #include "broker/security/jwks_cache.h"
@@ -57,8 +56,8 @@ static void warn_if_unauthenticated(const struct node_listener *listener)
          strcmp(tls_settings_client_auth(&channel), "required") == 0)) {
         return;
     }
-    logger_warn(
-        env_logger(server->env),
+    env_warn(
+        server->env,
         "listener %s does not require authentication: anyone who can reach port %u on %s has %s. "
         "Use SASL_SSL, or SSL with ssl.client.auth=required, or listen on 127.0.0.1",
         listener->name, listener->env.bound_port,

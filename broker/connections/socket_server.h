@@ -2,7 +2,6 @@
  * SocketServer. */
 #pragma once
 
-#include "broker/api/api.h"
 #include "broker/connections/client_backlog.h"
 #include "broker/env/warning_limit.h"
 #include "broker/security/client_quotas.h"

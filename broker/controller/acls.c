@@ -147,9 +147,7 @@ void create_acls_reject(struct api_call *call, int16_t error, const char *messag
 {
     const struct create_acls_request *request = call->request;
     struct create_acls_response *response = call->response;
-    response->results.count = request->creations.count;
-    response->results.items =
-        arena_array(call->arena, (size_t)request->creations.count, sizeof *response->results.items);
+    ITEMS_NEW_EXACT(call->arena, response->results, request->creations.count);
     for (int32_t i = 0; i < request->creations.count; i++) {
         response->results.items[i] = (struct create_acls_response_result){error, wire_str(message)};
     }
@@ -208,8 +206,7 @@ static bool begin_creation(struct progress *p, struct controller *controller, st
                                       .principal = wire_str_dup(call->arena, in->principal),
                                       .host = wire_str_dup(call->arena, in->host)};
     }
-    response->results.count = (int32_t)count;
-    response->results.items = arena_array(call->arena, count, sizeof *response->results.items);
+    ITEMS_NEW_EXACT(call->arena, response->results, count);
     return accept_codes(call, p->elements, count);
 }
 
@@ -236,22 +233,15 @@ void create_acls_handle(struct controller *controller, struct api_call *call,
     }
 }
 
-static void fill_filter_results(struct api_call *call, int16_t error, const char *message)
+void delete_acls_reject(struct api_call *call, int16_t error, const char *message)
 {
     const struct delete_acls_request *request = call->request;
     struct delete_acls_response *response = call->response;
-    response->filter_results.count = request->filters.count;
-    response->filter_results.items = arena_array(call->arena, (size_t)request->filters.count,
-                                                 sizeof *response->filter_results.items);
+    ITEMS_NEW_EXACT(call->arena, response->filter_results, request->filters.count);
     for (int32_t i = 0; i < request->filters.count; i++) {
         response->filter_results.items[i].error_code = error;
         response->filter_results.items[i].error_message = wire_str(message);
     }
-}
-
-void delete_acls_reject(struct api_call *call, int16_t error, const char *message)
-{
-    fill_filter_results(call, error, message);
 }
 
 static void add_match(void *ctx, const struct acl *acl)
@@ -288,7 +278,7 @@ static bool find_matches(struct progress *p, const struct acl *filter,
     if (count > CONTROLLER_RECORDS_PER_CALL_MAX || p->match_count > MATCHES_MAX) {
         return false;
     }
-    result->matching_acls.items = arena_array(p->arena, count, sizeof *result->matching_acls.items);
+    ITEMS_RESERVE_EXACT(p->arena, result->matching_acls, count);
     p->result = result;
     acl_index_each(p->index, filter, add_match, p);
     task_count_items(p->controller, SEARCH_ITEMS);
@@ -319,7 +309,7 @@ static bool begin_deletion(struct progress *p, struct controller *controller, st
                     "cluster; split the request");
         return false;
     }
-    fill_filter_results(call, KAFKA_NONE, NULL);
+    delete_acls_reject(call, KAFKA_NONE, NULL);
     return true;
 }
 

@@ -4,7 +4,6 @@
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/group_config_limit.h"
 #include "broker/controller/policies.h"
-#include "common/wire/messages.h"
 #include "common/wire/string_codec.h"
 
 enum { VALUE_BYTES_MAX = INT16_MAX }; /* Kafka's limit: the maximum length of a protocol string */
@@ -173,7 +172,7 @@ static void copy_items(struct bytes *out, const char *list, struct name_set *ski
 static const char *edit_list(struct arena *arena, const char *value, const char *items, bool add)
 {
     ASSERT(value != NULL && items != NULL);
-    struct bytes out = {0};
+    LOCAL_BYTES(out);
     struct name_set skipped = {0};
     if (!add) {
         copy_items(NULL, items, &skipped, true);
@@ -192,7 +191,6 @@ static const char *edit_list(struct arena *arena, const char *value, const char 
         memcpy(text, out.data, out.size);
     }
     name_set_free(&skipped);
-    bytes_free(&out);
     return text;
 }
 
@@ -242,20 +240,14 @@ static int16_t apply_entry(struct change *change, struct wire_str key, enum oper
                            struct wire_str value)
 {
     struct arena *arena = change->call->arena;
-    int16_t error = config_check_name(key, &change->text);
-    if (error != 0) {
-        return error;
-    }
+    RETURN_IF_ERROR(config_check_name(key, &change->text));
     const char *name = wire_str_dup(arena, key);
     const char *new_value = operation == DELETE ? NULL : wire_str_dup(arena, value);
     if (operation == APPEND || operation == SUBTRACT) {
         new_value = edit_list(arena, current_value(change, name), new_value, operation == APPEND);
     }
-    error = config_check(change->controller, change->type, change->name, name, new_value,
-                         &change->text);
-    if (error != 0) {
-        return error;
-    }
+    RETURN_IF_ERROR(config_check(change->controller, change->type, change->name, name, new_value,
+                                 &change->text));
     const char *current =
         image_config_value(change->controller->image, change->type, change->name, name);
     bool same =
@@ -366,9 +358,8 @@ static void log_result(const struct change *change, int16_t error, bool validate
 {
     const char *kind = resource_noun(change->type);
     if (error != 0) {
-        logger_info(controller_logger(change->controller),
-                    "controller: rejected a config change for %s \"%s\": %s", kind, change->name,
-                    change->text.text);
+        env_info(change->controller->env, "controller: rejected a config change for %s \"%s\": %s",
+                 kind, change->name, change->text.text);
     } else if (!validate_only && change->summary.size > 0) {
         controller_audit(change->controller, change->call, "changed the configs of %s \"%s\": %s",
                          kind, change->name, (const char *)change->summary.data);
@@ -387,11 +378,8 @@ static int16_t delete_omitted_configs(struct change *change)
         if (name_set_has(&change->keys, key, strlen(key) + 1)) {
             continue;
         }
-        int16_t error = elr_check_config(change->controller->image, change->type, change->name, key,
-                                         NULL, &change->text);
-        if (error != 0) {
-            return error;
-        }
+        RETURN_IF_ERROR(elr_check_config(change->controller->image, change->type, change->name, key,
+                                         NULL, &change->text));
         add_change(change, key, NULL);
     }
     return 0;
@@ -547,10 +535,7 @@ static struct resource *prepare_incremental(struct api_call *call)
     struct incremental_alter_configs_response *response = call->response;
     size_t capacity = (size_t)request->resources.count + 1;
     struct resource *resources = arena_array(call->arena, capacity, sizeof *resources);
-    struct incremental_alter_configs_response_response *results =
-        arena_array(call->arena, capacity, sizeof *results);
-    response->responses.items = results;
-    response->responses.count = request->resources.count;
+    __auto_type results = ITEMS_NEW(call->arena, response->responses, request->resources.count);
     for (int32_t i = 0; i < request->resources.count; i++) {
         const struct incremental_alter_configs_request_resource *item =
             &request->resources.items[i];
@@ -592,10 +577,7 @@ static struct resource *prepare_legacy(struct api_call *call)
     struct alter_configs_response *response = call->response;
     size_t capacity = (size_t)request->resources.count + 1;
     struct resource *resources = arena_array(call->arena, capacity, sizeof *resources);
-    struct alter_configs_response_response *results =
-        arena_array(call->arena, capacity, sizeof *results);
-    response->responses.items = results;
-    response->responses.count = request->resources.count;
+    __auto_type results = ITEMS_NEW(call->arena, response->responses, request->resources.count);
     for (int32_t i = 0; i < request->resources.count; i++) {
         const struct alter_configs_request_resource *item = &request->resources.items[i];
         struct entry *entries =

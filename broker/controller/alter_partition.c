@@ -17,7 +17,6 @@
  * member becomes the leader. Apache Kafka rejects such a request. A leader that its followers
  * cannot reach lets the controller choose (reachability.c). */
 #include "broker/controller/broker_failover.h"
-#include "common/wire/messages.h"
 
 enum {
     VERSION_WITH_MEMBER_EPOCHS =
@@ -214,10 +213,7 @@ static int16_t alter_isr(struct isr_update *isr_update,
                                 "the request contains a duplicate partition");
     }
     struct image_ids isr = requested_isr(isr_update, requested);
-    int16_t error = check_proposal(isr_update, current, requested, isr);
-    if (error != 0) {
-        return error;
-    }
+    RETURN_IF_ERROR(check_proposal(isr_update, current, requested, isr));
     const char *reason = !ids_contain(isr, current->leader) ? "the leader handed over leadership"
                          : ids_contain_all(isr, current->isr)
                              ? "a follower caught up with the leader"
@@ -289,10 +285,10 @@ void alter_partition_handle(struct controller *controller, struct api_call *call
     const struct image_broker *broker = image_broker(controller->image, request->broker_id);
     if (broker == NULL || broker->epoch != request->broker_epoch) {
         response->error_code = KAFKA_STALE_BROKER_EPOCH;
-        logger_warn(controller_logger(controller),
-                    "controller: broker %" PRId32
-                    " sent AlterPartition with a stale or unknown broker epoch %" PRId64,
-                    request->broker_id, request->broker_epoch);
+        env_warn(controller->env,
+                 "controller: broker %" PRId32
+                 " sent AlterPartition with a stale or unknown broker epoch %" PRId64,
+                 request->broker_id, request->broker_epoch);
         return;
     }
     struct isr_update *isr_update = task_state(controller, sizeof *isr_update, release_update);
@@ -309,18 +305,18 @@ void alter_partition_handle(struct controller *controller, struct api_call *call
     }
     response->topics.count = request->topics.count;
     if (isr_update->moved_from_unreachable > 0) {
-        logger_warn(controller_logger(controller),
-                    "controller: moved the leadership of %" PRId32
-                    " partition(s) away from broker %" PRId32
-                    ", which its followers cannot reach; check the network and the firewall rules "
-                    "for its inter-broker listener",
-                    isr_update->moved_from_unreachable, request->broker_id);
+        env_warn(controller->env,
+                 "controller: moved the leadership of %" PRId32
+                 " partition(s) away from broker %" PRId32
+                 ", which its followers cannot reach; check the network and the firewall rules "
+                 "for its inter-broker listener",
+                 isr_update->moved_from_unreachable, request->broker_id);
     }
-    logger_info(controller_logger(controller),
-                "controller: broker %" PRId32 " changed the ISR of %" PRId32
-                " partition(s)%s%s; %" PRId32 " rejected%s%s",
-                request->broker_id, isr_update->changed, isr_update->first.text,
-                isr_update->changed > 1 ? " and others" : "", isr_update->rejected,
-                isr_update->rejected > 0 ? ": " : "",
-                isr_update->rejected > 0 ? isr_update->reason : "");
+    env_info(controller->env,
+             "controller: broker %" PRId32 " changed the ISR of %" PRId32
+             " partition(s)%s%s; %" PRId32 " rejected%s%s",
+             request->broker_id, isr_update->changed, isr_update->first.text,
+             isr_update->changed > 1 ? " and others" : "", isr_update->rejected,
+             isr_update->rejected > 0 ? ": " : "",
+             isr_update->rejected > 0 ? isr_update->reason : "");
 }

@@ -2,11 +2,6 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metrics/counters.h"
 
-const struct logger *controller_logger(const struct controller *controller)
-{
-    return env_logger(controller->env);
-}
-
 int64_t controller_slice_items(const struct controller *controller)
 {
     return controller->config.slice_items > 0 ? controller->config.slice_items : INT32_MAX;
@@ -52,8 +47,7 @@ void add_config_record(struct record_list *records, enum image_resource type, st
                        struct wire_str key, struct wire_str value)
 {
     ASSERT(key.size > 0 && name.size >= 0);
-    struct config_record record;
-    wire_defaults(&wire_config_record, &record);
+    WIRE_MESSAGE(config_record, record);
     record.resource_type = (int8_t)type;
     record.resource_name = name;
     record.name = key;
@@ -66,13 +60,13 @@ static void resign(struct controller *controller, enum err error, const char *re
     /* A controller that stalled and was replaced may try to append before it learns of the new
      * epoch. */
     if (error == ERR_STALE) {
-        logger_warn(controller_logger(controller),
-                    "controller: epoch %" PRId32 " has ended, so this controller cannot append: %s",
-                    controller->epoch, reason);
+        env_warn(controller->env,
+                 "controller: epoch %" PRId32 " has ended, so this controller cannot append: %s",
+                 controller->epoch, reason);
     } else {
-        logger_error(controller_logger(controller),
-                     "controller: resigning after a failed append in epoch %" PRId32 ": %s",
-                     controller->epoch, reason);
+        env_error(controller->env,
+                  "controller: resigning after a failed append in epoch %" PRId32 ": %s",
+                  controller->epoch, reason);
     }
     ASSERT(controller->epoch != -1);
     controller->resigned = true;
@@ -93,8 +87,8 @@ bool controller_apply_record(const struct controller *controller, struct image *
         return true;
     }
     counters_add(controller->env->counters, COUNTER_METADATA_ERRORS, 1);
-    logger_error(controller_logger(controller),
-                 "controller: internal error: generated an invalid metadata record: %s", text.text);
+    env_error(controller->env,
+              "controller: internal error: generated an invalid metadata record: %s", text.text);
     return false;
 }
 
@@ -168,17 +162,16 @@ static void log_partition_failures(const struct controller *controller)
 {
     const struct partition_failures *failures = &controller->failures;
     if (failures->offline_count > 0) {
-        logger_warn(controller_logger(controller),
-                    "controller: %zu partition(s) went offline because no in-sync replica is "
-                    "available (first: %s)",
-                    failures->offline_count, failures->first_offline.text);
+        env_warn(controller->env,
+                 "controller: %zu partition(s) went offline because no in-sync replica is "
+                 "available (first: %s)",
+                 failures->offline_count, failures->first_offline.text);
     }
     if (failures->unclean_count > 0) {
-        logger_warn(
-            controller_logger(controller),
-            "controller: unclean leader election for %zu partition(s); acknowledged records "
-            "may be lost (first: %s)",
-            failures->unclean_count, failures->first_unclean.text);
+        env_warn(controller->env,
+                 "controller: unclean leader election for %zu partition(s); acknowledged records "
+                 "may be lost (first: %s)",
+                 failures->unclean_count, failures->first_unclean.text);
     }
 }
 

@@ -12,12 +12,10 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/metadata/held_topics.h"
 
-typedef __typeof__(((struct assign_replicas_to_dirs_request *)0)
-                       ->directories.items[0]) requested_directory;
-typedef __typeof__(((requested_directory *)0)->topics.items[0]) requested_topic;
-typedef __typeof__(((struct assign_replicas_to_dirs_response *)0)
-                       ->directories.items[0]) response_directory;
-typedef __typeof__(((response_directory *)0)->topics.items[0]) response_topic;
+typedef struct assign_replicas_to_dirs_request_directory requested_directory;
+typedef struct assign_replicas_to_dirs_request_topic requested_topic;
+typedef struct assign_replicas_to_dirs_response_directory response_directory;
+typedef struct assign_replicas_to_dirs_response_topic response_topic;
 
 struct assignment {
     struct controller *controller;
@@ -175,9 +173,7 @@ static void assign_topic(struct assignment *assignment, const requested_topic *r
         image_topic_by_id(assignment->controller->image, &requested->topic_id);
     int32_t count = requested->partitions.count;
     result->topic_id = requested->topic_id;
-    result->partitions.items =
-        arena_array(assignment->call->arena, (size_t)count + 1, sizeof *result->partitions.items);
-    result->partitions.count = count;
+    ITEMS_NEW(assignment->call->arena, result->partitions, count);
     for (int32_t i = 0; i < count; i++) {
         int32_t id = requested->partitions.items[i].partition_index;
         int16_t error = assign(assignment, topic, id);
@@ -193,9 +189,7 @@ static void assign_directory(struct assignment *assignment, const requested_dire
     assignment->directory = &requested->id;
     assignment->online = image_has_directory(assignment->broker, &requested->id);
     result->id = requested->id;
-    result->topics.items = arena_array(assignment->call->arena, (size_t)requested->topics.count + 1,
-                                       sizeof *result->topics.items);
-    result->topics.count = requested->topics.count;
+    ITEMS_NEW(assignment->call->arena, result->topics, requested->topics.count);
     for (int32_t i = 0; i < requested->topics.count; i++) {
         assign_topic(assignment, &requested->topics.items[i], &result->topics.items[i]);
     }
@@ -209,10 +203,10 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct api_ca
     const struct image_broker *broker = image_broker(controller->image, request->broker_id);
     if (broker == NULL || broker->epoch != request->broker_epoch) {
         response->error_code = KAFKA_STALE_BROKER_EPOCH;
-        logger_warn(controller_logger(controller),
-                    "controller: broker %" PRId32
-                    " sent AssignReplicasToDirs with a stale or unknown broker epoch %" PRId64,
-                    request->broker_id, request->broker_epoch);
+        env_warn(controller->env,
+                 "controller: broker %" PRId32
+                 " sent AssignReplicasToDirs with a stale or unknown broker epoch %" PRId64,
+                 request->broker_id, request->broker_epoch);
         return;
     }
     if (image_partition_record_version(controller->image) < PARTITION_VERSION_DIRECTORIES) {
@@ -221,17 +215,15 @@ void assign_replicas_to_dirs_handle(struct controller *controller, struct api_ca
     }
     struct assignment assignment = {
         .controller = controller, .call = call, .records = records, .broker = broker};
-    response->directories.items = arena_array(call->arena, (size_t)request->directories.count + 1,
-                                              sizeof *response->directories.items);
-    response->directories.count = request->directories.count;
+    ITEMS_NEW(call->arena, response->directories, request->directories.count);
     for (int32_t i = 0; i < request->directories.count; i++) {
         assign_directory(&assignment, &request->directories.items[i],
                          &response->directories.items[i]);
     }
     controller->failovers.must_repeat |= records->count > 0;
-    logger_info(controller_logger(controller),
-                "controller: broker %" PRId32 " assigned log directories to %" PRId32
-                " replica(s); %" PRId32 " rejected",
-                request->broker_id, assignment.assigned, assignment.rejected);
+    env_info(controller->env,
+             "controller: broker %" PRId32 " assigned log directories to %" PRId32
+             " replica(s); %" PRId32 " rejected",
+             request->broker_id, assignment.assigned, assignment.rejected);
     name_set_free(&assignment.seen);
 }

@@ -10,7 +10,6 @@
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/metadata/stored_tables.h"
-#include "common/wire/messages.h"
 
 /* A report expires, because the node may since have been replaced with other software. */
 enum { REPORT_LIFETIME_MS = 3000, PRINCIPAL_MAX_BYTES = 4096, PING_PRINCIPALS_MAX = 2 };
@@ -191,12 +190,7 @@ void block_principal_handle(struct controller *controller, struct api_call *call
     }
 }
 
-void block_principal_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct block_principal_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(block_principal)
 
 struct block_listing {
     const struct controller *controller;
@@ -235,12 +229,11 @@ static bool list_unconfirmed_broker(void *ctx, const struct image_broker *broker
 }
 
 void list_blocked_principals_handle(struct controller *controller, struct api_call *call,
-                                    struct record_list *records)
+                                    struct record_list *records UNUSED)
 {
     const struct image *image = controller->image;
     struct block_listing l = {controller, call->arena, call->response};
     int32_t voter_count = 0;
-    (void)records;
     while (voter_id_at(controller, voter_count) >= 0) {
         voter_count++;
     }
@@ -257,9 +250,4 @@ void list_blocked_principals_handle(struct controller *controller, struct api_ca
     }
 }
 
-void list_blocked_principals_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct list_blocked_principals_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(list_blocked_principals)

@@ -8,8 +8,8 @@ static void abort_open_transaction(const struct controller *controller, struct r
     WIRE_MESSAGE(abort_transaction_record, abort);
     abort.reason = wire_str("the controller changed");
     record_list_add(records, RECORD_ABORT_TRANSACTION, 0, &abort);
-    logger_warn(controller_logger(controller),
-                "controller: aborting a metadata transaction left open by the previous controller");
+    env_warn(controller->env,
+             "controller: aborting a metadata transaction left open by the previous controller");
 }
 
 static bool add_entry(void *records, const struct image_entry *entry)
@@ -41,17 +41,15 @@ void bootstrap_records(struct controller *controller, struct record_list *record
         if (strcmp(feature->name, "eligible.leader.replicas.version") == 0) {
             elr_add_required_configs(controller, records);
         }
-        logger_info(controller_logger(controller),
-                    "controller: finalized %s at level %d for the new cluster", feature->name,
-                    feature->bootstrap_level);
+        env_info(controller->env, "controller: finalized %s at level %d for the new cluster",
+                 feature->name, feature->bootstrap_level);
     }
     const struct image *bootstrap = controller->config.bootstrap;
     for (enum image_entry_kind kind = 0; bootstrap != NULL && kind < IMAGE_ENTRY_KINDS; kind++) {
         image_each_entry(bootstrap, kind, add_entry, records);
     }
-    char id[UUID_TEXT_BYTES];
     stored_table_put(records, STORED_CLUSTER, STORED_KEY_NEW_CLUSTER,
-                     uuid_format(&controller->config.incarnation_id, id));
+                     UUID_TEXT(&controller->config.incarnation_id));
     WIRE_MESSAGE(end_transaction_record, end);
     record_list_add(records, RECORD_END_TRANSACTION, 0, &end);
 }

@@ -75,7 +75,7 @@ static void update_partition(struct failover *failover, const struct image_topic
     enum failover_kind kind = failover->request.kind;
     int32_t id = failover->request.broker_id;
     LOCAL_ARENA(arena);
-    const struct logger *logger = controller_logger(failover->controller);
+    const struct logger *logger = env_logger(failover->controller->env);
     bool is_logged = failover->changed < LOGGED_MAX || (logger && logger->level == LOGGER_DEBUG);
     struct partition_change change = partition_change_of(
         failover->controller, topic, partition, &arena, is_logged ? failover->reason.text : NULL);
@@ -113,7 +113,7 @@ static bool visit_partition(void *ctx, const struct image_topic *topic,
 
 static void log_result(const struct failover *failover)
 {
-    const struct logger *logger = controller_logger(failover->controller);
+    const struct logger *logger = env_logger(failover->controller->env);
     if (failover->changed > 0) {
         logger_line(logger,
                     failover->request.kind == FAILOVER_UNHEALTHY ? LOGGER_WARN : LOGGER_INFO,
@@ -239,11 +239,9 @@ bool failover_start(struct controller *controller, struct failover_request reque
                     struct record_list *records)
 {
     struct list *queue = &controller->failovers.queue;
-    struct failover *failover = mem_alloc(sizeof *failover);
-    *failover =
-        (struct failover){.controller = controller,
-                          .request = request,
-                          .reason = {"a replica of an offline partition can now be elected"}};
+    struct failover *failover =
+        MEM_NEW(struct failover, .controller = controller, .request = request,
+                .reason = {"a replica of an offline partition can now be elected"});
     if (request.broker_id != NO_BROKER) {
         err_set(&failover->reason, "broker %" PRId32 " %s", request.broker_id, request.event);
         failover->follows_unfencing = request.kind == FAILOVER_ELECT;
@@ -292,14 +290,9 @@ bool failover_retire(struct controller *controller, struct failover_request requ
 bool failover_is_pending(const struct controller *controller, int32_t broker_id,
                          enum failover_kind from)
 {
-    LIST_FOREACH(node, &controller->failovers.queue) {
-        const struct failover_request *request =
-            &CONTAINER_OF(node, struct failover, node)->request;
-        if (request->broker_id == broker_id && request->kind >= from) {
-            return true;
-        }
-    }
-    return false;
+    return LIST_FIND(queued, &controller->failovers.queue, const struct failover, node,
+                     queued->request.broker_id == broker_id && queued->request.kind >= from) !=
+           NULL;
 }
 
 bool failover_elect_leaderless(struct controller *controller)
@@ -367,9 +360,9 @@ void failover_clear_unsafe_elrs(struct controller *controller, const struct imag
     struct clearing clearing = {controller, next_image, records, 0};
     image_each_with_elr(controller->image, clear_where_unsafe, &clearing);
     if (clearing.cleared > 0) {
-        logger_info(controller_logger(controller),
-                    "controller: cleared the eligible leader replicas of %" PRId32
-                    " partition(s) whose ISR satisfies the new min.insync.replicas",
-                    clearing.cleared);
+        env_info(controller->env,
+                 "controller: cleared the eligible leader replicas of %" PRId32
+                 " partition(s) whose ISR satisfies the new min.insync.replicas",
+                 clearing.cleared);
     }
 }

@@ -138,16 +138,13 @@ static void add_result(struct api_call *call, const struct alter_client_quotas_r
     const struct alter_client_quotas_request *request = call->request;
     struct alter_client_quotas_response *response = call->response;
     if (response->entries.count == 0) {
-        response->entries.items = arena_array(call->arena, (size_t)request->entries.count,
-                                              sizeof *response->entries.items);
+        ITEMS_RESERVE_EXACT(call->arena, response->entries, request->entries.count);
     }
     struct alter_client_quotas_response_entry *result =
         &response->entries.items[response->entries.count++];
     result->error_code = error;
     result->error_message = wire_str(message == NULL ? NULL : arena_strdup(call->arena, message));
-    result->entity.count = entry->entity.count;
-    result->entity.items =
-        arena_array(call->arena, (size_t)entry->entity.count, sizeof *result->entity.items);
+    ITEMS_NEW_EXACT(call->arena, result->entity, entry->entity.count);
     for (int32_t i = 0; i < entry->entity.count; i++) {
         result->entity.items[i].entity_type = entry->entity.items[i].entity_type;
         result->entity.items[i].entity_name = entry->entity.items[i].entity_name;

@@ -22,7 +22,7 @@ static const struct controller_feature default_features[] = {
 
 const struct controller_feature *controller_default_features(size_t *count)
 {
-    *count = sizeof default_features / sizeof default_features[0];
+    *count = ARRAY_LENGTH(default_features);
     return default_features;
 }
 
@@ -48,8 +48,7 @@ static void run_completions(struct env_post *post)
     struct list due;
     list_init(&due);
     list_splice(&due, &controller->completed);
-    while (!list_empty(&due)) {
-        struct api_call *call = CONTAINER_OF(list_pop(&due), struct api_call, node);
+    LIST_DRAIN(call, &due, struct api_call, node) {
         ASSERT(call->submitted && call->done != NULL);
         call->submitted = false;
         call->done(call);
@@ -85,9 +84,7 @@ struct controller *controller_new(struct env *env, const struct controller_confi
 
 static void drop_uncommitted(struct controller *controller)
 {
-    while (!list_empty(&controller->uncommitted)) {
-        struct uncommitted_batch *appended =
-            CONTAINER_OF(list_pop(&controller->uncommitted), struct uncommitted_batch, node);
+    LIST_DRAIN(appended, &controller->uncommitted, struct uncommitted_batch, node) {
         audit_write(controller->env, &appended->audit, false); /* The next leader may commit it. */
         mem_free(appended);
     }
@@ -105,8 +102,7 @@ static void drop_active_state(struct controller *controller)
     healing_stop(controller);
     env_timer_cancel(controller->env, &controller->purge_timer);
     drop_uncommitted(controller);
-    image_free(controller->image);
-    controller->image = NULL;
+    RELEASE_AND_NULL(image_free, controller->image);
 }
 
 void controller_free(struct controller *controller)
@@ -177,11 +173,11 @@ void controller_activate(struct controller *controller, int32_t epoch)
     controller->resigned = false;
     controller->appended_offset = -1;
     controller->image = image_clone(controller->committed);
-    logger_info(controller_logger(controller),
-                "controller: node %" PRId32 " is now the active controller (epoch %" PRId32
-                "): %zu topic(s), %zu broker(s) at offset %" PRId64,
-                controller->config.node_id, epoch, image_topic_count(controller->image),
-                image_broker_count(controller->image), image_offset(controller->image));
+    env_info(controller->env,
+             "controller: node %" PRId32 " is now the active controller (epoch %" PRId32
+             "): %zu topic(s), %zu broker(s) at offset %" PRId64,
+             controller->config.node_id, epoch, image_topic_count(controller->image),
+             image_broker_count(controller->image), image_offset(controller->image));
     struct record_list records = {0};
     bootstrap_records(controller, &records);
     bool ok = records.count == 0 || controller_append(controller, &records, true) == ERR_NONE;
@@ -202,10 +198,10 @@ void controller_deactivate(struct controller *controller)
     if (controller->epoch == -1) {
         return;
     }
-    logger_warn(controller_logger(controller),
-                "controller: node %" PRId32 " is no longer the active controller (epoch %" PRId32
-                "); reverting to committed offset %" PRId64,
-                controller->config.node_id, controller->epoch, image_offset(controller->committed));
+    env_warn(controller->env,
+             "controller: node %" PRId32 " is no longer the active controller (epoch %" PRId32
+             "); reverting to committed offset %" PRId64,
+             controller->config.node_id, controller->epoch, image_offset(controller->committed));
     ASSERT(controller->image != NULL);
     controller->epoch = -1;
     drop_active_state(controller);

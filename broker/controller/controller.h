@@ -14,7 +14,6 @@
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
-#include "common/base/list.h"
 #include "common/wire/request_response.h"
 
 struct controller;

@@ -20,7 +20,6 @@
 #include "broker/metadata/image_slices.h"
 #include "broker/metadata/record_serde.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/wire.h"
 
 enum {
     /* The maximum number of metadata records per batch when a large change is split into several
@@ -251,7 +250,6 @@ struct image *controller_image_with(const struct controller *controller,
                                     const struct record_list *records, size_t from);
 /* Frees an image, which may be NULL. If that takes more than a slice, it continues later. */
 void controller_discard_image(struct controller *controller, struct image *image);
-const struct logger *controller_logger(const struct controller *controller);
 
 /* Adds the records needed on activation: an abort of any open metadata transaction, and the feature
  * levels of a new cluster. */
@@ -555,6 +553,15 @@ int16_t config_check(const struct controller *controller, enum image_resource ty
     void concern##_handle(struct controller *controller, struct api_call *call,                    \
                           struct record_list *records);                                            \
     void concern##_reject(struct api_call *call, int16_t error, const char *message)
+
+/* Defines the reject function of an API whose response has one error code and message. */
+#define DEFINE_REJECT(concern)                                                                     \
+    void concern##_reject(struct api_call *call, int16_t error, const char *message)               \
+    {                                                                                              \
+        struct concern##_response *response = call->response;                                      \
+        response->error_code = error;                                                              \
+        response->error_message = wire_str(message);                                               \
+    }
 
 HANDLERS(alter_partition);
 HANDLERS(assign_replicas_to_dirs);

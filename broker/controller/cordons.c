@@ -27,8 +27,7 @@ static bool add_record(const struct image *image, const struct image_broker *bro
     if (is_same || image_broker_record_version(image) < 4) {
         return false;
     }
-    struct broker_registration_change_record record;
-    wire_defaults(&wire_broker_registration_change_record, &record);
+    WIRE_MESSAGE(broker_registration_change_record, record);
     record.broker_id = broker->id;
     record.broker_epoch = broker->epoch;
     record.cordoned_log_dirs.items = (struct uuid *)(uintptr_t)dirs;
@@ -58,7 +57,7 @@ void cordons_lift_drain(const struct image *image, const struct disk_usage *usag
     if (report == NULL || report->dir_count == 0) {
         return;
     }
-    struct uuid *kept = mem_array((size_t)report->dir_count, sizeof *kept);
+    AUTO_FREE struct uuid *kept = mem_array((size_t)report->dir_count, sizeof *kept);
     int32_t count = 0;
     for (int32_t i = 0; i < report->dir_count; i++) {
         if (report->dirs[i].is_cordoned) {
@@ -66,5 +65,4 @@ void cordons_lift_drain(const struct image *image, const struct disk_usage *usag
         }
     }
     (void)add_record(image, broker, kept, count, records);
-    mem_free(kept);
 }

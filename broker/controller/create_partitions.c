@@ -53,8 +53,7 @@ static bool add_partition_record(struct controller *controller, const struct uui
                                  struct record_list *records)
 {
     ASSERT(count > 0 && partition >= 0);
-    struct partition_record record;
-    wire_defaults(&wire_partition_record, &record);
+    WIRE_MESSAGE(partition_record, record);
     int32_t *ids = arena_dup(arena, replicas, (size_t)count * sizeof *ids);
     int32_t *isr = arena_array(arena, (size_t)count, sizeof *isr);
     struct uuid *directories = arena_array(arena, (size_t)count, sizeof *directories);
@@ -267,9 +266,8 @@ static void grow_topic(struct growth *growth, const struct duplicates *duplicate
         record_list_truncate(growth->records, before);
     }
     if (error != 0) {
-        logger_info(controller_logger(growth->controller),
-                    "controller: cannot add partitions to topic %.*s: %s",
-                    (int)requested->name.size, requested->name.data, growth->text.text);
+        env_info(growth->controller->env, "controller: cannot add partitions to topic %.*s: %s",
+                 (int)requested->name.size, requested->name.data, growth->text.text);
     } else if (!request->validate_only) {
         controller_audit(growth->controller, call,
                          "increased the partitions of topic %.*s to %" PRId32,

@@ -134,18 +134,14 @@ static int16_t add_configs(struct creation *creation)
 {
     int32_t count = creation->requested->configs.count;
     int16_t error = config_check_size(count, config_bytes(creation->requested), &creation->text);
-    if (error != 0) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     struct image_config *configs =
         ITEMS_NEW(creation->call->arena, creation->planned.changes, count);
     for (int32_t i = 0; i < count; i++) {
         struct wire_str key = creation->requested->configs.items[i].name;
         struct wire_str value = creation->requested->configs.items[i].value;
         error = config_check_name(key, &creation->text);
-        if (error != 0) {
-            return error;
-        }
+        RETURN_IF_ERROR(error);
         if (value.size < 0) {
             return ERR_FAIL(&creation->text, KAFKA_INVALID_CONFIG,
                             "config %.*s must not have a null value", (int)key.size, key.data);
@@ -154,9 +150,7 @@ static int16_t add_configs(struct creation *creation)
         configs[i].value = wire_str_dup(creation->call->arena, value);
         error = config_check(creation->controller, IMAGE_RESOURCE_TOPIC, creation->name,
                              configs[i].key, configs[i].value, &creation->text);
-        if (error != 0) {
-            return error;
-        }
+        RETURN_IF_ERROR(error);
         add_config_record(creation->records, IMAGE_RESOURCE_TOPIC, creation->requested->name, key,
                           value);
     }
@@ -244,28 +238,19 @@ static int16_t check_name(struct creation *creation)
 
 static int16_t create(struct creation *creation)
 {
-    int16_t error = check_name(creation);
-    if (error != 0) {
-        return error;
-    }
+    RETURN_IF_ERROR(check_name(creation));
     ASSERT(creation->name != NULL);
     creation->id = env_random_uuid(creation->controller->env);
-    struct topic_record record;
-    wire_defaults(&wire_topic_record, &record);
+    WIRE_MESSAGE(topic_record, record);
     record.name = creation->requested->name;
     record.topic_id = creation->id;
     record_list_add(creation->records, RECORD_TOPIC, 0, &record);
     /* As in Kafka, config records go between the TopicRecord and the PartitionRecords. */
-    error = add_configs(creation);
-    if (error != 0) {
-        return error;
-    }
+    RETURN_IF_ERROR(add_configs(creation));
     struct policy_topic *planned = &creation->planned;
     planned->is_manual = creation->requested->assignments.count > 0;
-    error = planned->is_manual ? assign_manually(creation) : assign_by_placement(creation);
-    if (error != 0) {
-        return error;
-    }
+    int16_t error = planned->is_manual ? assign_manually(creation) : assign_by_placement(creation);
+    RETURN_IF_ERROR(error);
     planned->name = creation->name;
     planned->partition_count = creation->result->num_partitions;
     policy_topic_add_factor(planned, creation->result->replication_factor);
@@ -314,7 +299,7 @@ static void log_result(const struct creation *creation, int16_t error)
 {
     const struct api_call *call = creation->call;
     const struct create_topics_request *request = call->request;
-    const struct logger *logger = controller_logger(creation->controller);
+    const struct logger *logger = env_logger(creation->controller->env);
     if (error != 0) {
         logger_info(logger, "controller: cannot create topic %.*s: %s",
                     (int)creation->requested->name.size, creation->requested->name.data,

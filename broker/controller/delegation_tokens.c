@@ -58,9 +58,7 @@ static void add_token_record(struct record_list *records, const struct image_tok
                                              .max_timestamp = token->max_ms,
                                              .expiration_timestamp = token->expiry_ms,
                                              .token_id = wire_str(token->id)};
-    record.renewers.count = token->renewer_count;
-    record.renewers.items =
-        arena_array(arena, (size_t)token->renewer_count, sizeof *record.renewers.items);
+    ITEMS_NEW_EXACT(arena, record.renewers, token->renewer_count);
     for (int32_t i = 0; i < token->renewer_count; i++) {
         record.renewers.items[i] = wire_str(token->renewers[i]);
     }
@@ -119,9 +117,8 @@ static bool admit_token(struct controller *controller, const struct api_call *ca
                   "or raise delegation.token.max.per.principal";
     }
     if (problem != NULL) {
-        logger_warn(controller_logger(controller),
-                    "controller: refused to create a delegation token for %.200s: %s",
-                    call->principal, problem);
+        env_warn(controller->env, "controller: refused to create a delegation token for %.200s: %s",
+                 call->principal, problem);
     }
     return problem == NULL;
 }
@@ -306,8 +303,8 @@ static bool sweep_tokens(struct controller *controller)
     controller->token_sweep_after = token != NULL ? mem_strdup(token->id) : NULL;
     bool ok = records.count == 0 || controller_append(controller, &records, false) == ERR_NONE;
     if (ok && records.count > 0) {
-        logger_info(controller_logger(controller),
-                    "controller: removed %zu expired delegation token(s)", records.count);
+        env_info(controller->env, "controller: removed %zu expired delegation token(s)",
+                 records.count);
     }
     record_list_free(&records);
     return ok;

@@ -1,7 +1,6 @@
 /* DeleteTopics, by name (v1-5) or by name or id (v6). A topic that a request names more than once
  * is not deleted and gets a single INVALID_REQUEST result, as in Kafka. */
 #include "broker/controller/deleted_topics.h"
-#include "common/wire/messages.h"
 
 struct requested_topic {
     struct wire_str name; /* null if the topic is specified by id */
@@ -40,8 +39,7 @@ static void add_result(struct api_call *call, struct wire_str name, const struct
 static void allocate_results(struct api_call *call)
 {
     struct delete_topics_response *response = call->response;
-    response->responses.items = arena_array(call->arena, (size_t)requested_count(call) + 1,
-                                            sizeof *response->responses.items);
+    ITEMS_RESERVE(call->arena, response->responses, requested_count(call));
     response->responses.count = 0;
 }
 

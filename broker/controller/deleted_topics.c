@@ -14,7 +14,6 @@
  * - The tables fill up. The principals that hold the most lose their oldest topics. */
 #include "broker/controller/deleted_topics.h"
 
-#include "broker/config/broker_config.h"
 #include "broker/controller/mixed_cluster.h"
 #include "broker/controller/policies.h"
 #include "broker/metadata/internal_topics.h"
@@ -86,10 +85,8 @@ static int32_t count_lost(const struct image *image, const struct held_topic_sta
 {
     int32_t count = 0;
     FOR_EACH_ITEM(partition, state->partitions) {
-        bool is_lost = true;
-        FOR_EACH_ITEM(id, partition->complete) {
-            is_lost &= image_broker(image, *id) == NULL;
-        }
+        bool is_lost = ARRAY_ALL(id, partition->complete.items, partition->complete.count,
+                                 image_broker(image, *id) == NULL);
         count += is_lost;
     }
     return count;
@@ -135,7 +132,7 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
                        struct record_list *records)
 {
     const struct image *image = controller->image;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct held_topic held = {.name = wire_str(topic->name),
                               .topic_id = topic->id,
                               .partition_count = topic->partition_count,
@@ -169,7 +166,6 @@ static bool hold_topic(struct controller *controller, const struct api_call *cal
                    held_topic_put(records, &held, &state, MIN(records_left, parts_left));
     budget->topics += is_held;
     budget->parts += is_held ? (size_t)held.part_count : 0;
-    arena_free(&arena);
     return is_held;
 }
 
@@ -177,13 +173,12 @@ bool deleted_topics_add(struct controller *controller, const struct api_call *ca
                         const struct image_topic *topic, struct hold_budget *budget,
                         struct record_list *records)
 {
-    char key[UUID_TEXT_BYTES];
     struct policy_topic removed = policy_topic_of(controller->image, topic);
     policies_charge(controller, &removed, &(struct policy_topic){0});
     record_list_add(records, RECORD_REMOVE_TOPIC, 0,
                     &(struct remove_topic_record){.topic_id = topic->id});
     if (held_topic_undelete_epoch(controller->image, &topic->id) >= 0) {
-        stored_table_put(records, STORED_UNDELETED, uuid_format(&topic->id, key), NULL);
+        stored_table_put(records, STORED_UNDELETED, UUID_TEXT(&topic->id), NULL);
     }
     bool should_hold = hold_time_ms(controller, topic) > 0;
     bool is_held = should_hold && hold_topic(controller, call, topic, budget, records);
@@ -218,17 +213,10 @@ static int compare_principals(const struct held_topic *a, const struct held_topi
                       : memcmp(a->deleted_by.data, b->deleted_by.data, (size_t)a->deleted_by.size);
 }
 
-static int by_principal(const void *a, const void *b)
-{
-    return compare_principals(a, b) != 0 ? compare_principals(a, b) : held_topic_compare_age(a, b);
-}
+DEFINE_ORDER(by_principal, struct held_topic, compare_principals(a, b),
+             held_topic_compare_age(a, b))
 
-static int by_usage(const void *a, const void *b)
-{
-    int order =
-        COMPARE(((const struct held_entry *)a)->usage, ((const struct held_entry *)b)->usage);
-    return order != 0 ? order : held_topic_compare_age(a, b);
-}
+DEFINE_ORDER(by_usage, struct held_entry, COMPARE(a->usage, b->usage), held_topic_compare_age(a, b))
 
 static struct held_list list_held(const struct image *image, struct arena *arena)
 {
@@ -241,7 +229,7 @@ static struct held_list list_held(const struct image *image, struct arena *arena
 /* Appends the removal of the expired topics and, if `is_crowded`, of the excess. */
 static void purge_topics(struct controller *controller, bool is_crowded)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct record_list records = {0};
     struct held_list list = list_held(controller->image, &arena);
     if (is_crowded) {
@@ -263,10 +251,10 @@ static void purge_topics(struct controller *controller, bool is_crowded)
         if (is_crowded ? is_expired || kept > KEPT_PARTS
                        : is_expired && records.count < HELD_PARTS_MAX) {
             held_topic_remove(&records, &entry->topic);
-            logger_info(controller_logger(controller), "controller: purging deleted topic %.*s: %s",
-                        (int)entry->topic.name.size, entry->topic.name.data,
-                        is_expired ? "deleted.topic.retention.ms has passed, or no replica is left"
-                                   : "too many deleted topics are held");
+            env_info(controller->env, "controller: purging deleted topic %.*s: %s",
+                     (int)entry->topic.name.size, entry->topic.name.data,
+                     is_expired ? "deleted.topic.retention.ms has passed, or no replica is left"
+                                : "too many deleted topics are held");
         }
     }
     restores_prune(controller, &records);
@@ -274,7 +262,6 @@ static void purge_topics(struct controller *controller, bool is_crowded)
         (void)controller_append(controller, &records, false); /* A failure is logged. */
     }
     record_list_free(&records);
-    arena_free(&arena);
 }
 
 static void on_purge_timer(struct env_timer *timer)
@@ -325,7 +312,7 @@ void deleted_topics_on_heartbeat(const struct controller *controller,
                                  const struct broker_heartbeat_request *request,
                                  struct record_list *records)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     int32_t parts = 0;
     FOR_EACH(lost, request->lost_topics.items, MIN(request->lost_topics.count, HELD_REPORT_PARTS)) {
         struct held_topic topic;
@@ -342,23 +329,16 @@ void deleted_topics_on_heartbeat(const struct controller *controller,
             (void)held_topic_put(records, &topic, &state, topic.part_count); /* It fits. */
         }
     }
-    arena_free(&arena);
 }
 
-void list_deleted_topics_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct list_deleted_topics_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(list_deleted_topics)
 
 void list_deleted_topics_handle(struct controller *controller, struct api_call *call,
-                                struct record_list *records)
+                                struct record_list *records UNUSED)
 {
     const struct list_deleted_topics_request *request = call->request;
     struct list_deleted_topics_response *response = call->response;
     const char *name = wire_str_dup(call->arena, request->name);
-    (void)records;
     response->retention_ms = hold_time_ms(
         controller, name != NULL ? image_topic_by_name(controller->image, name) : NULL);
     int64_t cluster_ms = cluster_retention_ms(controller);
@@ -383,13 +363,12 @@ void list_deleted_topics_handle(struct controller *controller, struct api_call *
 void deleted_topics_on_unclean_restart(const struct image *image, int32_t broker_id,
                                        struct record_list *records)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     if (stored_table_count(image, STORED_HELD_TOPICS) > 0 &&
         stored_table_room(image, STORED_UNDELETED) > 0) {
         stored_table_put(records, STORED_UNDELETED, arena_printf(&arena, "%d", (int)broker_id),
                          arena_printf(&arena, "%lld", (long long)image_offset(image)));
     }
-    arena_free(&arena);
 }
 
 static bool has_restarted_uncleanly(const struct image *image, const struct held_topic *topic,
@@ -448,7 +427,6 @@ static void add_undeleted_topic(const struct image *image, const struct held_top
                                 const struct held_topic_state *state, struct arena *arena,
                                 struct record_list *records)
 {
-    char key[UUID_TEXT_BYTES];
     /* Apache Kafka may replay this log later, and does not expect one delta to remove and create
      * the same topic id. The start of a transaction ends its current delta (KIP-868). */
     record_list_add(records, RECORD_BEGIN_TRANSACTION, 0,
@@ -462,16 +440,11 @@ static void add_undeleted_topic(const struct image *image, const struct held_top
     for (int32_t i = 0; i < state->partitions.count; i++) {
         add_undeleted_partition(image, topic, state, i, arena, records);
     }
-    stored_table_put(records, STORED_UNDELETED, uuid_format(&topic->topic_id, key),
+    stored_table_put(records, STORED_UNDELETED, UUID_TEXT(&topic->topic_id),
                      arena_printf(arena, "%d", (int)state->next_epoch));
 }
 
-void alter_deleted_topic_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct alter_deleted_topic_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(alter_deleted_topic)
 
 #define REFUSE_UNDELETE(call, error, ...)                                                          \
     alter_deleted_topic_reject(call, KAFKA_##error, arena_printf((call)->arena, __VA_ARGS__))
@@ -541,7 +514,6 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
 {
     const struct alter_deleted_topic_request *request = call->request;
     const struct alter_deleted_topic_response *response = call->response;
-    char id[UUID_TEXT_BYTES];
     struct held_topic topic;
     if (!held_topic_get(controller->image, &request->topic_id, call->arena, &topic)) {
         if (request->purge ||
@@ -549,7 +521,7 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
             REFUSE_UNDELETE(
                 call, UNKNOWN_TOPIC_OR_PARTITION,
                 "no deleted topic with id %s is held; it may have expired or been purged",
-                uuid_format(&request->topic_id, id));
+                UUID_TEXT(&request->topic_id));
         }
         return;
     }
@@ -564,5 +536,5 @@ void alter_deleted_topic_handle(struct controller *controller, struct api_call *
     held_topic_remove(records, &topic);
     controller_audit(controller, call, "%s topic %.*s with id %s",
                      request->purge ? "purged deleted" : "undeleted", (int)topic.name.size,
-                     topic.name.data, uuid_format(&topic.topic_id, id));
+                     topic.name.data, UUID_TEXT(&topic.topic_id));
 }

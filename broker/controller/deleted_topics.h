@@ -26,9 +26,5 @@ void deleted_topics_on_heartbeat(const struct controller *controller,
 void deleted_topics_on_unclean_restart(const struct image *image, int32_t broker_id,
                                        struct record_list *records);
 
-void list_deleted_topics_handle(struct controller *controller, struct api_call *call,
-                                struct record_list *records);
-void list_deleted_topics_reject(struct api_call *call, int16_t error, const char *message);
-void alter_deleted_topic_handle(struct controller *controller, struct api_call *call,
-                                struct record_list *records);
-void alter_deleted_topic_reject(struct api_call *call, int16_t error, const char *message);
+HANDLERS(list_deleted_topics);
+HANDLERS(alter_deleted_topic);

@@ -48,9 +48,7 @@ void elect_leaders_reject(struct api_call *call, int16_t error, const char *mess
     ASSERT(error != 0 && message != NULL);
     response->error_code = call->version > 0 ? error : 0;
     allocate_results(call, count < 0 ? 0 : (size_t)count);
-    for (int32_t i = 0; i < count; i++) {
-        const struct elect_leaders_request_topic_partition *requested =
-            &request->topic_partitions.items[i];
+    FOR_EACH(requested, request->topic_partitions.items, count) {
         struct elect_leaders_response_replica_election_result *topic =
             add_topic(call, requested->topic, requested->partitions.count);
         for (int32_t k = 0; k < requested->partitions.count; k++) {

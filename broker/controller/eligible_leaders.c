@@ -170,10 +170,10 @@ static bool remove_broker_override(void *ctx, const struct image_configs *config
                                             configs->name, min_isr_key) != NULL) {
         add_config_record(removal->records, configs->type, wire_str(configs->name),
                           wire_str(min_isr_key), WIRE_STR_NULL);
-        logger_warn(controller_logger(removal->controller),
-                    "controller: removed the %s override of broker %s; eligible leader replicas "
-                    "require a cluster-wide value",
-                    min_isr_key, configs->name);
+        env_warn(removal->controller->env,
+                 "controller: removed the %s override of broker %s; eligible leader replicas "
+                 "require a cluster-wide value",
+                 min_isr_key, configs->name);
     }
     return true;
 }
@@ -186,10 +186,10 @@ void elr_add_required_configs(struct controller *controller, struct record_list 
         snprintf(value, sizeof value, "%" PRId32, controller->config.min_insync_replicas);
         add_config_record(records, IMAGE_RESOURCE_BROKER, wire_str(""), wire_str(min_isr_key),
                           wire_str(value));
-        logger_info(controller_logger(controller),
-                    "controller: set cluster-wide %s=%s because eligible leader replicas (KIP-966) "
-                    "require a cluster-wide value. It overrides each broker's configuration file",
-                    min_isr_key, value);
+        env_info(controller->env,
+                 "controller: set cluster-wide %s=%s because eligible leader replicas (KIP-966) "
+                 "require a cluster-wide value. It overrides each broker's configuration file",
+                 min_isr_key, value);
     }
     struct override_removal removal = {controller, records};
     image_each_configs(image, remove_broker_override, &removal);

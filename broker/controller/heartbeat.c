@@ -7,7 +7,6 @@
 #include "broker/controller/broker_failover.h"
 #include "broker/controller/cordons.h"
 #include "broker/controller/deleted_topics.h"
-#include "common/wire/messages.h"
 
 enum { FENCE = 1, UNFENCE = -1, ENTER_CONTROLLED_SHUTDOWN = 1 };
 enum { LEAVING_RECHECK_MS = 100 };
@@ -48,8 +47,7 @@ static void store_min_isr(struct controller *controller, struct session *session
         return;
     }
     controller->brokers_min_isr = 0;
-    for (const struct session *other = controller->sessions; other != NULL;
-         other = other->hh.next) {
+    HASH_FOREACH(other, controller->sessions) {
         if (other->min_isr > controller->brokers_min_isr &&
             image_broker(controller->image, other->broker_id) != NULL) {
             controller->brokers_min_isr = other->min_isr;
@@ -91,8 +89,7 @@ void controller_broker_disconnected(struct controller *controller, int32_t broke
 static struct broker_registration_change_record
 registration_change(const struct image_broker *broker)
 {
-    struct broker_registration_change_record record;
-    wire_defaults(&wire_broker_registration_change_record, &record);
+    WIRE_MESSAGE(broker_registration_change_record, record);
     record.broker_id = broker->id;
     record.broker_epoch = broker->epoch;
     return record;
@@ -127,10 +124,7 @@ static void schedule_expiry(struct controller *controller)
 {
     int64_t now_ms = env_now_ms(controller->env);
     int64_t due_ms = INT64_MAX;
-    struct session *session = NULL;
-    struct session *next = NULL;
-    HASH_ITER(hh, controller->sessions, session, next)
-    {
+    HASH_FOREACH(session, controller->sessions) {
         int64_t end_ms = session_end_ms(controller, session);
         const struct image_broker *broker = image_broker(controller->image, session->broker_id);
         bool already_handled = end_ms <= now_ms && (broker == NULL || broker->fenced);
@@ -164,8 +158,7 @@ static bool fence(struct controller *controller, const struct image_broker *brok
     ASSERT(!broker->fenced && controller->epoch != -1);
     struct err_text event;
     err_set(&event, "was fenced: %s", reason);
-    logger_warn(controller_logger(controller), "controller: fenced broker %" PRId32 ": %s",
-                broker->id, reason);
+    env_warn(controller->env, "controller: fenced broker %" PRId32 ": %s", broker->id, reason);
     return failover_start_now(controller, fencing_of(broker, event.text));
 }
 
@@ -292,10 +285,7 @@ void sessions_end(struct controller *controller)
 {
     disk_usage_clear(&controller->disk_usage);
     env_timer_cancel(controller->env, &controller->session_timer);
-    struct session *session = NULL;
-    struct session *next = NULL;
-    HASH_ITER(hh, controller->sessions, session, next)
-    {
+    HASH_FOREACH(session, controller->sessions) {
         HASH_DEL(controller->sessions, session);
         unclean_recovery_drop_positions(session, NULL);
         mem_free(session->evidence.reports);
@@ -316,10 +306,7 @@ enum state { FENCED, UNFENCED, CONTROLLED_SHUTDOWN, SHUTDOWN_NOW };
 static int64_t lowest_active_offset(struct controller *controller)
 {
     int64_t lowest = INT64_MAX;
-    struct session *session = NULL;
-    struct session *next = NULL;
-    HASH_ITER(hh, controller->sessions, session, next)
-    {
+    HASH_FOREACH(session, controller->sessions) {
         if (broker_active(controller->image, session->broker_id) &&
             session->metadata_offset < lowest) {
             lowest = session->metadata_offset;
@@ -373,8 +360,7 @@ static void enter_state(struct controller *controller, const struct image_broker
             fencing_of(broker, state == FENCED ? "is fenced at its own request"
                                                : "completed controlled shutdown and is fenced");
     }
-    logger_info(controller_logger(controller), "controller: broker %" PRId32 " %s", broker->id,
-                request.event);
+    env_info(controller->env, "controller: broker %" PRId32 " %s", broker->id, request.event);
     (void)failover_start(controller, request, records);
 }
 
@@ -418,10 +404,10 @@ static void remove_offline_directories(struct controller *controller,
     record.log_dirs.items = &directories[offline];
     record.log_dirs.count = broker->log_dir_count - offline;
     record_list_add(&request.last, RECORD_BROKER_REGISTRATION_CHANGE, 2, &record);
-    logger_warn(controller_logger(controller),
-                "controller: broker %" PRId32 " reported a log directory failure; %" PRId32
-                " of %" PRId32 " log directories remain online",
-                broker->id, record.log_dirs.count, broker->log_dir_count);
+    env_warn(controller->env,
+             "controller: broker %" PRId32 " reported a log directory failure; %" PRId32
+             " of %" PRId32 " log directories remain online",
+             broker->id, record.log_dirs.count, broker->log_dir_count);
     (void)failover_start(controller, request, records);
 }
 
@@ -433,10 +419,10 @@ static void update_cordoned(struct controller *controller, const struct image_br
     int32_t count = cordons_update(controller->image, broker, request->cordoned_log_dirs.items,
                                    request->cordoned_log_dirs.count, records);
     if (count >= 0) {
-        logger_info(controller_logger(controller),
-                    "controller: broker %" PRId32 " has cordoned %" PRId32 " of %" PRId32
-                    " log directories; cordoned directories receive no new partitions",
-                    broker->id, count, broker->log_dir_count);
+        env_info(controller->env,
+                 "controller: broker %" PRId32 " has cordoned %" PRId32 " of %" PRId32
+                 " log directories; cordoned directories receive no new partitions",
+                 broker->id, count, broker->log_dir_count);
     }
 }
 

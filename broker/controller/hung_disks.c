@@ -11,7 +11,6 @@
  *
  * Failure modes: a partition is left as it is if fewer than min.insync.replicas would remain. */
 #include "broker/controller/broker_failover.h"
-#include "common/wire/messages.h"
 
 struct isr_scan {
     int32_t broker_id;

@@ -18,17 +18,15 @@ struct balance {
 bool leader_rebalance_elect(struct controller *controller, const struct image_topic *topic,
                             const struct image_partition *partition, struct record_list *records)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     int32_t preferred = partition->replicas.ids[0];
     struct partition_change change = partition_change_of(
         controller, topic, partition, &arena, "automatic election of the preferred leader");
     change.election = ELECT_PREFERRED;
     struct image_partition after;
-    bool moved = partition_change_may_elect(&change, preferred) &&
-                 !reachability_is_disputed(controller, partition, preferred) &&
-                 partition_change_add(&change, records, &after);
-    arena_free(&arena);
-    return moved;
+    return partition_change_may_elect(&change, preferred) &&
+           !reachability_is_disputed(controller, partition, preferred) &&
+           partition_change_add(&change, records, &after);
 }
 
 static bool elect_preferred(void *ctx, const struct image_topic *topic,
@@ -56,11 +54,11 @@ static int64_t rebalance_leaders(struct controller *controller)
     int64_t wait_ms =
         is_complete ? controller->config.leader_rebalance_interval_ms : NEXT_BATCH_DELAY_MS;
     if (balance.moved > 0) {
-        logger_info(controller_logger(controller),
-                    "controller: automatic leader rebalance moved %" PRId32
-                    " partition(s) to their preferred leader; skipped %" PRId32
-                    " partition(s) whose preferred replica is unavailable",
-                    balance.moved, balance.waiting);
+        env_info(controller->env,
+                 "controller: automatic leader rebalance moved %" PRId32
+                 " partition(s) to their preferred leader; skipped %" PRId32
+                 " partition(s) whose preferred replica is unavailable",
+                 balance.moved, balance.waiting);
         if (controller_append(controller, &records, false) != ERR_NONE) {
             wait_ms = -1;
         }

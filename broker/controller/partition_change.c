@@ -21,7 +21,6 @@
  * broker that returns with an empty disk does not lead. After an unclean election, a missing
  * directory of the new leader is replaced in the metadata. See also assign_directories.c. */
 #include "broker/controller/controller_internal.h"
-#include "broker/metadata/min_isr.h"
 #include "common/base/config.h"
 
 bool unclean_allowed(const struct controller *controller, const struct image_topic *topic)
@@ -307,8 +306,7 @@ static void put_record(const struct partition_change *change, const struct image
 {
     const struct image_partition *before = change->partition;
     int16_t version = image_partition_record_version(change->controller->image);
-    struct partition_change_record record;
-    wire_defaults(&wire_partition_change_record, &record);
+    WIRE_MESSAGE(partition_change_record, record);
     record.partition_id = before->partition;
     record.topic_id = change->topic->id;
     if (after->leader_epoch != before->leader_epoch) {
@@ -349,7 +347,7 @@ static void describe_ids(const char *name, struct image_ids before, struct image
 static void log_change(const struct partition_change *change, const struct image_partition *after)
 {
     const struct image_partition *before = change->partition;
-    const struct logger *logger = controller_logger(change->controller);
+    const struct logger *logger = env_logger(change->controller->env);
     struct partition_failures *failures = &change->controller->failures;
     bool elected = after->leader != NO_BROKER && after->leader != before->leader;
     bool in_sync =
@@ -376,7 +374,7 @@ static void log_change(const struct partition_change *change, const struct image
     if (change->reason == NULL) {
         return;
     }
-    struct bytes text = {0};
+    LOCAL_BYTES(text);
     describe_ids("leader", (struct image_ids){&before->leader, before->leader != NO_BROKER},
                  (struct image_ids){&after->leader, after->leader != NO_BROKER}, &text);
     describe_ids("ISR", before->isr, after->isr, &text);
@@ -390,7 +388,6 @@ static void log_change(const struct partition_change *change, const struct image
                          elected && after->recovery == IMAGE_RECOVERING ? ", unclean election" : "",
                          change->reason);
     }
-    bytes_free(&text);
 }
 
 static bool same_state(const struct image_partition *a, const struct image_partition *b)

@@ -134,7 +134,7 @@ bool policies_load(struct controller *controller, int64_t *items_left)
             *rule = (struct policy_rule){rule->prefix, rule->name, .value = rule->value};
             all->warning = arena_printf(&all->arena, "a rule of the policy %.249s* is ignored: %s",
                                         rule->prefix, text.text);
-            logger_warn(controller_logger(controller), "controller: %s", all->warning);
+            env_warn(controller->env, "controller: %s", all->warning);
         }
         all->loaded_count += rule->subject < POLICY_TOTAL_TOPICS ||
                              policies_scan(controller->image, rule, &all->scan, items_left);

@@ -8,7 +8,6 @@
 
 #include "broker/controller/controller_internal.h"
 #include "broker/controller/policy_rule.h"
-#include "common/wire/messages.h"
 
 enum { POLICY_PARSE_ITEMS = 16 }; /* the share of a slice that parsing one rule takes */
 

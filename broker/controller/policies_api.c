@@ -13,12 +13,7 @@ static int64_t reported_use(const struct policy_rule *rule)
     return rule->subject < POLICY_TOTAL_TOPICS ? -1 : (int64_t)MIN(rule->used, INT64_MAX);
 }
 
-void describe_policies_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct describe_policies_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(describe_policies)
 
 void describe_policies_handle(struct controller *controller, struct api_call *call,
                               UNUSED struct record_list *records)

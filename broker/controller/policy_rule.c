@@ -311,6 +311,5 @@ bool policy_rule_parse(struct policy_rule *rule, const struct broker_settings *s
 
 void policy_rule_free(struct policy_rule *rule)
 {
-    regex_free(rule->pattern);
-    rule->pattern = NULL;
+    RELEASE_AND_NULL(regex_free, rule->pattern);
 }

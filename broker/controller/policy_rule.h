@@ -4,7 +4,6 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/metadata/image.h"
-#include "common/base/prelude.h"
 
 /* A topic as it is, or as a request would leave it. All pointers are borrowed. */
 struct policy_topic {

@@ -23,20 +23,19 @@ void allocate_producer_ids_handle(struct controller *controller, struct api_call
     }
     int64_t first = image_next_producer_id(controller->image);
     if (first > INT64_MAX - PRODUCER_ID_BLOCK) {
-        logger_error(controller_logger(controller),
-                     "controller: cannot allocate producer ids: the id space is exhausted");
+        env_error(controller->env,
+                  "controller: cannot allocate producer ids: the id space is exhausted");
         response->error_code = KAFKA_UNKNOWN_SERVER_ERROR;
         return;
     }
-    struct producer_ids_record record;
-    wire_defaults(&wire_producer_ids_record, &record);
+    WIRE_MESSAGE(producer_ids_record, record);
     record.broker_id = request->broker_id;
     record.broker_epoch = request->broker_epoch;
     record.next_producer_id = first + PRODUCER_ID_BLOCK;
     record_list_add(records, RECORD_PRODUCER_IDS, 0, &record);
     response->producer_id_start = first;
     response->producer_id_len = PRODUCER_ID_BLOCK;
-    logger_info(controller_logger(controller),
-                "controller: allocated producer ids %" PRId64 " to %" PRId64 " to broker %" PRId32,
-                first, first + PRODUCER_ID_BLOCK - 1, request->broker_id);
+    env_info(controller->env,
+             "controller: allocated producer ids %" PRId64 " to %" PRId64 " to broker %" PRId32,
+             first, first + PRODUCER_ID_BLOCK - 1, request->broker_id);
 }

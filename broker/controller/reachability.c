@@ -14,13 +14,9 @@
 bool reachability_is_disputed(struct controller *controller,
                               const struct image_partition *partition, int32_t leader)
 {
-    for (int32_t i = 0; i < partition->isr.count; i++) {
-        int32_t id = partition->isr.ids[i];
-        if ((session_replica_faults(controller, partition, id, leader) & FAULT_BROKEN_LINK) != 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(
+        id, partition->isr.ids, partition->isr.count,
+        (session_replica_faults(controller, partition, *id, leader) & FAULT_BROKEN_LINK) != 0);
 }
 
 bool reachability_choose_leader(struct partition_change *change)

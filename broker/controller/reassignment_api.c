@@ -99,24 +99,20 @@ static int16_t check_target(struct reassign_context *context, const struct image
 static int16_t start_reassignment(struct reassign_context *context,
                                   const struct image_partition *current, struct image_ids target)
 {
-    int16_t error = check_target(context, current, target);
-    if (error != 0) {
-        return error;
-    }
+    RETURN_IF_ERROR(check_target(context, current, target));
     struct partition_change change =
         partition_change_of(context->controller, context->topic, current, context->call->arena,
                             "a reassignment was requested");
     reassign_to(&change, target);
     struct image_partition after;
     if (partition_change_add(&change, context->records, &after)) {
-        struct bytes ids = {0};
+        LOCAL_BYTES(ids);
         for (int32_t i = 0; i < target.count; i++) {
             bytes_printf(&ids, "%s%" PRId32, i > 0 ? "," : "", target.ids[i]);
         }
         controller_audit(context->controller, context->call,
                          "reassigned %s-%" PRId32 " to brokers %s", context->topic->name,
                          current->partition, (const char *)ids.data);
-        bytes_free(&ids);
     }
     return 0;
 }
@@ -155,13 +151,12 @@ static int16_t alter_reassignment(struct reassign_context *context, const reques
                                   const requested_partition *requested)
 {
     int32_t id = requested->partition_index;
-    const struct image_partition *current = NULL;
     context->topic = topic_lookup(context->controller->image, topic->name);
     if (context->topic == NULL) {
         return reject_partition(context, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
                                 "the topic does not exist");
     }
-    current =
+    const struct image_partition *current =
         id >= 0 && id < context->topic->partition_count ? context->topic->partitions[id] : NULL;
     if (current == NULL) {
         return reject_partition(context, KAFKA_UNKNOWN_TOPIC_OR_PARTITION,
@@ -220,9 +215,8 @@ void alter_partition_reassignments_handle(struct controller *controller, struct 
         context->partition_index = 0;
     }
     if (context->rejected > 0) {
-        logger_info(controller_logger(controller),
-                    "controller: rejected %" PRId32 " reassignment(s); the first: %s",
-                    context->rejected, context->first_error.text);
+        env_info(controller->env, "controller: rejected %" PRId32 " reassignment(s); the first: %s",
+                 context->rejected, context->first_error.text);
     }
 }
 
@@ -247,11 +241,11 @@ struct listing {
     int32_t topic_index; /* The position in the request. */
 };
 
-static void *grow_array(struct arena *arena, const void *items, size_t count, size_t *capacity,
+static void *grow_array(struct arena *arena, void *items, size_t count, size_t *capacity,
                         size_t item_bytes)
 {
     if (count < *capacity) {
-        return NULL;
+        return items;
     }
     *capacity = *capacity == 0 ? 4 : 2 * *capacity;
     void *larger = arena_array(arena, *capacity, item_bytes);
@@ -263,11 +257,9 @@ static void *grow_array(struct arena *arena, const void *items, size_t count, si
 
 static void list_topic(struct listing *listing, const char *name)
 {
-    listed_topic *larger = grow_array(listing->call->arena, listing->topics, listing->count,
-                                      &listing->capacity, sizeof *larger);
-    listing->topics = larger != NULL ? larger : listing->topics;
+    listing->topics = grow_array(listing->call->arena, listing->topics, listing->count,
+                                 &listing->capacity, sizeof *listing->topics);
     listed_topic *topic = &listing->topics[listing->count++];
-    memset(topic, 0, sizeof *topic);
     topic->name = wire_str(arena_strdup(listing->call->arena, name));
     listing->partition_capacity = 0;
 }
@@ -287,10 +279,9 @@ static bool list_partition(void *ctx, const struct image_topic *topic,
         list_topic(listing, topic->name);
     }
     listed_topic *in = &listing->topics[listing->count - 1];
-    listed_partition *larger =
+    in->partitions.items =
         grow_array(listing->call->arena, in->partitions.items, (size_t)in->partitions.count,
-                   &listing->partition_capacity, sizeof *larger);
-    in->partitions.items = larger != NULL ? larger : in->partitions.items;
+                   &listing->partition_capacity, sizeof *in->partitions.items);
     listed_partition *out = &in->partitions.items[in->partitions.count++];
     out->partition_index = partition->partition;
     COPY_IDS(out->replicas, partition->replicas);

@@ -1,7 +1,6 @@
 /* BrokerRegistration, UnregisterBroker and ControllerRegistration (KIP-631, 858, 919). */
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/broker_failover.h"
-#include "common/wire/messages.h"
 
 enum { VERSION_WITH_EPOCH = 3 /* first request version with PreviousBrokerEpoch (KIP-966) */ };
 enum { VERSION_WITH_DIRECTORIES = 3 /* first record version with LogDirs (KIP-858) */ };
@@ -30,13 +29,10 @@ static void fail(struct check *check, int16_t error, const char *reason)
 static bool supports(const struct broker_registration_request *request,
                      const struct image_feature *feature)
 {
-    for (int32_t i = 0; i < request->features.count; i++) {
-        if (wire_str_is(request->features.items[i].name, feature->name)) {
-            return request->features.items[i].min_supported_version <= feature->level &&
-                   feature->level <= request->features.items[i].max_supported_version;
-        }
-    }
-    return false;
+    __auto_type range = ARRAY_FIND(item, request->features.items, request->features.count,
+                                   wire_str_is(item->name, feature->name));
+    return range != NULL && range->min_supported_version <= feature->level &&
+           feature->level <= range->max_supported_version;
 }
 
 static bool check_feature(void *ctx, const struct image_feature *feature)
@@ -169,30 +165,28 @@ static void check_registration(struct check *check, const struct image_broker *e
     }
 }
 
+/* The messages of brokers and controllers have the same fields, but in distinct types. */
+#define COPY_LISTENERS_AND_FEATURES(arena, record, request)                                        \
+    do {                                                                                           \
+        __auto_type endpoint = ITEMS_NEW(arena, (record)->end_points, (request)->listeners.count); \
+        FOR_EACH_ITEM(in, (request)->listeners) {                                                  \
+            *endpoint++ =                                                                          \
+                (__typeof__(*endpoint)){in->name, in->host, in->port, in->security_protocol};      \
+        }                                                                                          \
+        __auto_type feature = ITEMS_NEW(arena, (record)->features, (request)->features.count);     \
+        FOR_EACH_ITEM(in, (request)->features) {                                                   \
+            *feature++ = (__typeof__(*feature)){in->name, in->min_supported_version,               \
+                                                in->max_supported_version};                        \
+        }                                                                                          \
+    } while (0)
+
 static void fill_record(struct register_broker_record *record, int16_t version,
                         const struct broker_registration_request *request, struct arena *arena)
 {
     record->broker_id = request->broker_id;
     record->incarnation_id = request->incarnation_id;
     record->rack = request->rack;
-    int32_t count = request->listeners.count;
-    ITEMS_NEW(arena, record->end_points, count);
-    for (int32_t i = 0; i < count; i++) {
-        record->end_points.items[i].name = request->listeners.items[i].name;
-        record->end_points.items[i].host = request->listeners.items[i].host;
-        record->end_points.items[i].port = request->listeners.items[i].port;
-        record->end_points.items[i].security_protocol =
-            request->listeners.items[i].security_protocol;
-    }
-    count = request->features.count;
-    ITEMS_NEW(arena, record->features, count);
-    for (int32_t i = 0; i < count; i++) {
-        record->features.items[i].name = request->features.items[i].name;
-        record->features.items[i].min_supported_version =
-            request->features.items[i].min_supported_version;
-        record->features.items[i].max_supported_version =
-            request->features.items[i].max_supported_version;
-    }
+    COPY_LISTENERS_AND_FEATURES(arena, record, request);
     if (version >= VERSION_WITH_DIRECTORIES) {
         record->log_dirs.items = request->log_dirs.items;
         record->log_dirs.count = request->log_dirs.count;
@@ -204,13 +198,10 @@ static void fill_record(struct register_broker_record *record, int16_t version,
 static bool restarted_cleanly(const struct api_call *call, const struct image_broker *existing)
 {
     const struct broker_registration_request *request = call->request;
-    bool clean = existing != NULL && call->version >= VERSION_WITH_EPOCH &&
-                 request->previous_broker_epoch == existing->epoch;
-    for (int32_t i = 0; clean && i < existing->log_dir_count; i++) {
-        clean =
-            uuids_contain(request->log_dirs.items, request->log_dirs.count, &existing->log_dirs[i]);
-    }
-    return clean;
+    return existing != NULL && call->version >= VERSION_WITH_EPOCH &&
+           request->previous_broker_epoch == existing->epoch &&
+           ARRAY_ALL(dir, existing->log_dirs, existing->log_dir_count,
+                     uuids_contain(request->log_dirs.items, request->log_dirs.count, dir));
 }
 
 void broker_registration_handle(struct controller *controller, struct api_call *call,
@@ -229,14 +220,12 @@ void broker_registration_handle(struct controller *controller, struct api_call *
                             existing != NULL &&
                             session_outlives(controller, existing, &request->incarnation_id);
         response->broker_epoch = is_duplicate ? existing->epoch : -1;
-        logger_warn(controller_logger(controller),
-                    "controller: rejected the registration of broker %" PRId32 ": %s",
-                    request->broker_id, check.text.text);
+        env_warn(controller->env, "controller: rejected the registration of broker %" PRId32 ": %s",
+                 request->broker_id, check.text.text);
         return;
     }
     ASSERT(request->broker_id >= 0 && request->log_dirs.count > 0);
-    struct register_broker_record record;
-    wire_defaults(&wire_register_broker_record, &record);
+    WIRE_MESSAGE(register_broker_record, record);
     int16_t version = image_broker_record_version(controller->image);
     fill_record(&record, version, request, call->arena);
     bool same_incarnation =
@@ -271,22 +260,16 @@ void broker_registration_handle(struct controller *controller, struct api_call *
     }
     record_list_add(records, RECORD_REGISTER_BROKER, version, &record);
     response->broker_epoch = record.broker_epoch;
-    logger_line(controller_logger(controller),
-                unclean && existing != NULL ? LOGGER_WARN : LOGGER_INFO,
-                "controller: broker %" PRId32 " %s (epoch %" PRId64 ")", request->broker_id,
-                same_incarnation   ? "updated its registration"
-                : existing == NULL ? "registered for the first time"
-                : unclean ? "registered after an unclean shutdown or the loss of a log directory"
-                          : "registered after a restart",
-                record.broker_epoch);
+    env_log(controller->env, unclean && existing != NULL ? LOGGER_WARN : LOGGER_INFO,
+            "controller: broker %" PRId32 " %s (epoch %" PRId64 ")", request->broker_id,
+            same_incarnation   ? "updated its registration"
+            : existing == NULL ? "registered for the first time"
+            : unclean ? "registered after an unclean shutdown or the loss of a log directory"
+                      : "registered after a restart",
+            record.broker_epoch);
 }
 
-void unregister_broker_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct unregister_broker_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(unregister_broker)
 
 /* An unregistered broker leaves every ISR and ELR, but its replicas stay assigned to it until they
  * are reassigned. */
@@ -298,8 +281,8 @@ void unregister_broker_handle(struct controller *controller, struct api_call *ca
     const struct image_broker *broker = image_broker(controller->image, request->broker_id);
     response->error_message = WIRE_STR_NULL;
     if (broker == NULL) {
-        response->error_code = KAFKA_BROKER_ID_NOT_REGISTERED;
-        response->error_message = wire_str(
+        unregister_broker_reject(
+            call, KAFKA_BROKER_ID_NOT_REGISTERED,
             arena_printf(call->arena, "broker %" PRId32 " is not registered", request->broker_id));
         return;
     }
@@ -317,12 +300,7 @@ void unregister_broker_handle(struct controller *controller, struct api_call *ca
     controller_audit(controller, call, "unregistered broker %" PRId32, broker->id);
 }
 
-void controller_registration_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct controller_registration_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(controller_registration)
 
 void controller_registration_handle(struct controller *controller, struct api_call *call,
                                     struct record_list *records)
@@ -331,35 +309,12 @@ void controller_registration_handle(struct controller *controller, struct api_ca
     WIRE_MESSAGE(register_controller_record, record);
     record.controller_id = request->controller_id;
     record.incarnation_id = request->incarnation_id;
-    int32_t count = request->listeners.count;
-    ITEMS_NEW(call->arena, record.end_points, count);
-    for (int32_t i = 0; i < count; i++) {
-        record.end_points.items[i].name = request->listeners.items[i].name;
-        record.end_points.items[i].host = request->listeners.items[i].host;
-        record.end_points.items[i].port = request->listeners.items[i].port;
-        record.end_points.items[i].security_protocol =
-            request->listeners.items[i].security_protocol;
-    }
-    count = request->features.count;
-    ITEMS_NEW(call->arena, record.features, count);
-    for (int32_t i = 0; i < count; i++) {
-        record.features.items[i].name = request->features.items[i].name;
-        record.features.items[i].min_supported_version =
-            request->features.items[i].min_supported_version;
-        record.features.items[i].max_supported_version =
-            request->features.items[i].max_supported_version;
-    }
+    COPY_LISTENERS_AND_FEATURES(call->arena, &record, request);
     record_list_add(records, RECORD_REGISTER_CONTROLLER, 0, &record);
-    logger_info(controller_logger(controller), "controller: registered controller %" PRId32,
-                request->controller_id);
+    env_info(controller->env, "controller: registered controller %" PRId32, request->controller_id);
 }
 
-void unregister_controller_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct unregister_controller_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(unregister_controller)
 
 /* Removes the registration of a retired controller, whose feature ranges would block upgrades. The
  * voter set does not change, and a controller that is still running registers again. */

@@ -3,7 +3,6 @@
 #include "broker/controller/deleted_topics.h"
 #include "broker/controller/healing/healing.h"
 #include "broker/controller/policies.h"
-#include "common/wire/messages.h"
 
 /* A config change may have enabled unclean leader election. */
 static void elect_after_config_change(struct controller *controller)
@@ -56,12 +55,7 @@ static const struct controller_api apis[] = {
 
 static const struct controller_api *api_of(int16_t api_key)
 {
-    for (size_t i = 0; i < sizeof apis / sizeof apis[0]; i++) {
-        if (apis[i].api_key == api_key) {
-            return &apis[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(api, apis, ARRAY_LENGTH(apis), api->api_key == api_key);
 }
 
 bool controller_handles(int16_t api_key)
@@ -82,8 +76,7 @@ void controller_reject(struct api_call *call, int16_t error, const char *message
 void calls_reject_waiting(struct controller *controller)
 {
     ASSERT(controller->epoch == -1);
-    while (!list_empty(&controller->waiting)) {
-        struct api_call *call = CONTAINER_OF(list_pop(&controller->waiting), struct api_call, node);
+    LIST_DRAIN(call, &controller->waiting, struct api_call, node) {
         call_reject_inactive(controller, api_of(call->api_key), call);
     }
     tasks_reject(controller);

@@ -22,8 +22,7 @@ struct restore_update {
 
 static void put_restore(struct record_list *records, const restored_topic *row, struct arena *arena)
 {
-    char key[UUID_TEXT_BYTES];
-    stored_table_put(records, STORED_RESTORES, uuid_format(&row->topic_id, key),
+    stored_table_put(records, STORED_RESTORES, UUID_TEXT(&row->topic_id),
                      restores_format_topic(*row, arena));
 }
 
@@ -130,11 +129,9 @@ static int16_t begin_restore(struct restore_update *update, restored_topic *row)
         wanted.configs.items[wanted.configs.count++].value = config->value;
     }
     int16_t error = check_new_restore(update, name, row->partition_count);
-    if (error == KAFKA_NONE) {
-        error =
-            create_topics_add(update->controller, update->call, &wanted, row->first_leader_epoch,
-                              update->records, &row->topic_id, &update->text);
-    }
+    ERR_CHAIN(error,
+              create_topics_add(update->controller, update->call, &wanted, row->first_leader_epoch,
+                                update->records, &row->topic_id, &update->text));
     if (error != KAFKA_NONE || request->validate_only) {
         record_list_truncate(update->records, 0);
         return error;

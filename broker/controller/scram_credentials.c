@@ -71,8 +71,7 @@ static struct user_change *group_by_user(struct api_call *call, int16_t error, c
         }
     }
     qsort(changes, (size_t)total, sizeof *changes, compare_changes);
-    response->results.items =
-        arena_array(call->arena, (size_t)total, sizeof *response->results.items);
+    ITEMS_RESERVE_EXACT(call->arena, response->results, total);
     int32_t count = 0;
     for (int32_t i = 0; i < total; i++) {
         if (count > 0 && strcmp(changes[count - 1].user, changes[i].user) == 0) {

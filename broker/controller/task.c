@@ -61,8 +61,8 @@ static void reject_call(struct controller *controller, const struct controller_a
                         struct api_call *call, int16_t error, const char *message)
 {
     call_set_error(api, call, error, message);
-    logger_debug(controller_logger(controller), "controller: rejected %s with error code %d: %s",
-                 wire_api_of(call->api_key)->name, error, message);
+    env_debug(controller->env, "controller: rejected %s with error code %d: %s",
+              wire_api_of(call->api_key)->name, error, message);
     complete_call(controller, call);
 }
 
@@ -156,8 +156,7 @@ const struct image *task_apply_records(struct controller *controller)
         size_t before = image_partition_count(task->image);
         task->applied_count++;
         if (!controller_apply_record(controller, task->image, &task->records, index)) {
-            image_free(task->image);
-            task->image = NULL;
+            RELEASE_AND_NULL(image_free, task->image);
         } else if (image_partition_count(task->image) < before) {
             task_count_items(controller, (int64_t)(before - image_partition_count(task->image)));
         }
@@ -437,10 +436,8 @@ void tasks_enqueue(struct controller *controller, const struct controller_api *a
                    struct api_call *call)
 {
     ASSERT(api != NULL && !call->submitted && call->done != NULL);
-    struct controller_task *task = mem_zalloc(sizeof *task);
-    task->controller = controller;
-    task->call = call;
-    task->api = api;
+    struct controller_task *task =
+        MEM_NEW(struct controller_task, .controller = controller, .call = call, .api = api);
     task->since_us = env_stopwatch_us(controller->env);
     task->turn.run = on_turn;
     task->turn.activity = wire_api_of(call->api_key)->name;

@@ -46,24 +46,19 @@ int64_t token_index_weigh(const struct image_token *token)
     return 1 + (int64_t)(size / BYTES_PER_WEIGHT);
 }
 
-static struct requester *find_requester(const struct token_index *index, const char *name)
-{
-    return HASH_GET(index->requesters, name, strlen(name));
-}
-
 static struct indexed_token *find_token(const struct token_index *index, struct wire_bytes hmac,
                                         uint8_t digest[DIGEST_BYTES])
 {
-    struct indexed_token *token = NULL;
     scram_hash(SASL_SCRAM_SHA_256, hmac.data, (size_t)hmac.size, digest);
-    HASH_FIND(hh, index->tokens, digest, DIGEST_BYTES, token);
+    struct indexed_token *token = HASH_GET(index->tokens, digest, DIGEST_BYTES);
     return token;
 }
 
 static void add_token(struct token_index *index, const struct image_token *token,
                       const uint8_t digest[DIGEST_BYTES])
 {
-    struct requester *requester = find_requester(index, token->requester);
+    struct requester *requester =
+        HASH_GET(index->requesters, token->requester, strlen(token->requester));
     if (requester == NULL) {
         size_t size = strlen(token->requester);
         requester = mem_zalloc(sizeof *requester + size + 1);
@@ -146,7 +141,7 @@ const char *token_index_find(const struct token_index *index, struct wire_bytes 
 int64_t token_index_weight_of(const struct token_index *index, const char *requester)
 {
     ASSERT(index->is_loaded && index->invalid_count == 0);
-    const struct requester *found = find_requester(index, requester);
+    const struct requester *found = HASH_GET(index->requesters, requester, strlen(requester));
     return found != NULL ? found->weight : 0;
 }
 

@@ -17,8 +17,7 @@ const struct image_topic *topic_lookup(const struct image *image, struct wire_st
 bool topic_name_valid(struct wire_str name, struct err_text *text)
 {
     if (name.size <= 0) {
-        err_set(text, "the topic name must not be empty");
-        return false;
+        return ERR_FAIL(text, false, "the topic name must not be empty");
     }
     if (name.size > TOPIC_NAME_BYTES_MAX) {
         err_set(text, "a topic name can have at most %d characters, but this one has %" PRId32,

@@ -51,10 +51,7 @@ static struct replica_position *find_position(const struct session *session,
 
 void unclean_recovery_drop_positions(struct session *session, const struct image *image)
 {
-    struct replica_position *position = NULL;
-    struct replica_position *next = NULL;
-    HASH_ITER(hh, session->positions, position, next)
-    {
+    HASH_FOREACH(position, session->positions) {
         const struct position_key *key = &position->key;
         const struct image_partition *partition =
             image != NULL ? image_partition_of(image, &key->topic_id, key->partition) : NULL;

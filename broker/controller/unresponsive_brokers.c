@@ -44,9 +44,9 @@ int32_t controller_broker_pinged(struct controller *controller, int32_t broker_i
     int64_t gap_ms = now_ms - session->evidence.last_ping_ms;
     controller->longest_ping_gap_ms = MAX(controller->longest_ping_gap_ms, gap_ms);
     if (evidence_withdraw(&session->evidence, controller->config.node_id)) {
-        logger_info(controller_logger(controller),
-                    "controller: broker %" PRId32 " responds again after %" PRId64 " ms", broker_id,
-                    gap_ms);
+        env_info(controller->env,
+                 "controller: broker %" PRId32 " responds again after %" PRId64 " ms", broker_id,
+                 gap_ms);
     }
     session->evidence.last_ping_ms = now_ms;
     bool is_active = broker_active(controller->image, broker_id) &&
@@ -120,8 +120,7 @@ static bool hears_half_of_brokers(const struct controller *controller)
 {
     int32_t heard = 0;
     int32_t silent = 0;
-    for (const struct session *session = controller->sessions; session != NULL;
-         session = session->hh.next) {
+    HASH_FOREACH(session, controller->sessions) {
         if (is_watched(controller, session)) {
             bool is_silent =
                 silence_of(controller, session) > controller->config.unresponsive_timeout_ms / 2;
@@ -152,10 +151,10 @@ static bool replace_broker(struct controller *controller, struct session *sessio
     struct fault_report report = {.kind = FAULT_UNRESPONSIVE,
                                   .reporter = controller->config.node_id};
     evidence_add(&session->evidence, report);
-    logger_warn(controller_logger(controller),
-                "controller: broker %" PRId32 " %s (broker.unresponsive.timeout.ms); removing it "
-                "from the ISRs that can spare it. It will be fenced if its session expires",
-                session->broker_id, event.text);
+    env_warn(controller->env,
+             "controller: broker %" PRId32 " %s (broker.unresponsive.timeout.ms); removing it "
+             "from the ISRs that can spare it. It will be fenced if its session expires",
+             session->broker_id, event.text);
     struct failover_request request = {
         .kind = FAILOVER_UNHEALTHY, .broker_id = session->broker_id, .event = event.text};
     return failover_start_now(controller, request);

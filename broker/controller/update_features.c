@@ -7,7 +7,6 @@
  * upgrade type does not match the direction of the change; a metadata.version downgrade crosses a
  * record format change and could lose metadata; a level requires a newer metadata.version. */
 #include "broker/controller/broker_failover.h"
-#include "common/wire/messages.h"
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 enum { VERSION_WITH_TYPES = 1 };
@@ -228,8 +227,7 @@ static void update_one(struct update *update)
         upgrade_quorum(update, true);
         return;
     }
-    struct feature_level_record record;
-    wire_defaults(&wire_feature_level_record, &record);
+    WIRE_MESSAGE(feature_level_record, record);
     record.name = wire_str(update->name);
     record.feature_level = update->level;
     record_list_add(update->records, RECORD_FEATURE_LEVEL, 0, &record);
@@ -253,8 +251,7 @@ static struct update update_of(struct controller *controller, struct api_call *c
 
 static void reject_request(const struct update *update)
 {
-    logger_info(controller_logger(update->controller), "controller: rejected UpdateFeatures: %s",
-                update->text.text);
+    env_info(update->controller->env, "controller: rejected UpdateFeatures: %s", update->text.text);
     update_features_reject(update->call, update->error,
                            arena_strdup(update->call->arena, update->text.text));
 }

@@ -63,12 +63,11 @@ void audit_write(struct env *env, struct audit_batch *batch, bool is_confirmed)
         *batch = (struct audit_batch){0};
         return;
     }
-    struct bytes buffer = {0};
+    LOCAL_BYTES(buffer);
     struct logger_record record;
     for (size_t at = 0; env->logger != NULL && audit_next_record(batch, &at, &buffer, &record);) {
         env->logger->sink(env->logger->ctx, &record);
     }
-    bytes_free(&buffer);
     audit_discard(batch);
 }
 

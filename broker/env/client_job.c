@@ -24,10 +24,9 @@ static void release_job(struct client_job *job)
     }
 }
 
-static void run_on_worker(struct env_job *env_job, struct env_fs *fs)
+static void run_on_worker(struct env_job *env_job, struct env_fs *fs UNUSED)
 {
     struct client_job *job = CONTAINER_OF(env_job, struct client_job, job);
-    (void)fs;
     if (!job->cancelled) {
         int64_t start_us = env_thread_cpu_us(env_job->env);
         job->ops->run(job);

@@ -93,10 +93,8 @@ static enum err create_file(const struct object_call *call, char *path, struct e
     enum err e = ERR_NOT_FOUND;
     for (int i = 0; i < CREATE_ATTEMPTS && e == ERR_NOT_FOUND; i++) {
         e = create_parents(call, path, text);
-        if (e == ERR_NONE) {
-            e = env_fs_open(call->fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE,
-                            file, text);
-        }
+        ERR_CHAIN(e, env_fs_open(call->fs, path,
+                                 ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, file, text));
     }
     return explain_error(call, e, text);
 }
@@ -123,15 +121,11 @@ static enum err write_content(const struct object_call *call, struct env_file *f
         struct env_iov piece = {buffer, (size_t)(is_last ? source->size - at : capacity)};
         e = object_call_is_cancelled(call) ? ERR_CANCELLED
                                            : source->read(source->ctx, buffer, piece.size, text);
-        if (e == ERR_NONE) {
-            e = write_piece(call, file, piece, at, is_last, text);
-        }
+        ERR_CHAIN(e, write_piece(call, file, piece, at, is_last, text));
     }
     mem_free(buffer);
     int64_t size = 0;
-    if (e == ERR_NONE) {
-        e = explain_error(call, env_fs_size(call->fs, file, &size, text), text);
-    }
+    ERR_CHAIN(e, explain_error(call, env_fs_size(call->fs, file, &size, text), text));
     if (e == ERR_NONE && size != source->size) {
         err_set(text, "the file has %lld bytes after %lld were written; check the volume",
                 (long long)size, (long long)source->size);
@@ -144,12 +138,11 @@ static enum err write_content(const struct object_call *call, struct env_file *f
 static enum err publish_file(const struct object_call *call, const char *upload_path,
                              const char *key, struct err_text *text)
 {
-    char *path = make_path(call, key, "");
+    AUTO_FREE char *path = make_path(call, key, "");
     enum err e = env_fs_rename(call->fs, upload_path, path, text);
     while (e == ERR_NONE && move_to_parent(call, path)) {
         e = env_fs_sync_dir(call->fs, path, text);
     }
-    mem_free(path);
     if (e == ERR_NOT_FOUND) {
         err_set(text, "the upload was aborted, probably by a new leader of the partition");
         return ERR_IO;
@@ -161,7 +154,7 @@ static enum err publish_file(const struct object_call *call, const char *upload_
 static enum err delete_file(const struct object_call *call, const char *key, const char *suffix,
                             struct err_text *text)
 {
-    char *path = make_path(call, key, suffix);
+    AUTO_FREE char *path = make_path(call, key, suffix);
     enum err e = env_fs_unlink(call->fs, path, text);
     bool is_gone = e == ERR_NONE || e == ERR_NOT_FOUND;
     while (is_gone && move_to_parent(call, path)) {
@@ -172,7 +165,6 @@ static enum err delete_file(const struct object_call *call, const char *key, con
             is_gone = e == ERR_NOT_FOUND;
         }
     }
-    mem_free(path);
     return explain_error(call, e, text);
 }
 
@@ -186,9 +178,7 @@ static enum err put_object(const struct object_call *call, const char *key,
         e = write_content(call, file, source, text);
         env_file_unref(file);
     }
-    if (e == ERR_NONE) {
-        e = publish_file(call, upload_path, key, text);
-    }
+    ERR_CHAIN(e, publish_file(call, upload_path, key, text));
     if (e != ERR_NONE) { /* If this fails too, object_store_abort_uploads() remains. */
         (void)delete_file(call, key, UPLOAD_SUFFIX, NULL);
     }
@@ -198,9 +188,8 @@ static enum err put_object(const struct object_call *call, const char *key,
 static enum err open_object(const struct object_call *call, const char *key, struct env_file **file,
                             int64_t *size, struct err_text *text)
 {
-    char *path = make_path(call, key, "");
+    AUTO_FREE char *path = make_path(call, key, "");
     enum err e = env_fs_open(call->fs, path, ENV_OPEN_DIRECT, file, text);
-    mem_free(path);
     return e == ERR_NONE ? env_fs_size(call->fs, *file, size, text) : e;
 }
 
@@ -266,9 +255,8 @@ static void add_file(void *ctx, const char *name, bool is_dir)
     struct object_stat stat = {0};
     enum err e = object_call_is_cancelled(walk->call) ? ERR_CANCELLED : ERR_NONE;
     e = e == ERR_NONE && !is_dir ? stat_object(walk->call, key, &stat, walk->text) : e;
-    if (e == ERR_NONE) {
-        e = object_listing_add(walk->listing, key + strlen(walk->folder), stat.size, walk->text);
-    }
+    ERR_CHAIN(e,
+              object_listing_add(walk->listing, key + strlen(walk->folder), stat.size, walk->text));
     walk->error = e == ERR_NOT_FOUND ? ERR_NONE : e; /* The file was deleted meanwhile. */
 }
 

@@ -41,8 +41,7 @@ struct uuid env_random_uuid(struct env *env)
     for (;;) {
         uint64_t high = env_random(env);
         struct uuid u = uuid_from_random(high, env_random(env));
-        char text[UUID_TEXT_BYTES];
-        if (uuid_format(&u, text)[0] != '-') {
+        if (UUID_TEXT(&u)[0] != '-') {
             return u;
         }
     }
@@ -125,9 +124,8 @@ void env_post(struct env *env, struct env_post *post)
     }
 }
 
-void env_post_cancel(struct env *env, struct env_post *post)
+void env_post_cancel(struct env *env UNUSED, struct env_post *post)
 {
-    (void)env;
     list_remove(&post->node);
 }
 
@@ -211,7 +209,9 @@ void env_set_threads(struct env *env, enum env_worker worker, int threads)
 
 void env_queue_close(struct env *env, struct env_queue *queue)
 {
-    env->ops->queue_close(env, queue);
+    if (queue != NULL) {
+        env->ops->queue_close(env, queue);
+    }
 }
 
 static void submit_job(struct env *env, struct env_queue *queue, struct env_job *job, bool is_short)

@@ -13,8 +13,6 @@
  * case `done` never runs. */
 #pragma once
 
-#include <stdatomic.h>
-
 #include "common/base/min_heap.h"
 #include "common/base/list.h"
 #include "common/base/logger.h"
@@ -40,6 +38,12 @@ void env_random_bytes(struct env *env, uint8_t *to, size_t size);
 /* Returns a random UUID whose base64 form does not begin with '-'. */
 struct uuid env_random_uuid(struct env *env);
 const struct logger *env_logger(const struct env *env);
+/* These write to that logger. */
+#define env_log(env, ...)   logger_line(env_logger(env), __VA_ARGS__)
+#define env_error(env, ...) env_log(env, LOGGER_ERROR, __VA_ARGS__)
+#define env_warn(env, ...)  env_log(env, LOGGER_WARN, __VA_ARGS__)
+#define env_info(env, ...)  env_log(env, LOGGER_INFO, __VA_ARGS__)
+#define env_debug(env, ...) env_log(env, LOGGER_DEBUG, __VA_ARGS__)
 void env_set_log_level(struct env *env, enum logger_level level);
 /* The next two functions divide the process's file descriptor limit, so that idle clients cannot
  * take the log directories offline. Both return 0 if the limit is unknown. */
@@ -125,7 +129,7 @@ struct env_queue *env_disk_queue_open(struct env *env, enum env_worker worker,
 void env_disk_set_bulk_threads(struct env *env, const char *dir_path, int threads);
 /* Does the same for a pool that env_queue_open() uses. Threads start on demand. */
 void env_set_threads(struct env *env, enum env_worker worker, int threads);
-/* Frees the queue after its last job has completed. */
+/* Frees the queue, which may be NULL, after its last job has completed. */
 void env_queue_close(struct env *env, struct env_queue *queue);
 /* Queues a job. Its `run` and `done` must be set, and it must stay at the same address until `done`
  * runs. */
@@ -231,8 +235,14 @@ enum err env_fs_lock(struct env_fs *fs, struct env_file *file, struct err_text *
 /* Gets the available and total bytes of the file system that contains `path`. */
 enum err env_fs_space(struct env_fs *fs, const char *path, int64_t *free_bytes,
                       int64_t *total_bytes, struct err_text *text);
+/* Opens the file as env_fs_open() does and closes it again, to test for it or to create it. */
+enum err env_fs_touch(struct env_fs *fs, const char *path, int flags, struct err_text *text);
 /* Returns a number that is equal for the paths of one file system, or 0 if it is unknown. */
 uint64_t env_fs_volume_id(struct env_fs *fs, const char *path);
+
+/* Runs the next step of a sequence and stores its result in `error`, unless an earlier step has
+ * failed. Unlike RETURN_IF_ERROR, it lets the function go on to clean up. */
+#define ERR_CHAIN(error, step) ((error) = (error) == 0 ? (step) : (error))
 
 /* Open files are reference-counted, so that a pending sendfile survives the deletion, replacement
  * or cache eviction of its segment. Releasing the last reference closes the file. Thread-safe. */

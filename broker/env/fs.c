@@ -11,6 +11,14 @@ enum err env_fs_open(struct env_fs *fs, const char *path, int flags, struct env_
     return fs->ops->open(fs, path, flags, out, text);
 }
 
+enum err env_fs_touch(struct env_fs *fs, const char *path, int flags, struct err_text *text)
+{
+    struct env_file *file = NULL;
+    enum err e = env_fs_open(fs, path, flags, &file, text);
+    env_file_unref(file);
+    return e;
+}
+
 enum err env_fs_read(struct env_fs *fs, struct env_file *file, void *to, size_t size, int64_t at,
                      size_t *got, struct err_text *text)
 {
@@ -172,9 +180,7 @@ static enum err sync_parent(struct env_fs *fs, const char *path, struct err_text
         return env_fs_sync_dir(fs, ".", text);
     }
     size_t length = slash == path ? 1 : (size_t)(slash - path);
-    AUTO_FREE char *dir = mem_alloc(length + 1);
-    memcpy(dir, path, length);
-    dir[length] = '\0';
+    AUTO_FREE char *dir = str_from_bytes(path, length);
     return env_fs_sync_dir(fs, dir, text);
 }
 
@@ -190,20 +196,14 @@ enum err env_fs_replace(struct env_fs *fs, const char *path, const void *data, s
     if (e == ERR_NONE) {
         struct env_iov iov = {.data = data, .size = size};
         e = env_fs_write(fs, file, &iov, 1, 0, text);
-        if (e == ERR_NONE) {
-            e = env_fs_sync_data(fs, file, text);
-        }
+        ERR_CHAIN(e, env_fs_sync_data(fs, file, text));
     }
-    if (e == ERR_NONE) {
-        e = env_fs_rename(fs, tmp, path, text);
-    }
+    ERR_CHAIN(e, env_fs_rename(fs, tmp, path, text));
     /* The disk is full, so free the space that the partly written temporary file uses. */
     if (e == ERR_NO_SPACE && file != NULL) {
         (void)env_fs_truncate(fs, file, 0, NULL);
     }
     env_file_unref(file);
-    if (e == ERR_NONE) {
-        e = sync_parent(fs, path, text);
-    }
+    ERR_CHAIN(e, sync_parent(fs, path, text));
     return e;
 }

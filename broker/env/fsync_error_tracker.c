@@ -42,8 +42,8 @@ static void record_failure(struct sync_tracker *tracker, struct sync_target targ
      * space. */
     bool retriable = target.kind == SYNC_DIRECTORY && error == ERR_NO_SPACE;
     if (!retriable && find_failure(tracker, target) == NULL) {
-        struct sync_failure *failure = mem_alloc(sizeof *failure);
-        *failure = (struct sync_failure){.target = target, .error = error};
+        struct sync_failure *failure =
+            MEM_NEW(struct sync_failure, .target = target, .error = error);
         list_push(&tracker->failures, &failure->node);
     }
 }

@@ -22,8 +22,7 @@ enum err http_download(struct env_fs *fs, const struct http_request *request, st
     struct http_response response;
     enum err e = http_send(fs, request, &response, out, text);
     if (e == ERR_NONE && response.status != 200) {
-        err_set(text, "the server responded with HTTP status %d", response.status);
-        e = ERR_IO;
+        e = ERR_FAIL(text, ERR_IO, "the server responded with HTTP status %d", response.status);
     }
     return e;
 }

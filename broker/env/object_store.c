@@ -134,9 +134,7 @@ enum err object_store_put(const struct object_call *call, const char *key,
     ASSERT(source->size >= 0);
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    if (e == ERR_NONE) {
-        e = call->store->ops->put(call, key, source, text);
-    }
+    ERR_CHAIN(e, call->store->ops->put(call, key, source, text));
     return end_call(call, e, "write", key, text);
 }
 
@@ -171,9 +169,7 @@ enum err object_store_get(const struct object_call *call, const char *key, int64
     size_t before = out->size;
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    if (e == ERR_NONE) {
-        e = call->store->ops->get(call, key, at, size, out, text);
-    }
+    ERR_CHAIN(e, call->store->ops->get(call, key, at, size, out, text));
     if (e != ERR_NONE) {
         out->size = before;
     }
@@ -186,9 +182,7 @@ enum err object_store_stat(const struct object_call *call, const char *key,
 {
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    if (e == ERR_NONE) {
-        e = call->store->ops->stat(call, key, stat, text);
-    }
+    ERR_CHAIN(e, call->store->ops->stat(call, key, stat, text));
     return end_call(call, e, "get the size of", key, text);
 }
 
@@ -196,9 +190,7 @@ enum err object_store_delete(const struct object_call *call, const char *key, st
 {
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    if (e == ERR_NONE) {
-        e = call->store->ops->remove(call, key, text);
-    }
+    ERR_CHAIN(e, call->store->ops->remove(call, key, text));
     return end_call(call, e, "delete", key, text);
 }
 
@@ -207,9 +199,7 @@ enum err object_store_abort_uploads(const struct object_call *call, const char *
 {
     struct short_key short_key;
     enum err e = begin_call(call, &key, &short_key, text);
-    if (e == ERR_NONE) {
-        e = call->store->ops->abort_uploads(call, key, text);
-    }
+    ERR_CHAIN(e, call->store->ops->abort_uploads(call, key, text));
     return end_call(call, e, "abort the unfinished uploads of", key, text);
 }
 
@@ -285,9 +275,7 @@ static enum err check_round_trip(const struct object_call *call, const char *key
     const size_t size = sizeof CONTENT - 1;
     LOCAL_BYTES(copy);
     enum err e = object_store_put_bytes(call, key, CONTENT, size, text);
-    if (e == ERR_NONE) {
-        e = object_store_get(call, key, 1, size, &copy, text);
-    }
+    ERR_CHAIN(e, object_store_get(call, key, 1, size, &copy, text));
     if (e == ERR_NONE && (copy.size != size - 1 || memcmp(copy.data, CONTENT + 1, size - 1) != 0)) {
         err_set(text, "the store returned other bytes than were written; check the store and any "
                       "proxy in front of it");
@@ -301,9 +289,7 @@ enum err object_store_check(const struct object_call *call, const char *key, str
     struct short_key short_key;
     /* This reveals a wrong bucket. A put would not, because SeaweedFS then creates the bucket. */
     enum err e = begin_call(call, &key, &short_key, text);
-    if (e == ERR_NONE) {
-        e = call->store->ops->abort_uploads(call, key, text);
-    }
+    ERR_CHAIN(e, call->store->ops->abort_uploads(call, key, text));
     if (e != ERR_NONE) {
         return end_call(call, e, "write the test object", key, text);
     }

@@ -31,9 +31,8 @@ static int64_t read_clock_us(struct scheduler *scheduler, int64_t simulated_us)
 
 static struct tenant *find_or_add_tenant(struct scheduler *scheduler, const char *name)
 {
-    struct tenant *tenant = NULL;
     size_t size = strlen(name);
-    HASH_FIND(hh, scheduler->tenants_by_name, name, (unsigned)size, tenant);
+    struct tenant *tenant = HASH_GET(scheduler->tenants_by_name, name, size);
     if (tenant == NULL) {
         tenant = mem_zalloc(sizeof *tenant + size + 1);
         tenant->scheduler = scheduler;

@@ -190,9 +190,9 @@ static void on_unwrapped(void *ctx, int16_t error)
     } else if (error == KAFKA_NOT_CONTROLLER) {
         schedule_retry(pending);
     } else {
-        logger_warn(env_logger(pending->client->env),
-                    "controller %" PRId32 " rejected a forwarded %s request: %s", pending->leader,
-                    wire_api_of(pending->outer->api_key)->name, kafka_error_name(error));
+        env_warn(pending->client->env, "controller %" PRId32 " rejected a forwarded %s request: %s",
+                 pending->leader, wire_api_of(pending->outer->api_key)->name,
+                 kafka_error_name(error));
         fail(pending, error == KAFKA_UNSUPPORTED_VERSION ? error : KAFKA_UNKNOWN_SERVER_ERROR,
              "the active controller rejected the forwarded request; see the broker's log");
     }
@@ -238,7 +238,7 @@ static void on_remote(void *ctx, const struct client_result *reply)
     struct pending_call *pending = ctx;
     struct api_call *outer = pending->outer;
     if (reply->not_sent && reply->error == ERR_UNSUPPORTED) {
-        logger_warn(env_logger(pending->client->env), "%s", reply->error_message);
+        env_warn(pending->client->env, "%s", reply->error_message);
         fail(pending, KAFKA_UNSUPPORTED_VERSION,
              "the active controller does not support this request");
         return;
@@ -256,9 +256,9 @@ static void on_remote(void *ctx, const struct client_result *reply)
         return;
     }
     if (!copy_response(outer, reply)) {
-        logger_warn(env_logger(pending->client->env),
-                    "controller %" PRId32 " sent a malformed %s response; retrying",
-                    pending->leader, wire_api_of(outer->api_key)->name);
+        env_warn(pending->client->env,
+                 "controller %" PRId32 " sent a malformed %s response; retrying", pending->leader,
+                 wire_api_of(outer->api_key)->name);
         schedule_retry(pending);
         return;
     }
@@ -299,8 +299,7 @@ void controller_client_close(struct controller_client *client)
     for (size_t i = 0; i < client->conn_count; i++) {
         node_client_free(client->conns[i].peer);
     }
-    mem_free(client->conns);
-    client->conns = NULL;
+    MEM_FREE_AND_NULL(client->conns);
     client->conn_count = client->conn_capacity = 0;
 }
 
@@ -425,8 +424,8 @@ static void on_config_checked(void *ctx, const char *failure)
         dispatch_call(pending);
         return;
     }
-    logger_warn(env_logger(pending->client->env), "rejected the settings that %s requested: %s",
-                pending->outer->principal, failure);
+    env_warn(pending->client->env, "rejected the settings that %s requested: %s",
+             pending->outer->principal, failure);
     fail(pending, KAFKA_INVALID_REQUEST,
          arena_printf(pending->outer->arena,
                       "node %" PRId32 " cannot use the new settings, so no config was changed: %s",
@@ -439,10 +438,8 @@ void controller_client_submit(void *ctx, struct api_call *outer)
     ASSERT(controller_handles(outer->api_key) || outer->api_key == WIRE_DESCRIBE_QUORUM ||
            quorum_handles(outer->api_key));
     ASSERT(outer->done != NULL);
-    struct pending_call *pending = mem_zalloc(sizeof *pending);
-    pending->client = client;
-    pending->outer = outer;
-    pending->call = *outer;
+    struct pending_call *pending =
+        MEM_NEW(struct pending_call, .client = client, .outer = outer, .call = *outer);
     int64_t timeout_ms = call_timeout_ms(client, outer);
     timeout_ms = timeout_ms < CALL_MIN_MS ? CALL_MIN_MS : timeout_ms;
     timeout_ms = timeout_ms < CALL_MAX_MS ? timeout_ms : CALL_MAX_MS;

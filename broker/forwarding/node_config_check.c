@@ -140,8 +140,8 @@ static struct node_config_check *check_listeners(const struct api_context *api,
                                                  struct proposal *proposal, env_tls_checked done,
                                                  void *ctx)
 {
-    struct node_config_check *check = mem_alloc(sizeof *check);
-    *check = (struct node_config_check){.env = api->env, .done = done, .ctx = ctx};
+    struct node_config_check *check =
+        MEM_NEW(struct node_config_check, .env = api->env, .done = done, .ctx = ctx);
     env_post_init(&check->completion, complete);
     struct channel_config listeners[TLS_LISTENERS_MAX];
     size_t count = tls_settings_listeners(api->settings, listeners);

@@ -4,7 +4,6 @@
  * of an offset or time index is also compared with the segment beside it. */
 #include "broker/inspect/dump_internal.h"
 #include "broker/log/format/segment_checker.h"
-#include "broker/log/format/format.h"
 
 enum {
     OFFSET_ENTRY_BYTES = 8,
@@ -43,8 +42,7 @@ static void open_segment(struct index_dump *index)
         env_fs_size(dump->fs, index->segment, &index->segment_size, &text) != ERR_NONE) {
         dump_report(dump, INSPECT_FAILED, "cannot compare the index with its segment: %s",
                     text.text);
-        env_file_unref(index->segment);
-        index->segment = NULL;
+        RELEASE_AND_NULL(env_file_unref, index->segment);
         index->segment_size = INT64_MAX;
     }
 }

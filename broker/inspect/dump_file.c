@@ -65,8 +65,6 @@ enum inspect_status inspect_dump_file(struct env_fs *fs, const char *path,
     } else {
         kind->print(&dump);
     }
-    if (dump.settings != NULL) {
-        broker_settings_free(dump.settings);
-    }
+    broker_settings_free(dump.settings);
     return dump.status;
 }

@@ -4,7 +4,6 @@
  * hides the secrets that Kafka's RecordRedactor hides, although Kafka's own tool prints them. */
 #include "broker/config/broker_config.h"
 #include "broker/inspect/dump_internal.h"
-#include "broker/metadata/record_serde.h"
 #include "broker/metadata/stored_tables.h"
 #include "common/base/utf8.h"
 #include "common/sasl/scram.h"
@@ -138,12 +137,6 @@ static const struct coordinator_type {
 #undef ROW
 };
 
-static const struct coordinator_type *find_coordinator_type(enum dump_decoder decoder, int16_t type)
-{
-    return ARRAY_FIND(item, coordinator_types, ARRAY_LENGTH(coordinator_types),
-                      item->decoder == decoder && item->type == type);
-}
-
 /* Since Kafka 4.4, a transaction's status appears by name. */
 static void append_transaction(struct message value, struct bytes *line)
 {
@@ -156,7 +149,7 @@ static void append_transaction(struct message value, struct bytes *line)
     append_json(value, append_base64, &json);
     const char *text = (const char *)json.data;
     const char *found = strstr(text, field);
-    if (found != NULL && status >= 0 && (size_t)status < sizeof names / sizeof names[0]) {
+    if (found != NULL && status >= 0 && (size_t)status < ARRAY_LENGTH(names)) {
         bytes_printf(line, "%.*s%s\"%s\"", (int)(found - text), text, field, names[status]);
         text = found + strlen(field) + 1; /* The number has one digit. */
     }
@@ -170,7 +163,9 @@ static void append_coordinator_record(enum dump_decoder decoder, const struct re
     struct wire_in value_in = input_of(record->value);
     int16_t number = wire_get_i16(&key_in);
     int16_t version = wire_get_i16(&value_in);
-    const struct coordinator_type *type = find_coordinator_type(decoder, number);
+    const struct coordinator_type *type =
+        ARRAY_FIND(item, coordinator_types, ARRAY_LENGTH(coordinator_types),
+                   item->decoder == decoder && item->type == number);
     if (type == NULL) {
         bytes_printf(line, " key: Unknown record type %d at offset %" PRId64 ", skipping.", number,
                      record->offset);
@@ -227,7 +222,7 @@ static const struct wire_message *metadata_schema(enum dump_decoder decoder, uin
         &wire_remote_log_segment_metadata_record, &wire_remote_log_segment_metadata_update_record,
         &wire_remote_partition_delete_metadata_record};
     if (decoder == DUMP_REMOTE_LOG_METADATA) {
-        return key < sizeof remote / sizeof remote[0] ? remote[key] : NULL;
+        return key < ARRAY_LENGTH(remote) ? remote[key] : NULL;
     }
     const struct record_type *type = record_type_of(key);
     return type != NULL ? type->message : NULL;
@@ -282,7 +277,7 @@ static void append_control_record(const struct record *record, struct arena *are
         [CONTROL_KRAFT_VOTERS] = {"KRaftVoters", &wire_voters_record},
     };
     int16_t type = record_control_type(record->key);
-    bool is_known = type >= 0 && (size_t)type < sizeof types / sizeof types[0];
+    bool is_known = type >= 0 && (size_t)type < ARRAY_LENGTH(types);
     struct wire_in in = input_of(record->value);
     int16_t version = wire_get_i16(&in);
     int32_t coordinator_epoch = wire_get_i32(&in);

@@ -41,7 +41,7 @@ static void print_records(struct dump *dump, const struct batch *batch, const ui
 {
     struct record_iterator records;
     struct record record;
-    struct bytes line = {0};
+    LOCAL_BYTES(line);
     enum err e = record_iterator_init(&records, data, batch->size, DECOMPRESSED_MAX_BYTES, NULL);
     if (e == ERR_NONE) {
         while (record_iterator_next(&records, &record)) {
@@ -53,7 +53,6 @@ static void print_records(struct dump *dump, const struct batch *batch, const ui
         e = records.in.error;
         record_iterator_free(&records);
     }
-    bytes_free(&line);
     if (e != ERR_NONE) {
         dump_report(dump, e == ERR_TOO_LARGE ? INSPECT_FAILED : INSPECT_DAMAGED,
                     "cannot read all records of the batch at offset %" PRId64 ": %s",
@@ -81,7 +80,7 @@ static int64_t print_damaged_batches(struct dump *dump, struct segment_checker *
     const struct damaged_range *damage = &checker->damage;
     size_t size =
         (size_t)(damage->size < DAMAGED_BATCH_MAX_BYTES ? damage->size : DAMAGED_BATCH_MAX_BYTES);
-    uint8_t *data = mem_alloc(size);
+    AUTO_FREE uint8_t *data = mem_alloc(size);
     size_t at = 0;
     struct batch batch;
     if (env_fs_read(dump->fs, checker->scan.file, data, size, damage->position, &size, NULL) ==
@@ -91,7 +90,6 @@ static int64_t print_damaged_batches(struct dump *dump, struct segment_checker *
             at += batch.size;
         }
     }
-    mem_free(data);
     return (int64_t)at;
 }
 

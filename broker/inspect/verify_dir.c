@@ -13,10 +13,9 @@ static bool lock_directory(struct verify *v, struct env_file **lock)
 {
     struct verify_file file = {NULL, DIR_LOCK_FILE};
     struct err_text text = {""};
-    char *path = verify_path(v, file);
+    AUTO_FREE char *path = verify_path(v, file);
     enum err e = env_fs_open(v->fs, path, ENV_OPEN_READ, lock, &text);
-    e = e == ERR_NONE ? env_fs_lock(v->fs, *lock, &text) : e;
-    mem_free(path);
+    ERR_CHAIN(e, env_fs_lock(v->fs, *lock, &text));
     if (e == ERR_IN_USE) {
         verify_report(v, INSPECT_FAILED, (struct verify_file){0},
                       "stop the node first. A running node checks its own files in the background.",
@@ -97,9 +96,8 @@ static bool read_top_level_file(struct verify *v, const char *name, struct bytes
 {
     struct verify_file file = {NULL, name};
     struct err_text text = {""};
-    char *path = verify_path(v, file);
+    AUTO_FREE char *path = verify_path(v, file);
     enum err e = env_fs_read_file(v->fs, path, JOURNAL_MAX_BYTES, content, &text);
-    mem_free(path);
     if (e != ERR_NONE && e != ERR_NOT_FOUND) {
         verify_report(v, INSPECT_FAILED, file, NULL, "%s", text.text);
     }

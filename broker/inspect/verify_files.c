@@ -36,10 +36,9 @@ bool verify_list(struct verify *v, const char *partition, struct listing *out)
 {
     struct verify_file dir = {partition, NULL};
     struct err_text text = {""};
-    char *path = verify_path(v, dir);
+    AUTO_FREE char *path = verify_path(v, dir);
     enum err e =
         env_fs_list(v->fs, path, partition == NULL ? on_subdirectory : on_file, out, &text);
-    mem_free(path);
     if (e != ERR_NONE) {
         verify_report(v, INSPECT_FAILED, dir, NULL, "%s", text.text);
     }
@@ -60,8 +59,7 @@ struct env_file *verify_open(struct verify *v, struct verify_file file, int64_t 
     if (env_fs_open(v->fs, path, ENV_OPEN_READ, &handle, &text) != ERR_NONE ||
         env_fs_size(v->fs, handle, size, &text) != ERR_NONE) {
         verify_report(v, INSPECT_FAILED, file, NULL, "%s", text.text);
-        env_file_unref(handle);
-        handle = NULL;
+        RELEASE_AND_NULL(env_file_unref, handle);
     }
     return handle;
 }

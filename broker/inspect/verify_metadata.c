@@ -27,14 +27,13 @@ void verify_bootstrap_checkpoint(struct verify *v)
 {
     struct verify_file file = {NULL, "bootstrap.checkpoint"};
     struct env_file *handle = NULL;
-    char *path = verify_path(v, file);
+    AUTO_FREE char *path = verify_path(v, file);
     if (env_fs_open(v->fs, path, ENV_OPEN_READ, &handle, NULL) != ERR_NOT_FOUND) {
         verify_snapshot(v, file,
                         "the file matters only until the cluster has elected its first "
                         "controller. After that, remove it; before, format the node again.");
     }
     env_file_unref(handle);
-    mem_free(path);
 }
 
 int64_t verify_metadata_files(struct verify *v, const char *partition, const struct listing *files)

@@ -5,7 +5,6 @@
 #include "broker/inspect/verify_internal.h"
 #include "broker/log/cleaner/removal_state.h"
 #include "broker/log/format/derived_check.h"
-#include "broker/log/format/segment_checker.h"
 #include "broker/quorum/quorum.h"
 
 struct segment_file {
@@ -58,14 +57,13 @@ static void read_epochs(struct partition *p)
         verify_text_file(p->v, file, (struct text_file){parse_epochs, &p->epochs, NULL});
     bool is_reliable = state != CHECKED_LOST;
     if (state == CHECKED_UNVERIFIED) {
-        int64_t *bases = mem_array(p->segment_count, sizeof *bases);
+        AUTO_FREE int64_t *bases = mem_array(p->segment_count, sizeof *bases);
         for (size_t i = 0; i < p->segment_count; i++) {
             bases[i] = p->segments[i].base_offset;
         }
         /* A segment that cannot be read is reported when it is checked. */
         (void)epochs_match_segments(&p->epochs, p->v->fs, p->path, bases, p->segment_count,
                                     p->start_offset, &is_reliable, NULL);
-        mem_free(bases);
         if (!is_reliable && p->clean) {
             verify_report(p->v, INSPECT_REBUILDABLE, file, NULL,
                           "the file does not match the leader epochs of the batches");

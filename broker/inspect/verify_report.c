@@ -23,7 +23,7 @@ static const struct {
 void verify_report(struct verify *v, enum inspect_status status, struct verify_file file,
                    const char *remedy, const char *format, ...)
 {
-    char *path = verify_path(v, file);
+    AUTO_FREE char *path = verify_path(v, file);
     va_list args;
     va_start(args, format);
     printf("%s: %s: ", kinds[status].label, path);
@@ -31,7 +31,6 @@ void verify_report(struct verify *v, enum inspect_status status, struct verify_f
     printf("\n  remedy: %s\n", remedy != NULL ? remedy : kinds[status].remedy);
     va_end(args);
     fflush(stdout);
-    mem_free(path);
     v->findings[status]++;
 }
 

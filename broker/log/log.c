@@ -1,5 +1,4 @@
 /* Queries and simple updates of a log's in-memory state. Nothing here starts a disk job. */
-#include "broker/log/format/txn_overlap.h"
 #include "broker/log/log_internal.h"
 #include "broker/log/producers/producer_list.h"
 

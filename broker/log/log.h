@@ -21,7 +21,6 @@
 
 #include "broker/env/env.h"
 #include "broker/log/format/meta_properties.h"
-#include "common/base/uuid.h"
 #include "common/wire/compress.h"
 
 struct batch_cache;
@@ -61,6 +60,8 @@ struct log_cleaner_config {
     int64_t replica_timeout_ms;     /* log.cleaner.replica.timeout.ms */
 };
 
+typedef void log_done_fn(void *ctx, enum err error, const struct err_text *text);
+
 struct log_cleaner_config log_cleaner_config_default(void); /* Returns Kafka's defaults. */
 void log_dir_configure_cleaner(struct log_dir *dir, const struct log_cleaner_config *cleaner);
 /* Sets the checkpoint intervals, which must be positive. Log start offsets are written together
@@ -73,8 +74,7 @@ enum { LOG_JOURNAL_MIN_BYTES = 64 << 10 };
  * is opened. log_dir_open replays an existing journal in any case. */
 void log_dir_configure_journal(struct log_dir *dir, int64_t bytes);
 /* Writes and syncs meta.properties in an unformatted directory, then calls `done`. */
-void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta,
-                    void (*done)(void *ctx, enum err error, const struct err_text *text),
+void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta, log_done_fn *done,
                     void *ctx);
 /* Limits the number of segment files that the directory's logs keep open. */
 void log_dir_limit_open_files(struct log_dir *dir, int files);
@@ -112,9 +112,7 @@ int log_dir_partition_count(const struct log_dir *dir);
  * broker never reads or removes, and logs `reason`. `done` may be NULL. ERR_NO_SPACE leaves
  * everything unchanged; any other error takes the log directory offline. */
 void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
-                          const char *reason,
-                          void (*done)(void *ctx, enum err error, const struct err_text *text),
-                          void *ctx);
+                          const char *reason, log_done_fn *done, void *ctx);
 /* A directory that log_dir_set_aside has renamed, and the offsets with which its log was closed. */
 struct set_aside_log {
     char *path;
@@ -126,9 +124,7 @@ struct set_aside_log {
  * `kept` has the offsets of a log that may be put back; with NULL, the next start removes the
  * directory. Returns its new path, which is valid until `done` returns. */
 const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
-                              const struct set_aside_log *kept,
-                              void (*done)(void *ctx, enum err error, const struct err_text *text),
-                              void *ctx);
+                              const struct set_aside_log *kept, log_done_fn *done, void *ctx);
 /* Returns true, once, for a directory that was kept before the last restart. The caller frees
  * old->path. The high watermark is 0. */
 bool log_dir_take_set_aside(struct log_dir *dir, const struct uuid *topic_id, int32_t partition,
@@ -136,9 +132,7 @@ bool log_dir_take_set_aside(struct log_dir *dir, const struct uuid *topic_id, in
 /* Gives such a directory its name back, and deletes the partition's current one. That log must be
  * closed, and be the shorter one. `old` is copied. Errors are as for the rename. */
 void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
-                      const struct set_aside_log *old,
-                      void (*done)(void *ctx, enum err error, const struct err_text *text),
-                      void *ctx);
+                      const struct set_aside_log *old, log_done_fn *done, void *ctx);
 /* Removes such a directory in the background. A failure is only logged. */
 void log_dir_remove_stray(struct log_dir *dir, const char *path);
 /* Writes a marker stating that, from this broker epoch on, records are synced before they are
@@ -152,8 +146,7 @@ void log_dir_begin_shutdown(struct log_dir *dir);
 /* Syncs the logs, writes the checkpoints and unlocks the directory. All logs must be closed; if
  * they all closed cleanly, .kafka_cleanshutdown is written with `broker_epoch`. After `done`, only
  * log_dir_free is allowed. */
-void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
-                   void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx);
+void log_dir_close(struct log_dir *dir, int64_t broker_epoch, log_done_fn *done, void *ctx);
 /* Frees the directory without touching its files. The simulator calls this on an open directory to
  * model a crash. Its logs must have been freed. */
 void log_dir_free(struct log_dir *dir);
@@ -250,8 +243,7 @@ log_open(struct log_dir *dir, const char *topic, int32_t partition, const struct
          void *ctx);
 /* Writes and syncs the queued batches, then writes the indexes, the leader epochs and a producer
  * snapshot. The caller frees the log after `done`. */
-void log_close(struct log *log,
-               void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx);
+void log_close(struct log *log, log_done_fn *done, void *ctx);
 /* Renames the directory to NAME.UNIQUE-delete and removes it after file.delete.delay.ms, or
  * immediately if the disk is full. Frees the log, and calls `done` once the rename is durable. */
 void log_delete(struct log *log, void (*done)(void *ctx, enum err error), void *ctx);

@@ -153,7 +153,7 @@ enum closing_state {
 struct log_closing {
     enum closing_state state;
     struct log_claim claim;
-    void (*closed)(void *ctx, enum err error, const struct err_text *text);
+    log_done_fn *closed;
     void (*deleted)(void *ctx, enum err error);
     void *ctx;
     bool renamed; /* the partition directory is already renamed; a retry only has to sync */

@@ -310,17 +310,17 @@ static void log_refusal(struct memory_account *account, enum memory_use use, int
     }
     (void)logger_limit_is_first(&budget->warnings, now_ms, WARNING_INTERVAL_MS);
     bool is_share = !is_unowned(account) && bytes > pool->limit.share - account->used[id];
-    logger_line(env_logger(budget->env),
-                budget->warnings.count <= WARNINGS_PER_INTERVAL ? LOGGER_WARN : LOGGER_DEBUG,
-                "%.200s cannot have %lld more bytes of memory for %s: %s %lld of the %lld bytes "
-                "for %s. Check the client, or raise %s%s",
-                is_unowned(account) ? "the broker" : account->name, (long long)bytes,
-                USES[use].text, is_share ? "it uses" : "all clients together use",
-                (long long)(is_share ? account->used[id] : pool->used),
-                (long long)(is_share ? pool->limit.share : pool->limit.total - pool->limit.reserve),
-                id == LIMIT_STATE ? "groups, transactions, producers and fetch sessions" : "that",
-                is_share ? "client.memory.max.bytes.per.principal" : "client.memory.max.bytes",
-                id <= LIMIT_BACKLOG ? " and queued.max.request.bytes" : "");
+    env_log(budget->env,
+            budget->warnings.count <= WARNINGS_PER_INTERVAL ? LOGGER_WARN : LOGGER_DEBUG,
+            "%.200s cannot have %lld more bytes of memory for %s: %s %lld of the %lld bytes "
+            "for %s. Check the client, or raise %s%s",
+            is_unowned(account) ? "the broker" : account->name, (long long)bytes, USES[use].text,
+            is_share ? "it uses" : "all clients together use",
+            (long long)(is_share ? account->used[id] : pool->used),
+            (long long)(is_share ? pool->limit.share : pool->limit.total - pool->limit.reserve),
+            id == LIMIT_STATE ? "groups, transactions, producers and fetch sessions" : "that",
+            is_share ? "client.memory.max.bytes.per.principal" : "client.memory.max.bytes",
+            id <= LIMIT_BACKLOG ? " and queued.max.request.bytes" : "");
 }
 
 bool memory_admit(struct memory_account *account, enum memory_use use, int64_t bytes)
@@ -348,8 +348,7 @@ void memory_charge_add(struct memory_charge *charge, int64_t bytes)
 void memory_charge_release(struct memory_charge *charge)
 {
     memory_charge_add(charge, -(int64_t)charge->bytes);
-    memory_account_unref(charge->account);
-    charge->account = NULL;
+    RELEASE_AND_NULL(memory_account_unref, charge->account);
 }
 
 void memory_charge_set(struct memory_charge *charge, struct memory_account *account,
@@ -447,8 +446,7 @@ struct memory_usage memory_budget_usage(const struct env *env, enum memory_use u
 int memory_budget_largest(const struct env *env, struct memory_user *users, int capacity)
 {
     int count = 0;
-    for (const struct memory_account *each = env->memory->accounts; each != NULL;
-         each = each->hh.next) {
+    HASH_FOREACH(each, env->memory->accounts) {
         struct memory_user user = {.name = each->name};
         for (int id = 0; id < POOL_COUNT; id++) {
             user.bytes += each->used[id];

@@ -44,9 +44,8 @@ enum err apply_config(struct apply_ctx *ctx, const void *msg)
     }
     if (node == NULL) {
         node = configs_new(type, name, size);
-        struct bytes scratch = {0};
+        LOCAL_BYTES(scratch);
         pmap_put(&ctx->image->configs, configs_key(type, name, size, &scratch), &node->value);
-        bytes_free(&scratch);
     }
     delta_configs(ctx->delta, type, node->pub.name);
     ctx->image->group_config_bytes -= group_config_bytes(node, record->name);

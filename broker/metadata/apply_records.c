@@ -67,7 +67,7 @@ static enum err apply_body(struct image *image, struct image_delta *delta,
                            const struct record_type *type, int16_t version,
                            struct wire_bytes record, struct wire_in *in, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct apply_ctx ctx = {image, delta, &arena, text, record};
     void *msg = arena_alloc(&arena, wire_message_size(type->message));
     enum err error = wire_decode(type->message, version, in, msg, &arena);
@@ -80,7 +80,6 @@ static enum err apply_body(struct image *image, struct image_delta *delta,
         ASSERT(appliers[type->key] != NULL);
         error = appliers[type->key](&ctx, msg);
     }
-    arena_free(&arena);
     return error;
 }
 
@@ -172,8 +171,7 @@ static enum err get_batch(struct wire_in *in, struct image_batch *batch, struct 
     int32_t length = wire_get_i32(in);
     if (in->error != ERR_NONE || length < BATCH_HEADER_BYTES - 12 ||
         (size_t)length > wire_in_left(in)) {
-        err_set(text, "a metadata batch is truncated");
-        return ERR_TRUNCATED;
+        return ERR_FAIL(text, ERR_TRUNCATED, "a metadata batch is truncated");
     }
     size_t size = (size_t)length + 12;
     struct wire_in body = wire_in_of(in->at, (size_t)length);

@@ -17,6 +17,27 @@ static void put_broker(struct apply_ctx *ctx, struct broker_node *node)
     delta_broker(ctx->delta, id);
 }
 
+/* Brokers and controllers have the same fields, but in distinct types. */
+#define READ_ENDPOINTS_AND_FEATURES(arena, to, record)                                             \
+    do {                                                                                           \
+        struct image_endpoint *endpoints =                                                         \
+            arena_array(arena, (size_t)(record)->end_points.count, sizeof *endpoints);             \
+        FOR_EACH_ITEM(in, (record)->end_points) {                                                  \
+            endpoints[(to)->endpoint_count++] = (struct image_endpoint){                           \
+                wire_str_dup(arena, in->name), wire_str_dup(arena, in->host), in->port,            \
+                in->security_protocol};                                                            \
+        }                                                                                          \
+        (to)->endpoints = endpoints;                                                               \
+        struct image_feature_range *features =                                                     \
+            arena_array(arena, (size_t)(record)->features.count, sizeof *features);                \
+        FOR_EACH_ITEM(in, (record)->features) {                                                    \
+            features[(to)->feature_count++] = (struct image_feature_range){                        \
+                wire_str_dup(arena, in->name), in->min_supported_version,                          \
+                in->max_supported_version};                                                        \
+        }                                                                                          \
+        (to)->features = features;                                                                 \
+    } while (0)
+
 enum err apply_register_broker(struct apply_ctx *ctx, const void *msg)
 {
     const struct register_broker_record *record = msg;
@@ -30,34 +51,13 @@ enum err apply_register_broker(struct apply_ctx *ctx, const void *msg)
     pub->fenced = record->fenced;
     pub->in_controlled_shutdown = record->in_controlled_shutdown;
 
-    int32_t count = record->end_points.count;
-    struct image_endpoint *endpoints = arena_array(arena, (size_t)count, sizeof *endpoints);
-    for (int32_t i = 0; i < count; i++) {
-        endpoints[i] = (struct image_endpoint){
-            wire_str_dup(arena, record->end_points.items[i].name),
-            wire_str_dup(arena, record->end_points.items[i].host), record->end_points.items[i].port,
-            record->end_points.items[i].security_protocol};
-    }
-    pub->endpoints = endpoints;
-    pub->endpoint_count = count;
-
-    count = record->features.count;
-    struct image_feature_range *features = arena_array(arena, (size_t)count, sizeof *features);
-    for (int32_t i = 0; i < count; i++) {
-        features[i] =
-            (struct image_feature_range){wire_str_dup(arena, record->features.items[i].name),
-                                         record->features.items[i].min_supported_version,
-                                         record->features.items[i].max_supported_version};
-    }
-    pub->features = features;
-    pub->feature_count = count;
+    READ_ENDPOINTS_AND_FEATURES(arena, pub, record);
 
     pub->log_dirs = uuids_copy(arena, record->log_dirs.items, record->log_dirs.count);
     pub->log_dir_count = record->log_dirs.count;
     pub->cordoned_log_dirs =
         uuids_copy(arena, record->cordoned_log_dirs.items, record->cordoned_log_dirs.count);
-    pub->cordoned_log_dir_count =
-        record->cordoned_log_dirs.count < 0 ? 0 : record->cordoned_log_dirs.count;
+    pub->cordoned_log_dir_count = MAX(record->cordoned_log_dirs.count, 0);
     put_broker(ctx, node);
     return ERR_NONE;
 }
@@ -184,26 +184,7 @@ enum err apply_register_controller(struct apply_ctx *ctx, const void *msg)
     struct arena *arena = &node->arena;
     node->pub.id = record->controller_id;
     node->pub.incarnation_id = record->incarnation_id;
-    int32_t count = record->end_points.count;
-    struct image_endpoint *endpoints = arena_array(arena, (size_t)count, sizeof *endpoints);
-    for (int32_t i = 0; i < count; i++) {
-        endpoints[i] = (struct image_endpoint){
-            wire_str_dup(arena, record->end_points.items[i].name),
-            wire_str_dup(arena, record->end_points.items[i].host), record->end_points.items[i].port,
-            record->end_points.items[i].security_protocol};
-    }
-    node->pub.endpoints = endpoints;
-    node->pub.endpoint_count = count;
-    count = record->features.count;
-    struct image_feature_range *features = arena_array(arena, (size_t)count, sizeof *features);
-    for (int32_t i = 0; i < count; i++) {
-        features[i] =
-            (struct image_feature_range){wire_str_dup(arena, record->features.items[i].name),
-                                         record->features.items[i].min_supported_version,
-                                         record->features.items[i].max_supported_version};
-    }
-    node->pub.features = features;
-    node->pub.feature_count = count;
+    READ_ENDPOINTS_AND_FEATURES(arena, &node->pub, record);
     pmap_put(&ctx->image->controllers, KEY_ID(node->pub.id), &node->value);
     delta_controller(ctx->delta, node->pub.id);
     return ERR_NONE;

@@ -7,8 +7,7 @@ enum { LEADER_UNCHANGED = -2, RECOVERY_UNCHANGED = -1, TOPIC_NAME_BYTES_MAX = 24
 
 static enum err topic_not_found(const struct apply_ctx *ctx, const struct uuid *id)
 {
-    char text[UUID_TEXT_BYTES];
-    return ERR_FAIL(ctx->text, ERR_NOT_FOUND, "topic id %s does not exist", uuid_format(id, text));
+    return ERR_FAIL(ctx->text, ERR_NOT_FOUND, "topic id %s does not exist", UUID_TEXT(id));
 }
 
 enum err apply_topic(struct apply_ctx *ctx, const void *msg)
@@ -183,10 +182,9 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
     const struct image_partition *old =
         image_partition_of(ctx->image, &record->topic_id, record->partition_id);
     if (old == NULL) {
-        char text[UUID_TEXT_BYTES];
         return ERR_FAIL(ctx->text, ERR_NOT_FOUND,
                         "partition %" PRId32 " of topic id %s does not exist", record->partition_id,
-                        uuid_format(&record->topic_id, text));
+                        UUID_TEXT(&record->topic_id));
     }
     ASSERT(old->partition == record->partition_id);
     struct image_partition partition = *old;
@@ -195,9 +193,7 @@ enum err apply_partition_change(struct apply_ctx *ctx, const void *msg)
         partition.leader = record->leader;
         error = increment_epoch(ctx, &partition.leader_epoch);
     }
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     if (record->leader_recovery_state != RECOVERY_UNCHANGED) {
         partition.recovery =
             record->leader_recovery_state == 1 ? IMAGE_RECOVERING : IMAGE_RECOVERED;

@@ -13,10 +13,9 @@ bool held_directory_is_unconfirmed(const struct uuid *directory)
 static const char *get_by_id(const struct image *image, enum stored_table table,
                              const struct uuid *id)
 {
-    char key[UUID_TEXT_BYTES];
     return image == NULL || stored_table_count(image, table) == 0
                ? NULL
-               : stored_table_get(image, table, uuid_format(id, key));
+               : stored_table_get(image, table, UUID_TEXT(id));
 }
 
 bool held_topic_exists(const struct image *image, const struct uuid *id)
@@ -40,8 +39,7 @@ int held_topic_compare_age(const void *a, const void *b)
 
 static const char *part_key(const struct held_topic *topic, int32_t index, char key[PART_KEY_BYTES])
 {
-    char id[UUID_TEXT_BYTES];
-    snprintf(key, PART_KEY_BYTES, "%s/%d", uuid_format(&topic->topic_id, id), (int)index);
+    snprintf(key, PART_KEY_BYTES, "%s/%d", UUID_TEXT(&topic->topic_id), (int)index);
     return key;
 }
 

@@ -5,16 +5,14 @@
 
 struct image *image_new(void)
 {
-    struct image *image = MEM_NEW(struct image, .offset = -1, .epoch = -1, .timestamp_ms = -1);
-    return image;
+    return MEM_NEW(struct image, .offset = -1, .epoch = -1, .timestamp_ms = -1);
 }
 
 struct image *image_clone(const struct image *image)
 {
     ASSERT(image->names.count == image->topics.count);
     ASSERT(image->in_transaction || image->pending_count == 0);
-    struct image *clone = mem_alloc(sizeof *clone);
-    *clone = *image;
+    struct image *clone = mem_dup(image, sizeof *clone);
     clone->topics = pmap_clone(&image->topics);
     clone->names = pmap_clone(&image->names);
     clone->collisions = pmap_clone(&image->collisions);
@@ -161,10 +159,8 @@ const struct image_endpoint *image_broker_endpoint(const struct image_broker *br
 bool image_has_directory(const struct image_broker *broker, const struct uuid *directory)
 {
     ASSERT(broker->log_dir_count >= 0);
-    for (int32_t i = 0; i < broker->log_dir_count; i++) {
-        if (uuid_equal(&broker->log_dirs[i], directory)) {
-            return true;
-        }
+    if (ARRAY_ANY(id, broker->log_dirs, broker->log_dir_count, uuid_equal(id, directory))) {
+        return true;
     }
     struct uuid migrating = uuid_from_number(DIRECTORY_MIGRATING);
     struct uuid unassigned = uuid_from_number(DIRECTORY_UNASSIGNED);
@@ -194,10 +190,9 @@ const char *image_resource_type_name(int type)
 const struct image_configs *image_configs(const struct image *image, enum image_resource type,
                                           const char *name)
 {
-    struct bytes scratch = {0};
+    LOCAL_BYTES(scratch);
     struct pmap_value *value =
         pmap_get(&image->configs, configs_key(type, name, strlen(name), &scratch));
-    bytes_free(&scratch);
     ASSERT(value == NULL || NODE_OF(value, configs_node)->pub.count > 0);
     return value == NULL ? NULL : &NODE_OF(value, configs_node)->pub;
 }
@@ -275,11 +270,11 @@ size_t image_broker_count(const struct image *image)
  * only one of the callback fields is set. */
 struct iterator {
     const struct image *image;
-    bool (*topic)(void *ctx, const struct image_topic *topic);
-    bool (*broker)(void *ctx, const struct image_broker *broker);
-    bool (*controller)(void *ctx, const struct image_controller *controller);
-    bool (*configs)(void *ctx, const struct image_configs *configs);
-    bool (*feature)(void *ctx, const struct image_feature *feature);
+    image_topic_fn *topic;
+    image_broker_fn *broker;
+    image_controller_fn *controller;
+    image_configs_fn *configs;
+    image_feature_fn *feature;
     void *ctx;
     enum image_resource type; /* Of the configs, or 0 for all. */
 };
@@ -321,52 +316,46 @@ static bool visit_feature(void *ctx, struct pmap_value *value)
 
 #define FROM_START ((struct pmap_key){NULL, 0})
 
-void image_each_topic_from(const struct image *image, const char *from,
-                           bool (*each)(void *ctx, const struct image_topic *topic), void *ctx)
+void image_each_topic_from(const struct image *image, const char *from, image_topic_fn *each,
+                           void *ctx)
 {
     ASSERT(each != NULL && from != NULL);
     struct iterator iterator = {.image = image, .topic = each, .ctx = ctx};
     pmap_each(&image->names, KEY_TEXT(from, strlen(from)), visit_name, &iterator);
 }
 
-void image_each_topic(const struct image *image,
-                      bool (*each)(void *ctx, const struct image_topic *topic), void *ctx)
+void image_each_topic(const struct image *image, image_topic_fn *each, void *ctx)
 {
     image_each_topic_from(image, "", each, ctx);
 }
 
-void image_each_broker(const struct image *image,
-                       bool (*each)(void *ctx, const struct image_broker *broker), void *ctx)
+void image_each_broker(const struct image *image, image_broker_fn *each, void *ctx)
 {
     struct iterator iterator = {.broker = each, .ctx = ctx};
     pmap_each(&image->brokers, FROM_START, visit_broker, &iterator);
 }
 
-void image_each_controller(const struct image *image,
-                           bool (*each)(void *ctx, const struct image_controller *controller),
-                           void *ctx)
+void image_each_controller(const struct image *image, image_controller_fn *each, void *ctx)
 {
     struct iterator iterator = {.controller = each, .ctx = ctx};
     pmap_each(&image->controllers, FROM_START, visit_controller, &iterator);
 }
 
-void image_each_configs(const struct image *image,
-                        bool (*each)(void *ctx, const struct image_configs *configs), void *ctx)
+void image_each_configs(const struct image *image, image_configs_fn *each, void *ctx)
 {
     struct iterator iterator = {.configs = each, .ctx = ctx};
     pmap_each(&image->configs, FROM_START, visit_configs, &iterator);
 }
 
 void image_each_configs_of(const struct image *image, enum image_resource type,
-                           bool (*each)(void *ctx, const struct image_configs *configs), void *ctx)
+                           image_configs_fn *each, void *ctx)
 {
     struct iterator iterator = {.configs = each, .ctx = ctx, .type = type};
     LOCAL_BYTES(scratch);
     pmap_each(&image->configs, configs_key(type, "", 0, &scratch), visit_configs, &iterator);
 }
 
-void image_each_feature(const struct image *image,
-                        bool (*each)(void *ctx, const struct image_feature *feature), void *ctx)
+void image_each_feature(const struct image *image, image_feature_fn *each, void *ctx)
 {
     struct iterator iterator = {.feature = each, .ctx = ctx};
     pmap_each(&image->features, FROM_START, visit_feature, &iterator);

@@ -182,24 +182,24 @@ size_t image_group_config_bytes(const struct image *image);
 size_t image_group_config_cost(const char *group, const char *value);
 size_t image_broker_count(const struct image *image);
 
+typedef bool image_topic_fn(void *ctx, const struct image_topic *topic);
+typedef bool image_broker_fn(void *ctx, const struct image_broker *broker);
+typedef bool image_controller_fn(void *ctx, const struct image_controller *controller);
+typedef bool image_configs_fn(void *ctx, const struct image_configs *configs);
+typedef bool image_feature_fn(void *ctx, const struct image_feature *feature);
+
 /* In all iterators, `each` returns false to stop. It must not modify or free the image. */
-void image_each_topic(const struct image *image,
-                      bool (*each)(void *ctx, const struct image_topic *topic), void *ctx);
+void image_each_topic(const struct image *image, image_topic_fn *each, void *ctx);
 /* Visits topics whose name is >= `from` in byte order, for the DescribeTopicPartitions cursor. */
-void image_each_topic_from(const struct image *image, const char *from,
-                           bool (*each)(void *ctx, const struct image_topic *topic), void *ctx);
-void image_each_broker(const struct image *image,
-                       bool (*each)(void *ctx, const struct image_broker *broker), void *ctx);
-void image_each_controller(const struct image *image,
-                           bool (*each)(void *ctx, const struct image_controller *controller),
+void image_each_topic_from(const struct image *image, const char *from, image_topic_fn *each,
                            void *ctx);
-void image_each_configs(const struct image *image,
-                        bool (*each)(void *ctx, const struct image_configs *configs), void *ctx);
+void image_each_broker(const struct image *image, image_broker_fn *each, void *ctx);
+void image_each_controller(const struct image *image, image_controller_fn *each, void *ctx);
+void image_each_configs(const struct image *image, image_configs_fn *each, void *ctx);
 /* Visits the resources of one type, in name order, without examining the others. */
 void image_each_configs_of(const struct image *image, enum image_resource type,
-                           bool (*each)(void *ctx, const struct image_configs *configs), void *ctx);
-void image_each_feature(const struct image *image,
-                        bool (*each)(void *ctx, const struct image_feature *feature), void *ctx);
+                           image_configs_fn *each, void *ctx);
+void image_each_feature(const struct image *image, image_feature_fn *each, void *ctx);
 
 /* The partition iterators below use an index, so their cost is proportional to the number of
  * matches and not to the cluster's size. They visit partitions ordered by topic id, then partition
@@ -295,3 +295,13 @@ void image_replace(struct image *to, struct image *from);
  * metadata.version. PartitionChangeRecord has the same version as PartitionRecord. */
 int16_t image_broker_record_version(const struct image *image);
 int16_t image_partition_record_version(const struct image *image);
+
+/* The rule that enough replicas must remain, for the controller and for partition leaders. */
+
+/* Returns how many ISR members a partition needs to accept acks=all writes: min.insync.replicas,
+ * capped at the number of replicas. A member that is only suspected of a failure may leave the ISR
+ * if this many remain. Source: Kafka's Partition.effectiveMinIsr. */
+static inline int32_t min_isr_required(int32_t min_insync_replicas, int32_t replica_count)
+{
+    return min_insync_replicas < replica_count ? min_insync_replicas : replica_count;
+}

@@ -45,9 +45,7 @@ const struct image_partition *partition_new(const struct image_partition *source
     struct partition_node *node = mem_alloc(sizeof *node + dir_bytes + id_count * sizeof(int32_t));
     node->refs = 1;
     node->pub = *source;
-    if (dir_bytes > 0) {
-        memcpy(node->directories, source->directories, dir_bytes);
-    }
+    memcpy(node->directories, source->directories, dir_bytes);
     node->pub.directories = node->directories;
     int32_t *at = (int32_t *)(void *)((char *)node->directories + dir_bytes);
     node->pub.replicas = ids_copy(&at, source->replicas);
@@ -128,11 +126,8 @@ static void topic_free(struct pmap_value *value)
 struct topic_node *topic_new(const char *name, size_t size, const struct uuid *id)
 {
     ASSERT(size > 0 && id != NULL);
-    struct topic_node *node = mem_zalloc(sizeof *node);
-    node->value = (struct pmap_value){1, topic_free};
-    node->pub.name = str_from_bytes(name, size);
-    node->pub.id = *id;
-    return node;
+    return MEM_NEW(struct topic_node, .value = {1, topic_free},
+                   .pub = {.name = str_from_bytes(name, size), .id = *id});
 }
 
 static void name_free(struct pmap_value *value)
@@ -142,10 +137,7 @@ static void name_free(struct pmap_value *value)
 
 struct pmap_value *name_new(const struct uuid *id)
 {
-    struct name_node *node = mem_zalloc(sizeof *node);
-    node->value = (struct pmap_value){1, name_free};
-    node->id = *id;
-    return &node->value;
+    return &MEM_NEW(struct name_node, .value = {1, name_free}, .id = *id)->value;
 }
 
 struct topic_node *topic_unshare(struct image *image, const struct uuid *id)
@@ -219,11 +211,8 @@ static void configs_free(struct pmap_value *value)
 
 struct configs_node *configs_new(enum image_resource type, const char *name, size_t size)
 {
-    struct configs_node *node = mem_zalloc(sizeof *node);
-    node->value = (struct pmap_value){1, configs_free};
-    node->pub.type = type;
-    node->pub.name = str_from_bytes(name, size);
-    return node;
+    return MEM_NEW(struct configs_node, .value = {1, configs_free},
+                   .pub = {.type = type, .name = str_from_bytes(name, size)});
 }
 
 struct configs_node *configs_unshare(struct image *image, enum image_resource type,
@@ -272,9 +261,7 @@ void configs_set(struct configs_node *node, const char *key, size_t key_size, co
     }
     ASSERT(at >= 0 && at <= node->pub.count);
     size_t count = (size_t)node->pub.count;
-    node->items = mem_grow(node->items, count, &node->capacity, sizeof *node->items);
-    memmove(&node->items[at + 1], &node->items[at], (count - (size_t)at) * sizeof *node->items);
-    node->items[at] =
+    *MEM_INSERT(node->items, count, node->capacity, (size_t)at) =
         (struct image_config){str_from_bytes(key, key_size), str_from_bytes(value, value_size)};
     node->pub.items = node->items;
     node->pub.count++;
@@ -290,9 +277,7 @@ void configs_unset(struct configs_node *node, const char *key, size_t key_size)
     }
     mem_free((void *)(uintptr_t)node->items[at].key);
     mem_free((void *)(uintptr_t)node->items[at].value);
-    node->pub.count--;
-    memmove(&node->items[at], &node->items[at + 1],
-            (size_t)(node->pub.count - at) * sizeof *node->items);
+    ARRAY_REMOVE(node->items, node->pub.count, at, 1);
 }
 
 bool configs_remove(struct image *image, enum image_resource type, const char *name, size_t size)
@@ -310,9 +295,7 @@ static void broker_free(struct pmap_value *value)
 
 struct broker_node *broker_new(void)
 {
-    struct broker_node *node = mem_zalloc(sizeof *node);
-    node->value = (struct pmap_value){1, broker_free};
-    return node;
+    return MEM_NEW(struct broker_node, .value = {1, broker_free});
 }
 
 static void controller_free_node(struct pmap_value *value)
@@ -324,9 +307,7 @@ static void controller_free_node(struct pmap_value *value)
 
 struct controller_node *controller_new_node(void)
 {
-    struct controller_node *node = mem_zalloc(sizeof *node);
-    node->value = (struct pmap_value){1, controller_free_node};
-    return node;
+    return MEM_NEW(struct controller_node, .value = {1, controller_free_node});
 }
 
 static void feature_free(struct pmap_value *value)
@@ -338,10 +319,7 @@ static void feature_free(struct pmap_value *value)
 
 struct feature_node *feature_new(const char *name, size_t size, int16_t level)
 {
-    struct feature_node *node = mem_zalloc(sizeof *node);
-    node->value = (struct pmap_value){1, feature_free};
-    node->pub.name = str_from_bytes(name, size);
     ASSERT(level > 0);
-    node->pub.level = level;
-    return node;
+    return MEM_NEW(struct feature_node, .value = {1, feature_free},
+                   .pub = {.name = str_from_bytes(name, size), .level = level});
 }

@@ -119,9 +119,7 @@ void delta_topic_deleted(struct image_delta *delta, const struct image_topic *de
         at++;
         ASSERT(at < delta->topic_count);
     }
-    delta->topic_count--;
-    memmove(&state->topics[at], &state->topics[at + 1],
-            (delta->topic_count - at) * sizeof *state->topics);
+    ARRAY_REMOVE(state->topics, delta->topic_count, at, 1);
     topic_entry_free(topic);
 }
 
@@ -138,11 +136,7 @@ void delta_partition(struct image_delta *delta, const struct uuid *id, const cha
     if (low < count && topic->partitions[low] == partition) {
         return;
     }
-    topic->partitions =
-        mem_grow(topic->partitions, count, &topic->capacity, sizeof *topic->partitions);
-    memmove(&topic->partitions[low + 1], &topic->partitions[low],
-            (count - low) * sizeof *topic->partitions);
-    topic->partitions[low] = partition;
+    *MEM_INSERT(topic->partitions, count, topic->capacity, low) = partition;
     topic->pub.partitions = topic->partitions;
     topic->pub.partition_count++;
 }
@@ -179,18 +173,15 @@ void delta_configs(struct image_delta *delta, enum image_resource type, const ch
         return;
     }
     struct image_delta_state *state = state_of(delta);
-    struct bytes scratch = {0};
+    LOCAL_BYTES(scratch);
     struct pmap_key key = configs_key(type, name, strlen(name), &scratch);
     if (pmap_get(&state->configs_seen, key) == NULL) {
-        struct pmap_value *seen = mem_alloc(sizeof *seen);
-        *seen = (struct pmap_value){1, seen_free};
-        pmap_put(&state->configs_seen, key, seen);
+        pmap_put(&state->configs_seen, key, MEM_NEW(struct pmap_value, 1, seen_free));
         struct image_delta_configs *entry = mem_alloc(sizeof *entry);
         *entry = (struct image_delta_configs){type, mem_strdup(name)};
         *MEM_PUSH(state->configs, delta->configs_count, state->configs_capacity) = entry;
         delta->configs = state->configs;
     }
-    bytes_free(&scratch);
 }
 
 void delta_entry(struct image_delta *delta, const struct image_entry *before,

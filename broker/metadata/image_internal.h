@@ -5,11 +5,9 @@
  * to. Partitions are immutable: a change replaces the entry in the topic's array. */
 #pragma once
 
-#include "broker/metadata/image.h"
 #include "broker/metadata/copy_on_write_map.h"
 #include "broker/metadata/security_entries.h"
 #include "broker/metadata/stored_tables.h"
-#include "common/wire/wire.h"
 
 struct topic_node {
     struct pmap_value value;

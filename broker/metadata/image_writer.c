@@ -79,26 +79,21 @@ static bool write_broker(void *ctx, const struct image_broker *broker)
 {
     struct writer *w = ctx;
     int16_t version = image_broker_record_version(w->image);
-    struct register_broker_record record;
-    wire_defaults(&wire_register_broker_record, &record);
+    WIRE_MESSAGE(register_broker_record, record);
     record.broker_id = broker->id;
     record.incarnation_id = broker->incarnation_id;
     record.broker_epoch = broker->epoch;
     record.rack = broker->rack == NULL ? WIRE_STR_NULL : wire_str(broker->rack);
     record.fenced = broker->fenced;
     record.in_controlled_shutdown = broker->in_controlled_shutdown;
-    record.end_points.count = broker->endpoint_count;
-    record.end_points.items =
-        arena_array(&w->arena, (size_t)broker->endpoint_count, sizeof *record.end_points.items);
+    ITEMS_NEW_EXACT(&w->arena, record.end_points, broker->endpoint_count);
     for (int32_t i = 0; i < broker->endpoint_count; i++) {
         const struct image_endpoint *source = &broker->endpoints[i];
         record.end_points.items[i] = (struct register_broker_record_end_point){
             wire_str(source->listener), wire_str(source->host), source->port,
             source->security_protocol};
     }
-    record.features.count = broker->feature_count;
-    record.features.items =
-        arena_array(&w->arena, (size_t)broker->feature_count, sizeof *record.features.items);
+    ITEMS_NEW_EXACT(&w->arena, record.features, broker->feature_count);
     for (int32_t i = 0; i < broker->feature_count; i++) {
         const struct image_feature_range *source = &broker->features[i];
         record.features.items[i] = (struct register_broker_record_feature){
@@ -123,18 +118,14 @@ static bool write_controller(void *ctx, const struct image_controller *controlle
     WIRE_MESSAGE(register_controller_record, record);
     record.controller_id = controller->id;
     record.incarnation_id = controller->incarnation_id;
-    record.end_points.count = controller->endpoint_count;
-    record.end_points.items =
-        arena_array(&w->arena, (size_t)controller->endpoint_count, sizeof *record.end_points.items);
+    ITEMS_NEW_EXACT(&w->arena, record.end_points, controller->endpoint_count);
     for (int32_t i = 0; i < controller->endpoint_count; i++) {
         const struct image_endpoint *source = &controller->endpoints[i];
         record.end_points.items[i] = (struct register_controller_record_end_point){
             wire_str(source->listener), wire_str(source->host), source->port,
             source->security_protocol};
     }
-    record.features.count = controller->feature_count;
-    record.features.items =
-        arena_array(&w->arena, (size_t)controller->feature_count, sizeof *record.features.items);
+    ITEMS_NEW_EXACT(&w->arena, record.features, controller->feature_count);
     for (int32_t i = 0; i < controller->feature_count; i++) {
         const struct image_feature_range *source = &controller->features[i];
         record.features.items[i] = (struct register_controller_record_feature){

@@ -3,15 +3,14 @@
 struct owned_move_key owned_move_key(const struct uuid *topic_id, int32_t partition)
 {
     struct owned_move_key key;
-    char id[UUID_TEXT_BYTES];
-    snprintf(key.text, sizeof key.text, "%s:%" PRId32, uuid_format(topic_id, id), partition);
+    snprintf(key.text, sizeof key.text, "%s:%" PRId32, UUID_TEXT(topic_id), partition);
     return key;
 }
 
 void owned_move_put(struct record_list *records, const struct owned_move *move)
 {
     ASSERT(move->target_count > 0 && move->target_count <= OWNED_MOVE_REPLICAS_MAX);
-    struct bytes value = {0};
+    LOCAL_BYTES(value);
     bytes_printf(&value, "trigger=%s broker=%" PRId32 " rate=%" PRId64 " started=%" PRId64,
                  move->trigger, move->broker_id, move->bytes_per_second, move->started_ms);
     for (int32_t i = 0; i < move->target_count; i++) {
@@ -20,7 +19,6 @@ void owned_move_put(struct record_list *records, const struct owned_move *move)
     bytes_append(&value, "", 1);
     stored_table_put(records, STORED_MOVES, owned_move_key(&move->topic_id, move->partition).text,
                      (const char *)value.data);
-    bytes_free(&value);
 }
 
 /* The readers advance *at, or set it to NULL if the text does not match. */

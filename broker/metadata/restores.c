@@ -8,10 +8,9 @@ enum { RESTORE_ROW_MAX_BYTES = 12000 }; /* Two merged rows still fit a ConfigRec
 
 static const char *find_restore_row(const struct image *image, const struct uuid *id)
 {
-    char key[UUID_TEXT_BYTES];
     return image == NULL || stored_table_count(image, STORED_RESTORES) == 0
                ? NULL
-               : stored_table_get(image, STORED_RESTORES, uuid_format(id, key));
+               : stored_table_get(image, STORED_RESTORES, UUID_TEXT(id));
 }
 
 int restores_state(const struct image *image, const struct uuid *id)

@@ -132,9 +132,8 @@ static struct pmap_key key_of(const struct image_entry *entry, struct bytes *key
 
 const struct image_entry *entry_find(const struct image *image, const struct image_entry *like)
 {
-    struct bytes key = {0};
+    LOCAL_BYTES(key);
     struct pmap_value *value = pmap_get(&image->entries[like->kind], key_of(like, &key));
-    bytes_free(&key);
     return value == NULL ? NULL : &NODE_OF(value, entry_node)->pub;
 }
 

@@ -8,7 +8,6 @@
 
 #include "broker/metadata/image.h"
 #include "common/acl/acl.h"
-#include "common/wire/wire.h"
 
 /* A UserScramCredentialRecord (KIP-554). The lengths of the keys are not validated. */
 struct image_scram {

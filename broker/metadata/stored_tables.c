@@ -69,8 +69,7 @@ void stored_table_each(const struct image *image, enum stored_table table, const
 void stored_table_put(struct record_list *records, enum stored_table table, const char *key,
                       const char *value)
 {
-    struct config_record record;
-    wire_defaults(&wire_config_record, &record);
+    WIRE_MESSAGE(config_record, record);
     record.resource_type = IMAGE_RESOURCE_BROKER;
     record.resource_name = wire_str(tables[table].broker_id);
     record.name = wire_str(key);

@@ -59,7 +59,7 @@ enum timed_event {
     TIMED_EVENTS
 };
 
-/* The total is the sum of the three phases that precede it. metric_table.c defines them. */
+/* The total is the sum of the three phases that precede it. metric_table.h defines them. */
 enum request_phase {
     REQUEST_PHASE_QUEUE,
     REQUEST_PHASE_LOCAL,

@@ -128,6 +128,5 @@ void heavy_hitters_free(struct heavy_hitters *table)
         }
         mem_free(table->sets[i]);
     }
-    mem_free(table->sets);
-    table->sets = NULL;
+    MEM_FREE_AND_NULL(table->sets);
 }

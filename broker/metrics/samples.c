@@ -45,7 +45,7 @@ const struct labels *samples_label(struct samples *samples, const struct labels 
     samples->work += 2 + (int64_t)(strlen(value) / LABEL_BYTES_PER_WORK);
     value = samples_shorten(value, shortened);
     size_t length = strlen(value);
-    char *valid = mem_array(length + 1, 3);
+    AUTO_FREE char *valid = mem_array(length + 1, 3);
     size_t size = utf8_convert(UTF8_STANDARD, value, length, UTF8_STANDARD, valid);
     size_t escapes = ARRAY_SUM(size_t, item, valid, size, needs_escape(*item));
     struct labels *labels = arena_alloc(&samples->arena, sizeof *labels + size + escapes + 1);
@@ -62,7 +62,6 @@ const struct labels *samples_label(struct samples *samples, const struct labels 
         }
         *to++ = (char)(valid[i] == '\n' ? 'n' : valid[i]);
     }
-    mem_free(valid);
     return labels;
 }
 
@@ -130,7 +129,7 @@ void samples_add_quantiles(struct samples *samples, enum metric metric, const st
         double value;
     } quantiles[] = {{"0.50", 0.5},  {"0.75", 0.75}, {"0.95", 0.95},
                      {"0.98", 0.98}, {"0.99", 0.99}, {"0.999", 0.999}};
-    for (size_t i = 0; i < sizeof quantiles / sizeof quantiles[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(quantiles); i++) {
         /* The interpolation within a bucket can exceed every value in it. */
         double us = histogram_quantile_us(&recent->histogram, quantiles[i].value);
         samples_add_real(samples, metric,

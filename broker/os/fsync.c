@@ -48,11 +48,10 @@ void os_syncs_init(struct os *os)
     const char *release = uname(&kernel) == 0 ? kernel.release : "(unknown release)";
     os->env.can_sync_all = syncfs_reports_errors(release);
     if (!os->env.can_sync_all) {
-        logger_warn(
-            env_logger(&os->env),
-            "syncfs does not report write errors on Linux %s; using fdatasync on each file, "
-            "which is slower with many partitions. Linux 5.8 or later avoids this",
-            release);
+        env_warn(&os->env,
+                 "syncfs does not report write errors on Linux %s; using fdatasync on each file, "
+                 "which is slower with many partitions. Linux 5.8 or later avoids this",
+                 release);
     }
 }
 

@@ -156,7 +156,7 @@ static bool write_unlocked(const struct message *message)
 static void write_entry(struct message *message, bool (*write_text)(const struct message *))
 {
     bool is_written = message->audit.line_count == 0 && write_text(message);
-    struct bytes buffer = {0};
+    LOCAL_BYTES(buffer);
     struct logger_record record;
     for (size_t at = 0; audit_next_record(&message->audit, &at, &buffer, &record);) {
         format_message(&record, message);
@@ -173,7 +173,6 @@ static void write_entry(struct message *message, bool (*write_text)(const struct
         failed = write_text(message) ? 0 : failed;
         output.failed_audit_lines += failed;
     }
-    bytes_free(&buffer);
 }
 
 static size_t audit_size(const struct message *message)
@@ -198,9 +197,8 @@ static void report_dropped(void)
     emit(NULL, &(struct logger_record){LOGGER_WARN, LOGGER_CONTEXT(NULL, 0), text});
 }
 
-static void *run_writer(void *ctx)
+static void *run_writer(void *ctx UNUSED)
 {
-    (void)ctx;
     pthread_mutex_lock(&output.mutex);
     while (output.first != NULL || !output.closing) {
         int64_t next_summary_ms = log_repeats_expire(&output.repeats, monotonic_ms());
@@ -296,9 +294,8 @@ const struct audit_output *log_output_for_audit(size_t backlog_max_bytes)
     return &audit;
 }
 
-static void emit(void *ctx, const struct logger_record *record)
+static void emit(void *ctx UNUSED, const struct logger_record *record)
 {
-    (void)ctx;
     if (output.dropped > 0 || output.queued_bytes >= QUEUE_MAX_BYTES) {
         output.dropped++;
     } else {

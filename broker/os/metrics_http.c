@@ -10,12 +10,10 @@
 #include "broker/os/metrics_http.h"
 
 #include <microhttpd.h>
-#include <poll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
 #include "broker/os/metrics_tls.h"
-#include "common/net/net.h"
 
 enum {
     CLIENTS_MAX = 24,  /* A further connection closes the oldest one that is not a scraper. */
@@ -195,11 +193,10 @@ static enum MHD_Result handle_metrics(struct metrics_http *http, struct MHD_Conn
 }
 
 static enum MHD_Result on_request(void *ctx, struct MHD_Connection *connection, const char *path,
-                                  const char *method, UNUSED const char *version, const char *body,
-                                  size_t *body_size, void **state)
+                                  const char *method, UNUSED const char *version,
+                                  const char *body UNUSED, size_t *body_size, void **state)
 {
     struct metrics_http *http = ctx;
-    (void)body;
     if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
         return respond_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "use GET");
     }

@@ -4,8 +4,6 @@
 
 #include <unistd.h>
 
-#include "common/net/tls.h"
-
 enum { RECORD_BYTES = 16 << 10, RECORDS_PER_RUN = 16, ACCEPT_RETRY_MS = 100 };
 
 struct relay_buffer {
@@ -114,10 +112,9 @@ static bool advance_handshake(const struct metrics_tls *tls, struct relay *relay
     struct err_text why = {""};
     enum net_step step = relay->layer->ops->open(relay->layer, relay->client.fd, &reason, &why);
     if (step == NET_STEP_OPEN) {
-        struct bytes subject = {0};
+        LOCAL_BYTES(subject);
         relay->is_open = true;
         relay->has_certificate = net_tls_peer_subject(relay->layer, &subject);
-        bytes_free(&subject);
     } else if (step != NET_STEP_FAILED) {
         relay->client.events = step == NET_STEP_READ ? POLLIN : POLLOUT;
         relay->server.events = POLLRDHUP;

@@ -119,9 +119,8 @@ void os_conn_notify_drained(const struct os_conn *conn)
     }
 }
 
-static void on_drained(void *ctx, struct net_conn *net)
+static void on_drained(void *ctx, struct net_conn *net UNUSED)
 {
-    (void)net;
     os_conn_notify_drained(ctx);
 }
 
@@ -200,9 +199,7 @@ enum err os_listen(struct env *env, struct env_listener *listener, const char *h
         err_set(text, "listen on %s:%u: the process is stopping", host, (unsigned)port);
         return ERR_CANCELLED;
     }
-    struct os_listener *l = mem_zalloc(sizeof *l);
-    l->os = os;
-    l->listener = listener;
+    struct os_listener *l = MEM_NEW(struct os_listener, .os = os, .listener = listener);
     struct net_service service = {.events = &net_events,
                                   .max_frame_bytes = listener->max_frame_bytes,
                                   .accepted = on_accepted,
@@ -218,9 +215,8 @@ enum err os_listen(struct env *env, struct env_listener *listener, const char *h
     return ERR_NONE;
 }
 
-void os_unlisten(struct env *env, struct env_listener *listener)
+void os_unlisten(struct env *env UNUSED, struct env_listener *listener)
 {
-    (void)env;
     struct os_listener *l = listener->impl;
     if (l == NULL) {
         return;

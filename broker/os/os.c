@@ -3,7 +3,6 @@
  * for I/O or the next timer. One short disk job may run between two iterations (inline_job.c). */
 #include "broker/os/os.h"
 
-#include <errno.h>
 #include <malloc.h>
 #include <sys/eventfd.h>
 #include <sys/random.h>
@@ -13,11 +12,8 @@
 #include "broker/env/scheduler.h"
 #include "broker/os/buf_pool.h"
 #include "broker/os/log_output.h"
-#include "broker/env/object_store.h"
 #include "broker/os/os_internal.h"
 #include "broker/os/s3/s3_store.h"
-#include "common/base/assert.h"
-#include "common/base/mem.h"
 
 #ifdef __SANITIZE_ADDRESS__
 enum { BUF_POOL_BYTES = 0 }; /* Reusing buffers would hide invalid accesses. */
@@ -76,10 +72,9 @@ static uint64_t os_random(struct env *env)
     return word;
 }
 
-static struct object_store *open_object_store(struct env *env,
+static struct object_store *open_object_store(struct env *env UNUSED,
                                               const struct object_store_config *config)
 {
-    (void)env;
     return config->kind == OBJECT_STORE_S3 ? s3_store_open(&config->s3)
                                            : directory_store_open(config->root);
 }
@@ -110,9 +105,8 @@ static void on_wake(uv_timer_t *timer)
     ((struct os *)timer->data)->timer_due_ms = -1;
 }
 
-static void on_idle(uv_idle_t *idle)
+static void on_idle(uv_idle_t *idle UNUSED)
 {
-    (void)idle;
 }
 
 static void set_wake(struct os *os, int64_t wait_ms)
@@ -180,10 +174,8 @@ static void on_polled(uv_check_t *check)
     scheduler_on_poll(check->data);
 }
 
-static void on_finished(uv_poll_t *poll, int status, int events)
+static void on_finished(uv_poll_t *poll, int status UNUSED, int events UNUSED)
 {
-    (void)status;
-    (void)events;
     struct os *os = poll->data;
     uint64_t count;
     ssize_t size = read(os->finished_fd, &count, sizeof count);
@@ -324,9 +316,8 @@ void os_stop(struct os *os, int code)
     uv_idle_start(&os->idle, on_idle);
 }
 
-static void close_each(uv_handle_t *handle, void *ctx)
+static void close_each(uv_handle_t *handle, void *ctx UNUSED)
 {
-    (void)ctx;
     if (!uv_is_closing(handle)) {
         uv_close(handle, NULL);
     }

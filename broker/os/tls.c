@@ -6,7 +6,6 @@
  */
 #include "broker/metrics/samples.h"
 #include "broker/os/os_internal.h"
-#include "common/net/tls.h"
 
 enum { STORE_MAX_BYTES = 16 << 20, EXPIRY_WARNING_DAYS = 30, DAY_MS = 24 * 60 * 60 * 1000 };
 
@@ -42,15 +41,15 @@ static void check_expiry(struct env_timer *timer)
     struct net_tls_validity validity;
     if (net_tls_validity(context->tls, &validity) &&
         (!validity.is_valid || validity.days_left < EXPIRY_WARNING_DAYS)) {
-        logger_line(env_logger(context->env), validity.is_valid ? LOGGER_WARN : LOGGER_ERROR,
-                    "listener %s: %s: replace it and reload the broker (SIGHUP)", context->listener,
-                    validity.text.text);
+        env_log(context->env, validity.is_valid ? LOGGER_WARN : LOGGER_ERROR,
+                "listener %s: %s: replace it and reload the broker (SIGHUP)", context->listener,
+                validity.text.text);
     }
     if (net_tls_has_expired_crl(context->tls, &validity.text)) {
-        logger_warn(env_logger(context->env),
-                    "listener %s: %s, so later revocations are unknown: update ssl.crl.location "
-                    "and reload the broker (SIGHUP)",
-                    context->listener, validity.text.text);
+        env_warn(context->env,
+                 "listener %s: %s, so later revocations are unknown: update ssl.crl.location "
+                 "and reload the broker (SIGHUP)",
+                 context->listener, validity.text.text);
     }
     env_timer_after(context->env, timer, DAY_MS);
 }
@@ -83,13 +82,12 @@ void os_tls_add_samples(const struct os *os, struct samples *out)
 {
     for (const struct os_tls_context *at = os->tls_contexts; at != NULL; at = at->next) {
         struct net_tls_expiry expiry;
-        struct bytes subject = {0};
+        LOCAL_BYTES(subject);
         if (net_tls_describe_own(at->tls, &expiry, &subject)) {
             samples_add(out, METRIC_CERTIFICATE_EXPIRY,
                         samples_label(out, NULL, "listener", at->listener),
                         expiry.expires_ms / 1000);
         }
-        bytes_free(&subject);
     }
 }
 
@@ -145,13 +143,10 @@ static enum err tls_load(struct env *env, const struct env_tls_config *config,
     struct os *os = (struct os *)env;
     struct net_tls *tls = NULL;
     enum err error = net_tls_open(&config->tls, read_store, &os->fs, &tls, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     struct net_tls_validity validity;
     if (net_tls_validity(tls, &validity) && !validity.is_valid) {
-        err_set(text, "%s", validity.text.text);
-        error = ERR_STALE;
+        error = ERR_FAIL(text, ERR_STALE, "%s", validity.text.text);
     }
     struct os_tls_context *context = os_tls_find_context(os, config->listener);
     if (context == NULL || error == ERR_NONE) {
@@ -194,15 +189,13 @@ static void reload_done(struct env_job *job)
         reload->checked(reload->ctx, is_usable ? NULL : reload->text.text);
     } else if (is_usable) {
         struct net_tls_validity validity;
-        logger_info(env_logger(context->env), "listener %s: reloaded the TLS certificates; %s",
-                    context->listener,
-                    net_tls_validity(reload->tls, &validity) ? validity.text.text
-                                                             : "there is no keystore");
+        env_info(context->env, "listener %s: reloaded the TLS certificates; %s", context->listener,
+                 net_tls_validity(reload->tls, &validity) ? validity.text.text
+                                                          : "there is no keystore");
         install(context, reload->tls);
     } else {
-        logger_error(env_logger(context->env),
-                     "listener %s: keeping the previous TLS certificates: %s", context->listener,
-                     reload->text.text);
+        env_error(context->env, "listener %s: keeping the previous TLS certificates: %s",
+                  context->listener, reload->text.text);
         net_tls_free(reload->tls);
     }
     arena_free(&reload->arena);
@@ -230,7 +223,7 @@ static void tls_reload(struct env *env, const struct env_tls_config *config,
                               &copy->tls.key_password,
                               &copy->tls.crl_path,
                               &copy->tls.cipher_suites};
-    for (size_t i = 0; i < sizeof strings / sizeof strings[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(strings); i++) {
         if (*strings[i] != NULL) {
             *strings[i] = arena_printf(&reload->arena, "%s", *strings[i]);
         }
@@ -243,9 +236,8 @@ struct handshake_job {
     struct net_handshake_step *step;
 };
 
-static void handshake_run(struct env_job *job, struct env_fs *fs)
+static void handshake_run(struct env_job *job, struct env_fs *fs UNUSED)
 {
-    (void)fs;
     net_handshake_step_run(CONTAINER_OF(job, struct handshake_job, job)->step);
 }
 

@@ -11,9 +11,8 @@
 static void send_update_voter(struct quorum *quorum, struct quorum_peer *leader)
 {
     const struct quorum_config *config = &quorum->config;
-    struct update_raft_voter_request request;
     struct update_raft_voter_request_listener listeners[QUORUM_ENDPOINTS_MAX];
-    wire_defaults(&wire_update_raft_voter_request, &request);
+    WIRE_MESSAGE(update_raft_voter_request, request);
     request.cluster_id = wire_str(config->cluster_id);
     request.current_leader_epoch = quorum->election.epoch;
     request.voter_id = config->node_id;
@@ -27,9 +26,8 @@ static void send_update_voter(struct quorum *quorum, struct quorum_peer *leader)
 static void send_add_voter(struct quorum *quorum, struct quorum_peer *leader)
 {
     const struct quorum_config *config = &quorum->config;
-    struct add_raft_voter_request request;
     struct add_raft_voter_request_listener listeners[QUORUM_ENDPOINTS_MAX];
-    wire_defaults(&wire_add_raft_voter_request, &request);
+    WIRE_MESSAGE(add_raft_voter_request, request);
     request.cluster_id = wire_str(config->cluster_id);
     request.timeout_ms = config->request_timeout_ms;
     request.voter_id = config->node_id;
@@ -44,8 +42,7 @@ static void send_add_voter(struct quorum *quorum, struct quorum_peer *leader)
 static void send_remove_voter(struct quorum *quorum, struct quorum_peer *leader,
                               const struct quorum_voter *old)
 {
-    struct remove_raft_voter_request request;
-    wire_defaults(&wire_remove_raft_voter_request, &request);
+    WIRE_MESSAGE(remove_raft_voter_request, request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.voter_id = old->id;
     request.voter_directory_id = old->directory_id;
@@ -82,11 +79,10 @@ bool quorum_join_poll(struct quorum *quorum, struct quorum_peer *leader)
         return false;
     }
     const struct quorum_voter *old = quorum_set_find(quorum_voters(quorum), quorum->config.node_id);
-    logger_info(
-        env_logger(quorum->env), "quorum: node %" PRId32 " is asking leader %" PRId32 " to %s",
-        quorum->config.node_id, quorum->election.leader_id,
-        old != NULL ? "remove this node's outdated voter entry, which has an old directory ID"
-                    : "add it as a voter");
+    env_info(quorum->env, "quorum: node %" PRId32 " is asking leader %" PRId32 " to %s",
+             quorum->config.node_id, quorum->election.leader_id,
+             old != NULL ? "remove this node's outdated voter entry, which has an old directory ID"
+                         : "add it as a voter");
     if (old != NULL) {
         send_remove_voter(quorum, leader, old);
     } else {
@@ -127,10 +123,10 @@ void quorum_on_join_response(struct quorum *quorum, struct quorum_peer *peer, co
         error = ((const struct remove_raft_voter_response *)response)->error_code;
     }
     if (error != KAFKA_NONE) {
-        logger_warn(env_logger(quorum->env),
-                    "quorum: node %" PRId32 " rejected the voter change requested by node %" PRId32
-                    ": %s",
-                    peer->voter.id, quorum->config.node_id, kafka_error_name(error));
+        env_warn(quorum->env,
+                 "quorum: node %" PRId32 " rejected the voter change requested by node %" PRId32
+                 ": %s",
+                 peer->voter.id, quorum->config.node_id, kafka_error_name(error));
     }
 }
 

@@ -26,9 +26,7 @@ enum err quorum_create_snapshot(struct env_fs *fs, const char *dir, struct quoru
         int64_t size_bytes = 0;
         e = snapshot_write(fs, part.path, &content, &size_bytes, text);
     }
-    if (e == ERR_NONE) {
-        e = snapshot_publish(fs, part.path, path.path, log_dir.path, text);
-    }
+    ERR_CHAIN(e, snapshot_publish(fs, part.path, path.path, log_dir.path, text));
     return e == ERR_NONE ? env_fs_sync_dir(fs, dir, text) : e;
 }
 

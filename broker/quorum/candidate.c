@@ -23,8 +23,7 @@ static void send_vote_request(struct quorum *quorum, struct quorum_peer *peer)
     partition.pre_vote = pre_vote;
     struct vote_request_topic topic = {.topic_name = wire_str(QUORUM_TOPIC),
                                        .partitions = {.items = &partition, .count = 1}};
-    struct vote_request request;
-    wire_defaults(&wire_vote_request, &request);
+    WIRE_MESSAGE(vote_request, request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.voter_id = peer->voter.id;
     request.topics.items = &topic;
@@ -172,9 +171,8 @@ void quorum_on_vote_response(struct quorum *quorum, struct quorum_peer *peer, co
     if (error != 0) {
         /* The network client has already logged a cluster ID mismatch. */
         if (error != KAFKA_INCONSISTENT_CLUSTER_ID) {
-            logger_warn(env_logger(quorum->env),
-                        "quorum: node %" PRId32 " rejected a Vote request: %s", peer->voter.id,
-                        kafka_error_name(error));
+            env_warn(quorum->env, "quorum: node %" PRId32 " rejected a Vote request: %s",
+                     peer->voter.id, kafka_error_name(error));
         }
         peer->retry_at_ms = env_now_ms(quorum->env) + quorum->config.request_timeout_ms;
         return;

@@ -112,12 +112,8 @@ static bool find_gap(const struct quorum *quorum, struct quorum_gap *gap)
 
 static bool has_peers(const struct quorum *quorum)
 {
-    FOR_EACH_PEER(quorum, i) {
-        if (quorum->peers[i].voter.id != quorum->config.node_id) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(peer, quorum->peers, QUORUM_PEERS_MAX,
+                     peer->used && peer->voter.id != quorum->config.node_id);
 }
 
 static void describe_gap(const struct quorum *quorum, struct err_text *text)
@@ -160,20 +156,20 @@ void quorum_report_damage(struct quorum *quorum)
     if (quorum->repair.has_gap) {
         struct err_text cause;
         describe_gap(quorum, &cause);
-        logger_error(env_logger(quorum->env),
-                     "quorum: %s. Node %" PRId32
-                     " cannot apply later metadata or lead until it has copied these records from "
-                     "another controller. If this persists, start all controllers, and see "
-                     "\"Damaged metadata\" in the operations guide",
-                     cause.text, quorum->config.node_id);
+        env_error(quorum->env,
+                  "quorum: %s. Node %" PRId32
+                  " cannot apply later metadata or lead until it has copied these records from "
+                  "another controller. If this persists, start all controllers, and see "
+                  "\"Damaged metadata\" in the operations guide",
+                  cause.text, quorum->config.node_id);
     }
     if (quorum->state_file.unreadable && !quorum->voting_enabled &&
         quorum_has_remote_voters(quorum)) {
-        logger_error(env_logger(quorum->env),
-                     "quorum: %s is unreadable, so node %" PRId32
-                     " does not vote until every other voter has reported its epoch. If this "
-                     "persists, start all controllers, or remove the lost ones from the quorum",
-                     quorum->state_file.path, quorum->config.node_id);
+        env_error(quorum->env,
+                  "quorum: %s is unreadable, so node %" PRId32
+                  " does not vote until every other voter has reported its epoch. If this "
+                  "persists, start all controllers, or remove the lost ones from the quorum",
+                  quorum->state_file.path, quorum->config.node_id);
     }
 }
 
@@ -189,9 +185,8 @@ static void withdraw(struct quorum *quorum)
 
 static void on_gap_closed(struct quorum *quorum)
 {
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " no longer lacks metadata records",
-                quorum->config.node_id);
+    env_info(quorum->env, "quorum: node %" PRId32 " no longer lacks metadata records",
+             quorum->config.node_id);
     quorum->repair.last_epoch_bound = -1;
     if (quorum->listener.state == LISTENER_WAITING) {
         quorum->listener.state = LISTENER_OPEN_DUE;
@@ -254,8 +249,7 @@ void quorum_on_gap_written(void *ctx, enum err error, const struct err_text *tex
         return;
     }
     if (error != ERR_NONE && error != ERR_CORRUPT) {
-        logger_warn(env_logger(quorum->env), "quorum: cannot repair the metadata log: %s",
-                    text->text);
+        env_warn(quorum->env, "quorum: cannot repair the metadata log: %s", text->text);
     }
     /* Even a repair that reports an error may have put some batches in place. */
     if (quorum_damage_at(quorum, repair->gap.first_offset) == NULL) {
@@ -310,8 +304,8 @@ void quorum_on_snapshot_damaged(struct quorum *quorum, uint64_t serial, const ch
     FOR_EACH_MUTABLE(snapshot, quorum->snapshots.items, quorum->snapshots.count) {
         if (snapshot->serial == serial && !snapshot->damaged) {
             snapshot->damaged = true;
-            logger_error(env_logger(quorum->env),
-                         "quorum: a metadata snapshot is damaged and will be replaced: %s", cause);
+            env_error(quorum->env,
+                      "quorum: a metadata snapshot is damaged and will be replaced: %s", cause);
         }
     }
     const struct quorum_snapshot *intact = quorum_snapshot_newest_intact(quorum);

@@ -2,13 +2,10 @@
  * KIP-853). */
 #include "broker/quorum/quorum_internal.h"
 
-typedef __typeof__(((struct describe_quorum_response *)0)->topics.items[0]) described_topic;
-typedef __typeof__(((described_topic *)0)->partitions.items[0]) described_partition;
+typedef struct describe_quorum_response_partition described_partition;
 
-typedef __typeof__(((described_partition *)0)->current_voters.items[0]) described_replica;
-
-static void fill_replica(described_replica *replica, int16_t version, int32_t id,
-                         const struct quorum_progress *progress)
+static void fill_replica(struct describe_quorum_response_replica_state *replica, int16_t version,
+                         int32_t id, const struct quorum_progress *progress)
 {
     replica->replica_id = id;
     if (version >= 2) { /* DescribeQuorum version 2 added the directory ID. */
@@ -22,10 +19,7 @@ static void fill_replica(described_replica *replica, int16_t version, int32_t id
 static void fill_voters(const struct quorum *quorum, int16_t version,
                         described_partition *partition, struct arena *arena)
 {
-    int32_t count = quorum->voter_count;
-    partition->current_voters.items =
-        arena_array(arena, (size_t)count, sizeof *partition->current_voters.items);
-    partition->current_voters.count = count;
+    ITEMS_NEW_EXACT(arena, partition->current_voters, quorum->voter_count);
     int32_t n = 0;
     FOR_EACH_VOTER(quorum, i) {
         const struct quorum_peer *peer = &quorum->peers[i];
@@ -47,9 +41,7 @@ static void fill_observers(const struct quorum *quorum, int16_t version,
                            described_partition *partition, struct arena *arena)
 {
     int32_t count = quorum->leader.observer_count;
-    partition->observers.items =
-        arena_array(arena, (size_t)count, sizeof *partition->observers.items);
-    partition->observers.count = count;
+    ITEMS_NEW_EXACT(arena, partition->observers, count);
     for (int32_t i = 0; i < count; i++) {
         fill_replica(&partition->observers.items[i], version, quorum->leader.observers[i].id,
                      &quorum->leader.observers[i].progress);
@@ -59,18 +51,14 @@ static void fill_observers(const struct quorum *quorum, int16_t version,
 static void fill_nodes(const struct quorum *quorum, struct describe_quorum_response *response,
                        struct arena *arena)
 {
-    int32_t count = quorum->voter_count;
-    response->nodes.items = arena_array(arena, (size_t)count, sizeof *response->nodes.items);
-    response->nodes.count = count;
+    ITEMS_NEW_EXACT(arena, response->nodes, quorum->voter_count);
     int32_t n = 0;
     FOR_EACH_VOTER(quorum, i) {
         const struct quorum_voter *voter = &quorum->peers[i].voter;
         __typeof__(response->nodes.items) node = &response->nodes.items[n++];
         node->node_id = voter->id;
         if (voter->endpoint_count > 0) {
-            node->listeners.items =
-                arena_array(arena, (size_t)voter->endpoint_count, sizeof *node->listeners.items);
-            node->listeners.count = voter->endpoint_count;
+            ITEMS_NEW_EXACT(arena, node->listeners, voter->endpoint_count);
             for (int32_t k = 0; k < voter->endpoint_count; k++) {
                 const struct quorum_endpoint *at = &voter->endpoints[k];
                 node->listeners.items[k].name = wire_str(arena_strdup(arena, at->name));
@@ -79,7 +67,7 @@ static void fill_nodes(const struct quorum *quorum, struct describe_quorum_respo
             }
             continue;
         }
-        node->listeners.items = arena_array(arena, 1, sizeof *node->listeners.items);
+        ITEMS_RESERVE_EXACT(arena, node->listeners, 1);
         /* A single-node cluster may have no controller listener. */
         node->listeners.count = quorum->config.listener[0] != '\0' ? 1 : 0;
         node->listeners.items[0].name = wire_str(arena_strdup(arena, quorum->config.listener));
@@ -93,11 +81,9 @@ void quorum_describe(struct quorum *quorum, int16_t version,
 {
     ASSERT(version >= 0 && version <= wire_message_max(&wire_describe_quorum_response));
     wire_defaults(&wire_describe_quorum_response, response);
-    described_topic *topic = QUORUM_NEW_SINGLETON(response->topics, arena);
-    described_partition *partition = arena_alloc(arena, sizeof *partition);
+    struct describe_quorum_response_topic *topic = QUORUM_NEW_SINGLETON(response->topics, arena);
+    described_partition *partition = QUORUM_NEW_SINGLETON(topic->partitions, arena);
     topic->topic_name = wire_str(QUORUM_TOPIC);
-    topic->partitions.items = partition;
-    topic->partitions.count = 1;
     partition->error_message = wire_str("");
     partition->leader_id = quorum->election.leader_id;
     partition->leader_epoch = quorum->election.epoch;

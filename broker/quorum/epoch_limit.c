@@ -52,12 +52,12 @@ bool quorum_admit_epoch(struct quorum *quorum, int32_t epoch, enum quorum_epoch_
         return true;
     }
     if (logger_limit_is_first(&limit->warning, now_ms, WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(quorum->env),
-                    "quorum: ignoring a %s with epoch %" PRId32 ", which is implausibly far above "
-                    "this node's epoch %" PRId32 ". Check the other controllers' logs, and which "
-                    "clients can reach the controller listener",
-                    source == EPOCH_IN_RESPONSE ? "response" : "request", epoch,
-                    quorum->election.epoch);
+        env_warn(quorum->env,
+                 "quorum: ignoring a %s with epoch %" PRId32 ", which is implausibly far above "
+                 "this node's epoch %" PRId32 ". Check the other controllers' logs, and which "
+                 "clients can reach the controller listener",
+                 source == EPOCH_IN_RESPONSE ? "response" : "request", epoch,
+                 quorum->election.epoch);
     }
     return false;
 }
@@ -68,11 +68,11 @@ void quorum_warn_if_stranded(struct quorum *quorum, int32_t leader_epoch)
         quorum->election.epoch - leader_epoch > ALLOWANCE_WITH_LEADER &&
         logger_limit_is_first(&quorum->epoch_limit.stranded_error, env_now_ms(quorum->env),
                               WARNING_INTERVAL_MS)) {
-        logger_error(env_logger(quorum->env),
-                     "quorum: this node cannot fetch metadata, because its epoch %" PRId32
-                     " is implausibly far above the controllers' epoch %" PRId32 ". If they are "
-                     "the right controllers, stop this node, move " QUORUM_TOPIC "-0 out of its "
-                     "metadata log directory, and start it again",
-                     quorum->election.epoch, leader_epoch);
+        env_error(quorum->env,
+                  "quorum: this node cannot fetch metadata, because its epoch %" PRId32
+                  " is implausibly far above the controllers' epoch %" PRId32 ". If they are "
+                  "the right controllers, stop this node, move " QUORUM_TOPIC "-0 out of its "
+                  "metadata log directory, and start it again",
+                  quorum->election.epoch, leader_epoch);
     }
 }

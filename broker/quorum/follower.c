@@ -23,8 +23,7 @@ void quorum_send_fetch_request(struct quorum *quorum, struct quorum_peer *peer, 
     struct fetch_request_topic topic = {.topic = wire_str(QUORUM_TOPIC),
                                         .topic_id = quorum_topic_id(),
                                         .partitions = {.items = partition, .count = 1}};
-    struct fetch_request request;
-    wire_defaults(&wire_fetch_request, &request);
+    WIRE_MESSAGE(fetch_request, request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.replica_state.replica_id = replica_id;
     /* Limit the long poll to half the fetch timeout, so that an idle leader responds before this
@@ -74,10 +73,10 @@ static int64_t truncation_offset(const struct quorum *quorum, int32_t epoch, int
 static void truncate_diverged_log(struct quorum *quorum, int32_t epoch, int64_t end_offset)
 {
     if (end_offset < 0) {
-        logger_error(env_logger(quorum->env),
-                     "quorum: node %" PRId32
-                     " (leader) reported a diverging epoch without an end offset; cannot truncate",
-                     quorum->election.leader_id);
+        env_error(quorum->env,
+                  "quorum: node %" PRId32
+                  " (leader) reported a diverging epoch without an end offset; cannot truncate",
+                  quorum->election.leader_id);
         return;
     }
     int64_t end = truncation_offset(quorum, epoch, end_offset);
@@ -175,9 +174,9 @@ static bool append_fetched(struct quorum *quorum, const struct wire_records *rec
         return false;
     }
     if (error != ERR_NONE) {
-        logger_error(env_logger(quorum->env),
-                     "quorum: cannot append the records fetched from leader %" PRId32 ": %s",
-                     quorum->election.leader_id, text.text);
+        env_error(quorum->env,
+                  "quorum: cannot append the records fetched from leader %" PRId32 ": %s",
+                  quorum->election.leader_id, text.text);
     }
     return error == ERR_NONE;
 }
@@ -274,9 +273,8 @@ void quorum_on_fetch_response(struct quorum *quorum, struct quorum_peer *peer, c
         fetch->responses.items[0].partitions.count != 1) {
         /* The network client has already logged a cluster ID mismatch. */
         if (fetch->error_code != KAFKA_INCONSISTENT_CLUSTER_ID) {
-            logger_warn(env_logger(quorum->env),
-                        "quorum: node %" PRId32 " rejected a Fetch request: %s", peer->voter.id,
-                        kafka_error_name(fetch->error_code));
+            env_warn(quorum->env, "quorum: node %" PRId32 " rejected a Fetch request: %s",
+                     peer->voter.id, kafka_error_name(fetch->error_code));
         }
         back_off_non_leader(quorum, peer);
         return;
@@ -329,11 +327,11 @@ void quorum_on_fetch_failed(struct quorum *quorum, struct quorum_peer *peer, enu
     }
     if (leader_refused && !quorum->follower.tried_fast_election) {
         bool can_be_candidate = quorum_can_be_candidate(quorum);
-        logger_info(
-            env_logger(quorum->env),
-            "quorum: node %" PRId32 " is %s because leader %" PRId32 " refused the connection",
-            quorum->config.node_id,
-            can_be_candidate ? "starting a pre-vote" : "looking for a new leader", peer->voter.id);
+        env_info(quorum->env,
+                 "quorum: node %" PRId32 " is %s because leader %" PRId32 " refused the connection",
+                 quorum->config.node_id,
+                 can_be_candidate ? "starting a pre-vote" : "looking for a new leader",
+                 peer->voter.id);
         /* A refused connection suggests that the leader is dead, so do not wait for the fetch
          * timeout. Do this only once until a Fetch succeeds again. */
         quorum->follower.tried_fast_election = true;

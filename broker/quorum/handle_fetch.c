@@ -50,8 +50,7 @@ static void respond(struct quorum_pending *pending, int16_t error)
         }
     }
     if (error != KAFKA_NONE) {
-        buf_unref(pending->records);
-        pending->records = NULL;
+        RELEASE_AND_NULL(buf_unref, pending->records);
     }
     if (pending->records != NULL) {
         partition->records.data = pending->records->data;
@@ -91,9 +90,9 @@ static void complete_read(struct quorum_pending *pending)
     } else if (read->error == ERR_OUT_OF_RANGE) {
         error = KAFKA_OFFSET_OUT_OF_RANGE;
     } else if (read->error != ERR_NONE) {
-        logger_error(env_logger(pending->quorum->env),
-                     "quorum: cannot read the metadata log for a fetch at offset %" PRId64 ": %s",
-                     pending->fetch_offset, read->text.text);
+        env_error(pending->quorum->env,
+                  "quorum: cannot read the metadata log for a fetch at offset %" PRId64 ": %s",
+                  pending->fetch_offset, read->text.text);
         error = KAFKA_KAFKA_STORAGE_ERROR;
     }
     pending->records = read->bytes;
@@ -103,8 +102,7 @@ static void complete_read(struct quorum_pending *pending)
 
 static void read_done(struct log_read *read)
 {
-    env_file_unref(read->file);
-    read->file = NULL;
+    RELEASE_AND_NULL(env_file_unref, read->file);
     complete_read(read->ctx);
 }
 
@@ -168,14 +166,12 @@ static void init_response(struct quorum_pending *pending)
     struct fetch_response *response = pending->call->response;
     struct fetch_response_response *topic =
         QUORUM_NEW_SINGLETON(response->responses, pending->call->arena);
-    struct fetch_response_partition *partition =
-        arena_alloc(pending->call->arena, sizeof *partition);
     wire_struct_defaults(&wire_struct_fetch_response_response, topic);
+    struct fetch_response_partition *partition =
+        QUORUM_NEW_SINGLETON(topic->partitions, pending->call->arena);
     wire_struct_defaults(&wire_struct_fetch_response_partition, partition);
     topic->topic = wire_str(QUORUM_TOPIC);
     topic->topic_id = quorum_topic_id();
-    topic->partitions.items = partition;
-    topic->partitions.count = 1;
     partition->records.data = (const uint8_t *)"";
     partition->records.size = 0;
 }

@@ -78,9 +78,8 @@ static void serve_finished(struct quorum_task *task)
         return;
     }
     if (task->error != ERR_NONE) {
-        logger_warn(env_logger(quorum->env),
-                    "quorum: cannot read a snapshot for a FetchSnapshot request: %s",
-                    task->text.text);
+        env_warn(quorum->env, "quorum: cannot read a snapshot for a FetchSnapshot request: %s",
+                 task->text.text);
         respond(pending, damaged ? KAFKA_SNAPSHOT_NOT_FOUND : KAFKA_KAFKA_STORAGE_ERROR);
         return;
     }
@@ -111,13 +110,11 @@ static void init_response(struct quorum_pending *pending)
     struct fetch_snapshot_response *response = pending->call->response;
     struct fetch_snapshot_response_topic *topic =
         QUORUM_NEW_SINGLETON(response->topics, pending->call->arena);
-    struct fetch_snapshot_response_partition *partition =
-        arena_alloc(pending->call->arena, sizeof *partition);
     wire_struct_defaults(&wire_struct_fetch_snapshot_response_topic, topic);
+    struct fetch_snapshot_response_partition *partition =
+        QUORUM_NEW_SINGLETON(topic->partitions, pending->call->arena);
     wire_struct_defaults(&wire_struct_fetch_snapshot_response_partition, partition);
     topic->name = wire_str(QUORUM_TOPIC);
-    topic->partitions.items = partition;
-    topic->partitions.count = 1;
     partition->unaligned_records.data = (const uint8_t *)"";
     partition->unaligned_records.size = 0;
 }
@@ -125,7 +122,8 @@ static void init_response(struct quorum_pending *pending)
 static void begin_read(struct quorum_pending *pending, const struct quorum_snapshot *snapshot,
                        int64_t at, int32_t max_bytes)
 {
-    struct read_job *job = quorum_task_new(pending->quorum, sizeof *job);
+    static const struct quorum_task_ops ops = {serve_run, serve_finished, serve_release};
+    struct read_job *job = quorum_task_new(pending->quorum, sizeof *job, &ops);
     int64_t size = snapshot->size_bytes - at;
     int64_t limit = max_bytes < 1 ? 1 : max_bytes;
     limit = limit < QUORUM_FETCH_BYTES ? limit : QUORUM_FETCH_BYTES;
@@ -135,9 +133,6 @@ static void begin_read(struct quorum_pending *pending, const struct quorum_snaps
     job->snapshot = *snapshot;
     job->at = at;
     job->size = (size_t)(size < limit ? size : limit);
-    job->task.run = serve_run;
-    job->task.finished = serve_finished;
-    job->task.release = serve_release;
     pending->task = &job->task;
     list_push(&pending->quorum->requests.snapshot_reads, &pending->node);
     quorum_task_submit(&job->task, ENV_WORKER_READ);

@@ -130,10 +130,7 @@ static bool may_grant(const struct quorum *quorum, const struct vote_request_par
 static int16_t process_vote(struct quorum *quorum, const struct vote_request *request,
                             const struct vote_request_partition *candidate, bool *granted)
 {
-    int16_t error = validate_sender(quorum, candidate->replica_id, candidate->replica_epoch);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(validate_sender(quorum, candidate->replica_id, candidate->replica_epoch));
     if (candidate->last_offset < 0 || candidate->last_offset_epoch < 0 ||
         candidate->last_offset_epoch > candidate->replica_epoch ||
         (!candidate->pre_vote && candidate->last_offset_epoch == candidate->replica_epoch) ||
@@ -198,17 +195,14 @@ static int16_t process_begin_epoch(struct quorum *quorum,
                                    const struct begin_quorum_epoch_request *request,
                                    const struct begin_quorum_epoch_request_partition *partition)
 {
-    int16_t error = validate_sender(quorum, partition->leader_id, partition->leader_epoch);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(validate_sender(quorum, partition->leader_id, partition->leader_epoch));
     struct quorum_endpoint at;
     if (!quorum_maybe_transition(quorum, partition->leader_epoch, partition->leader_id,
                                  parse_leader_endpoint(quorum, request, &at))) {
-        logger_error(env_logger(quorum->env),
-                     "quorum: node %" PRId32 " claims to be the leader of epoch %" PRId32
-                     ", but node %" PRId32 " is the known leader",
-                     partition->leader_id, partition->leader_epoch, quorum->election.leader_id);
+        env_error(quorum->env,
+                  "quorum: node %" PRId32 " claims to be the leader of epoch %" PRId32
+                  ", but node %" PRId32 " is the known leader",
+                  partition->leader_id, partition->leader_epoch, quorum->election.leader_id);
         return KAFKA_INVALID_REQUEST;
     }
     return is_local_voter_key(quorum, request->voter_id, partition->voter_directory_id)
@@ -251,10 +245,7 @@ static int32_t successor_rank(const struct quorum *quorum, int16_t version,
 static int16_t process_end_epoch(struct quorum *quorum, int16_t version,
                                  const struct end_quorum_epoch_request_partition *partition)
 {
-    int16_t error = validate_sender(quorum, partition->leader_id, partition->leader_epoch);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(validate_sender(quorum, partition->leader_id, partition->leader_epoch));
     if (!quorum_maybe_transition(quorum, partition->leader_epoch, partition->leader_id, NULL)) {
         return KAFKA_INVALID_REQUEST;
     }

@@ -62,8 +62,8 @@ void quorum_change_end(struct quorum *quorum, int16_t error, const char *why)
     }
     respond_to_change(quorum, error, why);
     if (error != KAFKA_NONE) {
-        logger_warn(env_logger(quorum->env), "quorum: voter change failed with %s: %s",
-                    kafka_error_name(error), why);
+        env_warn(quorum->env, "quorum: voter change failed with %s: %s", kafka_error_name(error),
+                 why);
     }
     quorum->leader.change = (struct quorum_change){0};
 }
@@ -185,9 +185,7 @@ void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pendi
     bool listeners_valid =
         QUORUM_PARSE_LISTENERS(&voter, request->listeners, quorum->config.listener);
     int16_t error = check_leader(quorum, request->cluster_id, &why);
-    if (error == KAFKA_NONE) {
-        error = validate_add(quorum, &voter, listeners_valid, &why);
-    }
+    ERR_CHAIN(error, validate_add(quorum, &voter, listeners_valid, &why));
     if (error != KAFKA_NONE) {
         respond(pending, error, why.text);
         return;
@@ -200,9 +198,8 @@ void quorum_handle_add_voter(struct quorum *quorum, struct quorum_pending *pendi
     struct quorum_endpoint at = {.port = voter.port};
     memcpy(at.host, voter.host, sizeof at.host);
     (void)quorum_add_peer(quorum, voter.id, &at);
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " at %s:%u is being added as a voter", voter.id, voter.host,
-                (unsigned)voter.port);
+    env_info(quorum->env, "quorum: node %" PRId32 " at %s:%u is being added as a voter", voter.id,
+             voter.host, (unsigned)voter.port);
 }
 
 static void send_api_versions(struct quorum *quorum)
@@ -316,9 +313,7 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
         err_set(&why, "the request must contain a valid voter ID and directory ID");
         error = KAFKA_INVALID_REQUEST;
     }
-    if (error == KAFKA_NONE) {
-        error = check_change_allowed(quorum, &why);
-    }
+    ERR_CHAIN(error, check_change_allowed(quorum, &why));
     const struct quorum_voter *voter = quorum_set_find(quorum_voters(quorum), request->voter_id);
     if (error == KAFKA_NONE &&
         (voter == NULL || !uuid_equal(&voter->directory_id, &request->voter_directory_id) ||
@@ -340,8 +335,8 @@ void quorum_handle_remove_voter(struct quorum *quorum, struct quorum_pending *pe
         return;
     }
     begin_change(quorum, pending, request->voter_id);
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " is being removed from the voter set", request->voter_id);
+    env_info(quorum->env, "quorum: node %" PRId32 " is being removed from the voter set",
+             request->voter_id);
     AUTO_FREE struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     *set = *quorum_voters(quorum);
     quorum_set_remove(set, request->voter_id);
@@ -381,7 +376,7 @@ static int16_t validate_update(const struct quorum *quorum,
  * upgrade to version 1. */
 static void update_voter(struct quorum *quorum, const struct quorum_voter *voter)
 {
-    struct quorum_voter_set *set = mem_zalloc(sizeof *set);
+    AUTO_FREE struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     bool logged = quorum_kraft_version(quorum) > 0;
     *set = logged ? *quorum_voters(quorum) : *quorum->leader.reported_voters;
     quorum_set_remove(set, voter->id);
@@ -393,7 +388,6 @@ static void update_voter(struct quorum *quorum, const struct quorum_voter *voter
         int64_t offset = -1;
         (void)quorum_append_voters(quorum, 0, set, &offset);
     }
-    mem_free(set);
     struct quorum_peer *peer = quorum_find_voter(quorum, voter->id);
     if (peer != NULL && quorum->role == QUORUM_LEADER && voter->id != quorum->config.node_id) {
         quorum_mark_voter_alive(quorum, peer);

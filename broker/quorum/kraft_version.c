@@ -19,8 +19,7 @@ void quorum_upgrade_begin(struct quorum *quorum)
 
 void quorum_upgrade_end(struct quorum *quorum)
 {
-    mem_free(quorum->leader.reported_voters);
-    quorum->leader.reported_voters = NULL;
+    MEM_FREE_AND_NULL(quorum->leader.reported_voters);
 }
 
 static int16_t validate_upgrade(const struct quorum *quorum, int16_t level, struct err_text *text)
@@ -67,7 +66,7 @@ int16_t quorum_upgrade(struct quorum *quorum, int32_t epoch, int16_t level, bool
         return error;
     }
     int64_t offset = -1;
-    logger_info(env_logger(quorum->env), "quorum: upgrading kraft.version from 0 to %d", level);
+    env_info(quorum->env, "quorum: upgrading kraft.version from 0 to %d", level);
     return quorum_append_voters(quorum, level, quorum->leader.reported_voters, &offset)
                ? KAFKA_NONE
                : KAFKA_UNKNOWN_SERVER_ERROR;

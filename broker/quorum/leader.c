@@ -147,12 +147,7 @@ int64_t quorum_next_offset(const struct quorum *quorum)
     return log_assigned_end(quorum->log);
 }
 
-static int descending(const void *a, const void *b)
-{
-    int64_t left = *(const int64_t *)a;
-    int64_t right = *(const int64_t *)b;
-    return left < right ? 1 : left > right ? -1 : 0;
-}
+DEFINE_ORDER(descending, int64_t, COMPARE(*b, *a))
 
 bool quorum_leadership_is_durable(const struct quorum *quorum)
 {

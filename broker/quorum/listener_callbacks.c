@@ -46,8 +46,7 @@ static void complete_read(struct quorum *quorum)
     quorum->listener.reading = false;
     if (!is_running(quorum) || quorum->listener.read_is_stale) {
         quorum->listener.read_is_stale = false;
-        buf_unref(read->bytes);
-        read->bytes = NULL;
+        RELEASE_AND_NULL(buf_unref, read->bytes);
         quorum_wake_listener(quorum);
         return;
     }
@@ -67,8 +66,7 @@ static void complete_read(struct quorum *quorum)
                 "restored from older copies; see \"Backup and restore\" in the operations guide");
         }
         err_wrap(&read->text, "cannot read the metadata log at offset %" PRId64, read->offset);
-        buf_unref(read->bytes);
-        read->bytes = NULL;
+        RELEASE_AND_NULL(buf_unref, read->bytes);
         quorum_fail(quorum, read->error == ERR_NONE ? ERR_CORRUPT : read->error, &read->text);
         return;
     }
@@ -81,8 +79,7 @@ static void complete_read(struct quorum *quorum)
 static void read_done(struct log_read *read)
 {
     struct quorum *quorum = read->ctx;
-    env_file_unref(read->file);
-    read->file = NULL;
+    RELEASE_AND_NULL(env_file_unref, read->file);
     complete_read(quorum);
     if (quorum->closing) {
         quorum_try_finish_close(quorum);

@@ -53,10 +53,10 @@ bool quorum_handle_leader_info(struct quorum *quorum, int16_t kafka_error, int32
     }
     enum quorum_role role = quorum->role;
     if (!quorum_maybe_transition(quorum, epoch, leader_id, at)) {
-        logger_error(env_logger(quorum->env),
-                     "quorum: a response names node %" PRId32 " as leader of epoch %" PRId32
-                     ", but node %" PRId32 " is the known leader",
-                     leader_id, epoch, quorum->election.leader_id);
+        env_error(quorum->env,
+                  "quorum: a response names node %" PRId32 " as leader of epoch %" PRId32
+                  ", but node %" PRId32 " is the known leader",
+                  leader_id, epoch, quorum->election.leader_id);
         return true;
     }
     return quorum->role != role;

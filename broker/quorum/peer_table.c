@@ -24,12 +24,7 @@ int32_t quorum_next_peer(const struct quorum *quorum, int32_t after)
 
 struct quorum_peer *quorum_find_peer(struct quorum *quorum, int32_t id)
 {
-    FOR_EACH_PEER(quorum, i) {
-        if (quorum->peers[i].voter.id == id) {
-            return &quorum->peers[i];
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(peer, quorum->peers, QUORUM_PEERS_MAX, peer->used && peer->voter.id == id);
 }
 
 struct quorum_peer *quorum_find_voter(struct quorum *quorum, int32_t id)
@@ -40,12 +35,8 @@ struct quorum_peer *quorum_find_voter(struct quorum *quorum, int32_t id)
 
 bool quorum_is_voter(const struct quorum *quorum, int32_t id)
 {
-    FOR_EACH_VOTER(quorum, i) {
-        if (quorum->peers[i].voter.id == id) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(peer, quorum->peers, QUORUM_PEERS_MAX,
+                     peer->used && peer->is_voter && peer->voter.id == id);
 }
 
 struct quorum_peer *quorum_find_voter_by_key(struct quorum *quorum, int32_t id,
@@ -57,13 +48,10 @@ struct quorum_peer *quorum_find_voter_by_key(struct quorum *quorum, int32_t id,
 
 bool quorum_self_is_voter(const struct quorum *quorum)
 {
-    FOR_EACH_VOTER(quorum, i) {
-        if (quorum_voter_key_matches(&quorum->peers[i].voter, quorum->config.node_id,
-                                     &quorum->config.directory_id)) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(peer, quorum->peers, QUORUM_PEERS_MAX,
+                     peer->used && peer->is_voter &&
+                         quorum_voter_key_matches(&peer->voter, quorum->config.node_id,
+                                                  &quorum->config.directory_id));
 }
 
 bool quorum_can_be_candidate(const struct quorum *quorum)
@@ -97,10 +85,7 @@ int64_t quorum_last_response_ms(const struct quorum *quorum, int32_t id)
 
 static struct quorum_peer *new_peer(struct quorum *quorum)
 {
-    struct quorum_peer *peer = NULL;
-    for (int32_t i = 0; i < QUORUM_PEERS_MAX && peer == NULL; i++) {
-        peer = quorum->peers[i].used ? NULL : &quorum->peers[i];
-    }
+    struct quorum_peer *peer = ARRAY_FIND(slot, quorum->peers, QUORUM_PEERS_MAX, !slot->used);
     ASSERT(peer != NULL); /* remove_unused_peers() guarantees a free slot */
     *peer = (struct quorum_peer){.used = true,
                                  .progress = quorum_unknown_progress,

@@ -139,8 +139,7 @@ static void log_closed(void *ctx, enum err error, const struct err_text *text)
 {
     struct quorum *quorum = ctx;
     if (error != ERR_NONE) {
-        logger_error(env_logger(quorum->env), "quorum: cannot close the metadata log: %s",
-                     text->text);
+        env_error(quorum->env, "quorum: cannot close the metadata log: %s", text->text);
     }
     quorum->closed(quorum->closed_ctx);
 }
@@ -167,8 +166,7 @@ void quorum_try_finish_close(struct quorum *quorum)
     } else {
         if (quorum->log != NULL) {
             /* The log failed to open. Free it before the caller closes the log directory. */
-            log_free(quorum->log);
-            quorum->log = NULL;
+            RELEASE_AND_NULL(log_free, quorum->log);
         }
         env_post_init(&quorum->listener.notify, close_posted);
         env_post(quorum->env, &quorum->listener.notify);

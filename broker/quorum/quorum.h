@@ -41,9 +41,7 @@
  * ID. */
 #pragma once
 
-#include "broker/env/env.h"
 #include "broker/log/log.h"
-#include "common/base/uuid.h"
 #include "common/wire/request_response.h"
 
 #define QUORUM_TOPIC "__cluster_metadata"

@@ -286,7 +286,7 @@ struct quorum_observer *quorum_find_observer(struct quorum *quorum, int32_t id,
 
 /* Allocates a zeroed snapshot I/O job of `size` bytes, whose first member is a struct quorum_task.
  * The job is freed automatically after its `finished` callback has run. */
-void *quorum_task_new(struct quorum *quorum, size_t size);
+void *quorum_task_new(struct quorum *quorum, size_t size, const struct quorum_task_ops *ops);
 void quorum_task_submit(struct quorum_task *task, enum env_worker worker);
 void quorum_tasks_close(struct quorum *quorum);
 

@@ -22,11 +22,9 @@ static const char copy_prefix[] = "state/";
 /* Appends "state/EPOCH/LEADER/VOTED/DIRECTORY/CRC". The CRC-32C covers the text before it. */
 static void format_copy(const struct quorum_election *state, struct bytes *out)
 {
-    char directory[UUID_TEXT_BYTES];
     size_t start = out->size;
     bytes_printf(out, "%s%" PRId32 "/%" PRId32 "/%" PRId32 "/%s/", copy_prefix, state->epoch,
-                 state->leader_id, state->voted_id,
-                 uuid_format(&state->voted_directory_id, directory));
+                 state->leader_id, state->voted_id, UUID_TEXT(&state->voted_directory_id));
     bytes_printf(out, "%08" PRIx32, crc32c(out->data + start, out->size - start));
 }
 
@@ -40,7 +38,7 @@ static bool parse_copy(const uint8_t *data, size_t size, struct quorum_election 
     }
     char *at = text + strlen(copy_prefix);
     int32_t *numbers[] = {&state->epoch, &state->leader_id, &state->voted_id};
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(numbers); i++) {
         *numbers[i] = (int32_t)strtol(at, &at, 10);
         if (*at++ != '/') {
             return false;
@@ -71,12 +69,11 @@ static void format_kafka_fields(const struct quorum *quorum, const struct quorum
                                 struct bytes *out)
 {
     if (quorum_kraft_version(quorum) > 0) {
-        char directory[UUID_TEXT_BYTES];
         bytes_printf(out,
                      "{\"leaderId\":%" PRId32 ",\"leaderEpoch\":%" PRId32 ",\"votedId\":%" PRId32
                      ",\"votedDirectoryId\":\"%s\",\"data_version\":1",
                      state->leader_id, state->epoch, state->voted_id,
-                     uuid_format(&state->voted_directory_id, directory));
+                     UUID_TEXT(&state->voted_directory_id));
         return;
     }
     bytes_printf(out,
@@ -143,11 +140,9 @@ static enum err parse_state(const struct bytes *content, struct quorum_election 
     int32_t version = -1;
     enum err error = ERR_NONE;
     if (json_object_get(root, copies_field) != NULL) {
-        err_set(text, "neither copy of the state matches its checksum");
-        error = ERR_CORRUPT;
+        error = ERR_FAIL(text, ERR_CORRUPT, "neither copy of the state matches its checksum");
     } else if (!json_is_object(root) || !get_int(root, "data_version", true, -1, &version)) {
-        err_set(text, "data_version is missing or not a number");
-        error = ERR_CORRUPT;
+        error = ERR_FAIL(text, ERR_CORRUPT, "data_version is missing or not a number");
     } else if (version < 0 || version > 1) {
         err_set(text, "data_version is %" PRId32 ", but only 0 and 1 are supported", version);
         error = ERR_UNSUPPORTED;
@@ -158,8 +153,7 @@ static enum err parse_state(const struct bytes *content, struct quorum_election 
         error = ERR_CORRUPT;
     }
     if (error == ERR_NONE && !get_directory(root, &state->voted_directory_id)) {
-        err_set(text, "votedDirectoryId is not a valid UUID");
-        error = ERR_CORRUPT;
+        error = ERR_FAIL(text, ERR_CORRUPT, "votedDirectoryId is not a valid UUID");
     }
     json_decref(root);
     return error;
@@ -169,16 +163,13 @@ static enum err parse_state(const struct bytes *content, struct quorum_election 
 static enum err check_file(struct quorum_state_file *file, struct env_fs *fs)
 {
     struct env_file *handle = NULL;
-    uint8_t *found = mem_alloc(file->content.size + 1);
+    AUTO_FREE uint8_t *found = mem_alloc(file->content.size + 1);
     size_t size = 0;
     enum err error = env_fs_open(fs, file->path, ENV_OPEN_DIRECT, &handle, NULL);
-    if (error == ERR_NONE) {
-        error = env_fs_read(fs, handle, found, file->content.size + 1, 0, &size, NULL);
-    }
+    ERR_CHAIN(error, env_fs_read(fs, handle, found, file->content.size + 1, 0, &size, NULL));
     file->rewritten = error != ERR_NONE || size != file->content.size ||
                       memcmp(found, file->content.data, size) != 0;
     env_file_unref(handle);
-    mem_free(found);
     return file->rewritten
                ? env_fs_replace(fs, file->path, file->content.data, file->content.size, &file->text)
                : ERR_NONE;
@@ -209,8 +200,7 @@ static void on_read_done(struct quorum *quorum)
     file->existed = file->error == ERR_NONE;
     file->unreadable = file->error == ERR_CORRUPT || file->error == ERR_TOO_LARGE;
     if (file->unreadable) {
-        logger_error(env_logger(quorum->env), "quorum: the election state is lost: %s",
-                     file->text.text);
+        env_error(quorum->env, "quorum: the election state is lost: %s", file->text.text);
     } else if (!file->existed && file->error != ERR_NOT_FOUND) {
         quorum_fail(quorum, file->error, &file->text);
         return;
@@ -262,12 +252,12 @@ static void on_check_done(struct quorum *quorum)
 {
     struct quorum_state_file *file = &quorum->state_file;
     if (file->error != ERR_NONE) {
-        logger_warn(env_logger(quorum->env),
-                    "quorum: cannot repair quorum-state; retrying later: %s", file->text.text);
+        env_warn(quorum->env, "quorum: cannot repair quorum-state; retrying later: %s",
+                 file->text.text);
     } else if (file->rewritten) {
-        logger_warn(env_logger(quorum->env),
-                    "quorum: %s was damaged or written by another program, and has been rewritten",
-                    file->path);
+        env_warn(quorum->env,
+                 "quorum: %s was damaged or written by another program, and has been rewritten",
+                 file->path);
     }
     if (file->dirty) {
         begin_write(quorum);
@@ -295,10 +285,10 @@ static void on_job_done(struct env_job *job)
     }
     if (file->error == ERR_NO_SPACE) {
         if (!file->disk_full) {
-            logger_error(env_logger(quorum->env),
-                         "the disk is full: this node cannot vote or become leader until "
-                         "quorum-state is written; retrying every second: %s",
-                         file->text.text);
+            env_error(quorum->env,
+                      "the disk is full: this node cannot vote or become leader until "
+                      "quorum-state is written; retrying every second: %s",
+                      file->text.text);
         }
         held_logs_on_failed_write(quorum->dir);
         file->disk_full = true;

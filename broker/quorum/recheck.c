@@ -39,9 +39,7 @@ static enum err recheck_run(struct quorum_task *task, struct env_fs *fs)
     RETURN_IF_ERROR(env_fs_open(fs, job->path.path, ENV_OPEN_DIRECT, &file, &task->text));
     enum err e =
         snapshot_read(fs, file, job->snapshot.size_bytes, job->at, CHUNK_BYTES, &buf, &task->text);
-    if (e == ERR_NONE) {
-        e = check_headers(job, buf);
-    }
+    ERR_CHAIN(e, check_headers(job, buf));
     err_wrap(&task->text, "%s", job->path.path);
     buf_unref(buf);
     env_file_unref(file);
@@ -110,13 +108,12 @@ static void on_recheck_timer(struct env_timer *timer)
         recheck->at = 0;
         recheck->next_offset = 0;
     }
-    struct recheck_job *job = quorum_task_new(quorum, sizeof *job);
+    static const struct quorum_task_ops ops = {recheck_run, recheck_finished, NULL};
+    struct recheck_job *job = quorum_task_new(quorum, sizeof *job, &ops);
     job->snapshot = *snapshot;
     job->at = recheck->at;
     job->next_offset = recheck->next_offset;
     snapshot_path(quorum, snapshot->id, false, &job->path);
-    job->task.run = recheck_run;
-    job->task.finished = recheck_finished;
     quorum_task_submit(&job->task, ENV_WORKER_READ);
 }
 

@@ -76,10 +76,10 @@ static bool are_same_records(const struct quorum *quorum, const struct quorum_pe
 static void write_batches(struct quorum *quorum, int32_t source_id, const uint8_t *data,
                           size_t size)
 {
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " copies its damaged metadata records at offset %" PRId64
-                " from node %" PRId32,
-                quorum->config.node_id, quorum->repair.gap.first_offset, source_id);
+    env_info(quorum->env,
+             "quorum: node %" PRId32 " copies its damaged metadata records at offset %" PRId64
+             " from node %" PRId32,
+             quorum->config.node_id, quorum->repair.gap.first_offset, source_id);
     quorum->repair.writing = true;
     log_repair(quorum->log, quorum->repair.gap.first_offset, data, size, quorum_on_gap_written,
                quorum);
@@ -105,20 +105,17 @@ static enum err compare_run(struct quorum_task *task, struct env_fs *fs)
     size_t got = 0;
     struct env_file *file = NULL;
     char path[sizeof job->dir.path + 32];
-    uint8_t *stored = mem_alloc(size);
+    AUTO_FREE uint8_t *stored = mem_alloc(size);
     snprintf(path, sizeof path, "%s/%020" PRId64 ".log", job->dir.path,
              job->damage.segment_base_offset);
     enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &file, NULL);
-    if (e == ERR_NONE) {
-        e = env_fs_read(fs, file, stored, size, job->damage.position + (int64_t)job->last_at, &got,
-                        NULL);
-    }
+    ERR_CHAIN(e, env_fs_read(fs, file, stored, size, job->damage.position + (int64_t)job->last_at,
+                             &got, NULL));
     bool same =
         e == ERR_NONE && got == size &&
         (memcmp(stored + CRC_AT, copy + CRC_AT, sizeof(uint32_t)) == 0 ||
          memcmp(stored + BATCH_CRC_START, copy + BATCH_CRC_START, size - BATCH_CRC_START) == 0);
     env_file_unref(file);
-    mem_free(stored);
     return same ? ERR_NONE : ERR_CORRUPT;
 }
 
@@ -149,15 +146,14 @@ static void compare_with_damage(struct quorum *quorum, int32_t source_id, const 
     for (size_t at = 0; batch_parse(data + at, size - at, &batch, NULL) == ERR_NONE;
          at += batch.size) {
         if (batch_next_offset(&batch) == damage->next_offset) {
-            struct compare_job *job = quorum_task_new(quorum, sizeof *job);
+            static const struct quorum_task_ops ops = {compare_run, compare_finished,
+                                                       compare_release};
+            struct compare_job *job = quorum_task_new(quorum, sizeof *job, &ops);
             job->source_id = source_id;
             job->damage = *damage;
             job->batches = buf_copy(data, at + batch.size);
             job->last_at = at;
             snapshot_dir(quorum, &job->dir);
-            job->task.run = compare_run;
-            job->task.finished = compare_finished;
-            job->task.release = compare_release;
             quorum->repair.writing = true;
             quorum_task_submit(&job->task, ENV_WORKER_READ);
             return;

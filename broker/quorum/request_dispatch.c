@@ -51,7 +51,7 @@ void quorum_requests_free(struct quorum *quorum)
     struct list *lists[] = {&quorum->requests.delayed_fetches, &quorum->requests.snapshot_reads,
                             &quorum->requests.unsynced_votes, &quorum->requests.voter_changes,
                             &quorum->requests.completed};
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(lists); i++) {
         LIST_FOREACH_ENTRY(pending, lists[i], struct quorum_pending, node) {
             pending->reading = false;
             free_request(pending);
@@ -120,7 +120,7 @@ static void (*const handlers[])(struct quorum *quorum, struct quorum_pending *pe
 
 bool quorum_handles(int16_t api_key)
 {
-    return (size_t)api_key < sizeof handlers / sizeof handlers[0] && handlers[api_key] != NULL;
+    return (size_t)api_key < ARRAY_LENGTH(handlers) && handlers[api_key] != NULL;
 }
 
 void quorum_submit(struct quorum *quorum, struct api_call *call)

@@ -48,9 +48,8 @@ void quorum_fail(struct quorum *quorum, enum err error, const struct err_text *t
     if (quorum->failed || quorum->closing) {
         return;
     }
-    logger_error(env_logger(quorum->env),
-                 "quorum: node %" PRId32 " left the quorum after a fatal error: %s",
-                 quorum->config.node_id, text->text);
+    env_error(quorum->env, "quorum: node %" PRId32 " left the quorum after a fatal error: %s",
+              quorum->config.node_id, text->text);
     quorum->failed = true;
     quorum->role = QUORUM_RESIGNED;
     quorum->election.leader_id = -1;
@@ -114,8 +113,8 @@ void quorum_on_voters_changed(struct quorum *quorum, bool was_voter)
 {
     bool is_voter = quorum_self_is_voter(quorum);
     if (is_voter != was_voter && quorum->role != QUORUM_OPENING) {
-        logger_info(env_logger(quorum->env), "quorum: node %" PRId32 " is %s voter",
-                    quorum->config.node_id, is_voter ? "a" : "no longer a");
+        env_info(quorum->env, "quorum: node %" PRId32 " is %s voter", quorum->config.node_id,
+                 is_voter ? "a" : "no longer a");
     }
     switch (quorum->role) {
     case QUORUM_LEADER:
@@ -183,9 +182,8 @@ void quorum_become_follower(struct quorum *quorum, int32_t epoch, int32_t leader
     }
     if (quorum->election.leader_id != leader_id) {
         quorum->election.leader_id = leader_id;
-        logger_info(env_logger(quorum->env),
-                    "quorum: node %" PRId32 " follows node %" PRId32 " in epoch %" PRId32,
-                    quorum->config.node_id, leader_id, epoch);
+        env_info(quorum->env, "quorum: node %" PRId32 " follows node %" PRId32 " in epoch %" PRId32,
+                 quorum->config.node_id, leader_id, epoch);
         quorum_state_file_write(quorum);
     }
     enter_role(quorum, QUORUM_FOLLOWER);
@@ -248,9 +246,8 @@ void quorum_become_candidate(struct quorum *quorum)
     quorum_reset_ballots(quorum);
     quorum->candidate.attempts++;
     quorum->deadline_ms = election_due_ms(quorum);
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " is a candidate in epoch %" PRId32, quorum->config.node_id,
-                quorum->election.epoch);
+    env_info(quorum->env, "quorum: node %" PRId32 " is a candidate in epoch %" PRId32,
+             quorum->config.node_id, quorum->election.epoch);
 }
 
 void quorum_become_leader(struct quorum *quorum)
@@ -269,8 +266,8 @@ void quorum_become_leader(struct quorum *quorum)
     }
     quorum->leader.observer_count = 0;
     quorum->deadline_ms = env_now_ms(quorum->env) + quorum_majority_timeout_ms(quorum);
-    logger_info(env_logger(quorum->env), "quorum: node %" PRId32 " leads epoch %" PRId32,
-                quorum->config.node_id, quorum->election.epoch);
+    env_info(quorum->env, "quorum: node %" PRId32 " leads epoch %" PRId32, quorum->config.node_id,
+             quorum->election.epoch);
     quorum_upgrade_begin(quorum);
     (void)quorum_append_leader_change(quorum);
 }
@@ -294,9 +291,8 @@ void quorum_become_sole_leader(struct quorum *quorum)
     quorum->candidate.attempts = 0;
     quorum->leader.observer_count = 0;
     quorum_find_voter(quorum, id)->ballot = BALLOT_GRANTED;
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " leads epoch %" PRId32 ": it is the only voter", id,
-                quorum->election.epoch);
+    env_info(quorum->env, "quorum: node %" PRId32 " leads epoch %" PRId32 ": it is the only voter",
+             id, quorum->election.epoch);
     quorum_state_file_write(quorum);
     quorum_upgrade_begin(quorum);
     if (quorum_append_leader_change(quorum)) {
@@ -319,12 +315,12 @@ static void enter_initial_role(struct quorum *quorum)
         quorum_become_unattached(quorum, quorum->election.epoch);
     }
     if (!quorum->voting_enabled && !quorum->state_file.unreadable) {
-        logger_info(env_logger(quorum->env),
-                    "quorum: node %" PRId32
-                    " has no quorum-state file, so any earlier votes are unknown. It will not vote "
-                    "until it has replicated all committed records, or all other voters report "
-                    "empty logs (a new cluster)",
-                    quorum->config.node_id);
+        env_info(quorum->env,
+                 "quorum: node %" PRId32
+                 " has no quorum-state file, so any earlier votes are unknown. It will not vote "
+                 "until it has replicated all committed records, or all other voters report "
+                 "empty logs (a new cluster)",
+                 quorum->config.node_id);
         /* This node has an empty disk, so start a pre-vote early. A new cluster can elect a leader
          * only after the voters have learned, from each other's Vote requests, that all their logs
          * are empty. */
@@ -364,11 +360,11 @@ void quorum_on_state_loaded(struct quorum *quorum)
         quorum->election.leader_id = -1;
     }
     quorum->role = quorum->election.voted_id >= 0 ? QUORUM_VOTED : QUORUM_UNATTACHED;
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " opened its log: offsets %" PRId64 " to %" PRId64
-                ", epoch %" PRId32,
-                quorum->config.node_id, log_start(quorum->log), log_end(quorum->log),
-                quorum->election.epoch);
+    env_info(quorum->env,
+             "quorum: node %" PRId32 " opened its log: offsets %" PRId64 " to %" PRId64
+             ", epoch %" PRId32,
+             quorum->config.node_id, log_start(quorum->log), log_end(quorum->log),
+             quorum->election.epoch);
     ASSERT(quorum->listener.next_offset == 0);
     quorum->listener.state = LISTENER_OPEN_DUE;
     quorum_wake_listener(quorum);
@@ -392,9 +388,8 @@ void quorum_on_state_persisted(struct quorum *quorum)
 void quorum_step_down(struct quorum *quorum, const char *why)
 {
     ASSERT(quorum->role == QUORUM_LEADER);
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " resigns as leader of epoch %" PRId32 ": %s",
-                quorum->config.node_id, quorum->election.epoch, why);
+    env_info(quorum->env, "quorum: node %" PRId32 " resigns as leader of epoch %" PRId32 ": %s",
+             quorum->config.node_id, quorum->election.epoch, why);
     quorum->election.leader_id = -1;
     enter_role(quorum, QUORUM_RESIGNED);
     FOR_EACH_VOTER(quorum, i) {
@@ -444,8 +439,7 @@ bool quorum_maybe_transition(struct quorum *quorum, int32_t epoch, int32_t leade
 void quorum_enable_voting(struct quorum *quorum, const char *why)
 {
     ASSERT(!quorum->voting_enabled);
-    logger_info(env_logger(quorum->env), "quorum: node %" PRId32 " can now vote: %s",
-                quorum->config.node_id, why);
+    env_info(quorum->env, "quorum: node %" PRId32 " can now vote: %s", quorum->config.node_id, why);
     quorum->voting_enabled = true;
     quorum_state_file_write(quorum);
 }

@@ -32,9 +32,7 @@ static enum err validate_and_publish(struct chunk_job *chunk, struct env_fs *fs,
     enum err e = snapshot_check(fs, file, chunk->snapshot.size_bytes, text);
     err_wrap(text, "%s", chunk->part.path);
     struct quorum_snapshot found = chunk->snapshot;
-    if (e == ERR_NONE) {
-        e = snapshot_read_header(fs, chunk->part.path, &found, &chunk->head, text);
-    }
+    ERR_CHAIN(e, snapshot_read_header(fs, chunk->part.path, &found, &chunk->head, text));
     if (e == ERR_NONE && found.size_bytes != chunk->snapshot.size_bytes) {
         err_set(text, "%s has %" PRId64 " bytes, expected %" PRId64, chunk->part.path,
                 found.size_bytes, chunk->snapshot.size_bytes);
@@ -53,13 +51,9 @@ static enum err chunk_run(struct quorum_task *task, struct env_fs *fs)
     int flags = ENV_OPEN_WRITE | (chunk->at == 0 ? ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE : 0);
     struct env_iov iov = {chunk->buf->data, chunk->buf->size};
     enum err e = env_fs_open(fs, chunk->part.path, flags, &file, &task->text);
-    if (e == ERR_NONE) {
-        e = env_fs_write(fs, file, &iov, 1, chunk->at, &task->text);
-    }
+    ERR_CHAIN(e, env_fs_write(fs, file, &iov, 1, chunk->at, &task->text));
     /* Sync every chunk: the kernel may forget a write-back error while the file is closed. */
-    if (e == ERR_NONE) {
-        e = env_fs_sync_data(fs, file, &task->text);
-    }
+    ERR_CHAIN(e, env_fs_sync_data(fs, file, &task->text));
     if (e == ERR_NONE && chunk->snapshot.size_bytes >= 0) {
         e = validate_and_publish(chunk, fs, file);
     }
@@ -83,8 +77,8 @@ static void chunk_finished(struct quorum_task *task)
         return;
     }
     if (task->error == ERR_NO_SPACE || task->error == ERR_CORRUPT) {
-        logger_error(env_logger(quorum->env),
-                     "quorum: snapshot download failed and will be retried: %s", task->text.text);
+        env_error(quorum->env, "quorum: snapshot download failed and will be retried: %s",
+                  task->text.text);
         if (current) {
             quorum_download_cancel(quorum);
             quorum->download.not_before_ms = env_now_ms(quorum->env) + DROPPED_RETRY_MS;
@@ -94,11 +88,11 @@ static void chunk_finished(struct quorum_task *task)
         quorum_fail(quorum, task->error, &task->text);
         return;
     } else if (chunk->snapshot.size_bytes >= 0) {
-        logger_info(env_logger(quorum->env),
-                    "quorum: node %" PRId32 " has fetched snapshot %" PRId64 "-%" PRId32
-                    ", %" PRId64 " bytes",
-                    quorum->config.node_id, chunk->snapshot.id.end_offset, chunk->snapshot.id.epoch,
-                    chunk->snapshot.size_bytes);
+        env_info(quorum->env,
+                 "quorum: node %" PRId32 " has fetched snapshot %" PRId64 "-%" PRId32 ", %" PRId64
+                 " bytes",
+                 quorum->config.node_id, chunk->snapshot.id.end_offset, chunk->snapshot.id.epoch,
+                 chunk->snapshot.size_bytes);
         if (current) {
             quorum_download_cancel(quorum);
         }
@@ -117,7 +111,8 @@ static void chunk_release(struct quorum_task *task)
 static void write_chunk(struct quorum *quorum, struct buf *buf, bool last)
 {
     struct quorum_download *download = &quorum->download;
-    struct chunk_job *chunk = quorum_task_new(quorum, sizeof *chunk);
+    static const struct quorum_task_ops ops = {chunk_run, chunk_finished, chunk_release};
+    struct chunk_job *chunk = quorum_task_new(quorum, sizeof *chunk, &ops);
     ASSERT(download->active && download->task == NULL);
     chunk->snapshot = (struct quorum_snapshot){.id = download->id, .size_bytes = -1};
     chunk->buf = buf;
@@ -129,9 +124,6 @@ static void write_chunk(struct quorum *quorum, struct buf *buf, bool last)
     snapshot_path(quorum, download->id, false, &chunk->path);
     snapshot_path(quorum, download->id, true, &chunk->part);
     snapshot_dir(quorum, &chunk->dir);
-    chunk->task.run = chunk_run;
-    chunk->task.finished = chunk_finished;
-    chunk->task.release = chunk_release;
     download->task = &chunk->task;
     quorum_task_submit(&chunk->task, ENV_WORKER_META);
 }
@@ -146,10 +138,10 @@ void quorum_download_begin(struct quorum *quorum, int64_t end_offset, int32_t ep
     ASSERT(quorum->role == QUORUM_FOLLOWER);
     if (end_offset <= 0 || epoch < 0 || epoch > quorum->election.epoch ||
         end_offset <= quorum_committed_end(quorum)) {
-        logger_error(env_logger(quorum->env),
-                     "quorum: node %" PRId32 " offered invalid or outdated snapshot %" PRId64
-                     "-%" PRId32 "; offsets below %" PRId64 " are already committed locally",
-                     quorum->election.leader_id, end_offset, epoch, quorum_committed_end(quorum));
+        env_error(quorum->env,
+                  "quorum: node %" PRId32 " offered invalid or outdated snapshot %" PRId64
+                  "-%" PRId32 "; offsets below %" PRId64 " are already committed locally",
+                  quorum->election.leader_id, end_offset, epoch, quorum_committed_end(quorum));
         return;
     }
     quorum_download_from(quorum, quorum->election.leader_id,
@@ -161,10 +153,9 @@ void quorum_download_from(struct quorum *quorum, int32_t source_id, struct quoru
     if (quorum->download.active || env_now_ms(quorum->env) < quorum->download.not_before_ms) {
         return;
     }
-    logger_info(env_logger(quorum->env),
-                "quorum: node %" PRId32 " fetches snapshot %" PRId64 "-%" PRId32
-                " from node %" PRId32,
-                quorum->config.node_id, id.end_offset, id.epoch, source_id);
+    env_info(quorum->env,
+             "quorum: node %" PRId32 " fetches snapshot %" PRId64 "-%" PRId32 " from node %" PRId32,
+             quorum->config.node_id, id.end_offset, id.epoch, source_id);
     quorum->download = (struct quorum_download){
         .active = true, .source_id = source_id, .id = id, .size_bytes = -1};
 }
@@ -184,8 +175,7 @@ void quorum_send_fetch_snapshot(struct quorum *quorum, struct quorum_peer *peer)
     partition.replica_directory_id = quorum->config.directory_id;
     struct fetch_snapshot_request_topic topic = {.name = wire_str(QUORUM_TOPIC),
                                                  .partitions = {.items = &partition, .count = 1}};
-    struct fetch_snapshot_request request;
-    wire_defaults(&wire_fetch_snapshot_request, &request);
+    WIRE_MESSAGE(fetch_snapshot_request, request);
     request.cluster_id = wire_str(quorum->config.cluster_id);
     request.replica_id = quorum->voting_enabled ? quorum->config.node_id : -1;
     if (quorum->role != QUORUM_FOLLOWER) {
@@ -210,10 +200,10 @@ static void accept_chunk(struct quorum *quorum,
                            (download->size_bytes < 0 || partition->size == download->size_bytes) &&
                            partition->size >= download->position + records->size;
     if (!matches_request) {
-        logger_error(env_logger(quorum->env),
-                     "quorum: node %" PRId32
-                     " returned a snapshot range that was not requested; restarting the download",
-                     download->source_id);
+        env_error(quorum->env,
+                  "quorum: node %" PRId32
+                  " returned a snapshot range that was not requested; restarting the download",
+                  download->source_id);
         quorum_download_cancel(quorum);
         return;
     }
@@ -228,9 +218,8 @@ void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer
     const struct fetch_snapshot_response *fetched = response;
     if (fetched->error_code != 0 || fetched->topics.count != 1 ||
         fetched->topics.items[0].partitions.count != 1) {
-        logger_warn(env_logger(quorum->env),
-                    "quorum: node %" PRId32 " rejected a FetchSnapshot request: %s", peer->voter.id,
-                    kafka_error_name(fetched->error_code));
+        env_warn(quorum->env, "quorum: node %" PRId32 " rejected a FetchSnapshot request: %s",
+                 peer->voter.id, kafka_error_name(fetched->error_code));
         quorum_download_cancel(quorum);
         return;
     }
@@ -263,10 +252,9 @@ void quorum_on_fetch_snapshot_response(struct quorum *quorum, struct quorum_peer
         }
     }
     if (partition->error_code != KAFKA_NONE) {
-        logger_warn(env_logger(quorum->env),
-                    "quorum: node %" PRId32
-                    " returned %s for FetchSnapshot; restarting the download",
-                    peer->voter.id, kafka_error_name(partition->error_code));
+        env_warn(quorum->env,
+                 "quorum: node %" PRId32 " returned %s for FetchSnapshot; restarting the download",
+                 peer->voter.id, kafka_error_name(partition->error_code));
         quorum_download_cancel(quorum);
         /* The source may need time to replace a damaged snapshot. */
         quorum->download.not_before_ms = env_now_ms(quorum->env) + NOT_FOUND_RETRY_MS;

@@ -100,12 +100,10 @@ static enum err validate_batches(const struct buf *buf, int64_t at, size_t *whol
             return ERR_NONE;
         }
         if (e == ERR_NONE && !batch_crc_ok(data, &batch)) {
-            err_set(text, "CRC mismatch");
-            e = ERR_CORRUPT;
+            e = ERR_FAIL(text, ERR_CORRUPT, "CRC mismatch");
         }
         if (e == ERR_NONE && (batch.base_offset < 0 || batch.base_offset > INT32_MAX)) {
-            err_set(text, "the base offset is %" PRId64, batch.base_offset);
-            e = ERR_CORRUPT;
+            e = ERR_FAIL(text, ERR_CORRUPT, "the base offset is %" PRId64, batch.base_offset);
         }
         if (e != ERR_NONE) {
             err_wrap(text, "invalid snapshot batch at byte %" PRId64, at + (int64_t)*whole);
@@ -130,8 +128,7 @@ static enum err read_bytes(struct env_fs *fs, struct env_file *file, int64_t at,
     }
     buf->size = got;
     if (e != ERR_NONE) {
-        buf_unref(buf);
-        buf = NULL;
+        RELEASE_AND_NULL(buf_unref, buf);
     }
     *out = buf;
     return e;
@@ -144,8 +141,7 @@ static enum err first_batch_size(const struct buf *buf, int64_t left, size_t *si
     struct batch batch;
     enum err e = batch_parse_header(buf->data, buf->size, &batch, text);
     if (e == ERR_NONE && (batch.size > left || batch.size > QUORUM_SNAPSHOT_BATCH_BYTES_MAX)) {
-        err_set(text, "invalid batch size of %" PRIu32 " bytes", batch.size);
-        e = ERR_CORRUPT;
+        e = ERR_FAIL(text, ERR_CORRUPT, "invalid batch size of %" PRIu32 " bytes", batch.size);
     }
     *size = e == ERR_NONE ? batch.size : 0;
     return e == ERR_NONE ? ERR_NONE : ERR_CORRUPT;
@@ -163,31 +159,22 @@ enum err snapshot_read(struct env_fs *fs, struct env_file *file, int64_t size_by
     size_t last_at = 0;
     *out = NULL;
     enum err e = read_bytes(fs, file, at, want, &buf, text);
-    if (e == ERR_NONE) {
-        e = validate_batches(buf, at, &whole, &last, &last_at, text);
-    }
+    ERR_CHAIN(e, validate_batches(buf, at, &whole, &last, &last_at, text));
     if (e == ERR_NONE && whole == 0) {
         e = first_batch_size(buf, left, &want, text);
-        buf_unref(buf);
-        buf = NULL;
-        if (e == ERR_NONE) {
-            e = read_bytes(fs, file, at, want, &buf, text);
-        }
-        if (e == ERR_NONE) {
-            e = validate_batches(buf, at, &whole, &last, &last_at, text);
-        }
+        RELEASE_AND_NULL(buf_unref, buf);
+        ERR_CHAIN(e, read_bytes(fs, file, at, want, &buf, text));
+        ERR_CHAIN(e, validate_batches(buf, at, &whole, &last, &last_at, text));
     }
     struct batch first;
     if (e == ERR_NONE && at == 0 &&
         (batch_parse(buf->data, buf->size, &first, text) != ERR_NONE ||
          !is_control(buf->data, &first, CONTROL_SNAPSHOT_HEADER))) {
-        err_set(text, "the snapshot header is missing");
-        e = ERR_CORRUPT;
+        e = ERR_FAIL(text, ERR_CORRUPT, "the snapshot header is missing");
     }
     if (e == ERR_NONE && at + (int64_t)whole == size_bytes &&
         !is_control(buf->data + last_at, &last, CONTROL_SNAPSHOT_FOOTER)) {
-        err_set(text, "the snapshot footer is missing");
-        e = ERR_CORRUPT;
+        e = ERR_FAIL(text, ERR_CORRUPT, "the snapshot footer is missing");
     }
     if (e != ERR_NONE) {
         buf_unref(buf);
@@ -213,8 +200,7 @@ enum err snapshot_check(struct env_fs *fs, struct env_file *file, int64_t size_b
         }
     }
     if (e == ERR_NONE && size_bytes == 0) {
-        err_set(text, "the snapshot file is empty");
-        e = ERR_CORRUPT;
+        e = ERR_FAIL(text, ERR_CORRUPT, "the snapshot file is empty");
     }
     return e;
 }
@@ -227,12 +213,9 @@ enum err snapshot_read_header(struct env_fs *fs, const char *path, struct quorum
     RETURN_IF_ERROR(env_fs_open(fs, path, ENV_OPEN_READ, &file, text));
     enum err e = env_fs_size(fs, file, &out->size_bytes, text);
     if (e == ERR_NONE && out->size_bytes == 0) {
-        err_set(text, "the snapshot file is empty");
-        e = ERR_CORRUPT;
+        e = ERR_FAIL(text, ERR_CORRUPT, "the snapshot file is empty");
     }
-    if (e == ERR_NONE) {
-        e = snapshot_read(fs, file, out->size_bytes, 0, HEADER_READ_BYTES, &buf, text);
-    }
+    ERR_CHAIN(e, snapshot_read(fs, file, out->size_bytes, 0, HEADER_READ_BYTES, &buf, text));
     if (e == ERR_NONE) {
         struct batch batch;
         struct record_iterator walk;
@@ -327,9 +310,7 @@ static enum err write_footer_and_sync(struct snapshot_writer *w)
     wire_put_i16(&value, 0);
     wire_put_uvarint(&value, 0);
     quorum_batch_add_control(&w->builder, w->timestamp_ms, CONTROL_SNAPSHOT_FOOTER, &value);
-    if (e == ERR_NONE) {
-        e = flush(w, BATCH_CONTROL);
-    }
+    ERR_CHAIN(e, flush(w, BATCH_CONTROL));
     return e == ERR_NONE ? env_fs_sync_data(w->fs, w->file, w->text) : e;
 }
 
@@ -341,15 +322,11 @@ enum err snapshot_write(struct env_fs *fs, const char *path, const struct snapsh
     batch_builder_init(&w.builder);
     enum err e =
         env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &w.file, text);
-    if (e == ERR_NONE) {
-        e = write_header(&w, content);
-    }
+    ERR_CHAIN(e, write_header(&w, content));
     if (e == ERR_NONE && content->source.write != NULL) {
         e = content->source.write(content->source.state, write_record, &w);
     }
-    if (e == ERR_NONE) {
-        e = write_footer_and_sync(&w);
-    }
+    ERR_CHAIN(e, write_footer_and_sync(&w));
     *size_bytes = w.at;
     env_file_unref(w.file);
     batch_builder_free(&w.builder);

@@ -68,7 +68,8 @@ static void load_release(struct quorum_task *task)
 static void read_more(struct quorum *quorum)
 {
     struct quorum_load *load = &quorum->load;
-    struct load_job *job = quorum_task_new(quorum, sizeof *job);
+    static const struct quorum_task_ops ops = {load_run, load_finished, load_release};
+    struct load_job *job = quorum_task_new(quorum, sizeof *job, &ops);
     ASSERT(load->task == NULL && load->chunk == NULL && load->at < load->snapshot.size_bytes);
     snapshot_path(quorum, load->snapshot.id, false, &job->path);
     job->file = load->file;
@@ -76,9 +77,6 @@ static void read_more(struct quorum *quorum)
     job->size_bytes = load->snapshot.size_bytes;
     job->at = load->at;
     job->chunk_bytes = QUORUM_REPLAY_CHUNK_BYTES;
-    job->task.run = load_run;
-    job->task.finished = load_finished;
-    job->task.release = load_release;
     load->task = &job->task;
     quorum_task_submit(&job->task, ENV_WORKER_READ);
 }

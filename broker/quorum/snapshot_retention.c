@@ -128,8 +128,7 @@ static enum err remove_run(struct quorum_task *task, struct env_fs *fs)
 static void remove_finished(struct quorum_task *task)
 {
     if (task->error != ERR_NONE) {
-        logger_warn(env_logger(task->quorum->env), "quorum: cannot delete old snapshots: %s",
-                    task->text.text);
+        env_warn(task->quorum->env, "quorum: cannot delete old snapshots: %s", task->text.text);
     }
 }
 
@@ -145,17 +144,13 @@ static void remove_oldest(struct quorum *quorum, size_t count)
     if (count == 0) {
         return;
     }
-    struct removal *removal = quorum_task_new(quorum, sizeof *removal);
+    static const struct quorum_task_ops ops = {remove_run, remove_finished, remove_release};
+    struct removal *removal = quorum_task_new(quorum, sizeof *removal, &ops);
     for (size_t i = 0; i < count; i++) {
         struct snapshot_path *path = MEM_PUSH(removal->paths, removal->count, removal->capacity);
         snapshot_path(quorum, quorum->snapshots.items[i].id, false, path);
     }
-    quorum->snapshots.count -= count;
-    memmove(quorum->snapshots.items, quorum->snapshots.items + count,
-            quorum->snapshots.count * sizeof *quorum->snapshots.items);
-    removal->task.run = remove_run;
-    removal->task.finished = remove_finished;
-    removal->task.release = remove_release;
+    ARRAY_REMOVE(quorum->snapshots.items, quorum->snapshots.count, 0, count);
     quorum_task_submit(&removal->task, ENV_WORKER_BULK);
 }
 
@@ -189,10 +184,10 @@ static bool exceeds_retention_bytes(const struct quorum *quorum)
 static void start_log_at(struct quorum *quorum, struct quorum_snapshot_id next)
 {
     ASSERT(next.end_offset <= log_end(quorum->log));
-    logger_info(env_logger(quorum->env),
-                "quorum: the metadata log of node %" PRId32 " now starts at offset %" PRId64
-                "; earlier records are covered by a snapshot",
-                quorum->config.node_id, next.end_offset);
+    env_info(quorum->env,
+             "quorum: the metadata log of node %" PRId32 " now starts at offset %" PRId64
+             "; earlier records are covered by a snapshot",
+             quorum->config.node_id, next.end_offset);
     log_advance_start(quorum->log, next.end_offset);
     quorum_history_trim(&quorum->history, next.end_offset);
     remove_oldest(quorum, (size_t)(quorum_snapshot_find(quorum, next) - quorum->snapshots.items));
@@ -279,8 +274,7 @@ bool quorum_snapshot_fits_log(const struct quorum *quorum, struct quorum_snapsho
 static void discard_undelivered(struct quorum *quorum)
 {
     quorum->listener.read_is_stale = quorum->listener.reading;
-    buf_unref(quorum->listener.chunk);
-    quorum->listener.chunk = NULL;
+    RELEASE_AND_NULL(buf_unref, quorum->listener.chunk);
     quorum_clear_batch_cache(quorum);
 }
 
@@ -288,11 +282,11 @@ static void discard_undelivered(struct quorum *quorum)
 static void truncate_to_snapshot(struct quorum *quorum, struct quorum_snapshot_id id)
 {
     ASSERT(quorum->role != QUORUM_LEADER);
-    logger_info(env_logger(quorum->env),
-                "quorum: the metadata log of node %" PRId32
-                " was fully truncated and restarts at offset %" PRId64 ", where snapshot %" PRId64
-                "-%" PRId32 " ends",
-                quorum->config.node_id, id.end_offset, id.end_offset, id.epoch);
+    env_info(quorum->env,
+             "quorum: the metadata log of node %" PRId32
+             " was fully truncated and restarts at offset %" PRId64 ", where snapshot %" PRId64
+             "-%" PRId32 " ends",
+             quorum->config.node_id, id.end_offset, id.end_offset, id.epoch);
     log_truncate_fully(quorum->log, id.end_offset);
     quorum_history_clear(&quorum->history);
 }
@@ -486,8 +480,7 @@ static void open_finished(struct quorum_task *task)
     }
     reconcile_log(quorum);
     if (job->damage.text[0] != '\0') {
-        logger_error(env_logger(quorum->env), "quorum: a metadata snapshot is damaged: %s",
-                     job->damage.text);
+        env_error(quorum->env, "quorum: a metadata snapshot is damaged: %s", job->damage.text);
     }
     /* The first leader copies the initial voters into the log. */
     if (job->bootstrap_damage.text[0] != '\0' && log_end(quorum->log) == 0) {
@@ -516,11 +509,9 @@ static void open_finished(struct quorum_task *task)
 
 void quorum_snapshots_open(struct quorum *quorum)
 {
-    struct open_job *job = quorum_task_new(quorum, sizeof *job);
+    static const struct quorum_task_ops ops = {open_run, open_finished, open_release};
+    struct open_job *job = quorum_task_new(quorum, sizeof *job, &ops);
     snapshot_dir(quorum, &job->dir);
-    job->task.run = open_run;
-    job->task.finished = open_finished;
-    job->task.release = open_release;
     quorum_task_submit(&job->task, ENV_WORKER_META);
 }
 

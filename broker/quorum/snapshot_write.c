@@ -71,19 +71,18 @@ static void write_finished(struct quorum_task *task)
     }
     if (quorum->closing) {
         if (task->error != ERR_NONE) {
-            logger_warn(env_logger(quorum->env),
-                        "cannot write a metadata snapshot at shutdown; the next startup will take "
-                        "longer: %s",
-                        task->text.text);
+            env_warn(quorum->env,
+                     "cannot write a metadata snapshot at shutdown; the next startup will take "
+                     "longer: %s",
+                     task->text.text);
         }
         return;
     }
     if (task->error == ERR_NO_SPACE) {
         if (!quorum->generator.disk_full) {
-            logger_error(
-                env_logger(quorum->env),
-                "the disk is full: no metadata snapshot is written until space is freed: %s",
-                task->text.text);
+            env_error(quorum->env,
+                      "the disk is full: no metadata snapshot is written until space is freed: %s",
+                      task->text.text);
         }
         held_logs_on_failed_write(quorum->dir);
         quorum->generator.disk_full = true;
@@ -98,10 +97,10 @@ static void write_finished(struct quorum_task *task)
         return;
     }
     quorum->generator.disk_full = false;
-    logger_info(
-        env_logger(quorum->env),
-        "quorum: node %" PRId32 " wrote snapshot %" PRId64 "-%" PRId32 ", %" PRId64 " bytes",
-        quorum->config.node_id, snapshot->id.end_offset, snapshot->id.epoch, snapshot->size_bytes);
+    env_info(quorum->env,
+             "quorum: node %" PRId32 " wrote snapshot %" PRId64 "-%" PRId32 ", %" PRId64 " bytes",
+             quorum->config.node_id, snapshot->id.end_offset, snapshot->id.epoch,
+             snapshot->size_bytes);
     quorum_snapshot_add(quorum, snapshot);
     quorum_wake_listener(quorum);
 }
@@ -165,7 +164,8 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
 {
     ASSERT(!quorum->generator.writing && !quorum->load.active && quorum->listener.next_offset > 0);
     ASSERT(source->write != NULL && source->release != NULL);
-    struct write_job *job = quorum_task_new(quorum, sizeof *job);
+    static const struct quorum_task_ops ops = {write_run, write_finished, write_release};
+    struct write_job *job = quorum_task_new(quorum, sizeof *job, &ops);
     job->content.source = *source;
     job->snapshot.id.end_offset = quorum->listener.next_offset;
     /* After a crash, the log may no longer know the epoch at the end of the newest snapshot. */
@@ -189,9 +189,6 @@ void quorum_snapshot(struct quorum *quorum, const struct quorum_snapshot_source 
     snapshot_path(quorum, job->snapshot.id, false, &job->path);
     snapshot_path(quorum, job->snapshot.id, true, &job->part);
     snapshot_dir(quorum, &job->dir);
-    job->task.run = write_run;
-    job->task.finished = write_finished;
-    job->task.release = write_release;
     quorum->generator.writing = true;
     quorum->generator.needed_by_peer = false;
     quorum->generator.new_bytes = 0;

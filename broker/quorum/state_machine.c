@@ -10,10 +10,10 @@ static void follower_timed_out(struct quorum *quorum)
         quorum->deadline_ms = env_now_ms(quorum->env) + quorum->config.fetch_timeout_ms;
         return;
     }
-    logger_info(
-        env_logger(quorum->env), "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
-        quorum->config.node_id, quorum->election.leader_id,
-        quorum->follower.leader_resigned ? "the leader resigned" : "the fetch timeout expired");
+    env_info(quorum->env, "quorum: node %" PRId32 " lost its leader, node %" PRId32 ": %s",
+             quorum->config.node_id, quorum->election.leader_id,
+             quorum->follower.leader_resigned ? "the leader resigned"
+                                              : "the fetch timeout expired");
     if (!quorum->follower.leader_resigned) {
         quorum_suspect_leader(quorum);
     }
@@ -199,8 +199,8 @@ static int64_t next_due_ms(const struct quorum *quorum)
             due_ms = retry_ms;
         }
     }
-    LIST_FOREACH(node, &quorum->requests.delayed_fetches) {
-        const struct quorum_pending *pending = CONTAINER_OF(node, struct quorum_pending, node);
+    LIST_FOREACH_ENTRY(pending, &quorum->requests.delayed_fetches, const struct quorum_pending,
+                       node) {
         if (!pending->reading && pending->deadline_ms < due_ms) {
             due_ms = pending->deadline_ms;
         }

@@ -28,12 +28,16 @@ enum {
 struct quorum_task {
     struct env_task base;
     struct quorum *quorum;
+    const struct quorum_task_ops *ops;
+    enum err error;
+    struct err_text text;
+};
+
+struct quorum_task_ops {
     enum err (*run)(struct quorum_task *task, struct env_fs *fs);
     /* Called on the event loop after `run` completes, even if the quorum is shutting down. */
     void (*finished)(struct quorum_task *task);
     void (*release)(struct quorum_task *task); /* Frees the job's resources. May be NULL. */
-    enum err error;
-    struct err_text text;
 };
 
 /* Identifies a snapshot by its exclusive end offset and the epoch of its last record. */

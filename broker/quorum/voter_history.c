@@ -25,26 +25,16 @@ void quorum_history_free(struct quorum_history *history)
     *history = (struct quorum_history){0};
 }
 
-static void truncate_voters(struct quorum_history *history, int64_t end_offset)
+static void truncate_history(struct quorum_history *history, int64_t end_offset)
 {
     while (history->voters_count > 0 &&
            history->voters[history->voters_count - 1]->offset >= end_offset) {
         mem_free(history->voters[--history->voters_count]);
     }
-}
-
-static void truncate_versions(struct quorum_history *history, int64_t end_offset)
-{
     while (history->versions_count > 0 &&
            history->versions[history->versions_count - 1].offset >= end_offset) {
         history->versions_count--;
     }
-}
-
-static void truncate_history(struct quorum_history *history, int64_t end_offset)
-{
-    truncate_voters(history, end_offset);
-    truncate_versions(history, end_offset);
 }
 
 /* Drops the voter sets and kraft.version levels that were superseded before the new log start
@@ -53,14 +43,10 @@ void quorum_history_trim(struct quorum_history *history, int64_t start_offset)
 {
     while (history->voters_count > 1 && history->voters[1]->offset < start_offset) {
         mem_free(history->voters[0]);
-        history->voters_count--;
-        memmove(history->voters, history->voters + 1,
-                history->voters_count * sizeof *history->voters);
+        ARRAY_REMOVE(history->voters, history->voters_count, 0, 1);
     }
     while (history->versions_count > 1 && history->versions[1].offset < start_offset) {
-        history->versions_count--;
-        memmove(history->versions, history->versions + 1,
-                history->versions_count * sizeof *history->versions);
+        ARRAY_REMOVE(history->versions, history->versions_count, 0, 1);
     }
 }
 
@@ -74,9 +60,7 @@ void quorum_history_add(struct quorum_history *history, int64_t offset,
         at--;
     }
     if (at == history->voters_count || history->voters[at]->offset != offset) {
-        (void)MEM_PUSH(history->voters, history->voters_count, history->voters_capacity);
-        memmove(history->voters + at + 1, history->voters + at,
-                (history->voters_count - 1 - at) * sizeof *history->voters);
+        (void)MEM_INSERT(history->voters, history->voters_count, history->voters_capacity, at);
         history->voters[at] = mem_zalloc(sizeof **history->voters);
     }
     history->voters[at]->offset = offset;
@@ -90,9 +74,8 @@ void quorum_history_add_version(struct quorum_history *history, int64_t offset, 
         at--;
     }
     if (at == history->versions_count || history->versions[at].offset != offset) {
-        (void)MEM_PUSH(history->versions, history->versions_count, history->versions_capacity);
-        memmove(history->versions + at + 1, history->versions + at,
-                (history->versions_count - 1 - at) * sizeof *history->versions);
+        (void)MEM_INSERT(history->versions, history->versions_count, history->versions_capacity,
+                         at);
     }
     history->versions[at] = (struct quorum_version_entry){offset, version};
 }
@@ -148,12 +131,11 @@ static enum err read_version(struct quorum *quorum, struct wire_bytes value, int
 static enum err read_voters(struct quorum *quorum, struct wire_bytes value, int64_t offset,
                             struct err_text *text)
 {
-    struct quorum_voter_set *set = mem_zalloc(sizeof *set);
+    AUTO_FREE struct quorum_voter_set *set = mem_zalloc(sizeof *set);
     enum err error = quorum_parse_voters(quorum->config.listener, value, set, text);
     if (error == ERR_NONE) {
         quorum_history_add(&quorum->history, offset, set);
     }
-    mem_free(set);
     return error;
 }
 
@@ -163,9 +145,7 @@ static enum err read_batch(struct quorum *quorum, const uint8_t *data, const str
     struct record_iterator walk;
     struct record record;
     enum err error = record_iterator_init(&walk, data, batch->size, batch->size, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     while (error == ERR_NONE && record_iterator_next(&walk, &record)) {
         int64_t at = offset == INT64_MIN ? record.offset : offset;
         int16_t type = record_control_type(record.key);
@@ -224,10 +204,10 @@ void quorum_history_truncate(struct quorum *quorum, int64_t end_offset)
     size_t before = quorum->history.voters_count;
     truncate_history(&quorum->history, end_offset);
     if (quorum->history.voters_count != before) {
-        logger_info(env_logger(quorum->env),
-                    "quorum: node %" PRId32
-                    " reverted a voter change because its record was truncated",
-                    quorum->config.node_id);
+        env_info(quorum->env,
+                 "quorum: node %" PRId32
+                 " reverted a voter change because its record was truncated",
+                 quorum->config.node_id);
         quorum_history_apply(quorum);
     }
 }

@@ -29,9 +29,7 @@ static void process_chunk(struct quorum *quorum)
         err_set(&text, "a read returned no records although the log end offset was not reached");
         error = ERR_CORRUPT;
     }
-    if (error == ERR_NONE) {
-        error = quorum_history_read(quorum, buf->data, buf->size, INT64_MIN, &text);
-    }
+    ERR_CHAIN(error, quorum_history_read(quorum, buf->data, buf->size, INT64_MIN, &text));
     buf_unref(buf);
     if (error != ERR_NONE) {
         err_wrap(&text, "cannot scan the metadata log for voter records");
@@ -44,8 +42,7 @@ static void process_chunk(struct quorum *quorum)
 static void scan_done(struct log_read *read)
 {
     struct quorum *quorum = read->ctx;
-    env_file_unref(read->file);
-    read->file = NULL;
+    RELEASE_AND_NULL(env_file_unref, read->file);
     process_chunk(quorum);
     if (quorum->closing) {
         quorum_try_finish_close(quorum);

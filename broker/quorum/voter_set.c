@@ -50,9 +50,7 @@ void quorum_set_remove(struct quorum_voter_set *set, int32_t id)
 {
     for (int32_t i = 0; i < set->count; i++) {
         if (set->voters[i].id == id) {
-            memmove(&set->voters[i], &set->voters[i + 1],
-                    (size_t)(set->count - i - 1) * sizeof set->voters[0]);
-            set->count--;
+            ARRAY_REMOVE(set->voters, set->count, i, 1);
             return;
         }
     }

@@ -22,7 +22,6 @@
 #include "broker/replica/compaction.h"
 
 #include "broker/log/repair/damage.h"
-#include "broker/metadata/min_isr.h"
 #include "broker/replica/replica_internal.h"
 
 /* In-sync replicas often compact a little later than the leader, which deserves no warning. */
@@ -134,8 +133,7 @@ void compaction_forget_copy(struct replica *replica)
 {
     if (replica->outdated_copy != NULL) {
         mem_free(replica->outdated_copy->old.path);
-        mem_free(replica->outdated_copy);
-        replica->outdated_copy = NULL;
+        MEM_FREE_AND_NULL(replica->outdated_copy);
     }
 }
 

@@ -49,12 +49,7 @@ static struct log_dir *least_loaded_dir(const struct replica_manager *manager)
 
 bool replicas_any_dir_offline(const struct replica_manager *manager)
 {
-    for (int i = 0; i < manager->dir_count; i++) {
-        if (log_dir_failed(manager->dirs[i])) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(dir, manager->dirs, manager->dir_count, log_dir_failed(*dir));
 }
 
 static struct dir_preference *find_preference(const struct replica_manager *manager,
@@ -100,10 +95,7 @@ void replicas_set_preferred_dir(struct replica_manager *manager, const char *top
 
 void dir_preferences_free(struct replica_manager *manager)
 {
-    struct dir_preference *preference = NULL;
-    struct dir_preference *next = NULL;
-    HASH_ITER(hh, manager->dir_preferences, preference, next)
-    {
+    HASH_FOREACH(preference, manager->dir_preferences) {
         remove_preference(manager, preference);
     }
 }
@@ -366,8 +358,7 @@ size_t replicas_misplaced(struct replica_manager *manager, size_t max,
                           void *ctx)
 {
     size_t count = 0;
-    LIST_FOREACH(node, &manager->misplaced) {
-        struct replica *replica = CONTAINER_OF(node, struct replica, misplaced);
+    LIST_FOREACH_ENTRY(replica, &manager->misplaced, struct replica, misplaced) {
         struct replica_dir_assignment assignment = {
             replica->key.topic_id, replica->key.partition, {{0}}};
         bool known = actual_dir_id(replica, &assignment.directory);
@@ -463,8 +454,7 @@ static void on_replaced_closed(void *ctx, enum err error, const struct err_text 
 {
     struct replica *replica = ctx;
     (void)error; /* The log's failure has already been reported. */
-    log_free(replica->log);
-    replica->log = NULL;
+    RELEASE_AND_NULL(log_free, replica->log);
     if (replica->manager->closed != NULL) {
         on_stray_renamed(replica, error, text);
     } else {
@@ -512,8 +502,7 @@ static void on_lost_closed(void *ctx, enum err error, const struct err_text *tex
     struct replica_manager *manager = replica->manager;
     struct log_dir *dir = least_loaded_dir(manager);
     (void)error; /* The log's failure has already been reported. */
-    log_free(replica->log);
-    replica->log = NULL;
+    RELEASE_AND_NULL(log_free, replica->log);
     if (replica->deleting || manager->closed != NULL || dir == NULL) {
         on_stray_renamed(replica, ERR_IO, text);
         return;

@@ -141,8 +141,7 @@ static void poll_moves(struct env_timer *timer)
 {
     struct replica_manager *manager = CONTAINER_OF(timer, struct replica_manager, moves.timer);
     struct dir_moves *moves = &manager->moves;
-    LIST_FOREACH(node, &moves->queue) {
-        struct dir_move *move = CONTAINER_OF(node, struct dir_move, node);
+    LIST_FOREACH_ENTRY(move, &moves->queue, struct dir_move, node) {
         if (move->copy == NULL) {
             start_or_finish(move);
         }
@@ -199,10 +198,9 @@ int16_t replica_move_to_dir(struct replica *replica, struct log_dir *dir)
 bool replica_move_is_durable(const struct replica *replica)
 {
     const struct dir_move *move = replica->move;
-    for (int i = 0; i < replica->manager->dir_count; i++) {
-        if (log_dir_is_removing_remnants(replica->manager->dirs[i])) {
-            return false;
-        }
+    if (ARRAY_ANY(other, replica->manager->dirs, replica->manager->dir_count,
+                  log_dir_is_removing_remnants(*other))) {
+        return false;
     }
     if (move != NULL && move->copy != NULL) {
         return log_move_is_durable(move->copy);

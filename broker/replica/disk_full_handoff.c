@@ -86,8 +86,7 @@ static void query_free_space(struct replica_manager *manager, int32_t id)
     arena_free(&handoff->arena);
     struct describe_log_dirs_request *request = arena_alloc(&handoff->arena, sizeof *request);
     wire_defaults(&wire_describe_log_dirs_request, request);
-    request->topics.items =
-        arena_array(&handoff->arena, manager->count, sizeof *request->topics.items);
+    ITEMS_RESERVE_EXACT(&handoff->arena, request->topics, manager->count);
     request->topics.count = 0;
     for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         if (is_ready_for_handoff(replica) && could_lead(replica, id)) {
@@ -165,8 +164,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         }
     }
     if (count > 0) {
-        logger_warn(
-            env_logger(manager->env),
+        env_warn(
+            manager->env,
             "disk is full; handing leadership to broker %d, which has free space (partitions: %d)",
             manager->handoff.candidate, count);
     }

@@ -191,10 +191,9 @@ static void back_off(struct fetcher *fetcher, const char *reason)
     int64_t wait_ms = fetcher_backoff_ms(fetcher->manager, fetcher->failures);
     fetcher->retry_at_ms = env_now_ms(fetcher->manager->env) + wait_ms;
     /* Only the first of consecutive failures is a warning, to avoid flooding the log. */
-    logger_line(env_logger(fetcher->manager->env),
-                fetcher->failures == 1 ? LOGGER_WARN : LOGGER_DEBUG,
-                "fetch from broker %d failed: %s; retrying in %lld ms", fetcher->source, reason,
-                (long long)wait_ms);
+    env_log(fetcher->manager->env, fetcher->failures == 1 ? LOGGER_WARN : LOGGER_DEBUG,
+            "fetch from broker %d failed: %s; retrying in %lld ms", fetcher->source, reason,
+            (long long)wait_ms);
 }
 
 /* Handles a top-level Fetch error (Kafka's FetchSessionHandler.handleResponse). */
@@ -274,9 +273,9 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
         return;
     }
     if (fetcher->failures > 0) {
-        logger_info(env_logger(fetcher->manager->env),
-                    "fetch from broker %d succeeded again (failed attempts: %d)", fetcher->source,
-                    fetcher->failures);
+        env_info(fetcher->manager->env,
+                 "fetch from broker %d succeeded again (failed attempts: %d)", fetcher->source,
+                 fetcher->failures);
     }
     fetcher->failures = 0;
     update_session(fetcher, response->session_id);
@@ -393,8 +392,7 @@ static void add_partitions(struct fetcher *fetcher, struct fetch_request *reques
     }
     struct fetch_request_partition *parts =
         arena_array(&fetcher->current->arena, (size_t)limit, sizeof *parts);
-    request->topics.items =
-        arena_array(&fetcher->current->arena, (size_t)limit, sizeof *request->topics.items);
+    ITEMS_RESERVE_EXACT(&fetcher->current->arena, request->topics, limit);
     request->topics.count = 0;
     LIST_FOREACH(node, &fetcher->pending) {
         struct replica *replica = CONTAINER_OF(node, struct following, pending)->replica;
@@ -568,11 +566,11 @@ void fetchers_restart_overdue(struct replica_manager *manager, int32_t source, i
         if (fetcher->source != source || !is_overdue(fetcher, at_ms)) {
             continue;
         }
-        logger_warn(env_logger(manager->env),
-                    "fetch from broker %d is %lld ms overdue, although that broker responds on "
-                    "another connection; reconnecting. If this recurs, check its disks and any "
-                    "firewall or NAT between the brokers",
-                    source, (long long)(env_now_ms(manager->env) - fetcher->due_ms));
+        env_warn(manager->env,
+                 "fetch from broker %d is %lld ms overdue, although that broker responds on "
+                 "another connection; reconnecting. If this recurs, check its disks and any "
+                 "firewall or NAT between the brokers",
+                 source, (long long)(env_now_ms(manager->env) - fetcher->due_ms));
         counters_add(manager->env->counters, COUNTER_OVERDUE_FETCHES, 1);
         fetcher->overdue_doublings += fetcher->overdue_doublings < OVERDUE_DOUBLINGS_MAX;
         cancel_fetch(fetcher);

@@ -48,8 +48,7 @@ static void detach_clock(struct follower *follower)
         int64_t fetch_ms = follower->clock->last_fetch_ms;
         follower->last_caught_up_ms = MAX(follower->last_caught_up_ms, fetch_ms);
         follower->last_fetch_ms = MAX(follower->last_fetch_ms, fetch_ms);
-        session_clock_unref(follower->clock);
-        follower->clock = NULL;
+        RELEASE_AND_NULL(session_clock_unref, follower->clock);
     }
 }
 

@@ -81,16 +81,13 @@ bool replicas_are_all_replaceable(const struct replica_manager *manager)
     return true;
 }
 
-static int compare_keys(const void *a, const void *b)
-{
-    return memcmp(a, b, sizeof(struct replica_key));
-}
+DEFINE_ORDER(compare_keys, struct replica_key, memcmp(a, b, sizeof *a))
 
 void replicas_resign_unlisted(struct replica_manager *manager,
                               const struct broker_heartbeat_response *response)
 {
     size_t count = response->led_partitions.count > 0 ? (size_t)response->led_partitions.count : 0;
-    struct replica_key *led = mem_array(count + 1, sizeof *led);
+    AUTO_FREE struct replica_key *led = mem_array(count + 1, sizeof *led);
     for (size_t i = 0; i < count; i++) {
         led[i] = (struct replica_key){response->led_partitions.items[i].topic_id,
                                       response->led_partitions.items[i].partition};
@@ -105,11 +102,10 @@ void replicas_resign_unlisted(struct replica_manager *manager,
             resigned++;
         }
     }
-    mem_free(led);
     if (resigned > 0) {
-        logger_warn(env_logger(manager->env),
-                    "the metadata log hangs, and this broker no longer leads %d partition(s); "
-                    "redirecting their clients to other brokers",
-                    resigned);
+        env_warn(manager->env,
+                 "the metadata log hangs, and this broker no longer leads %d partition(s); "
+                 "redirecting their clients to other brokers",
+                 resigned);
     }
 }

@@ -44,8 +44,7 @@ int32_t isr_maximal_count(const struct replica *replica)
 static void drop_change(struct isr *isr)
 {
     list_remove(&isr->queue);
-    mem_free(isr->proposed);
-    isr->proposed = NULL;
+    MEM_FREE_AND_NULL(isr->proposed);
     isr->proposed_count = 0;
     isr->change = ISR_STEADY;
     isr->awaits_metadata = false;
@@ -358,9 +357,9 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     sender->sent = false;
     bool rejected = result->error == ERR_NONE && response->error_code != KAFKA_NONE;
     if (result->error != ERR_NONE || rejected) {
-        logger_line(env_logger(manager->env), sender->failures == 0 ? LOGGER_WARN : LOGGER_DEBUG,
-                    "AlterPartition request failed: %s; retrying",
-                    rejected ? kafka_error_name(response->error_code) : result->error_message);
+        env_log(manager->env, sender->failures == 0 ? LOGGER_WARN : LOGGER_DEBUG,
+                "AlterPartition request failed: %s; retrying",
+                rejected ? kafka_error_name(response->error_code) : result->error_message);
     }
     for (int32_t i = 0; result->error == ERR_NONE && !rejected && i < response->topics.count; i++) {
         const struct alter_partition_response_topic *topic = &response->topics.items[i];
@@ -394,9 +393,7 @@ static void fill_partition(struct replica *replica, struct arena *arena,
     part->partition_epoch = replica->partition_epoch;
     part->is_leader_unreachable = isr->change == ISR_MOVING_LEADER;
     part->discarding_replica = compaction_discarding_follower(replica);
-    part->new_isr_with_epochs.count = isr->proposed_count;
-    part->new_isr_with_epochs.items =
-        arena_array(arena, (size_t)isr->proposed_count, sizeof *part->new_isr_with_epochs.items);
+    ITEMS_NEW_EXACT(arena, part->new_isr_with_epochs, isr->proposed_count);
     for (int32_t i = 0; i < isr->proposed_count; i++) {
         const struct follower *follower = followers_find(replica, isr->proposed[i]);
         int64_t epoch =
@@ -425,8 +422,7 @@ static void maybe_send_request(struct env_post *post)
     wire_defaults(&wire_alter_partition_request, request);
     request->broker_id = manager->config.broker_id;
     request->broker_epoch = replicas_broker_epoch(manager);
-    request->topics.items =
-        arena_array(&sender->arena, (size_t)count, sizeof *request->topics.items);
+    ITEMS_RESERVE_EXACT(&sender->arena, request->topics, count);
     sender->round++;
     struct alter_partition_request_partition *parts =
         arena_array(&sender->arena, (size_t)count, sizeof *parts);

@@ -131,9 +131,7 @@ static void begin_copy(struct leader_recovery *recovery, struct recovery_peer *s
     for (int32_t i = 0; i < recovery->peer_count; i++) {
         recovery->peers[i].query = 0; /* An answer would refer to the log before the copy. */
     }
-    if (source->position.high_watermark > recovery->committed_end) {
-        recovery->committed_end = source->position.high_watermark;
-    }
+    recovery->committed_end = MAX(source->position.high_watermark, recovery->committed_end);
     recovery->source = source;
     recovery->is_source_changed = false;
     recovery->divergence = divergence_offset(replica->log, &source->position);
@@ -238,13 +236,9 @@ static bool is_needed_by_empty_log(const struct replica *replica, int32_t peer_i
 bool replica_awaits_stopped_broker(const struct replica *replica)
 {
     const struct leader_recovery *recovery = replica->leading ? NULL : replica->recovery;
-    for (int32_t i = 0; recovery != NULL && i < recovery->peer_count; i++) {
-        const struct recovery_peer *peer = &recovery->peers[i];
-        if (is_unanswered(replica, peer) && is_needed_by_empty_log(replica, peer->id)) {
-            return true;
-        }
-    }
-    return false;
+    return recovery != NULL &&
+           ARRAY_ANY(peer, recovery->peers, recovery->peer_count,
+                     is_unanswered(replica, peer) && is_needed_by_empty_log(replica, peer->id));
 }
 
 /* Logs why a partition is still unavailable. The rate is limited for the whole broker. */
@@ -447,8 +441,7 @@ void leader_recovery_end(struct replica *replica)
     if (replica->recovery != NULL) {
         list_remove(&replica->recovery->node);
         mem_free(replica->recovery->peers);
-        mem_free(replica->recovery);
-        replica->recovery = NULL;
+        MEM_FREE_AND_NULL(replica->recovery);
     }
 }
 

@@ -130,9 +130,8 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     const struct offset_for_leader_epoch_response *response = result->response;
     ASSERT(query->number != 0);
     if (result->error != ERR_NONE) {
-        logger_debug(env_logger(query->manager->env),
-                     "cannot get the log positions of broker %d: %s", query->broker_id,
-                     result->error_message);
+        env_debug(query->manager->env, "cannot get the log positions of broker %d: %s",
+                  query->broker_id, result->error_message);
     }
     for (int32_t i = 0; result->error == ERR_NONE && i < response->topics.count; i++) {
         apply_topic(query, &response->topics.items[i], &query->arena);
@@ -171,7 +170,7 @@ static void fill_request(struct position_query *query,
     struct offset_for_leader_epoch_request_partition *part =
         arena_array(&query->arena, count, sizeof *part);
     struct offset_for_leader_epoch_request_topic *topic = NULL;
-    request->topics.items = arena_array(&query->arena, count, sizeof *request->topics.items);
+    ITEMS_RESERVE_EXACT(&query->arena, request->topics, count);
     request->topics.count = 0;
     LIST_FOREACH_ENTRY(recovery, &query->manager->recoveries.active, const struct leader_recovery,
                        node) {

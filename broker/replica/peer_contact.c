@@ -134,7 +134,7 @@ static void set_outbound_lost(struct peer *peer, bool is_lost)
 static void note_heard(struct peer *peer, int64_t heard_ms)
 {
     if (peer->out.is_lost) {
-        logger_info(env_logger(peer->manager->env), "broker %d is reachable again", peer->id);
+        env_info(peer->manager->env, "broker %d is reachable again", peer->id);
         set_outbound_lost(peer, false);
     }
     peer->out.heard_ms = heard_ms;
@@ -221,11 +221,11 @@ static void check_outbound(struct peer *peer, const struct image_broker *broker)
     out->silent_ms = broker->fenced || !out->accepts_probes ? 0 : out->silent_ms + peer->tick_ms;
     if (!out->is_lost && out->silent_ms > contact_timeout_ms(peer->manager) - REPORT_LEAD_MS) {
         set_outbound_lost(peer, true);
-        logger_warn(env_logger(peer->manager->env),
-                    "broker %d has been unreachable for %lld ms, although it is not fenced; if it "
-                    "is running, check the network and the firewall rules from this broker to its "
-                    "inter-broker listener",
-                    peer->id, (long long)(env_now_ms(peer->manager->env) - out->heard_ms));
+        env_warn(peer->manager->env,
+                 "broker %d has been unreachable for %lld ms, although it is not fenced; if it "
+                 "is running, check the network and the firewall rules from this broker to its "
+                 "inter-broker listener",
+                 peer->id, (long long)(env_now_ms(peer->manager->env) - out->heard_ms));
     }
     if (is_probe_due(peer, broker, activity.is_overdue)) {
         send_probe(peer);
@@ -245,8 +245,8 @@ static void check_inbound(struct peer *peer, const struct image_broker *broker)
         in->is_unstable = in->was_lost && (now_ms - in->lost_ms) / UNSTABLE_LAG_TIMES < lag_ms;
         manager->contacts.last_lost_ms = now_ms;
         manager->contacts.next_move_ms = now_ms;
-        logger_warn(
-            env_logger(manager->env),
+        env_warn(
+            manager->env,
             "broker %d has sent no request for replica.contact.timeout.ms (%d ms), although "
             "it is not fenced; if it is running, check the network and the firewall rules from "
             "that broker to this broker's inter-broker listener%s",

@@ -6,7 +6,6 @@
  * OFFSET_OUT_OF_RANGE would make consumers skip them. */
 #include "broker/replica/read.h"
 
-#include "broker/log/format/txn_overlap.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
 #include "common/wire/kafka_error.h"

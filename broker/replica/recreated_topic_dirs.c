@@ -45,9 +45,8 @@ void replica_cancel_name_wait(struct replica *replica)
 
 void replica_name_freed(const struct replica *deleted)
 {
-    struct name_wait *wait = NULL;
     struct bytes name = format_dir_name(deleted);
-    HASH_FIND(hh, deleted->manager->names_awaited, name.data, (unsigned)name.size, wait);
+    struct name_wait *wait = HASH_GET(deleted->manager->names_awaited, name.data, name.size);
     bytes_free(&name);
     struct replica *next = wait != NULL ? wait->replica : NULL;
     if (next != NULL && !replica_name_taken(next)) {

@@ -17,7 +17,6 @@
 #include "broker/metadata/internal_topics.h"
 #include "broker/replica/replica_internal.h"
 #include "broker/tier/reads.h"
-#include "common/wire/batch.h"
 #include "common/wire/kafka_error.h"
 
 enum {
@@ -400,8 +399,7 @@ static enum err read_remote_batches(struct repair *repair, struct remote_read *r
 {
     const struct replica *replica = repair->replica;
     if (replica->tiered == NULL) {
-        err_set(text, "the topic is no longer tiered");
-        return ERR_OUT_OF_RANGE;
+        return ERR_FAIL(text, ERR_OUT_OF_RANGE, "the topic is no longer tiered");
     }
     struct remote_range range = tiered_partition_range(replica->tiered);
     if (remote_log_find(range.log, range.lineage, read->offset, &range.end_offset) == NULL) {
@@ -493,8 +491,7 @@ static void prefer_complete_leader(struct repair *repair)
     if (!replica->leading || replica->isr.change != ISR_STEADY || now_ms < repair->handoff_due_ms) {
         return;
     }
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        const struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_ITEM(follower, replica->followers) {
         if (!follower->is_damaged && follower->end >= replica->high_watermark &&
             isr_has(replica, follower->id) && isr_eligible(replica, follower) &&
             follower_caught_up(replica, follower)) {

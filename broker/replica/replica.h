@@ -17,12 +17,9 @@
  * Source: Kafka's ReplicaManager and Partition. */
 #pragma once
 
-#include "broker/env/env.h"
 #include "broker/log/log.h"
-#include "broker/metadata/image.h"
 #include "broker/rpc/rpc.h"
 #include "broker/tier/tier.h"
-#include "common/base/uuid.h"
 
 struct replica_manager; /* The replica manager, which owns all of this broker's replicas. */
 struct replica;         /* This broker's replica of one partition. */

@@ -8,8 +8,6 @@
 #include "broker/replica/compaction.h"
 #include "broker/replica/held_replicas.h"
 #include "broker/replica/peer_contact.h"
-#include "broker/replica/replica.h"
-#include "broker/replica/replication.h"
 #include "broker/replica/statistics.h"
 #include "common/base/intern.h"
 #include "common/base/logger_limit.h"

@@ -50,9 +50,9 @@ static void on_log_progress(void *ctx, struct log *log)
     replica_advance(replica);
 }
 
-static void on_log_failed(void *ctx, struct log *log, enum err error, const struct err_text *text)
+static void on_log_failed(void *ctx, struct log *log UNUSED, enum err error,
+                          const struct err_text *text)
 {
-    (void)log;
     struct replica *replica = ctx;
     replica_log_line(replica, LOGGER_ERROR, "partition %s-%d is offline: %s (%s)", replica->topic,
                      replica->key.partition, text->text, err_name(error));
@@ -73,10 +73,9 @@ static void on_log_failed(void *ctx, struct log *log, enum err error, const stru
     }
 }
 
-static void on_log_full(void *ctx, struct log *log)
+static void on_log_full(void *ctx, struct log *log UNUSED)
 {
     struct replica *replica = ctx;
-    (void)log;
     replica_reject_unwritten(replica);
     follower_advance(replica);
     if (replica->leading) {
@@ -95,9 +94,8 @@ static void on_log_changed(void *ctx)
     replica_mark_changed(ctx);
 }
 
-static void on_log_damaged(void *ctx, struct log *log)
+static void on_log_damaged(void *ctx, struct log *log UNUSED)
 {
-    (void)log;
     replica_mark_changed(ctx);
     repair_start(ctx);
 }
@@ -285,11 +283,10 @@ static void on_deleted(void *ctx, enum err error)
     check_closed(manager);
 }
 
-static void on_held_closed(void *ctx, enum err error, const struct err_text *text)
+static void on_held_closed(void *ctx, enum err error, const struct err_text *text UNUSED)
 {
     struct replica *replica = ctx;
-    (void)error; /* The log is recovered if it is opened again. */
-    (void)text;
+    (void)error;                          /* The log is recovered if it is opened again. */
     dir_move_on_replica_dropped(replica); /* A move may have finished since. */
     held_logs_add_closed(replica->log);
     on_deleted(replica, ERR_NONE);
@@ -348,8 +345,7 @@ static void on_log_closed(void *ctx, enum err error, const struct err_text *text
         replica_log_line(replica, LOGGER_ERROR, "cannot close partition %s-%d: %s", replica->topic,
                          replica->key.partition, text->text);
     }
-    log_free(replica->log);
-    replica->log = NULL;
+    RELEASE_AND_NULL(log_free, replica->log);
     manager->closing--;
     check_closed(manager);
 }
@@ -442,12 +438,8 @@ void replica_open_log(struct replica *replica)
 static int32_t local_replica_index(const struct replica_manager *manager,
                                    const struct image_partition *partition)
 {
-    for (int32_t i = 0; i < partition->replicas.count; i++) {
-        if (partition->replicas.ids[i] == manager->config.broker_id) {
-            return i;
-        }
-    }
-    return -1;
+    return FIND_INDEX(i, partition->replicas.count,
+                      partition->replicas.ids[i] == manager->config.broker_id);
 }
 
 static void open_replica(struct replica_manager *manager, const struct image_topic *topic,
@@ -522,19 +514,14 @@ void replicas_send(struct replica_manager *manager, struct rpc_call *call)
     rpc_send(manager->config.rpc, call);
 }
 
-static int compare_by_name(const void *a, const void *b)
-{
-    const struct replica *const *x = a;
-    const struct replica *const *y = b;
-    int order = strcmp((*x)->topic, (*y)->topic);
-    return order != 0 ? order : (*x)->key.partition - (*y)->key.partition;
-}
+DEFINE_ORDER(compare_by_name, struct replica *, strcmp((*a)->topic, (*b)->topic),
+             (*a)->key.partition - (*b)->key.partition)
 
 void replicas_each(struct replica_manager *manager,
                    void (*each)(void *ctx, struct replica *replica), void *ctx)
 {
     size_t count = manager->count;
-    struct replica **sorted = mem_array(count, sizeof(struct replica *));
+    AUTO_FREE struct replica **sorted = mem_array(count, sizeof(struct replica *));
     size_t n = 0;
     for (struct replica *replica = manager->first; replica != NULL; replica = replica->next) {
         sorted[n++] = replica;
@@ -543,15 +530,12 @@ void replicas_each(struct replica_manager *manager,
     for (size_t i = 0; i < n; i++) {
         each(ctx, sorted[i]);
     }
-    mem_free(sorted);
 }
 
 bool replicas_logs_opened(const struct replica_manager *manager)
 {
-    int idle = 0;
-    for (int i = 0; i < manager->dir_count; i++) {
-        idle += log_dir_count_idle_loads(manager->dirs[i]);
-    }
+    int idle =
+        ARRAY_SUM(int, dir, manager->dirs, manager->dir_count, log_dir_count_idle_loads(*dir));
     return manager->opening == (idle > manager->config.awaited_idle_logs ? idle : 0);
 }
 

@@ -7,7 +7,6 @@
 
 #include "broker/env/env.h"
 #include "broker/metadata/image.h"
-#include "common/base/list.h"
 #include "common/wire/messages.h"
 
 struct replica;

@@ -8,9 +8,7 @@
 static void on_restored_log_changed(void *ctx, bool is_complete)
 {
     struct replica *replica = ctx;
-    if (replica->high_watermark < log_local_start(replica->log)) {
-        replica->high_watermark = log_local_start(replica->log);
-    }
+    replica->high_watermark = MAX(replica->high_watermark, log_local_start(replica->log));
     replica_clamp_high_watermark(replica);
     replica_mark_changed(replica);
     if (is_complete) {

@@ -5,7 +5,6 @@
  *
  * Failure modes: when the leader epoch changes, delayed produces fail with NOT_LEADER_OR_FOLLOWER
  * and delayed fetches are re-evaluated. A log failure gives KAFKA_STORAGE_ERROR. */
-#include "broker/metadata/min_isr.h"
 #include "broker/replica/leader_recovery.h"
 #include "common/wire/kafka_error.h"
 
@@ -93,9 +92,7 @@ void replica_clamp_high_watermark(struct replica *replica)
     replica_mark_changed(replica);
     int64_t end = log_end(replica->log);
     replica->high_watermark = MIN(replica->high_watermark, end);
-    if (replica->high_watermark < log_start(replica->log)) {
-        replica->high_watermark = log_start(replica->log);
-    }
+    replica->high_watermark = MAX(replica->high_watermark, log_start(replica->log));
 }
 
 /* A new leader may still be finishing a log truncation that it began as a follower. If the log now
@@ -215,8 +212,7 @@ static void apply_assignment(struct replica *replica, const struct image_partiti
     replica->replica_ids = intern_replace(&replica->manager->shared, replica->replica_ids,
                                           partition->replicas.ids, bytes);
     replica->replica_count = partition->replicas.count;
-    for (int32_t i = 0; i < replica->followers.count; i++) {
-        struct follower *follower = &replica->followers.items[i];
+    FOR_EACH_MUTABLE(follower, replica->followers.items, replica->followers.count) {
         if (isr_has(replica, follower->id) && !ids_contain(partition->isr, follower->id)) {
             follower_forget_progress(follower);
             peer_contact_note_removal(replica->manager, follower->id);

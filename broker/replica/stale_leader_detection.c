@@ -54,11 +54,11 @@ bool replica_is_isolated(const struct replica *replica)
     }
     if (isolation->detected_ms < 0) {
         isolation->detected_ms = now;
-        logger_warn(env_logger(replica->manager->env),
-                    "no controller response for %lld ms, and followers have stopped fetching, so "
-                    "this broker may have lost leadership. It now rejects acks=all writes, and "
-                    "will redirect clients to other brokers for %d ms",
-                    (long long)(now - isolation->expires_ms + isolation->session_ms), REDIRECT_MS);
+        env_warn(replica->manager->env,
+                 "no controller response for %lld ms, and followers have stopped fetching, so "
+                 "this broker may have lost leadership. It now rejects acks=all writes, and "
+                 "will redirect clients to other brokers for %d ms",
+                 (long long)(now - isolation->expires_ms + isolation->session_ms), REDIRECT_MS);
     }
     return true;
 }
@@ -99,9 +99,9 @@ void replicas_renew_session(struct replica_manager *manager, int64_t since_ms, i
         return;
     }
     if (isolation->detected_ms >= 0) {
-        logger_info(env_logger(manager->env),
-                    "the controller is reachable again; this broker accepts acks=all requests for "
-                    "the partitions that it leads");
+        env_info(manager->env,
+                 "the controller is reachable again; this broker accepts acks=all requests for "
+                 "the partitions that it leads");
     }
     isolation->detected_ms = -1;
     isolation->stale_before_ms = -1;
@@ -120,11 +120,10 @@ void replicas_resign_all(struct replica_manager *manager)
         }
     }
     if (count > 0) {
-        logger_warn(
-            env_logger(manager->env),
-            "this broker was fenced because its metadata disk is full; resigning leadership "
-            "until space is freed (partitions: %d)",
-            count);
+        env_warn(manager->env,
+                 "this broker was fenced because its metadata disk is full; resigning leadership "
+                 "until space is freed (partitions: %d)",
+                 count);
     }
 }
 

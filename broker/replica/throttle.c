@@ -13,9 +13,7 @@ enum { SAMPLE_MS = 1000 };
 static void expire_samples(struct replica_throttle *throttle, int64_t now_ms)
 {
     int64_t second = now_ms / SAMPLE_MS;
-    if (second - throttle->second > THROTTLE_SAMPLES) {
-        throttle->second = second - THROTTLE_SAMPLES;
-    }
+    throttle->second = MAX(throttle->second, second - THROTTLE_SAMPLES);
     while (throttle->second < second) {
         throttle->second++;
         throttle->bytes[throttle->second % THROTTLE_SAMPLES] = 0;

@@ -166,8 +166,7 @@ bool tiered_follower_intercept(struct replica *replica, const struct fetch_respo
     replica->following->tried_to_skip = true;
     struct probe *probe = follower_probe_start(replica);
     int64_t start_offset = log_start(replica->log);
-    probe->start_offset =
-        part->log_start_offset > start_offset ? part->log_start_offset : start_offset;
+    probe->start_offset = MAX(part->log_start_offset, start_offset);
     probe->is_optional = !has_moved;
     probe->timestamp = skips_all_tiered(replica) ? LATEST_TIERED : EARLIEST_LOCAL;
     if (has_moved) {

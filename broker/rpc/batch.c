@@ -74,8 +74,7 @@ static void end_attempt(struct rpc_entry *entry, const struct client_result *res
 {
     struct env *env = entry->batcher->env;
     const struct rpc_entry_type *type = entry->type;
-    int32_t doublings =
-        entry->attempts < BACKOFF_DOUBLINGS_MAX ? entry->attempts : BACKOFF_DOUBLINGS_MAX;
+    int32_t doublings = MIN(entry->attempts, BACKOFF_DOUBLINGS_MAX);
     int64_t retry_at_ms = env_now_ms(env) + (BACKOFF_MS << doublings);
     entry->attempts++;
     if (list_empty(&entry->owner_node)) {
@@ -290,9 +289,8 @@ void rpc_cancel_entries(struct list *owner)
 struct rpc_batcher *rpc_batcher_new(struct env *env, int32_t broker_id, const struct image *image,
                                     struct rpc *rpc, struct topic_creator *creator)
 {
-    struct rpc_batcher *batcher = mem_alloc(sizeof *batcher);
-    *batcher = (struct rpc_batcher){
-        .env = env, .broker_id = broker_id, .image = image, .rpc = rpc, .creator = creator};
+    struct rpc_batcher *batcher = MEM_NEW(struct rpc_batcher, .env = env, .broker_id = broker_id,
+                                          .image = image, .rpc = rpc, .creator = creator);
     list_init(&batcher->unrouted);
     list_init(&batcher->remote_queues);
     env_post_init(&batcher->flush, on_flush);

@@ -180,10 +180,10 @@ static void warn_of_login_failure(struct node_client *client, const char *why)
 {
     if (logger_limit_is_first(&client->login_warning, env_now_ms(client->env),
                               LOGIN_WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(client->env),
-                    "cannot log in to another node: %s; check the SASL settings of listener %s on "
-                    "both nodes",
-                    why, client->channel.listener);
+        env_warn(client->env,
+                 "cannot log in to another node: %s; check the SASL settings of listener %s on "
+                 "both nodes",
+                 why, client->channel.listener);
     }
 }
 

@@ -91,11 +91,10 @@ void quorum_client_log_unreachable(struct env *env, struct peer_outage *outage, 
     int64_t now_ms = env_now_ms(env);
     if (now_ms >= outage->expires_ms) {
         outage->warning.window_end_ms = now_ms + PEERS_WARNING_DELAY_MS;
-        logger_info(env_logger(env), "cannot reach %s: %s", name.text, cause);
+        env_info(env, "cannot reach %s: %s", name.text, cause);
     } else if (logger_limit_is_first(&outage->warning, now_ms, PEERS_WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(env),
-                    "cannot reach %s: %s. Retrying; if that node is running, check %s", name.text,
-                    cause, source);
+        env_warn(env, "cannot reach %s: %s. Retrying; if that node is running, check %s", name.text,
+                 cause, source);
     }
     outage->expires_ms = now_ms + PEERS_WARNING_INTERVAL_MS;
 }
@@ -107,12 +106,12 @@ static void log_mismatch(void *ctx, const struct client_result *reply)
     bool known = response != NULL && response->cluster_id.size > 0;
     struct wire_str theirs = known ? response->cluster_id : wire_str("(id not available)");
     struct err_text name = name_of(peer->id, peer->host, peer->port);
-    logger_error(env_logger(peer->peers->env),
-                 "INCONSISTENT_CLUSTER_ID: %s belongs to cluster %.*s, but this node belongs to "
-                 "cluster %s (meta.properties). If the address is wrong, correct %s. If a node has "
-                 "the wrong id, correct or unset its cluster.id and restart it with new log.dirs",
-                 name.text, (int)theirs.size, theirs.data, peer->peers->cluster_id,
-                 address_source(peer));
+    env_error(peer->peers->env,
+              "INCONSISTENT_CLUSTER_ID: %s belongs to cluster %.*s, but this node belongs to "
+              "cluster %s (meta.properties). If the address is wrong, correct %s. If a node has "
+              "the wrong id, correct or unset its cluster.id and restart it with new log.dirs",
+              name.text, (int)theirs.size, theirs.data, peer->peers->cluster_id,
+              address_source(peer));
 }
 
 /* Returns true if a Fetch, Vote or BeginQuorumEpoch response has the error INCONSISTENT_CLUSTER_ID.
@@ -144,8 +143,7 @@ static void log_failure(struct peer *peer, const struct client_result *reply)
         return;
     }
     if (env_now_ms(env) < peer->outage.expires_ms) {
-        logger_info(env_logger(env), "%s is now reachable",
-                    name_of(peer->id, peer->host, peer->port).text);
+        env_info(env, "%s is now reachable", name_of(peer->id, peer->host, peer->port).text);
         peer->outage = (struct peer_outage){0};
     }
     if (is_mismatch(peer->api_key, reply->response) &&
@@ -312,9 +310,7 @@ void quorum_client_free(struct quorum_client *peers)
         return;
     }
     for (int32_t i = 0; i < PEERS_MAX; i++) {
-        if (peers->peers[i].client != NULL) {
-            node_client_free(peers->peers[i].client);
-        }
+        node_client_free(peers->peers[i].client);
         clear_request(&peers->peers[i]);
     }
     free_retired(peers);

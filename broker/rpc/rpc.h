@@ -10,7 +10,6 @@
 #pragma once
 
 #include "broker/env/env.h"
-#include "common/base/list.h"
 #include "common/client/conn.h"
 
 /* Each channel has its own connection to a broker, because responses arrive in order and a delayed

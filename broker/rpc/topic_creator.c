@@ -1,6 +1,5 @@
 #include "broker/rpc/topic_creator.h"
 
-#include "broker/config/broker_config.h"
 #include "broker/config/memory_plan.h"
 #include "broker/env/audit.h"
 #include "broker/env/warning_limit.h"
@@ -88,12 +87,12 @@ static void report_failure(struct pending_creation *topic, int16_t error, struct
     struct env *env = topic->creator->env;
     bool has_remedy =
         error == KAFKA_INVALID_REPLICATION_FACTOR && topic->replication_setting != NULL;
-    logger_line(env_logger(env), warning_limit_level(env, &topic->creator->warning, error),
-                "cannot auto-create topic %s: %s%s%.*s%s%s", topic->name, kafka_error_name(error),
-                message.size > 0 ? ": " : "", message.size > 0 ? (int)message.size : 0,
-                message.size > 0 ? message.data : "",
-                has_remedy ? "; start more brokers, or lower " : "",
-                has_remedy ? topic->replication_setting : "");
+    env_log(env, warning_limit_level(env, &topic->creator->warning, error),
+            "cannot auto-create topic %s: %s%s%.*s%s%s", topic->name, kafka_error_name(error),
+            message.size > 0 ? ": " : "", message.size > 0 ? (int)message.size : 0,
+            message.size > 0 ? message.data : "",
+            has_remedy ? "; start more brokers, or lower " : "",
+            has_remedy ? topic->replication_setting : "");
     if (topic->error_ttl_ms > 0) {
         remember_failure(topic, message.size > 0 ? message : wire_str(kafka_error_name(error)));
     }
@@ -138,8 +137,7 @@ static void describe_internal_topic(struct pending_creation *topic,
     topic->replication_setting = factor;
     out->num_partitions = settings_int(values, internal->partitions_setting);
     out->replication_factor = (int16_t)(is_lowered ? 1 : settings_int(values, factor));
-    out->configs.items =
-        arena_array(&topic->arena, INTERNAL_TOPIC_CONFIGS_MAX, sizeof *out->configs.items);
+    ITEMS_RESERVE_EXACT(&topic->arena, out->configs, INTERNAL_TOPIC_CONFIGS_MAX);
     for (int i = 0; i < INTERNAL_TOPIC_CONFIGS_MAX && internal->configs[i].name != NULL; i++) {
         const struct internal_topic_config *config = &internal->configs[i];
         out->configs.items[i].name = wire_str(config->name);
@@ -172,7 +170,7 @@ static void describe_topic(struct pending_creation *topic, const struct topic_cr
         out->replication_factor = (int16_t)creation_default(values, topic->replication_setting);
     }
     out->configs.count = creation->config_count;
-    out->configs.items = arena_array(arena, (size_t)out->configs.count, sizeof *out->configs.items);
+    ITEMS_RESERVE_EXACT(arena, out->configs, out->configs.count);
     for (int32_t i = 0; i < creation->config_count; i++) {
         out->configs.items[i].name = wire_str(wire_str_dup(arena, creation->configs[i].name));
         out->configs.items[i].value = wire_str(wire_str_dup(arena, creation->configs[i].value));
@@ -233,9 +231,7 @@ void topic_creator_create(struct topic_creator *creator, const struct topic_crea
 
 struct topic_creator *topic_creator_new(struct env *env, const struct topic_creator_config *config)
 {
-    struct topic_creator *creator = mem_alloc(sizeof *creator);
-    *creator = (struct topic_creator){.env = env, .config = *config};
-    return creator;
+    return MEM_NEW(struct topic_creator, .env = env, .config = *config);
 }
 
 void topic_creator_stop(struct topic_creator *creator)

@@ -169,7 +169,7 @@ void authorizer_log_denial(struct authorizer *authorizer, const struct acl_actio
     if (logger == NULL || level > logger->level) {
         return;
     }
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const struct acl *acl = acl_index_decide(authorizer->acls, action).acl;
     logger_line(
         logger, level, "denied %s on %s:%.*s to %.*s at %s (%s request): %s%s",
@@ -181,5 +181,4 @@ void authorizer_log_denial(struct authorizer *authorizer, const struct acl_actio
                     : "no ACL allows it",
         omitted > 0 ? arena_printf(&arena, "; %" PRIu64 " earlier denials were not logged", omitted)
                     : "");
-    arena_free(&arena);
 }

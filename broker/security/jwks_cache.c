@@ -52,16 +52,13 @@ static enum err download_document(struct jwks_cache *cache, struct env_fs *fs)
                                    .max_response_bytes = DOCUMENT_MAX_BYTES,
                                    .timeout_ms = DOWNLOAD_TIMEOUT_MS,
                                    .cancelled = {&cache->stopping}};
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     enum err error =
         tls_config_read(find_tls_option, &cache->jaas, &arena, &request.tls, &cache->why);
     if (!tls_config_has_store(&request.tls.truststore)) {
         request.tls.truststore = cache->default_truststore;
     }
-    if (error == ERR_NONE) {
-        error = http_download(fs, &request, &cache->document, &cache->why);
-    }
-    arena_free(&arena);
+    ERR_CHAIN(error, http_download(fs, &request, &cache->document, &cache->why));
     return error;
 }
 
@@ -103,13 +100,12 @@ static void install_keys(struct jwks_cache *cache)
 {
     size_t count = jwks_count(cache->loaded);
     if (cache->keys == NULL || cache->backoff_ms > 0 || !jwks_equal(cache->keys, cache->loaded)) {
-        logger_line(
-            env_logger(cache->env), count > 0 ? LOGGER_INFO : LOGGER_ERROR,
-            "listener %s: loaded %zu OAuth signing key%s%s", cache->listener, count,
-            count == 1 ? "" : "s",
-            count > 0
-                ? ""
-                : ", so every token is refused; the key set needs RSA, EC or OKP signing keys");
+        env_log(cache->env, count > 0 ? LOGGER_INFO : LOGGER_ERROR,
+                "listener %s: loaded %zu OAuth signing key%s%s", cache->listener, count,
+                count == 1 ? "" : "s",
+                count > 0
+                    ? ""
+                    : ", so every token is refused; the key set needs RSA, EC or OKP signing keys");
     }
     jwks_free(cache->keys);
     cache->keys = cache->loaded;
@@ -127,12 +123,11 @@ static void record_failure(struct jwks_cache *cache)
     backoff_ms = backoff_ms < config->backoff_max_ms ? backoff_ms : config->backoff_max_ms;
     cache->backoff_ms = backoff_ms > MIN_DELAY_MS ? backoff_ms : MIN_DELAY_MS;
     if (logger_limit_is_first(&cache->error_limit, env_now_ms(cache->env), ERROR_INTERVAL_MS)) {
-        logger_error(env_logger(cache->env),
-                     "listener %s: cannot load the OAuth signing keys from "
-                     "sasl.oauthbearer.jwks.endpoint.url: %s; %s until a retry succeeds",
-                     cache->listener, cache->why.text,
-                     cache->keys != NULL ? "the previous keys stay in use"
-                                         : "no token is accepted");
+        env_error(cache->env,
+                  "listener %s: cannot load the OAuth signing keys from "
+                  "sasl.oauthbearer.jwks.endpoint.url: %s; %s until a retry succeeds",
+                  cache->listener, cache->why.text,
+                  cache->keys != NULL ? "the previous keys stay in use" : "no token is accepted");
     }
 }
 

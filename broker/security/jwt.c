@@ -81,7 +81,7 @@ static json_t *copy_public_key(const json_t *key)
         json_decref(copy);
         return NULL;
     }
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(members); i++) {
         if (!has_text(key, members[i], "")) {
             json_object_set(copy, members[i], json_object_get(key, members[i]));
         }
@@ -151,11 +151,9 @@ static json_t *split_token(const char *token)
 static json_t *decode_part(const json_t *jws, const char *name)
 {
     const char *text = text_of(jws, name);
-    char *json = mem_alloc(strlen(text) + 1);
+    AUTO_FREE char *json = mem_alloc(strlen(text) + 1);
     size_t size = jose_b64_dec_buf(text, strlen(text), json, strlen(text));
-    json_t *part = size != SIZE_MAX ? json_loadb(json, size, JSON_REJECT_DUPLICATES, NULL) : NULL;
-    mem_free(json);
-    return part;
+    return size != SIZE_MAX ? json_loadb(json, size, JSON_REJECT_DUPLICATES, NULL) : NULL;
 }
 
 /* Returns the token's algorithm, or NULL if the header is unacceptable. */
@@ -168,7 +166,7 @@ static const struct algorithm *check_header(const json_t *header, struct err_tex
         return ERR_FAIL(why, NULL,
                         "the token requires a header extension (crit), which is not supported");
     }
-    for (size_t i = 0; i < sizeof algorithms / sizeof algorithms[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(algorithms); i++) {
         if (has_text(header, "alg", algorithms[i].name)) {
             return &algorithms[i];
         }
@@ -201,7 +199,7 @@ static bool verify_edwards(const json_t *jws, const json_t *key)
     uint8_t signature[2 * ED448_KEY_BYTES];
     size_t point_size = decode_member(key, "x", point, sizeof point);
     size_t signature_size = decode_member(jws, "signature", signature, sizeof signature);
-    struct bytes input = {0};
+    LOCAL_BYTES(input);
     bytes_printf(&input, "%s.%s", text_of(jws, "protected"), text_of(jws, "payload"));
     EVP_PKEY *public_key =
         EVP_PKEY_new_raw_public_key_ex(NULL, text_of(key, "crv"), NULL, point, point_size);
@@ -212,7 +210,6 @@ static bool verify_edwards(const json_t *jws, const json_t *key)
         EVP_DigestVerify(context, signature, signature_size, input.data, input.size) == 1;
     EVP_MD_CTX_free(context);
     EVP_PKEY_free(public_key);
-    bytes_free(&input);
     return verified;
 }
 

@@ -67,7 +67,7 @@ struct wire_bytes principal_serialize(const struct principal *principal, struct 
 
 struct principal *principal_deserialize(struct wire_bytes bytes)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct default_principal_data data;
     struct principal *principal = NULL;
     struct wire_in in = wire_in_of(bytes.data, bytes.size > 0 ? (size_t)bytes.size : 0);
@@ -76,6 +76,5 @@ struct principal *principal_deserialize(struct wire_bytes bytes)
         principal = principal_new(data.type, data.name);
         principal->is_from_token = data.token_authenticated;
     }
-    arena_free(&arena);
     return principal;
 }

@@ -119,9 +119,9 @@ const struct sasl_server_ops sasl_gssapi_ops = {.is_binary = true,
                                                 .state_bytes = sizeof(struct gssapi_state),
                                                 .release = release_state};
 
-static enum err check_keytab(void *ctx, const struct kerberos_login *login, struct err_text *text)
+static enum err check_keytab(void *ctx UNUSED, const struct kerberos_login *login,
+                             struct err_text *text)
 {
-    (void)ctx;
     return kerberos_check_keytab(login, text);
 }
 

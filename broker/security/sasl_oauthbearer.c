@@ -21,10 +21,9 @@ static const char *take_bearer_token(char *pairs)
 
 static enum sasl_outcome oauthbearer_step(struct sasl_exchange *exchange,
                                           const struct sasl_context *context, char *message,
-                                          size_t size)
+                                          size_t size UNUSED)
 {
     struct oauth_config config = sasl_oauth_config(context->settings, context->listener);
-    (void)size;
     if (config.jwks_url == NULL) {
         return sasl_reject_message(exchange,
                                    "the listener lacks sasl.oauthbearer.jwks.endpoint.url, "

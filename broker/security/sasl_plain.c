@@ -20,12 +20,11 @@ static bool passwords_equal(const char *a, const char *b)
 
 const char *sasl_plain_check(const struct jaas *users, const char *user, const char *password)
 {
-    struct bytes option = {0};
+    LOCAL_BYTES(option);
     bytes_printf(&option, "user_%s", user);
     /* As in Kafka, the options of another login module define no users. */
     const char *expected =
         users->module == JAAS_PLAIN ? jaas_option(users, (const char *)option.data) : NULL;
-    bytes_free(&option);
     bool matches = passwords_equal(password, expected != NULL ? expected : "");
     if (expected == NULL) {
         return "the listener's sasl.jaas.config has no such user";

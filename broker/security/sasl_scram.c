@@ -85,7 +85,7 @@ static bool find_token(struct sasl_exchange *exchange, const struct sasl_context
 static void derive_token_keys(struct sasl_exchange *exchange)
 {
     struct scram_state *scram = exchange->state;
-    struct bytes password = {0};
+    LOCAL_BYTES(password);
     uint8_t salted_password[SCRAM_KEY_BYTES];
     scram_append_base64(&password, scram->token_hmac, sizeof scram->token_hmac);
     scram_salt_password(
@@ -96,7 +96,6 @@ static void derive_token_keys(struct sasl_exchange *exchange)
     scram->has_token_keys = true;
     explicit_bzero(salted_password, sizeof salted_password);
     explicit_bzero(password.data, password.size);
-    bytes_free(&password);
 }
 
 static bool find_credential(struct sasl_exchange *exchange, const struct sasl_context *context,

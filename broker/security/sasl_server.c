@@ -10,8 +10,7 @@ static const struct sasl_server_ops *const mechanisms[SASL_MECHANISMS] = {
 
 enum sasl_outcome sasl_reject_credentials(struct sasl_exchange *exchange, const char *why)
 {
-    err_set(&exchange->why, "%s", why);
-    return SASL_FAILURE;
+    return ERR_FAIL(&exchange->why, SASL_FAILURE, "%s", why);
 }
 
 enum sasl_outcome sasl_reject_message(struct sasl_exchange *exchange, const char *why)
@@ -67,13 +66,12 @@ enum sasl_outcome sasl_exchange_step(struct sasl_exchange *exchange,
     if (exchange->state == NULL && ops->state_bytes > 0) {
         exchange->state = mem_zalloc(ops->state_bytes);
     }
-    char *copy = mem_zalloc(message.size + 1);
+    AUTO_FREE char *copy = mem_zalloc(message.size + 1);
     if (message.size > 0) {
         memcpy(copy, message.data, message.size);
     }
     enum sasl_outcome outcome = ops->step(exchange, context, copy, message.size);
     explicit_bzero(copy, message.size);
-    mem_free(copy);
     return outcome;
 }
 

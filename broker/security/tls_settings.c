@@ -91,8 +91,7 @@ size_t tls_settings_listeners(const struct broker_settings *bs,
                               struct channel_config out[TLS_LISTENERS_MAX])
 {
     size_t count = 0;
-    for (size_t i = 0; i < bs->listeners.count; i++) {
-        const struct endpoint *listener = &bs->listeners.items[i];
+    FOR_EACH_ITEM(listener, bs->listeners) {
         if (security_protocol_uses_tls(listener->protocol)) {
             out[count++] = channel_config_of(bs, listener->name, listener->protocol);
         }

@@ -1,6 +1,4 @@
-#include "broker/server/bootstrap_checkpoint.h"
 
-#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 
 enum { FILE_BYTES_MAX = 1 << 20 };
@@ -8,15 +6,13 @@ enum { FILE_BYTES_MAX = 1 << 20 };
 static void read_file(struct env_fs *fs, const char *dir, const char *name,
                       struct bootstrap_records *out)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     snprintf(out->path, sizeof out->path, "%s/%s", dir, name);
     image_free(out->image);
     out->image = image_new();
     out->error = env_fs_read_file(fs, out->path, FILE_BYTES_MAX, &content, &out->text);
-    if (out->error == ERR_NONE) {
-        out->error = image_apply_batches(out->image, NULL, content.data, content.size, &out->text);
-    }
-    bytes_free(&content);
+    ERR_CHAIN(out->error,
+              image_apply_batches(out->image, NULL, content.data, content.size, &out->text));
 }
 
 static bool lacks_metadata_version(const struct bootstrap_records *records)
@@ -64,9 +60,9 @@ bool bootstrap_apply(struct broker *broker, const struct bootstrap_records *reco
         return false;
     }
     if (error != ERR_NONE && superseded) {
-        logger_warn(env_logger(broker->env),
-                    "cannot read %s: %s. Only a new cluster needs this file, so you may delete it",
-                    records->path, cause.text);
+        env_warn(broker->env,
+                 "cannot read %s: %s. Only a new cluster needs this file, so you may delete it",
+                 records->path, cause.text);
         return true;
     }
     if (error != ERR_NONE) {

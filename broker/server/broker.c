@@ -7,7 +7,6 @@
 #include "broker/log/read/batch_cache.h"
 #include "broker/replica/held_replicas.h"
 #include "broker/connections/listener_tls.h"
-#include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape.h"
 #include "broker/server/server_internal.h"
 #include "broker/rpc/quorum_client.h"
@@ -91,15 +90,11 @@ void broker_reload_certificates(struct broker *broker)
 /* Frees what the handlers keep about clients. The connections must be gone. */
 static void free_client_state(struct broker *broker)
 {
-    fetch_sessions_free(broker->api.fetch_sessions);
-    broker->api.fetch_sessions = NULL;
+    RELEASE_AND_NULL(fetch_sessions_free, broker->api.fetch_sessions);
     scheduler_set_quota_callback(broker->env, NULL, NULL);
-    client_quotas_free(broker->api.quotas);
-    broker->api.quotas = NULL;
-    client_table_free(broker->api.clients);
-    broker->api.clients = NULL;
-    telemetry_free(broker->api.telemetry);
-    broker->api.telemetry = NULL;
+    RELEASE_AND_NULL(client_quotas_free, broker->api.quotas);
+    RELEASE_AND_NULL(client_table_free, broker->api.clients);
+    RELEASE_AND_NULL(telemetry_free, broker->api.telemetry);
 }
 
 void broker_free(struct broker *broker)
@@ -126,15 +121,11 @@ void broker_free(struct broker *broker)
     rpc_batcher_free(broker->batcher);
     topic_creator_free(broker->topic_creator);
     broker_client_free(broker->rpc);
-    if (broker->controller != NULL) {
-        controller_free(broker->controller);
-    }
+    controller_free(broker->controller);
     controller_client_close(&broker->controller_client);
     quorum_client_free(broker->peers);
     node_tokens_free(broker->settings);
-    if (broker->quorum != NULL) {
-        quorum_free(broker->quorum);
-    }
+    quorum_free(broker->quorum);
     for (int i = 0; i < broker->all_dir_count; i++) {
         log_dir_free(broker->dirs[i]);
     }
@@ -143,8 +134,7 @@ void broker_free(struct broker *broker)
     api_free_orphans(&broker->api);
     authorizer_free(broker->api.authorizer);
     env_post_cancel(broker->env, &broker->step);
-    counters_free(broker->env->counters);
-    broker->env->counters = NULL;
+    RELEASE_AND_NULL(counters_free, broker->env->counters);
     image_free(broker->image);
     image_free(broker->loading);
     image_free(broker->bootstrap);

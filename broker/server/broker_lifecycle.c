@@ -18,10 +18,7 @@
  * leaderships and the other brokers have seen the change. If several nodes stop together, the
  * active controller stops last. The broker stops anyway after SHUTDOWN_SILENCE_MS without a
  * response, or after SHUTDOWN_MAX_MS and a further second for every 5,000 partitions. */
-#include "broker/config/cordoned_dirs.h"
 #include "broker/controller/mixed_cluster.h"
-#include "broker/server/hung_disks.h"
-#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/server/status.h"
 
@@ -148,10 +145,9 @@ static void on_registered(void *ctx, const void *body)
                     kafka_error_name(error), registration_hint(error));
         return;
     }
-    logger_line(env_logger(broker->env),
-                warning_limit_level(broker->env, &self->request.warning, error),
-                "registration of broker %d failed: %s%s; retrying", broker->node_id,
-                kafka_error_name(error), registration_hint(error));
+    env_log(broker->env, warning_limit_level(broker->env, &self->request.warning, error),
+            "registration of broker %d failed: %s%s; retrying", broker->node_id,
+            kafka_error_name(error), registration_hint(error));
     controller_request_back_off(&self->request, broker->env, REGISTER_RETRY_MS,
                                 REGISTER_DOUBLE_MAX);
 }
@@ -159,8 +155,7 @@ static void on_registered(void *ctx, const void *body)
 static void fill_listeners(struct broker *broker, struct broker_registration_request *request)
 {
     struct arena *arena = &broker->registration.request.arena;
-    request->listeners.items = arena_array(arena, (size_t)broker->sockets.listener_count,
-                                           sizeof *request->listeners.items);
+    ITEMS_RESERVE_EXACT(arena, request->listeners, broker->sockets.listener_count);
     FOR_EACH(listener, broker->sockets.listeners, broker->sockets.listener_count) {
         if (listener->kind == API_BROKER) {
             int32_t n = request->listeners.count++;
@@ -189,9 +184,7 @@ static void fill_features(struct broker *broker, struct broker_registration_requ
 
 static void fill_online_dirs(struct broker *broker, struct broker_registration_request *request)
 {
-    request->log_dirs.items =
-        arena_array(&broker->registration.request.arena, (size_t)broker->dir_count,
-                    sizeof *request->log_dirs.items);
+    ITEMS_RESERVE_EXACT(&broker->registration.request.arena, request->log_dirs, broker->dir_count);
     request->log_dirs.count = 0;
     for (int i = 0; i < broker->dir_count; i++) {
         if (!log_dir_failed(broker->dirs[i])) {
@@ -267,8 +260,7 @@ static void end_controlled_shutdown(struct broker *broker, enum logger_level lev
         return; /* An immediate shutdown has already begun. */
     }
     ASSERT(self->shutting_down);
-    logger_line(env_logger(broker->env), level, "controlled shutdown of broker %d ended: %s",
-                broker->node_id, why);
+    env_log(broker->env, level, "controlled shutdown of broker %d ended: %s", broker->node_id, why);
     self->shutting_down = false;
     env_timer_cancel(broker->env, &self->shutdown_timer);
     server_request_stop(broker);
@@ -327,7 +319,7 @@ static void on_registration_lost(struct broker *broker, int16_t error)
         return;
     }
     if (self->phase != REGISTRATION_LOST) {
-        logger_warn(env_logger(broker->env), "broker %d: %s", broker->node_id, why);
+        env_warn(broker->env, "broker %d: %s", broker->node_id, why);
     }
     self->phase = REGISTRATION_LOST;
     arm_timer(broker, settings_int(broker->settings->values, "broker.heartbeat.interval.ms"));
@@ -352,18 +344,16 @@ static void on_heartbeat(void *ctx, const void *body)
     if (replaced) {
         /* A delayed registration request from this broker's previous process has replaced the
          * current registration. */
-        logger_warn(env_logger(broker->env),
-                    "registration of broker %d was replaced (%s); registering again",
-                    broker->node_id, kafka_error_name(error));
+        env_warn(broker->env, "registration of broker %d was replaced (%s); registering again",
+                 broker->node_id, kafka_error_name(error));
         self->phase = REGISTRATION_NONE;
         broker_lifecycle_register(broker);
         return;
     }
     if (error != KAFKA_NONE) {
-        logger_line(env_logger(broker->env),
-                    warning_limit_level(broker->env, &self->request.warning, error),
-                    "heartbeat of broker %d failed: %s; retrying", broker->node_id,
-                    kafka_error_name(error));
+        env_log(broker->env, warning_limit_level(broker->env, &self->request.warning, error),
+                "heartbeat of broker %d failed: %s; retrying", broker->node_id,
+                kafka_error_name(error));
         arm_timer(broker, REGISTER_RETRY_MS);
         return;
     }
@@ -393,8 +383,7 @@ static void fill_offline_dirs(struct broker *broker, struct broker_heartbeat_req
 {
     struct arena *arena = &broker->registration.request.arena;
     broker->registration.reported_failed_dirs = 0;
-    request->offline_log_dirs.items =
-        arena_array(arena, (size_t)broker->dir_count, sizeof *request->offline_log_dirs.items);
+    ITEMS_RESERVE_EXACT(arena, request->offline_log_dirs, broker->dir_count);
     for (int i = 0; i < broker->dir_count; i++) {
         const struct uuid *id = log_dir_id(broker->dirs[i]);
         bool failed = log_dir_failed(broker->dirs[i]);
@@ -525,9 +514,8 @@ void broker_lifecycle_image_changed(struct broker *broker)
         self->phase = REGISTRATION_LIVE;
         server_begin_serving(broker);
     } else if (self->phase == REGISTRATION_LIVE && registered->fenced && !self->shutting_down) {
-        logger_line(env_logger(broker->env),
-                    warning_limit_level(broker->env, &broker->fenced_warning, KAFKA_NONE),
-                    "broker %d was fenced by the controller", broker->node_id);
+        env_log(broker->env, warning_limit_level(broker->env, &broker->fenced_warning, KAFKA_NONE),
+                "broker %d was fenced by the controller", broker->node_id);
         broker_lifecycle_send_heartbeat(broker);
     }
     /* A broker in controlled shutdown cannot stop until all others have reported the metadata

@@ -9,7 +9,6 @@
  * Failure modes: the node logs a warning and keeps trying. It has not formatted anything, so it can
  * be restarted with a corrected controller.quorum.voters. A minority of addresses that lead to
  * another cluster cannot make the node join that cluster. */
-#include "broker/server/cluster_id.h"
 
 #include "broker/server/server_internal.h"
 #include "broker/rpc/quorum_client.h"
@@ -64,11 +63,9 @@ static const char *existing_cluster_id(const struct cluster_id_resolver *resolve
     size_t count = resolver->broker->settings->voters.count;
     for (size_t i = 0; i < count; i++) {
         const char *id = resolver->reports[i].cluster_id;
-        size_t members = 0;
-        for (size_t k = 0; k < count; k++) {
-            members += resolver->reports[k].state == VOTER_REGISTERED &&
-                       strcmp(resolver->reports[k].cluster_id, id) == 0;
-        }
+        size_t members =
+            ARRAY_SUM(size_t, other, resolver->reports, count,
+                      other->state == VOTER_REGISTERED && strcmp(other->cluster_id, id) == 0);
         if (members > count / 2 || strcmp(id, resolver->derived_id) == 0) {
             return id;
         }
@@ -80,8 +77,7 @@ static const char *new_cluster_id(const struct cluster_id_resolver *resolver)
 {
     const struct voter_list *voters = &resolver->broker->settings->voters;
     const char *id = NULL;
-    for (size_t i = 0; i < voters->count; i++) {
-        const struct voter_report *report = &resolver->reports[i];
+    FOR_EACH(report, resolver->reports, voters->count) {
         if (report->state == VOTER_UNFORMATTED) {
             continue;
         }
@@ -189,19 +185,18 @@ static void warn_waiting(struct cluster_id_resolver *resolver)
                  : report->state == VOTER_UNFORMATTED ? "no cluster id yet"
                                                       : report->cluster_id);
     }
-    logger_warn(env_logger(env),
-                "waiting for the cluster id (%s). All voters must be running to create a new "
-                "cluster, and a majority must be running to join an existing one. Start the "
-                "missing voters, correct controller.quorum.voters, or set cluster.id",
-                list);
+    env_warn(env,
+             "waiting for the cluster id (%s). All voters must be running to create a new "
+             "cluster, and a majority must be running to join an existing one. Start the "
+             "missing voters, correct controller.quorum.voters, or set cluster.id",
+             list);
 }
 
 static void on_round_done(void *ctx)
 {
     struct cluster_id_resolver *resolver = ctx;
     struct broker *broker = resolver->broker;
-    voter_query_free(resolver->query);
-    resolver->query = NULL;
+    RELEASE_AND_NULL(voter_query_free, resolver->query);
     const char *id = existing_cluster_id(resolver);
     id = id != NULL ? id : new_cluster_id(resolver);
     if (id == NULL) {

@@ -27,10 +27,9 @@ static void on_registered(void *ctx, const void *response)
     struct controller_registration *self = &broker->controller_registration;
     int16_t error = ((const struct controller_registration_response *)response)->error_code;
     if (error != KAFKA_NONE) {
-        logger_line(env_logger(broker->env),
-                    warning_limit_level(broker->env, &self->request.warning, error),
-                    "registration of controller %d failed: %s; retrying", broker->node_id,
-                    kafka_error_name(error));
+        env_log(broker->env, warning_limit_level(broker->env, &self->request.warning, error),
+                "registration of controller %d failed: %s; retrying", broker->node_id,
+                kafka_error_name(error));
     }
     /* Check the registration again later even after success, in case its metadata record was lost
      * in a quorum leader change. */

@@ -15,13 +15,11 @@ enum {
     METADATA_VERSION_WITH_DIRECTORIES = 17
 };
 
-typedef __typeof__(((struct assign_replicas_to_dirs_request *)0)
-                       ->directories.items[0]) request_directory;
-typedef __typeof__(((request_directory *)0)->topics.items[0]) request_topic;
-typedef __typeof__(((request_topic *)0)->partitions.items[0]) request_partition;
-typedef __typeof__(((struct assign_replicas_to_dirs_response *)0)
-                       ->directories.items[0]) response_directory;
-typedef __typeof__(((response_directory *)0)->topics.items[0]) response_topic;
+typedef struct assign_replicas_to_dirs_request_directory request_directory;
+typedef struct assign_replicas_to_dirs_request_topic request_topic;
+typedef struct assign_replicas_to_dirs_request_partition request_partition;
+typedef struct assign_replicas_to_dirs_response_directory response_directory;
+typedef struct assign_replicas_to_dirs_response_topic response_topic;
 
 static void add_assignment(void *ctx, const struct replica_dir_assignment *assignment)
 {
@@ -99,27 +97,25 @@ static void apply_response(struct broker *broker,
     int32_t rejected = 0;
     int32_t accepted = 0;
     int16_t error = KAFKA_NONE;
-    for (int32_t i = 0; i < response->directories.count; i++) {
-        const response_directory *directory = &response->directories.items[i];
+    FOR_EACH_ITEM(directory, response->directories) {
         for (int32_t k = 0; k < directory->topics.count; k++) {
             rejected += apply_topic_results(broker, directory, &directory->topics.items[k], &error,
                                             &accepted);
         }
     }
     if (accepted > 0) {
-        logger_info(env_logger(broker->env),
-                    "reported the log directories of %" PRId32 " partition(s) to the controller",
-                    accepted);
+        env_info(broker->env,
+                 "reported the log directories of %" PRId32 " partition(s) to the controller",
+                 accepted);
     }
     if (rejected > 0 && self->request.failures == 0) {
-        logger_warn(
-            env_logger(broker->env),
-            "the controller rejected the log directory assignment of %" PRId32
-            " partition(s) (%s)%s; retrying",
-            rejected, kafka_error_name(error),
-            error == KAFKA_KAFKA_STORAGE_ERROR
-                ? ": their previous directory is missing and no other replica has their data"
-                : "");
+        env_warn(broker->env,
+                 "the controller rejected the log directory assignment of %" PRId32
+                 " partition(s) (%s)%s; retrying",
+                 rejected, kafka_error_name(error),
+                 error == KAFKA_KAFKA_STORAGE_ERROR
+                     ? ": their previous directory is missing and no other replica has their data"
+                     : "");
     }
     if (rejected > 0 || accepted == 0) {
         schedule_retry(broker);
@@ -134,8 +130,8 @@ static void on_response(void *ctx, const void *body)
     struct assignments *self = &broker->assignments;
     const struct assign_replicas_to_dirs_response *response = body;
     if (response->error_code != KAFKA_NONE) {
-        logger_line(
-            env_logger(broker->env),
+        env_log(
+            broker->env,
             warning_limit_level(broker->env, &self->request.warning, response->error_code),
             "cannot report the log directories of %zu partition(s) to the controller: %s; retrying",
             self->count, kafka_error_name(response->error_code));

@@ -16,9 +16,8 @@ struct report {
 
 static void fill_dirs(struct broker *broker, struct broker_heartbeat_request *request)
 {
-    request->dir_spaces.items =
-        arena_array(&broker->registration.request.arena, (size_t)broker->dir_count,
-                    sizeof *request->dir_spaces.items);
+    ITEMS_RESERVE_EXACT(&broker->registration.request.arena, request->dir_spaces,
+                        broker->dir_count);
     for (int i = 0; i < broker->dir_count; i++) {
         if (!log_dir_failed(broker->dirs[i])) {
             struct broker_heartbeat_request_dir_space *out =
@@ -87,8 +86,7 @@ void disk_usage_report_fill(struct broker *broker, struct broker_heartbeat_reque
     held_replicas_report_lost(broker->replicas, &self->request.arena, request);
     size_t capacity = stored_table_count(broker->image, STORED_MOVES) +
                       (self->are_sizes_wanted ? DISK_USAGE_LIST_MAX : 0);
-    request->replica_sizes.items =
-        arena_array(&self->request.arena, capacity, sizeof *request->replica_sizes.items);
+    ITEMS_RESERVE_EXACT(&self->request.arena, request->replica_sizes, capacity);
     stored_table_each(broker->image, STORED_MOVES, "", add_moving,
                       &(struct report){broker, request});
     if (!self->are_sizes_wanted) {

@@ -55,6 +55,5 @@ void duplicate_leader_check(struct broker *broker)
 
 void duplicate_leader_cancel(struct broker *broker)
 {
-    voter_query_free(broker->leader_query);
-    broker->leader_query = NULL;
+    RELEASE_AND_NULL(voter_query_free, broker->leader_query);
 }

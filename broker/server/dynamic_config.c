@@ -15,14 +15,14 @@ static void warn_not_applied(const struct broker *broker, const struct image_con
                              const char *key, const struct err_text *text)
 {
     const struct resource_config *resource = resource_config_of((int)configs->type);
-    logger_warn(env_logger(broker->env),
-                "settings: cannot apply a dynamic config: %s. To remove it, run: barnabas %s "
-                "alter-config %s%s%s",
-                text->text,
-                resource != NULL           ? resource->noun
-                : configs->name[0] == '\0' ? "cluster"
-                                           : "broker",
-                configs->name, configs->name[0] == '\0' ? "" : " ", key);
+    env_warn(broker->env,
+             "settings: cannot apply a dynamic config: %s. To remove it, run: barnabas %s "
+             "alter-config %s%s%s",
+             text->text,
+             resource != NULL           ? resource->noun
+             : configs->name[0] == '\0' ? "cluster"
+                                        : "broker",
+             configs->name, configs->name[0] == '\0' ? "" : " ", key);
 }
 
 void dynamic_config_check_overrides(const struct broker *broker,
@@ -57,8 +57,8 @@ static void remove_stale_values(struct broker *broker, const char *resource,
             continue;
         }
         if (stored == NULL) {
-            logger_info(env_logger(broker->env), "settings: dynamic value of %s deleted for %s",
-                        info.name, layer_name(layer));
+            env_info(broker->env, "settings: dynamic value of %s deleted for %s", info.name,
+                     layer_name(layer));
         }
         enum err error = settings_override(values, info.name, layer, NULL, NULL);
         ASSERT(error == ERR_NONE);
@@ -80,17 +80,16 @@ static enum err apply_value(struct broker *broker, const struct image_config *co
         error = store_error != ERR_NONE ? store_error : error;
     }
     if (error == ERR_NONE && settings_info_of(values, config->key, &info)) {
-        logger_info(env_logger(broker->env), "settings: %s set dynamically to %s for %s%s",
-                    info.name, info.def->type == SETTING_PASSWORD ? "(hidden)" : config->value,
-                    layer_name(layer),
-                    info.def->effect == EFFECT_IMPLEMENTED ? "" : " (ignored by Barnabas)");
+        env_info(broker->env, "settings: %s set dynamically to %s for %s%s", info.name,
+                 info.def->type == SETTING_PASSWORD ? "(hidden)" : config->value, layer_name(layer),
+                 info.def->effect == EFFECT_IMPLEMENTED ? "" : " (ignored by Barnabas)");
         if (info.source != SETTING_FROM_DEFAULT && info.text != NULL &&
             strcmp(info.text, config->value) != 0) {
-            logger_warn(env_logger(broker->env),
-                        "settings: %s from %s has no effect while a dynamic value is set for %s; "
-                        "change that value with: barnabas config %s",
-                        info.name, info.origin, layer_name(layer),
-                        layer == SETTING_LAYER_CLUSTER ? "cluster" : "broker");
+            env_warn(broker->env,
+                     "settings: %s from %s has no effect while a dynamic value is set for %s; "
+                     "change that value with: barnabas config %s",
+                     info.name, info.origin, layer_name(layer),
+                     layer == SETTING_LAYER_CLUSTER ? "cluster" : "broker");
         }
     }
     return error;

@@ -7,7 +7,6 @@
  * Failure modes: after a failure the next endpoint is tried, with exponential backoff once all have
  * failed. An endpoint stays verified after a single failure, because the broker may have just
  * crashed, which is when the liveness probe needs the endpoint. */
-#include "broker/server/endpoint_reachability.h"
 
 #include "broker/rpc/node_client.h"
 #include "broker/server/server_internal.h"
@@ -39,8 +38,7 @@ static struct endpoint_check *find_check(const struct broker *broker, int32_t br
 
 static void disconnect(struct endpoint_check *check)
 {
-    node_client_free(check->client);
-    check->client = NULL;
+    RELEASE_AND_NULL(node_client_free, check->client);
     arena_free(&check->arena);
 }
 
@@ -124,8 +122,8 @@ static void begin_attempt(struct endpoint_check *check, const struct image_endpo
 static void record_success(struct endpoint_check *check, const struct image_endpoint *endpoint)
 {
     if (!check->verified) {
-        logger_info(env_logger(check->broker->env), "broker %d is reachable at %s:%u (listener %s)",
-                    check->broker_id, endpoint->host, endpoint->port, endpoint->listener);
+        env_info(check->broker->env, "broker %d is reachable at %s:%u (listener %s)",
+                 check->broker_id, endpoint->host, endpoint->port, endpoint->listener);
     }
     check->verified = true;
     check->failures = 0;
@@ -149,12 +147,12 @@ static int64_t record_failure(struct endpoint_check *check, int32_t endpoint_cou
     if (check->backoff_ms < RECHECK_MS) {
         check->backoff_ms *= 2;
         if (check->backoff_ms >= RECHECK_MS) {
-            logger_warn(env_logger(check->broker->env),
-                        "this controller cannot reach broker %d at any of its "
-                        "advertised.listeners. If that broker crashes, failover will start only "
-                        "after broker.session.timeout.ms has passed. For faster failover, "
-                        "advertise a listener that the controller can reach and authenticate to",
-                        check->broker_id);
+            env_warn(check->broker->env,
+                     "this controller cannot reach broker %d at any of its "
+                     "advertised.listeners. If that broker crashes, failover will start only "
+                     "after broker.session.timeout.ms has passed. For faster failover, "
+                     "advertise a listener that the controller can reach and authenticate to",
+                     check->broker_id);
         }
     }
     return check->backoff_ms;
@@ -218,8 +216,7 @@ void endpoint_reachability_update(struct broker *broker, const struct image_delt
         bool needed = peer != NULL && !peer->fenced && peer->id != broker->node_id &&
                       peer->endpoint_count > 0;
         if (check != NULL && !(needed && check_applies(check, peer))) {
-            free_check(check);
-            check = NULL;
+            RELEASE_AND_NULL(free_check, check);
         }
         if (check == NULL && needed) {
             add_check(broker, peer);

@@ -122,8 +122,7 @@ static void on_response(void *ctx, const struct client_result *reply)
 
 static void disconnect(struct failure_detector *self)
 {
-    node_client_free(self->client);
-    self->client = NULL;
+    RELEASE_AND_NULL(node_client_free, self->client);
     self->is_in_flight = false;
 }
 

@@ -189,9 +189,9 @@ static bool plan_records(struct broker *broker)
     }
     if (options->scram_count > 0 && (!(broker->settings->roles & BROKER_ROLE_CONTROLLER) ||
                                      options->voters == BROKER_FORMAT_NO_INITIAL)) {
-        logger_warn(env_logger(broker->env),
-                    "format: --add-scram creates users only if the cluster's initial controllers "
-                    "are formatted with it too");
+        env_warn(broker->env,
+                 "format: --add-scram creates users only if the cluster's initial controllers "
+                 "are formatted with it too");
     }
     return true;
 }

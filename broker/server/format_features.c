@@ -9,7 +9,7 @@ static const char *const RELEASES[] = {"3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0
                                        "4.0-IV0", "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0",
                                        "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0", "4.4-IV0",
                                        "4.4-IV1", "4.4-IV2"};
-enum { RELEASE_COUNT = sizeof RELEASES / sizeof RELEASES[0] };
+enum { RELEASE_COUNT = ARRAY_LENGTH(RELEASES) };
 
 /* The release from which a level is the default. A feature's levels are in ascending order. */
 static const struct {
@@ -51,9 +51,8 @@ static bool parse_feature(const char *argument, const struct controller_feature 
         long level = strtol(argument + size + 1, &end, 10);
         if (end == argument + size + 1 || *end != '\0' || level < features[i].min ||
             level > features[i].max) {
-            err_set(text, "--feature %.80s: choose a level from %d to %d", argument,
-                    features[i].min, features[i].max);
-            return false;
+            return ERR_FAIL(text, false, "--feature %.80s: choose a level from %d to %d", argument,
+                            features[i].min, features[i].max);
         }
         levels[i] = (int16_t)level;
         return true;
@@ -66,7 +65,7 @@ static bool parse_feature(const char *argument, const struct controller_feature 
 static int16_t default_level(const char *feature, int release)
 {
     int16_t level = 0;
-    for (size_t i = 0; i < sizeof DEFAULTS / sizeof DEFAULTS[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(DEFAULTS); i++) {
         if (strcmp(feature, DEFAULTS[i].feature) == 0 &&
             find_release(DEFAULTS[i].release) <= release) {
             level = DEFAULTS[i].level;

@@ -88,7 +88,7 @@ const char *format_add_scram(struct env *env, const char *argument, struct recor
     const char *values[FIELDS] = {NULL};
     const char *problem =
         "expected SCRAM-SHA-256=[name=NAME,password=PASSWORD], or the same with SCRAM-SHA-512";
-    char *copy = mem_strdup(argument);
+    AUTO_FREE char *copy = mem_strdup(argument);
     char *rest = copy;
     enum sasl_mechanism mechanism = sasl_mechanism_of(strsep(&rest, "="));
     if (scram_key_size(mechanism) > 0 && rest != NULL && rest[0] == '[' &&
@@ -99,6 +99,5 @@ const char *format_add_scram(struct env *env, const char *argument, struct recor
         }
     }
     explicit_bzero(copy, strlen(argument));
-    mem_free(copy);
     return problem;
 }

@@ -13,7 +13,6 @@
  *   every ISR can spare it, or that it has applied no metadata for a whole session. Kafka's offline
  *   directories are no alternative, because they remain offline until a restart.
  * - A shutdown stops waiting for a hung disk, and the next start recovers the logs. */
-#include "broker/server/hung_disks.h"
 
 #include "broker/env/disk_stall.h"
 #include "broker/replica/hung_disks.h"
@@ -78,11 +77,6 @@ bool hung_disks_has_metadata(const struct broker *broker)
     return broker->hung_disks->metadata.is_hung;
 }
 
-static bool has_hung_dir(const struct hung_disks *self)
-{
-    return ARRAY_ANY(dir, self->dirs, self->broker->all_dir_count, dir->is_hung);
-}
-
 /* Returns the index of the directory that a job works in, or -1. */
 static int find_dir(const struct broker *broker, const struct disk_stall *stall)
 {
@@ -121,19 +115,19 @@ static void log_stall(struct hung_disks *self, int index, bool became_hung)
     const char *path = log_dir_path(broker->dirs[index]);
     if (dir->stall.age_ms < self->timeout_ms) {
         if (dir->has_warned) {
-            logger_info(env_logger(broker->env), "log directory %s responds again", path);
+            env_info(broker->env, "log directory %s responds again", path);
         }
         dir->has_warned = false;
     } else if (logger_limit_is_first(&dir->warning, env_now_ms(broker->env), WARNING_INTERVAL_MS) ||
                became_hung) {
         dir->has_warned = true;
-        logger_warn(env_logger(broker->env),
-                    "log directory %s %s: one %s has not completed for %" PRId64
-                    " ms (log.dir.hang.timeout.ms is %" PRId64
-                    ")%s. Check the disk and the kernel log",
-                    path, dir->is_hung ? "is hung" : "is slow to respond",
-                    disk_operation_name(dir->stall.operation), dir->stall.age_ms, self->timeout_ms,
-                    dir->is_hung ? "; other in-sync replicas take over where possible" : "");
+        env_warn(broker->env,
+                 "log directory %s %s: one %s has not completed for %" PRId64
+                 " ms (log.dir.hang.timeout.ms is %" PRId64
+                 ")%s. Check the disk and the kernel log",
+                 path, dir->is_hung ? "is hung" : "is slow to respond",
+                 disk_operation_name(dir->stall.operation), dir->stall.age_ms, self->timeout_ms,
+                 dir->is_hung ? "; other in-sync replicas take over where possible" : "");
     }
 }
 
@@ -175,19 +169,20 @@ static bool update_metadata(struct hung_disks *self)
     bool was_hung = self->metadata.is_hung;
     int64_t stall_ms = self->dirs[broker->settings->metadata_dir_index].stall.age_ms;
     int64_t limit_ms = self->timeout_ms / 5;
-    self->metadata.is_hung = self->metadata.blocked_ms > limit_ms && stall_ms >= limit_ms &&
-                             (was_hung || has_hung_dir(self));
+    self->metadata.is_hung =
+        self->metadata.blocked_ms > limit_ms && stall_ms >= limit_ms &&
+        (was_hung || ARRAY_ANY(dir, self->dirs, self->broker->all_dir_count, dir->is_hung));
     if (self->metadata.is_hung == was_hung) {
         return false;
     }
     if (was_hung) {
         begin_rejoin_delay(self, &self->metadata.rejoin);
-        logger_info(env_logger(broker->env), "the metadata log accepts writes again");
+        env_info(broker->env, "the metadata log accepts writes again");
     } else {
-        logger_warn(env_logger(broker->env),
-                    "the metadata log in %s has not stored a write for %" PRId64
-                    " ms; this node cannot apply metadata until the disk responds",
-                    log_dir_path(server_metadata_dir(broker)), self->metadata.blocked_ms);
+        env_warn(broker->env,
+                 "the metadata log in %s has not stored a write for %" PRId64
+                 " ms; this node cannot apply metadata until the disk responds",
+                 log_dir_path(server_metadata_dir(broker)), self->metadata.blocked_ms);
     }
     quorum_set_disk_hung(broker->quorum, self->metadata.is_hung);
     return true;
@@ -293,8 +288,7 @@ void hung_disks_start(struct broker *broker)
 void hung_disks_free(struct broker *broker)
 {
     env_timer_cancel(broker->env, &broker->hung_disks->timer);
-    mem_free(broker->hung_disks);
-    broker->hung_disks = NULL;
+    MEM_FREE_AND_NULL(broker->hung_disks);
 }
 
 void hung_disks_fill_heartbeat(struct broker *broker, struct broker_heartbeat_request *request)
@@ -328,10 +322,10 @@ void hung_disks_on_response(struct broker *broker, const struct broker_heartbeat
             settings_int(broker->settings->values, "broker.session.timeout.ms");
     if (response->hang_handled_offset < 0 && !self->wants_fencing && !response->is_fenced &&
         (has_outdated_metadata || replicas_are_all_replaceable(broker->replicas))) {
-        logger_warn(env_logger(broker->env),
-                    "the controller does not act on reports of hung disks; broker %d requests "
-                    "fencing until its disk responds",
-                    broker->node_id);
+        env_warn(broker->env,
+                 "the controller does not act on reports of hung disks; broker %d requests "
+                 "fencing until its disk responds",
+                 broker->node_id);
         self->wants_fencing = true;
         broker_lifecycle_send_heartbeat(broker);
     }

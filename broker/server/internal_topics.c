@@ -1,4 +1,3 @@
-#include "broker/server/internal_topics.h"
 
 #include "broker/server/server_internal.h"
 
@@ -44,12 +43,12 @@ void internal_topics_check_replication(struct broker *broker, const struct image
         int32_t wanted = configured < brokers ? configured : brokers;
         int32_t replicas = fewest_replicas(image_topic_by_name(broker->image, topic->name));
         if (replicas < wanted && broker->advised_replication_factors[i] != wanted) {
-            logger_warn(env_logger(broker->env),
-                        "topic %s has partitions with only %d replica(s), although the cluster has "
-                        "%d brokers and %s is %d. A broker failure can lose %s. Run: barnabas "
-                        "topic set-replicas %s %d",
-                        topic->name, replicas, brokers, topic->replication_factor_setting,
-                        configured, topic->contents, topic->name, wanted);
+            env_warn(broker->env,
+                     "topic %s has partitions with only %d replica(s), although the cluster has "
+                     "%d brokers and %s is %d. A broker failure can lose %s. Run: barnabas "
+                     "topic set-replicas %s %d",
+                     topic->name, replicas, brokers, topic->replication_factor_setting, configured,
+                     topic->contents, topic->name, wanted);
         }
         broker->advised_replication_factors[i] = replicas < wanted ? wanted : 0;
     }

@@ -1,7 +1,7 @@
 /* The liveness probe: detects a crashed broker before its session expires.
  *
  * Happy path: the connection that carried a broker's heartbeats closes -> the active controller
- * connects to the endpoint at which it has reached that broker before (endpoint_reachability.h) ->
+ * connects to the endpoint at which it has reached that broker before (endpoint_reachability.c) ->
  * the connection is refused -> the broker is fenced at once. A newly active controller has no
  * heartbeat connections yet, so it probes every unfenced broker once, and shortens the sessions of
  * voters that the quorum has not heard from.
@@ -10,7 +10,6 @@
  * out, or if the connection stays open for PROBE_ALIVE_MS. The kernel may still accept for a dying
  * process, so a connection that closes sooner is retried. A refusal is ignored if the broker has
  * sent a heartbeat or registered again since the probe began. */
-#include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
 
 enum {
@@ -69,10 +68,10 @@ static void on_timer(struct env_timer *timer)
         connect_probe(probe);
         return;
     }
-    logger_info(env_logger(probe->broker->env),
-                "broker %" PRId32
-                " still accepts connections at %s, so it is not fenced before its session expires",
-                probe->broker_id, probe->address);
+    env_info(probe->broker->env,
+             "broker %" PRId32
+             " still accepts connections at %s, so it is not fenced before its session expires",
+             probe->broker_id, probe->address);
     env_close(probe->broker->env, probe->conn, false);
     probe_free(probe);
 }
@@ -112,10 +111,10 @@ static void on_closed(void *ctx, env_conn conn, enum err reason, const char *why
             broker->probes_held_until_ms = now_ms + PROBE_HOLD_MS;
         }
     } else {
-        logger_info(env_logger(broker->env),
-                    "broker %" PRId32 " could not be probed for liveness (%s); waiting for a "
-                    "heartbeat or the session timeout",
-                    probe->broker_id, why);
+        env_info(broker->env,
+                 "broker %" PRId32 " could not be probed for liveness (%s); waiting for a "
+                 "heartbeat or the session timeout",
+                 probe->broker_id, why);
     }
     probe_free(probe);
 }

@@ -66,8 +66,7 @@ void log_position_report_on_metadata(struct broker *broker, const struct image_d
 
 void log_position_report_clear(struct broker *broker)
 {
-    mem_free(broker->registration.positions);
-    broker->registration.positions = NULL;
+    MEM_FREE_AND_NULL(broker->registration.positions);
     broker->registration.position_count = 0;
 }
 

@@ -1,4 +1,3 @@
-#include "broker/server/metadata_compatibility.h"
 
 #include "broker/server/server_internal.h"
 
@@ -64,7 +63,7 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
     if (metadata_supports_features(image, &list)) {
         return true;
     }
-    struct bytes commands = {0};
+    LOCAL_BYTES(commands);
     image_each_feature(image, add_remedy, &commands);
     server_fail(
         broker, BROKER_EXIT_REFUSED,
@@ -75,7 +74,6 @@ bool metadata_require_features(struct broker *broker, const struct image *image,
         broker->settings->voters.count == 1 && (broker->settings->roles & BROKER_ROLE_CONTROLLER)
             ? ""
             : " while the controllers are reachable");
-    bytes_free(&commands);
     return false;
 }
 

@@ -12,9 +12,6 @@
 #include "broker/metadata/image_slices.h"
 #include "broker/metrics/counters.h"
 #include "broker/rpc/batch.h"
-#include "broker/server/endpoint_reachability.h"
-#include "broker/server/internal_topics.h"
-#include "broker/server/metadata_compatibility.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
@@ -214,7 +211,7 @@ static enum outcome (*const steps[])(struct publication *p) = {
 
 static enum outcome run_steps(struct publication *p)
 {
-    for (; p->step < sizeof steps / sizeof steps[0]; p->step++, p->position = 0) {
+    for (; p->step < ARRAY_LENGTH(steps); p->step++, p->position = 0) {
         enum outcome outcome = steps[p->step](p);
         if (outcome != DONE) {
             return outcome;
@@ -347,15 +344,15 @@ void metadata_publisher_start(struct broker *broker)
     image_delta_all(&p->changes, broker->image);
     publish_image(broker, &p->changes);
     p->is_published = true;
-    p->step = sizeof steps / sizeof steps[0] - 1; /* Only the replicas remain. */
+    p->step = ARRAY_LENGTH(steps) - 1; /* Only the replicas remain. */
     run_slice(&p->resume);
 }
 
 static void warn_no_leader(struct env_timer *timer)
 {
     struct broker *broker = CONTAINER_OF(timer, struct broker, no_leader_warning);
-    logger_warn(env_logger(broker->env), "metadata quorum: still no leader; an election needs a "
-                                         "majority of the voters, or all of them in a new cluster");
+    env_warn(broker->env, "metadata quorum: still no leader; an election needs a "
+                          "majority of the voters, or all of them in a new cluster");
     env_timer_after(broker->env, timer, PEERS_WARNING_INTERVAL_MS);
     duplicate_leader_check(broker);
 }
@@ -364,12 +361,11 @@ static void on_leader_changed(void *ctx, int32_t leader_id, int32_t epoch)
 {
     struct broker *broker = ctx;
     if (leader_id >= 0) {
-        logger_info(env_logger(broker->env), "metadata quorum: leader %d in epoch %d", leader_id,
-                    epoch);
+        env_info(broker->env, "metadata quorum: leader %d in epoch %d", leader_id, epoch);
         env_timer_cancel(broker->env, &broker->no_leader_warning);
         duplicate_leader_cancel(broker);
     } else if (broker->phase < BROKER_STOPPING && !env_timer_armed(&broker->no_leader_warning)) {
-        logger_info(env_logger(broker->env), "metadata quorum: no leader in epoch %d yet", epoch);
+        env_info(broker->env, "metadata quorum: no leader in epoch %d yet", epoch);
         broker->no_leader_warning.fire = warn_no_leader;
         env_timer_after(broker->env, &broker->no_leader_warning, PEERS_WARNING_DELAY_MS);
     }
@@ -397,10 +393,9 @@ static void on_activated(void *ctx, int32_t epoch)
     }
 }
 
-static void on_deactivated(void *ctx, int32_t epoch)
+static void on_deactivated(void *ctx, int32_t epoch UNUSED)
 {
     struct broker *broker = ctx;
-    (void)epoch;
     liveness_probe_cancel_all(broker);
     controller_deactivate(broker->controller);
     failure_detector_on_deactivated(broker);
@@ -429,13 +424,11 @@ static enum err append(void *ctx, int32_t epoch, const struct controller_record 
                        size_t count, int64_t *last_offset, struct err_text *text)
 {
     struct broker *broker = ctx;
-    struct quorum_record *rows = mem_array(count, sizeof *rows);
+    AUTO_FREE struct quorum_record *rows = mem_array(count, sizeof *rows);
     for (size_t i = 0; i < count; i++) {
         rows[i] = (struct quorum_record){records[i].data, records[i].size_bytes};
     }
-    enum err error = quorum_append(broker->quorum, epoch, rows, count, last_offset, text);
-    mem_free(rows);
-    return error;
+    return quorum_append(broker->quorum, epoch, rows, count, last_offset, text);
 }
 
 static int64_t next_offset(void *ctx)

@@ -1,5 +1,4 @@
 /* Loads the metadata image from a KRaft snapshot, and writes new snapshots of the image. */
-#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 
 void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part)
@@ -25,8 +24,8 @@ void metadata_snapshot_load(void *ctx, const struct quorum_snapshot_chunk *part)
     }
     if (part->last) {
         image_set_position(broker->loading, part->last_offset, part->epoch, part->timestamp_ms);
-        logger_info(env_logger(broker->env), "loaded a metadata snapshot up to offset %lld",
-                    (long long)part->last_offset);
+        env_info(broker->env, "loaded a metadata snapshot up to offset %lld",
+                 (long long)part->last_offset);
         metadata_publisher_install(broker, broker->loading);
         broker->loading = NULL;
     }

@@ -1,9 +1,7 @@
 /* Builds each module's configuration from the broker settings and topic overrides. */
 #include "broker/config/memory_plan.h"
 #include "broker/config/sasl_config.h"
-#include "broker/config/cordoned_dirs.h"
 #include "broker/config/resource_config.h"
-#include "broker/config/tiered_topic_config.h"
 #include "broker/log/scrub/scrubber.h"
 #include "broker/memory/budget.h"
 #include "broker/server/server_internal.h"
@@ -38,9 +36,8 @@ static int32_t limit_batch_bytes(const struct broker *broker, int32_t topic_byte
     enum { BATCH_BYTES_MAX = 1900 << 20 };
     int32_t request_bytes = settings_int(broker->settings->values, "socket.request.max.bytes");
     int32_t default_bytes = settings_int(broker->settings->values, "message.max.bytes");
-    int32_t limit = request_bytes > default_bytes ? request_bytes : default_bytes;
-    limit = limit < BATCH_BYTES_MAX ? limit : BATCH_BYTES_MAX;
-    return topic_bytes < limit ? topic_bytes : limit;
+    int32_t limit = MIN(MAX(request_bytes, default_bytes), BATCH_BYTES_MAX);
+    return MIN(topic_bytes, limit);
 }
 
 /* As in Kafka, remote.storage.enable has no effect on compacted and internal topics. A topic that
@@ -61,9 +58,7 @@ static void set_tiering(const char *name, const struct topic_settings *topic, bo
         topic->local_retention_ms == -2 ? topic->retention_ms : topic->local_retention_ms;
     log->local_retention_bytes =
         topic->local_retention_bytes == -2 ? topic->retention_bytes : topic->local_retention_bytes;
-    if (log->local_retention_bytes < 0) {
-        log->local_retention_bytes = -1;
-    }
+    log->local_retention_bytes = MAX(log->local_retention_bytes, -1);
     out->tiered.copy_lag_ms =
         topic->remote_copy_lag_ms < 0 ? log->local_retention_ms : topic->remote_copy_lag_ms;
     out->tiered.copy_lag_bytes = topic->remote_copy_lag_bytes < 0 ? log->local_retention_bytes
@@ -196,7 +191,7 @@ static int32_t contact_timeout_ms(const struct settings *values)
     if (settings_is_set(values, lag) && settings_long(values, lag) > timeout_ms) {
         timeout_ms = settings_long(values, lag);
     }
-    for (size_t i = 0; i < sizeof silences / sizeof silences[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(silences); i++) {
         if (settings_is_set(values, silences[i]) &&
             settings_int(values, silences[i]) > timeout_ms) {
             timeout_ms = settings_int(values, silences[i]);
@@ -306,7 +301,7 @@ static struct consumer_groups_config consumer_groups_config(struct broker *broke
 struct groups_config module_config_groups(struct broker *broker)
 {
     const struct settings *values = broker->settings->values;
-    struct groups_config config = groups_config_default();
+    struct groups_config config = {0};
     config.min_session_timeout_ms = settings_int(values, "group.min.session.timeout.ms");
     config.max_session_timeout_ms = settings_int(values, "group.max.session.timeout.ms");
     config.initial_rebalance_delay_ms = settings_int(values, "group.initial.rebalance.delay.ms");
@@ -355,8 +350,8 @@ static int16_t check_config(void *ctx, enum image_resource type, const char *nam
                                                                              : KAFKA_INVALID_CONFIG;
     }
     if (settings_table_find(resource->table(broker->settings), key)->effect == EFFECT_IGNORED) {
-        logger_info(env_logger(broker->env), "settings: %s %s: %s is ignored by Barnabas",
-                    resource->noun, name, key);
+        env_info(broker->env, "settings: %s %s: %s is ignored by Barnabas", resource->noun, name,
+                 key);
     }
     return KAFKA_NONE;
 }

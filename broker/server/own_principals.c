@@ -52,7 +52,7 @@ static struct principal *own_principal(const struct broker *broker,
     int at = FIND_INDEX(i, sockets->listener_count,
                         strcasecmp(sockets->listeners[i].name, channel->listener) == 0);
     struct principal *principal = NULL;
-    struct bytes subject = {0};
+    LOCAL_BYTES(subject);
     struct sasl_login login;
     struct err_text why;
     if (channel->protocol == SECURITY_PLAINTEXT ||
@@ -61,16 +61,14 @@ static struct principal *own_principal(const struct broker *broker,
         principal = principal_new_anonymous();
     } else if (channel->protocol != SECURITY_SSL &&
                sasl_channel_login(channel, &login, &why) == ERR_NONE) {
-        char *user = own_sasl_user(broker, channel, &login);
+        AUTO_FREE char *user = own_sasl_user(broker, channel, &login);
         principal = user != NULL ? principal_new_user(user) : NULL;
-        mem_free(user);
         jaas_free(&login.jaas);
     } else if (at >= 0 && sockets->listeners[at].principal_mapper != NULL &&
                env_tls_own_subject(broker->env, channel->listener, &subject)) {
         principal = ssl_principal_mapper_apply(sockets->listeners[at].principal_mapper,
                                                (const char *)subject.data, &why);
     }
-    bytes_free(&subject);
     return principal;
 }
 

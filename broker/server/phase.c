@@ -32,7 +32,7 @@ void server_report_stopped(struct broker *broker)
 {
     broker->phase = BROKER_STOPPED;
     if (broker->exit_code == BROKER_EXIT_OK && !broker->format_only) {
-        logger_info(env_logger(broker->env), "node %d has stopped", broker->node_id);
+        env_info(broker->env, "node %d has stopped", broker->node_id);
     }
     if (broker->callbacks.stopped != NULL) {
         broker->callbacks.stopped(broker->callbacks.ctx, broker, broker->exit_code, broker->why);

@@ -11,10 +11,10 @@ static void on_block(void *ctx, const void *body)
     struct producer_ids *ids = &broker->producer_ids;
     const struct allocate_producer_ids_response *response = body;
     if (response->error_code != KAFKA_NONE) {
-        logger_line(env_logger(broker->env),
-                    warning_limit_level(broker->env, &ids->request.warning, response->error_code),
-                    "cannot allocate a block of producer ids: %s; retrying",
-                    kafka_error_name(response->error_code));
+        env_log(broker->env,
+                warning_limit_level(broker->env, &ids->request.warning, response->error_code),
+                "cannot allocate a block of producer ids: %s; retrying",
+                kafka_error_name(response->error_code));
         controller_request_resend_after(&ids->request, broker->env, PRODUCER_IDS_RETRY_MS);
         return;
     }

@@ -3,7 +3,7 @@
 
 static void log_ready(const struct broker *broker)
 {
-    struct bytes listeners = {0};
+    LOCAL_BYTES(listeners);
     bytes_printf(&listeners, "listening on");
     for (int i = 0; i < broker->sockets.listener_count; i++) {
         const struct node_listener *listener = &broker->sockets.listeners[i];
@@ -14,9 +14,8 @@ static void log_ready(const struct broker *broker)
                          listener->advertised_port);
         }
     }
-    logger_info(env_logger(broker->env), "node %d of cluster %s is ready, %s", broker->node_id,
-                broker->cluster_id, (const char *)listeners.data);
-    bytes_free(&listeners);
+    env_info(broker->env, "node %d of cluster %s is ready, %s", broker->node_id, broker->cluster_id,
+             (const char *)listeners.data);
 }
 
 void server_begin_serving(struct broker *broker)

@@ -1,6 +1,5 @@
 /* Startup: opens the log directories, determines the cluster id, binds the listeners and opens the
  * quorum. Events from the quorum drive the remaining steps (metadata_publisher.c). */
-#include "broker/api/local_request.h"
 #include "broker/api/throttling.h"
 #include "broker/config/memory_plan.h"
 #include "broker/connections/network_offload.h"
@@ -8,10 +7,8 @@
 #include "broker/rpc/topic_creator.h"
 #include "broker/connections/listener_tls.h"
 #include "broker/security/sasl_server.h"
-#include "broker/server/cluster_id.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/replica/held_replicas.h"
-#include "broker/server/internal_topics.h"
 #include "broker/server/quorum_recovery.h"
 #include "broker/server/server_internal.h"
 #include "broker/share/share.h"
@@ -96,8 +93,8 @@ static void format_dirs(struct broker *broker)
         }
         snprintf(meta.cluster_id, sizeof meta.cluster_id, "%s", broker->cluster_id);
         broker->dirs_waiting++;
-        logger_info(env_logger(broker->env), "formatting %s for node %d of cluster %s",
-                    log_dir_path(broker->dirs[i]), broker->node_id, broker->cluster_id);
+        env_info(broker->env, "formatting %s for node %d of cluster %s",
+                 log_dir_path(broker->dirs[i]), broker->node_id, broker->cluster_id);
         log_dir_format(broker->dirs[i], &meta, on_formatted, broker);
     }
     if (broker->dirs_waiting == 0) {
@@ -132,10 +129,10 @@ static bool tolerate_offline_dir(struct broker *broker, int i)
         server_fail(broker, BROKER_EXIT_REFUSED, "%s", found->text.text);
         return false;
     }
-    logger_error(env_logger(broker->env),
-                 "log directory %s is offline; starting without its replicas. Repair it and "
-                 "restart, or remove it from log.dirs (%s)",
-                 log_dir_path(broker->dirs[i]), found->text.text);
+    env_error(broker->env,
+              "log directory %s is offline; starting without its replicas. Repair it and "
+              "restart, or remove it from log.dirs (%s)",
+              log_dir_path(broker->dirs[i]), found->text.text);
     return true;
 }
 
@@ -150,10 +147,10 @@ static void log_unclean_dirs(const struct broker *broker)
     bool is_broker = (broker->settings->roles & BROKER_ROLE_BROKER) != 0;
     for (int i = 0; broker->is_restart && i < broker->dir_count; i++) {
         if (broker->found[i].formatted && !broker->found[i].clean_shutdown) {
-            logger_line(env_logger(broker->env), is_broker ? LOGGER_WARN : LOGGER_INFO,
-                        "%s; recovering the logs in %s",
-                        is_broker ? "unclean shutdown detected" : "no clean shutdown marker",
-                        log_dir_path(broker->dirs[i]));
+            env_log(broker->env, is_broker ? LOGGER_WARN : LOGGER_INFO,
+                    "%s; recovering the logs in %s",
+                    is_broker ? "unclean shutdown detected" : "no clean shutdown marker",
+                    log_dir_path(broker->dirs[i]));
         }
     }
 }
@@ -295,8 +292,8 @@ void start_open_dirs(struct broker *broker)
                listener_tls_load_all(&broker->sockets, &text) != ERR_NONE) {
         server_fail(broker, BROKER_EXIT_USAGE, "%s", text.text);
     } else {
-        logger_info(env_logger(broker->env), "starting barnabasd %s as node %d", version_string(),
-                    broker->node_id);
+        env_info(broker->env, "starting barnabasd %s as node %d", version_string(),
+                 broker->node_id);
         startup_check_begin(broker, broker->settings->metadata_dir, open_dirs);
     }
 }

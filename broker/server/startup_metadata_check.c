@@ -11,8 +11,6 @@
  * before any damage are checked here. The quorum repairs the damage, or reports that it cannot. */
 #include "broker/metadata/record_serde.h"
 #include "broker/quorum/offline.h"
-#include "broker/server/bootstrap_checkpoint.h"
-#include "broker/server/metadata_compatibility.h"
 #include "broker/server/server_internal.h"
 #include "broker/rpc/query_all_voters.h"
 #include "common/base/version.h"
@@ -134,9 +132,9 @@ static bool on_features(void *ctx, const struct voter *voter, const struct clien
     struct node_preflight *check = ctx;
     const struct api_versions_response *response = reply->response;
     if (response == NULL) {
-        logger_warn(env_logger(check->broker->env),
-                    "cannot get the current feature levels from the controller at %s:%u: %s",
-                    voter->host, voter->port, reply->error_message);
+        env_warn(check->broker->env,
+                 "cannot get the current feature levels from the controller at %s:%u: %s",
+                 voter->host, voter->port, reply->error_message);
         return false;
     }
     bool superseded = response->error_code == KAFKA_NONE &&

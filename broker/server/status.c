@@ -2,7 +2,6 @@
 
 #include "broker/log/lifecycle/load_progress.h"
 #include "broker/replica/statistics.h"
-#include "broker/server/hung_disks.h"
 #include "broker/server/server_internal.h"
 
 enum { MIB = 1 << 20 };
@@ -131,11 +130,11 @@ void status_log_load_summary(struct broker *broker)
     }
     broker->registration.has_loaded_logs = true;
     if (loads.started > 0 && broker->phase < BROKER_STOPPING) {
-        logger_line(env_logger(broker->env), loads.failed > 0 ? LOGGER_WARN : LOGGER_INFO,
-                    "loaded %zu of %zu partition logs in %" PRId64 " ms; recovery checked %" PRId64
-                    " bytes",
-                    loads.finished - loads.failed, loads.started,
-                    env_now_ms(broker->env) - broker->publishing_since_ms, loads.recovered_bytes);
+        env_log(broker->env, loads.failed > 0 ? LOGGER_WARN : LOGGER_INFO,
+                "loaded %zu of %zu partition logs in %" PRId64 " ms; recovery checked %" PRId64
+                " bytes",
+                loads.finished - loads.failed, loads.started,
+                env_now_ms(broker->env) - broker->publishing_since_ms, loads.recovered_bytes);
     }
 }
 

@@ -3,8 +3,6 @@
 #include "broker/connections/host_limits.h"
 #include "broker/rpc/topic_creator.h"
 #include "broker/security/jwks_cache.h"
-#include "broker/server/cluster_id.h"
-#include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
 #include "broker/rpc/quorum_client.h"
 #include "broker/server/scrape/scrape.h"
@@ -38,7 +36,7 @@ static void on_dir_closed(void *ctx, enum err error, const struct err_text *text
 {
     struct broker *broker = ctx;
     if (error != ERR_NONE) {
-        logger_error(env_logger(broker->env), "cannot close a log directory: %s", text->text);
+        env_error(broker->env, "cannot close a log directory: %s", text->text);
         if (broker->why[0] == '\0') {
             snprintf(broker->why, sizeof broker->why, "cannot close a log directory: %s",
                      text->text);
@@ -51,12 +49,10 @@ static void on_dir_closed(void *ctx, enum err error, const struct err_text *text
 }
 
 /* A directory that was already offline does not make the shutdown fail. */
-static void on_offline_dir_closed(void *ctx, enum err error, const struct err_text *text)
+static void on_offline_dir_closed(void *ctx, enum err error UNUSED, const struct err_text *text)
 {
     struct broker *broker = ctx;
-    logger_warn(env_logger(broker->env), "a log directory was still offline at shutdown: %s",
-                text->text);
-    (void)error;
+    env_warn(broker->env, "a log directory was still offline at shutdown: %s", text->text);
     on_dir_closed(broker, ERR_NONE, text);
 }
 
@@ -98,8 +94,7 @@ static void on_quorum_closed(void *ctx)
 {
     struct broker *broker = ctx;
     controller_client_close(&broker->controller_client);
-    quorum_client_free(broker->peers);
-    broker->peers = NULL;
+    RELEASE_AND_NULL(quorum_client_free, broker->peers);
     server_schedule_step(ctx, stop_close_dirs);
 }
 
@@ -143,9 +138,8 @@ void stop_cancel_tasks(struct broker *broker)
 void stop_begin(struct broker *broker)
 {
     ASSERT(broker->phase == BROKER_STOPPING);
-    logger_line(env_logger(broker->env),
-                broker->exit_code != BROKER_EXIT_OK ? LOGGER_ERROR : LOGGER_INFO, "stopping%s%s",
-                broker->why[0] != '\0' ? ": " : "", broker->why);
+    env_log(broker->env, broker->exit_code != BROKER_EXIT_OK ? LOGGER_ERROR : LOGGER_INFO,
+            "stopping%s%s", broker->why[0] != '\0' ? ": " : "", broker->why);
     socket_server_close(&broker->sockets);
     metadata_publisher_finish_start(broker);
     stop_cancel_tasks(broker);

@@ -108,15 +108,8 @@ static void add_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
         (struct aborted_txn){producer_id, first_offset, false};
 }
 
-static int compare_txns(const void *left, const void *right)
-{
-    const struct aborted_txn *a = left;
-    const struct aborted_txn *b = right;
-    if (a->producer_id != b->producer_id) {
-        return a->producer_id < b->producer_id ? -1 : 1;
-    }
-    return (a->first_offset > b->first_offset) - (a->first_offset < b->first_offset);
-}
+DEFINE_ORDER(compare_txns, struct aborted_txn, COMPARE(a->producer_id, b->producer_id),
+             COMPARE(a->first_offset, b->first_offset))
 
 /* Call this for each batch in order. `txns` is sorted. */
 static bool is_aborted(struct aborted_txns *txns, const struct batch *batch)
@@ -176,8 +169,7 @@ static void end_read(struct share_partition *p)
     } else if (read->error == ERR_NONE) {
         buf_unref(read->bytes);
     } else if (read->error == ERR_IO && read->damage_end_offset < 0 && !result->is_remote) {
-        logger_warn(env_logger(shares->env), "cannot read records for a ShareFetch request: %s",
-                    read->text.text);
+        env_warn(shares->env, "cannot read records for a ShareFetch request: %s", read->text.text);
     }
     mem_free(result);
 }

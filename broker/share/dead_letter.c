@@ -174,9 +174,8 @@ static void retry(struct dead_letters *letters, const char *reason)
 }
 
 static const void *build_request(struct rpc_entry *const *entries, int32_t count,
-                                 struct arena *arena)
+                                 struct arena *arena UNUSED)
 {
-    (void)arena;
     ASSERT(count == 1);
     return &CONTAINER_OF(entries[0], struct produce_entry, entry)->request;
 }

@@ -51,8 +51,7 @@ static void complete(struct list *acknowledgements, int16_t error)
 static void unload(struct share_partition *p, int16_t error)
 {
     persister_cancel(&p->call);
-    mem_free(p->written);
-    p->written = NULL;
+    MEM_FREE_AND_NULL(p->written);
     complete(&p->sent, error);
     complete(&p->queued, error);
     if (p->lookup != NULL) {
@@ -271,8 +270,7 @@ static void on_written(struct persister_call *call)
 {
     struct share_partition *p = call->ctx;
     int16_t error = p->state.error == KAFKA_NONE ? KAFKA_NONE : report_failure(p, "write");
-    mem_free(p->written);
-    p->written = NULL;
+    MEM_FREE_AND_NULL(p->written);
     complete(&p->sent, error);
     if (error == KAFKA_NONE) {
         p->stored_start_offset = p->state.start_offset;
@@ -431,20 +429,12 @@ static void on_replica_changed(struct replica_watch *watch)
     share_partition_schedule(CONTAINER_OF(watch, struct share_partition, watch));
 }
 
-static struct share_partition *find(const struct share_group *group,
-                                    const struct share_partition_key *key)
-{
-    return HASH_GET(group->partitions, key, sizeof *key);
-}
-
 static struct share_partition *partition_new(const struct share_session_part *part)
 {
     struct share_group *group = part->session->group;
-    struct share_partition *p = mem_alloc(sizeof *p);
-    *p = (struct share_partition){.key = part->key,
-                                  .group = group,
-                                  .watch.fire = on_replica_changed,
-                                  .lock_timer.fire = on_lock_expiry};
+    struct share_partition *p =
+        MEM_NEW(struct share_partition, .key = part->key, .group = group,
+                .watch.fire = on_replica_changed, .lock_timer.fire = on_lock_expiry);
     list_init(&p->users);
     list_init(&p->sent);
     list_init(&p->queued);
@@ -462,7 +452,8 @@ static struct share_partition *partition_new(const struct share_session_part *pa
 bool share_partition_join(struct share_session_part *part, bool may_create)
 {
     ASSERT(part->partition == NULL);
-    struct share_partition *p = find(part->session->group, &part->key);
+    struct share_partition *p =
+        HASH_GET(part->session->group->partitions, &part->key, sizeof part->key);
     if (p != NULL) {
         p->needs_state_check = p->phase == PARTITION_ACTIVE;
         share_partition_schedule(p);
@@ -509,7 +500,7 @@ bool share_acknowledge(struct share_session *session, const struct share_partiti
                        const struct share_fetch_request_acknowledgement_batch *batches,
                        int32_t batch_count, struct share_acknowledgement *acknowledgement)
 {
-    struct share_partition *p = find(session->group, key);
+    struct share_partition *p = HASH_GET(session->group->partitions, key, sizeof *key);
     if (p != NULL) {
         unload_if_deposed(p);
     }

@@ -89,15 +89,9 @@ bool share_session_wake(struct share_session_part *part)
     return part->session->request != NULL && part->session->request->wake(part->session->request);
 }
 
-static struct share_session_part *find_part(const struct share_session *session,
-                                            const struct share_partition_key *key)
-{
-    return HASH_GET(session->parts, key, sizeof *key);
-}
-
 bool share_session_add(struct share_session *session, const struct share_partition_key *key)
 {
-    struct share_session_part *part = find_part(session, key);
+    struct share_session_part *part = HASH_GET(session->parts, key, sizeof *key);
     if (part == NULL) {
         if (HASH_COUNT(session->parts) == SESSION_PARTITIONS_MAX ||
             !memory_admit(session->charge.account, MEMORY_SHARE_SESSIONS, part_bytes())) {
@@ -125,7 +119,7 @@ static void part_free(struct share_session *session, struct share_session_part *
 
 void share_session_forget(struct share_session *session, const struct share_partition_key *key)
 {
-    struct share_session_part *part = find_part(session, key);
+    struct share_session_part *part = HASH_GET(session->parts, key, sizeof *key);
     if (part != NULL) {
         part_free(session, part);
     }
@@ -200,10 +194,10 @@ static bool has_free_slot(struct shares *shares, const struct memory_account *ac
     }
     if (logger_limit_is_first(&shares->session_warnings, env_now_ms(shares->env),
                               WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(shares->env),
-                    "a share consumer receives no records, because this broker already has %d "
-                    "share sessions; raise group.share.max.share.sessions",
-                    limit);
+        env_warn(shares->env,
+                 "a share consumer receives no records, because this broker already has %d "
+                 "share sessions; raise group.share.max.share.sessions",
+                 limit);
     }
     return false;
 }

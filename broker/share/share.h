@@ -15,7 +15,6 @@
 
 #include "broker/config/group_config.h"
 #include "broker/memory/account.h"
-#include "broker/metadata/image.h"
 #include "broker/replica/replica.h"
 #include "broker/share/in_flight.h"
 #include "common/base/hash.h"

@@ -6,7 +6,6 @@
  * dead_letter.c  writing dead letters */
 #pragma once
 
-#include "broker/env/scheduler.h"
 #include "broker/replica/read.h"
 #include "broker/share/share.h"
 #include "common/base/logger_limit.h"

@@ -46,13 +46,8 @@ static void keep(UNUSED void *ctx, UNUSED void *block)
 
 static bool is_subscribed(const char *name, struct setting_list prefixes)
 {
-    for (size_t i = 0; i < prefixes.count; i++) {
-        const char *prefix = prefixes.items[i];
-        if (strcmp(prefix, "*") == 0 || strncmp(name, prefix, strlen(prefix)) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return ARRAY_ANY(prefix, prefixes.items, prefixes.count,
+                     strcmp(*prefix, "*") == 0 || starts_with(name, *prefix));
 }
 
 static enum telemetry_field field_of(const char *attribute)
@@ -127,7 +122,7 @@ static void make_key(struct key *key, const char *name, const Otlp__Point *point
 static void add_to_report(struct client_report *report, const char *name, double value)
 {
     static const char PREFIX[] = "org.apache.kafka.";
-    for (size_t i = 0; i < sizeof REPORTED / sizeof REPORTED[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(REPORTED); i++) {
         double *worst = &report->values[REPORTED[i].measure];
         if (value >= 0 && value > *worst && strncmp(name, PREFIX, strlen(PREFIX)) == 0 &&
             strcmp(name + strlen(PREFIX), REPORTED[i].name) == 0) {

@@ -79,10 +79,7 @@ static void sweep(struct env_timer *timer)
 
 struct telemetry *telemetry_new(struct env *env)
 {
-    struct telemetry *telemetry = mem_zalloc(sizeof *telemetry);
-    telemetry->env = env;
-    telemetry->sweep.fire = sweep;
-    return telemetry;
+    return MEM_NEW(struct telemetry, .env = env, .sweep.fire = sweep);
 }
 
 void telemetry_free(struct telemetry *telemetry)
@@ -244,10 +241,10 @@ static void warn(struct telemetry *telemetry, const struct telemetry_client *cli
 {
     if (logger_limit_is_first(&telemetry->warnings, env_now_ms(telemetry->env),
                               WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(telemetry->env),
-                    "telemetry: dropped metrics of client \"%.100s\" of %.100s at %s, because %s; "
-                    "narrow the subscription's metrics or match",
-                    client->client_id, client->user, client->peer->host, what);
+        env_warn(telemetry->env,
+                 "telemetry: dropped metrics of client \"%.100s\" of %.100s at %s, because %s; "
+                 "narrow the subscription's metrics or match",
+                 client->client_id, client->user, client->peer->host, what);
     }
 }
 

@@ -116,10 +116,9 @@ static int64_t mapped_offset_of(const struct tiered_partition *partition)
     if (!log_configuration(log)->compacted || restores_state(image, &partition->key.topic_id) < 0) {
         return log_mapped_offset(log);
     }
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     restored_partition row =
         restores_get_partition(image, &partition->key.topic_id, partition->key.partition, &arena);
-    arena_free(&arena);
     return row.is_done ? MAX(log_mapped_offset(log), MIN(row.end_offset, log_end(log))) : INT64_MAX;
 }
 

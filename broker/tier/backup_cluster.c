@@ -370,9 +370,8 @@ static void cluster_finished(void *ctx)
     }
     cluster->started_ms = -1;
     err_wrap(text, "cannot update the description of the cluster");
-    logger_line(env_logger(tier->env),
-                tier->cluster_backoff.message == NULL ? LOGGER_WARN : LOGGER_DEBUG,
-                "tiered storage: %s", text->text);
+    env_log(tier->env, tier->cluster_backoff.message == NULL ? LOGGER_WARN : LOGGER_DEBUG,
+            "tiered storage: %s", text->text);
     tier_back_off(tier, &tier->cluster_backoff, text->text);
 }
 
@@ -552,9 +551,8 @@ void cluster_description_review(struct tier *tier)
             image_topic_by_name(image, internal_topics[COORDINATOR_GROUP].name) != NULL) {
             /* Apache Kafka and 0.9.0 apply the groups' ACLs to a broker. ListGroups then omits
              * groups silently, but OffsetFetch fails. */
-            char id[UUID_TEXT_BYTES];
             struct uuid probe = env_random_uuid(tier->env);
-            (void)get_group(cluster, wire_str(uuid_format(&probe, id)));
+            (void)get_group(cluster, wire_str(UUID_TEXT(&probe)));
         }
         image_each_broker(image, list_groups_of, tier);
         fetch_next_groups(cluster);

@@ -104,12 +104,11 @@ static int compare_producer(const void *id, const void *transaction)
                    ((const struct backup_partition_transaction *)transaction)->producer_id);
 }
 
-static void mark_aborted(void *ctx, int64_t producer_id, int64_t first_offset)
+static void mark_aborted(void *ctx, int64_t producer_id, int64_t first_offset UNUSED)
 {
     const struct open_transactions *open = ctx;
     struct backup_partition_transaction *transaction =
         ARRAY_SEARCH(&producer_id, open->items, open->count, compare_producer);
-    (void)first_offset;
     if (transaction != NULL) {
         transaction->outcome = BACKUP_OUTCOME_ABORT;
     }

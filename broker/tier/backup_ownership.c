@@ -56,8 +56,8 @@ static void ownership_finished(void *ctx)
             "cluster %s has claimed this key prefix, so this broker neither writes nor "
             "deletes objects. If this cluster is to own the prefix, run `barnabas backup claim`",
             ownership->foreign_owner);
-        logger_line(env_logger(tier->env), was_stopped ? LOGGER_DEBUG : LOGGER_ERROR,
-                    "tiered storage: %s", task->text.text);
+        env_log(tier->env, was_stopped ? LOGGER_DEBUG : LOGGER_ERROR, "tiered storage: %s",
+                task->text.text);
         ownership->permitted_until_ms = 0;
         tier_back_off(tier, &ownership->backoff, task->text.text);
     } else if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND && !is_doubtful) {
@@ -66,8 +66,8 @@ static void ownership_finished(void *ctx)
     } else {
         if (is_doubtful && logger_limit_is_first(&ownership->warning, ownership->read_ms,
                                                  OWNERSHIP_WARNING_INTERVAL_MS)) {
-            logger_warn(
-                env_logger(tier->env),
+            env_warn(
+                tier->env,
                 "tiered storage: assuming that no other cluster has claimed the key prefix: %s",
                 task->text.text);
         }

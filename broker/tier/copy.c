@@ -14,7 +14,6 @@
  * Source: KIP-405, KIP-956, KIP-1241; Kafka's RLMCopyTask. */
 #include "broker/log/cleaner/removal.h"
 #include "broker/log/repair/damage.h"
-#include "broker/memory/account.h"
 #include "broker/tier/backup.h"
 
 enum { REBUILD_PAUSE_MS = 10000 };
@@ -162,12 +161,8 @@ static void discard_objects(struct segment_copy *copy)
 /* A segment also becomes readable if the metadata topic has lost its first record meanwhile. */
 static bool is_readable(const struct remote_log *log, const struct uuid *id)
 {
-    for (size_t i = 0; i < log->segment_count; i++) {
-        if (uuid_equal(&log->segments[i]->id, id)) {
-            return log->segments[i]->state == REMOTE_COPY_FINISHED;
-        }
-    }
-    return false;
+    int at = FIND_INDEX(i, log->segment_count, uuid_equal(&log->segments[i]->id, id));
+    return at >= 0 && log->segments[at]->state == REMOTE_COPY_FINISHED;
 }
 
 static void on_finish_written(struct remote_request *request, enum err error, const char *why)
@@ -182,11 +177,10 @@ static void on_finish_written(struct remote_request *request, enum err error, co
         fail_write(copy, why);
         return;
     }
-    char id[UUID_TEXT_BYTES];
     tier_log_line(partition, LOGGER_INFO,
                   "copied offsets %lld to %lld (%d bytes) to remote storage as segment %s",
                   (long long)copy->segment.start_offset, (long long)copy->segment.end_offset,
-                  copy->segment.size_bytes, uuid_format(&copy->segment.id, id));
+                  copy->segment.size_bytes, UUID_TEXT(&copy->segment.id));
     count(partition, COUNTER_REMOTE_COPY_BYTES, copy->segment.size_bytes);
     tier_reset_backoff(&partition->copy_backoff);
     end_copy(copy);

@@ -76,11 +76,10 @@ static void end_deletion(struct segment_deletion *deletion)
 
 static void skip_segment(struct deleted_segment *item, const char *cause)
 {
-    char id[UUID_TEXT_BYTES];
     item->is_skipped = true;
     if (item->deletion->failure.text[0] == '\0') {
         err_set(&item->deletion->failure, "cannot delete remote segment %s at offset %lld: %s",
-                uuid_format(&item->segment->id, id), (long long)item->segment->start_offset, cause);
+                UUID_TEXT(&item->segment->id), (long long)item->segment->start_offset, cause);
     }
 }
 
@@ -251,8 +250,7 @@ void deletion_apply_image(struct tier *tier)
 static void choose_segments(struct segment_deletion *deletion)
 {
     const struct remote_log *remote = deletion->partition->remote;
-    size_t limit =
-        remote->segment_count < TIER_BATCH_SEGMENTS ? remote->segment_count : TIER_BATCH_SEGMENTS;
+    size_t limit = MIN(remote->segment_count, TIER_BATCH_SEGMENTS);
     deletion->items = mem_array(limit, sizeof *deletion->items);
     for (size_t i = 0; i < remote->segment_count && deletion->count < limit; i++) {
         if (retention_is_obsolete(deletion->partition, remote->segments[i])) {
@@ -276,12 +274,9 @@ static bool saw_topic_deleted(const struct tiered_partition *partition)
 static bool may_have_successors_copy(const struct segment_deletion *deletion)
 {
     const struct tiered_partition *partition = deletion->partition;
-    FOR_EACH_ITEM(item, *deletion) {
-        if (item->segment->end_offset >= log_start(partition->log)) {
-            return partition->mirrors_log;
-        }
-    }
-    return false;
+    return ARRAY_ANY(item, deletion->items, deletion->count,
+                     item->segment->end_offset >= log_start(partition->log)) &&
+           partition->mirrors_log;
 }
 
 static void start_deletion(struct segment_deletion *deletion)

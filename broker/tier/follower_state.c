@@ -66,22 +66,18 @@ enum err follower_state_read(const struct remote_call *call, const struct remote
                              struct err_text *text)
 {
     struct remote_manifest *manifest = NULL;
-    struct bytes epochs = {0};
+    LOCAL_BYTES(epochs);
     char key[OBJECT_KEY_MAX_BYTES + 1];
     enum err e = remote_objects_read_manifest(call, at, segment_bytes, &manifest, text);
-    if (e == ERR_NONE) {
-        e = remote_objects_read_index(call, at, manifest, REMOTE_INDEX_LEADER_EPOCH, &epochs, text);
-    }
-    if (e == ERR_NONE) {
-        e = remote_objects_read_index(call, at, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
-                                      &state->producer_snapshot, text);
-    }
+    ERR_CHAIN(
+        e, remote_objects_read_index(call, at, manifest, REMOTE_INDEX_LEADER_EPOCH, &epochs, text));
+    ERR_CHAIN(e, remote_objects_read_index(call, at, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
+                                           &state->producer_snapshot, text));
     if (e == ERR_NONE && (e = log_remote_state_parse(state, &epochs, text)) != ERR_NONE &&
         remote_objects_key(call->config, at, REMOTE_OBJECT_INDEXES, key, NULL) == ERR_NONE) {
         err_wrap(text, "object %s is damaged", key);
     }
     remote_manifest_free(manifest);
-    bytes_free(&epochs);
     return e;
 }
 

@@ -16,11 +16,10 @@ static void on_response(void *ctx, const void *body)
     struct controller_request *request = &tier->image_sync.request;
     const struct allocate_producer_ids_response *response = body;
     if (response->error_code != KAFKA_NONE || response->producer_id_start < 0) {
-        logger_line(env_logger(tier->env),
-                    warning_limit_level(tier->env, &request->warning, response->error_code),
-                    "tiered storage: the controller has not confirmed the deletion of remote "
-                    "segments: AllocateProducerIds returned %s; retrying",
-                    kafka_error_name(response->error_code));
+        env_log(tier->env, warning_limit_level(tier->env, &request->warning, response->error_code),
+                "tiered storage: the controller has not confirmed the deletion of remote "
+                "segments: AllocateProducerIds returned %s; retrying",
+                kafka_error_name(response->error_code));
         controller_request_back_off(request, tier->env, RETRY_FIRST_MS, RETRY_DOUBLINGS_MAX);
         return;
     }

@@ -48,11 +48,8 @@ enum err object_scan_next(struct object_scan *scan, struct slice *batches, struc
     int32_t unit = remote_manifest_alignment(scan->manifest);
     int32_t block_bytes = MAX(BLOCK_BYTES / unit, 1) * unit;
     int32_t size = MIN(block_bytes, segment->size_bytes - scan->downloaded_bytes);
-    e = remote_objects_read_log(scan->call, &scan->location, scan->manifest, scan->downloaded_bytes,
-                                size, data, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(remote_objects_read_log(scan->call, &scan->location, scan->manifest,
+                                            scan->downloaded_bytes, size, data, text));
     scan->downloaded_bytes += size;
     struct batch_scan block = {.segment = segment,
                                .max_batch_bytes =
@@ -77,9 +74,8 @@ static enum err read_indexes(struct object_check *check, const struct remote_cal
 {
     enum err e = ERR_NONE;
     for (enum remote_index i = first; e == ERR_NONE && i <= last; i++) {
-        struct bytes index = {0};
+        LOCAL_BYTES(index);
         e = remote_objects_read_index(call, &check->location, manifest, i, &index, &check->text);
-        bytes_free(&index);
     }
     return e;
 }
@@ -94,13 +90,10 @@ static void check_run(void *ctx, struct env_fs *fs)
     bool lacks_checksum = false;
     enum err e =
         remote_objects_read_manifest(&call, at, check->segment->size_bytes, &manifest, text);
-    e = e == ERR_NONE ? remote_objects_check(&call, at, manifest, &check->was_rewritten,
-                                             &lacks_checksum, text)
-                      : e;
-    if (e == ERR_NONE) {
-        e = read_indexes(check, &call, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
-                         REMOTE_INDEX_TRANSACTION);
-    }
+    ERR_CHAIN(
+        e, remote_objects_check(&call, at, manifest, &check->was_rewritten, &lacks_checksum, text));
+    ERR_CHAIN(e, read_indexes(check, &call, manifest, REMOTE_INDEX_PRODUCER_SNAPSHOT,
+                              REMOTE_INDEX_TRANSACTION));
     bool reads = check->depth == CHECK_CONTENT ||
                  (check->depth >= CHECK_UNCONFIRMED && lacks_checksum) ||
                  (check->depth >= CHECK_REWRITTEN && check->was_rewritten);

@@ -199,9 +199,7 @@ static void on_synced(struct remote_request *request, enum err error, const char
 
 static void start_sync(struct tiered_partition *partition, int32_t leader_epoch)
 {
-    int64_t due_ms = partition->sync_after_ms > partition->copy_backoff.due_ms
-                         ? partition->sync_after_ms
-                         : partition->copy_backoff.due_ms;
+    int64_t due_ms = MAX(partition->sync_after_ms, partition->copy_backoff.due_ms);
     if (due_ms > env_now_ms(partition->tier->env)) {
         tiered_partition_wake_at(partition, due_ms);
     } else if (partition->sync.wait == NULL) {

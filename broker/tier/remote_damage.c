@@ -36,13 +36,12 @@ void remote_damage_record(struct tier *tier, const struct remote_location *locat
     remote_log_set_presence(partition->remote, &segment->id, presence);
     tiered_partition_wake(partition);
     if (was_damaged != remote_segment_is_damaged(segment)) {
-        char id[UUID_TEXT_BYTES];
         (void)logger_limit_is_first(&tier->damage_warning, env_now_ms(tier->env),
                                     TIER_WARNING_INTERVAL_MS);
         enum logger_level level = was_damaged ? LOGGER_INFO : LOGGER_WARN;
         tier_log_line(
             partition, tier->damage_warning.count <= WARNINGS_PER_INTERVAL ? level : LOGGER_DEBUG,
-            "remote segment %s with offsets %lld to %lld is %s%s", uuid_format(&segment->id, id),
+            "remote segment %s with offsets %lld to %lld is %s%s", UUID_TEXT(&segment->id),
             (long long)segment->start_offset, (long long)segment->end_offset,
             was_damaged ? "intact again" : "damaged, and is copied again if a replica has it: ",
             was_damaged ? "" : cause);

@@ -44,12 +44,10 @@ static enum err load_indexes(struct replay_task *t, const struct remote_segment 
 static enum err load_snapshot(struct replay_task *t, const struct remote_segment *segment)
 {
     struct err_text *text = &t->replay.files.text;
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     struct bytes *wanted[REMOTE_INDEXES] = {[REMOTE_INDEX_PRODUCER_SNAPSHOT] = &content};
-    enum err e = load_indexes(t, segment, wanted);
-    e = e == ERR_NONE ? producers_restore(&t->producers, content.data, content.size, text) : e;
-    bytes_free(&content);
-    return e;
+    RETURN_IF_ERROR(load_indexes(t, segment, wanted));
+    return producers_restore(&t->producers, content.data, content.size, text);
 }
 
 /* Also adds the batches to `summary`, unless that is NULL. */

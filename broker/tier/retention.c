@@ -228,13 +228,12 @@ bool retention_owns_orphan(const struct tiered_partition *partition)
     }
     if (logger_limit_is_first(&tier->recovery_warning, env_now_ms(tier->env),
                               RECOVERY_WARNING_INTERVAL_MS)) {
-        char id[UUID_TEXT_BYTES];
         tier_log_line(
             partition, LOGGER_WARN,
             "topic id %s has %zu remote segments, but no tiered topic has that id. They "
             "are kept, because the metadata quorum was once recovered or " REMOTE_LOG_METADATA_TOPIC
             " has lost records. If the topic was deleted, delete its objects by hand",
-            uuid_format(&remote->topic_id, id), remote->segment_count);
+            UUID_TEXT(&remote->topic_id), remote->segment_count);
     }
     return false;
 }

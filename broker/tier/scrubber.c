@@ -38,8 +38,7 @@ static void on_checked(void *ctx, enum err error, bool is_damage, struct err_tex
     if (error != ERR_NONE && !is_damage &&
         logger_limit_is_first(&tier->failure_warning, env_now_ms(tier->env),
                               TIER_WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(tier->env), "tiered storage: the scrubber skips a segment: %s",
-                    text->text);
+        env_warn(tier->env, "tiered storage: the scrubber skips a segment: %s", text->text);
     }
     scrubber->checked_ms = env_now_ms(tier->env);
     env_timer_after(tier->env, &scrubber->timer, 0);

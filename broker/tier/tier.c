@@ -93,9 +93,7 @@ static void check_run(void *ctx, struct env_fs *fs)
     struct check_task *task = ctx;
     struct remote_call call = {{.store = task->tier->store, .fs = fs}, &task->tier->storage};
     task->error = object_store_check(&call.objects, task->key, &task->text);
-    if (task->error == ERR_NONE) {
-        task->error = remote_objects_check_keys(&call, &task->text);
-    }
+    ERR_CHAIN(task->error, remote_objects_check_keys(&call, &task->text));
 }
 
 static void check_finished(void *ctx)
@@ -109,17 +107,16 @@ static void check_finished(void *ctx)
         return;
     }
     if (task->error != ERR_NONE) {
-        logger_line(env_logger(tier->env), was_failing ? LOGGER_DEBUG : LOGGER_ERROR,
-                    "tiered storage: the object store is not usable, so segments stay on the local "
-                    "disks: %s",
-                    task->text.text);
+        env_log(tier->env, was_failing ? LOGGER_DEBUG : LOGGER_ERROR,
+                "tiered storage: the object store is not usable, so segments stay on the local "
+                "disks: %s",
+                task->text.text);
         tier_back_off(tier, &check->backoff, task->text.text);
         env_timer_set(tier->env, &check->timer, check->backoff.due_ms);
         return;
     }
     if (was_failing) {
-        logger_info(env_logger(tier->env), "tiered storage: %s is usable again",
-                    tier->store->location);
+        env_info(tier->env, "tiered storage: %s is usable again", tier->store->location);
     }
     tier_reset_backoff(&check->backoff);
     /* The failed copies had causes of their own, which must not delay other partitions. */
@@ -127,9 +124,8 @@ static void check_finished(void *ctx)
     copy_dispatch(tier);
 }
 
-static void check_release(void *ctx)
+static void check_release(void *ctx UNUSED)
 {
-    (void)ctx;
 }
 
 static void start_check(struct env_timer *timer)
@@ -278,7 +274,7 @@ struct tier *tier_new(struct env *env, const struct tier_config *config)
     tier->check.timer.fire = start_check;
     tier_reads_start(tier);
     apply_dynamic_settings(tier);
-    logger_info(env_logger(env), "tiered storage: using %s", tier->store->location);
+    env_info(env, "tiered storage: using %s", tier->store->location);
     start_check(&tier->check.timer);
     remote_scrubber_start(tier);
     return tier;
@@ -326,10 +322,10 @@ static void poll_stop(struct env_timer *timer)
     if (is_idle(tier)) {
         tier->stopped(tier->stopped_ctx);
     } else if (env_now_ms(tier->env) >= tier->stop_deadline_ms) {
-        logger_error(env_logger(tier->env),
-                     "tiered storage: a file operation has not completed for %d ms, so the broker "
-                     "stops without it. Check %s",
-                     STOP_WAIT_MS, tier->store->location);
+        env_error(tier->env,
+                  "tiered storage: a file operation has not completed for %d ms, so the broker "
+                  "stops without it. Check %s",
+                  STOP_WAIT_MS, tier->store->location);
         tier->config.abandon_jobs(tier->config.ctx);
     } else {
         env_timer_after(tier->env, timer, STOP_POLL_MS);

@@ -6,11 +6,9 @@
 #include "broker/metrics/counters.h"
 #include "broker/rpc/controller_request.h"
 #include "broker/tier/format/remote_objects.h"
-#include "broker/tier/metadata/remote_metadata.h"
 #include "broker/tier/reader/batch_scan.h"
 #include "broker/tier/reads.h"
 #include "broker/tier/tier.h"
-#include "common/base/hash.h"
 
 enum {
     /* How long a request of another broker is assumed to remain in transit after that broker has

@@ -1,7 +1,6 @@
 /* Tests the liveness probe: when a heartbeat connection closes, the controller connects to the
  * broker and fences it immediately if the connection is refused. The test fakes broker 2's
  * heartbeats and listener. */
-#include "broker/server/endpoint_reachability.h"
 #include "broker/server/server_internal.h"
 #include "common/base/mem.h"
 #include "tests/broker/single_broker_fixture.h"

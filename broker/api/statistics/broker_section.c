@@ -57,9 +57,7 @@ void api_statistics_record_pauses(struct api_context *api)
 
 void api_statistics_stop(struct api_context *api)
 {
-    if (env_timer_armed(&api->statistics.probe.timer)) {
-        env_timer_cancel(api->env, &api->statistics.probe.timer);
-    }
+    env_timer_cancel(api->env, &api->statistics.probe.timer);
 }
 
 static struct describe_statistics_response_histogram
@@ -82,7 +80,7 @@ static void fill_latencies(struct request *request, struct describe_statistics_r
 {
     const struct api_context *api = request->api;
     struct histogram immediate = {0};
-    for (size_t i = 0; i < sizeof immediate_apis / sizeof immediate_apis[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(immediate_apis); i++) {
         histogram_merge(
             &immediate,
             &counters_of_request(api->counters, immediate_apis[i])->phases[REQUEST_PHASE_TOTAL].all,

@@ -92,8 +92,7 @@ static void add_partitions(const struct client_listing *r,
                            struct describe_statistics_response_client_section *out)
 {
     int32_t count = count_changed(r, &r->table->partitions);
-    API_ARRAY(r->request, out->partitions, count);
-    out->partitions.count = 0;
+    API_RESERVE(r->request, out->partitions, count);
     uint32_t position = 0;
     for (const struct client_partition *p;
          (p = next_changed(r, &r->table->partitions, &position)) != NULL;) {

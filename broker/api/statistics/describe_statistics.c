@@ -23,7 +23,7 @@ static const struct section {
     {STATISTICS_CLIENTS, false, statistics_begin_clients, NULL},
 };
 
-enum { SECTION_COUNT = sizeof sections / sizeof sections[0] };
+enum { SECTION_COUNT = ARRAY_LENGTH(sections) };
 
 void api_statistics_apply(struct api_context *api, const struct image_delta *delta)
 {

@@ -15,12 +15,7 @@ struct alteration {
     bool only_changes_rate;  /* of work in progress, so the cancelled moves stay cancelled */
 };
 
-void alter_self_healing_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct alter_self_healing_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(alter_self_healing)
 
 /* Rejects the request with a formatted message. */
 #define REFUSE(self, error, ...)                                                                   \
@@ -71,8 +66,7 @@ static bool check_replication_factor(void *ctx, const struct image_topic *topic)
 static void check_drain(struct alteration *self)
 {
     bool is_new = false;
-    for (const struct healing_broker *broker = self->healing->brokers; broker != NULL;
-         broker = broker->hh.next) {
+    HASH_FOREACH(broker, self->healing->brokers) {
         self->remaining_count += can_receive(self, broker->id);
         is_new |= ids_contain(self->brokers, broker->id) &&
                   !stored_table_has_drain(self->image, broker->id);

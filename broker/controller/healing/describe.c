@@ -4,12 +4,7 @@
 
 enum { LISTED_MOVES_MAX = 4096 };
 
-void describe_self_healing_reject(struct api_call *call, int16_t error, const char *message)
-{
-    struct describe_self_healing_response *response = call->response;
-    response->error_code = error;
-    response->error_message = wire_str(message);
-}
+DEFINE_REJECT(describe_self_healing)
 
 #define ALLOCATE(array, capacity)                                                                  \
     ((array).items = arena_array(call->arena, (capacity), sizeof *(array).items))

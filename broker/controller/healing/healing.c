@@ -78,10 +78,10 @@ static void run_step(struct env_timer *timer)
         plan_advance(healing);
         return;
     }
-    logger_warn(controller_logger(controller),
-                "controller: self-healing could not append %zu metadata record(s), and starts "
-                "again from its stored state",
-                healing->records.count);
+    env_warn(controller->env,
+             "controller: self-healing could not append %zu metadata record(s), and starts "
+             "again from its stored state",
+             healing->records.count);
     healing_stop(controller);
     healing_start(controller);
 }

@@ -155,7 +155,7 @@ static void report_stall(struct healing *healing, struct goal *owner, const stru
         struct goal *waiting[] = {
             goal_find(healing, (struct goal_id){HEALING_DRAIN, partition->replicas.ids[i]}),
             rebuild_of(healing, partition, i)};
-        for (size_t k = 0; k < sizeof waiting / sizeof waiting[0]; k++) {
+        for (size_t k = 0; k < ARRAY_LENGTH(waiting); k++) {
             struct goal *goal = waiting[k];
             if (goal != NULL && goal != owner) {
                 blocked_add(&goal->progress.blocked[move->stall], move->partition);
@@ -195,15 +195,12 @@ void moves_observe(struct healing *healing)
 static bool lacks_space(const struct broker_usage *usage, const struct uuid *dir_id, double bytes,
                         int percent)
 {
-    for (int32_t i = 0; usage != NULL && i < usage->dir_count; i++) {
-        const struct broker_heartbeat_request_dir_space *dir = &usage->dirs[i];
-        if ((dir_id != NULL ? uuid_equal(dir_id, &dir->id) : !dir->is_cordoned) &&
-            dir->total_bytes > 0 &&
-            (double)dir->free_bytes - bytes < (double)dir->total_bytes * percent / 100) {
-            return true;
-        }
-    }
-    return false;
+    return usage != NULL &&
+           ARRAY_ANY(dir, usage->dirs, usage->dir_count,
+                     (dir_id != NULL ? uuid_equal(dir_id, &dir->id) : !dir->is_cordoned) &&
+                         dir->total_bytes > 0 &&
+                         (double)dir->free_bytes - bytes <
+                             (double)dir->total_bytes * percent / 100);
 }
 
 /* Returns true if a move that restores no copy keeps a rebuild from restoring one. The rebuild is
@@ -273,7 +270,7 @@ static bool needs_new_replica(const struct image_partition *partition)
 static bool reassign(struct healing *healing, const struct image_topic *topic,
                      const struct image_partition *partition, const struct image_ids *target)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct partition_change change = partition_change_of(
         healing->controller, topic, partition, &arena,
         target != NULL ? "self-healing started a move" : "self-healing cancelled a move");
@@ -292,7 +289,6 @@ static bool reassign(struct healing *healing, const struct image_topic *topic,
         ASSERT(after.adding.count == (target != NULL) &&
                after.removing.count == after.adding.count);
     }
-    arena_free(&arena);
     return has_leader;
 }
 

@@ -139,8 +139,7 @@ static void load_cluster(struct plan_job *job)
     replica_sizes_free(&job->previous_sizes);
     struct placement_broker *brokers =
         arena_array(&job->scratch, HASH_COUNT(job->brokers), sizeof *brokers);
-    for (const struct counted_broker *broker = job->brokers; broker != NULL;
-         broker = broker->hh.next) {
+    HASH_FOREACH(broker, job->brokers) {
         brokers[job->cluster.broker_count++] = broker->input;
     }
     job->cluster.brokers = brokers;
@@ -192,8 +191,7 @@ static bool awaits_better_rack(struct plan_job *job, const struct planned_move *
     if (count <= count_in_rack(job, move->source, staying)) {
         return false;
     }
-    for (const struct counted_broker *broker = job->brokers; broker != NULL;
-         broker = broker->hh.next) {
+    HASH_FOREACH(broker, job->brokers) {
         if (broker->is_expected_back && !ids_contain(staying, broker->input.id) &&
             count_in_rack(job, broker->input.id, staying) < count) {
             return true;

@@ -5,22 +5,21 @@
  * be empty, because topics may have been created since it joined. */
 enum { NEW_BROKER_DIVISOR = 4 };
 
-static enum cause find_absence(const struct healing *healing, const struct healing_broker *broker)
+static enum cause find_absence(const struct healing *healing UNUSED,
+                               const struct healing_broker *broker)
 {
-    (void)healing;
     return broker->replica_count > 0 ? broker->absence : CAUSE_NONE;
 }
 
 static enum cause find_rack_violation(const struct healing *healing,
-                                      const struct healing_broker *broker)
+                                      const struct healing_broker *broker UNUSED)
 {
-    (void)broker;
     return healing->has_rack_violation ? CAUSE_PLACEMENT : CAUSE_NONE;
 }
 
-static enum cause find_full_disk(const struct healing *healing, const struct healing_broker *broker)
+static enum cause find_full_disk(const struct healing *healing,
+                                 const struct healing_broker *broker UNUSED)
 {
-    (void)broker;
     return healing->has_full_disk ? CAUSE_PLACEMENT : CAUSE_NONE;
 }
 

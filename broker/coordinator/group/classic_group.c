@@ -135,9 +135,7 @@ static void describe_members(const struct group *base, struct coordinator_call *
     if (stable) {
         out->protocol_data = coordinator_call_str(call, group->protocol_name);
     }
-    out->members.count = group->member_count;
-    out->members.items =
-        arena_array(call->arena, (size_t)group->member_count, sizeof *out->members.items);
+    ITEMS_NEW_EXACT(call->arena, out->members, group->member_count);
     int32_t i = 0;
     LIST_FOREACH_ENTRY(member, &group->members, const struct member, node) {
         __typeof__(&out->members.items[0]) to = &out->members.items[i++];
@@ -164,10 +162,9 @@ static int16_t check_offset_delete(const struct group *base)
                                                                            : KAFKA_NON_EMPTY_GROUP;
 }
 
-static bool replay(const struct group_type *type, struct group_shard *shard,
+static bool replay(const struct group_type *type UNUSED, struct group_shard *shard,
                    struct coordinator_record *record)
 {
-    (void)type;
     return record->type != RECORD_GROUP_METADATA || classic_record_replay(shard, record);
 }
 

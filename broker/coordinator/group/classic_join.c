@@ -74,9 +74,7 @@ static void reject_join(struct coordinator_call *call, int16_t error)
 static void fill_members(const struct classic_group *group, struct coordinator_call *call,
                          struct join_group_response *response)
 {
-    response->members.count = group->member_count;
-    response->members.items =
-        arena_array(call->arena, (size_t)group->member_count, sizeof *response->members.items);
+    ITEMS_NEW_EXACT(call->arena, response->members, group->member_count);
     int32_t i = 0;
     LIST_FOREACH_ENTRY(other, &group->members, const struct member, node) {
         const struct member_protocol *chosen = member_protocol(other, group->protocol_name);
@@ -159,8 +157,8 @@ void group_rebalance(struct classic_group *group, const char *reason)
         }
         group_respond_sync(member, KAFKA_REBALANCE_IN_PROGRESS);
     }
-    logger_info(env_logger(service->env), "group %s: preparing to rebalance generation %d: %s",
-                group->id, group->generation, reason);
+    env_info(service->env, "group %s: preparing to rebalance generation %d: %s", group->id,
+             group->generation, reason);
     group_set_state(group, GROUP_PREPARING_REBALANCE);
     if (was_empty && service->config.initial_rebalance_delay_ms > 0) {
         group->delaying_first_join = true;
@@ -209,8 +207,8 @@ static void remove_absent_members(struct classic_group *group)
 {
     LIST_FOREACH_ENTRY(member, &group->members, struct member, node) {
         if (!member->joining && member->instance_id == NULL) {
-            logger_info(
-                env_logger(group->shard->service->env),
+            env_info(
+                group->shard->service->env,
                 "group %s: removing member %s, which did not rejoin within the rebalance timeout",
                 group->id, member->id);
             group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
@@ -222,9 +220,9 @@ static void remove_absent_members(struct classic_group *group)
 static void on_metadata_stored(struct group_write *write, int16_t error)
 {
     if (error != KAFKA_NONE) {
-        logger_warn(env_logger(write->shard->service->env),
-                    "group %s: cannot write the group metadata to __consumer_offsets: %s",
-                    write->group_id, kafka_error_name(error));
+        env_warn(write->shard->service->env,
+                 "group %s: cannot write the group metadata to __consumer_offsets: %s",
+                 write->group_id, kafka_error_name(error));
     }
 }
 
@@ -256,9 +254,8 @@ static void complete_join(struct classic_group *group)
     set_text(&group->leader_id, leader->id);
     set_text(&group->protocol_name, group_choose_protocol(group));
     group_set_state(group, GROUP_COMPLETING_REBALANCE);
-    logger_info(env_logger(service->env),
-                "group %s: formed generation %d (members: %d, protocol: %s)", group->id,
-                group->generation, group->member_count, group->protocol_name);
+    env_info(service->env, "group %s: formed generation %d (members: %d, protocol: %s)", group->id,
+             group->generation, group->member_count, group->protocol_name);
     LIST_FOREACH_ENTRY(member, &group->members, struct member, node) {
         ASSERT(member->joining || member->instance_id != NULL);
         ASSERT(member->sync == NULL);
@@ -525,11 +522,11 @@ static int16_t check_metadata_size(struct group_shard *shard, const struct coord
     struct env *env = shard->service->env;
     if (!fits && logger_limit_is_first(&shard->service->size_warnings, env_now_ms(env),
                                        WARNING_INTERVAL_MS)) {
-        logger_warn(
-            env_logger(env),
-            "group %.*s: rejected a member at %s, whose %lld bytes of protocol metadata are "
-            "too large to store; raise max.message.bytes of __consumer_offsets",
-            request->group_id.size, request->group_id.data, call->client_host, (long long)total);
+        env_warn(env,
+                 "group %.*s: rejected a member at %s, whose %lld bytes of protocol metadata are "
+                 "too large to store; raise max.message.bytes of __consumer_offsets",
+                 request->group_id.size, request->group_id.data, call->client_host,
+                 (long long)total);
     }
     return fits ? KAFKA_NONE : KAFKA_MESSAGE_TOO_LARGE;
 }

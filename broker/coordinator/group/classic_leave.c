@@ -10,8 +10,7 @@ static void drop_member(struct classic_group *group, struct member *member)
     group_respond_join(member, KAFKA_UNKNOWN_MEMBER_ID);
     group_respond_sync(member, KAFKA_UNKNOWN_MEMBER_ID);
     if (group->leader_id != NULL && strcmp(group->leader_id, member->id) == 0) {
-        mem_free(group->leader_id);
-        group->leader_id = NULL; /* The next generation gets a new leader. */
+        MEM_FREE_AND_NULL(group->leader_id); /* The next generation gets a new leader. */
     }
     member_free(member);
 }
@@ -58,8 +57,8 @@ static int16_t leave_one(struct classic_group *group, struct wire_str member_id,
     if (member == NULL) {
         return KAFKA_UNKNOWN_MEMBER_ID;
     }
-    logger_info(env_logger(group->shard->service->env), "group %s: member %s left the group",
-                group->id, member->id);
+    env_info(group->shard->service->env, "group %s: member %s left the group", group->id,
+             member->id);
     drop_member(group, member);
     return KAFKA_NONE;
 }
@@ -95,9 +94,7 @@ void group_leave(struct groups *service, struct coordinator_call *call)
         coordinator_call_done(call);
         return;
     }
-    response->members.count = count;
-    response->members.items =
-        arena_array(call->arena, (size_t)count, sizeof *response->members.items);
+    ITEMS_NEW_EXACT(call->arena, response->members, count);
     bool any_left = false;
     for (int32_t i = 0; i < count; i++) {
         struct wire_str member_id = request->members.items[i].member_id;

@@ -83,8 +83,8 @@ static bool on_session_expired(struct coordinator_timer *timer)
         member_renew_session(member);
         return true;
     }
-    logger_info(
-        env_logger(group->shard->service->env),
+    env_info(
+        group->shard->service->env,
         "group %s: removing member %s, which sent no heartbeat within its session timeout of %d ms",
         group->id, member->id, member->session_timeout_ms);
     group_remove_member(group, member, "a member's session expired");
@@ -358,10 +358,9 @@ bool group_supports_protocols(const struct classic_group *group,
         return false;
     }
     for (int32_t i = 0; i < request->protocols.count; i++) {
-        char *name = coordinator_strdup(request->protocols.items[i].name);
+        AUTO_FREE char *name = coordinator_strdup(request->protocols.items[i].name);
         const struct protocol_count *count = find_protocol_count(group, name, strlen(name));
         int32_t supporters = count != NULL ? count->members : 0;
-        mem_free(name);
         if (supporters == group->member_count) {
             return true;
         }
@@ -390,10 +389,7 @@ const char *group_choose_protocol(const struct classic_group *group)
     /* The protocol with the most votes wins. The first member's preference breaks ties. */
     const struct member *first = CONTAINER_OF(group->members.next, struct member, node);
     struct protocol_count *best = NULL;
-    struct protocol_count *count;
-    struct protocol_count *next;
-    HASH_ITER(hh, group->protocols, count, next)
-    {
+    HASH_FOREACH(count, group->protocols) {
         count->votes = 0;
     }
     LIST_FOREACH(node, &group->members) {
@@ -401,7 +397,7 @@ const char *group_choose_protocol(const struct classic_group *group)
     }
     for (int32_t i = 0; i < first->protocol_count; i++) {
         const char *name = first->protocols[i].name;
-        count = find_protocol_count(group, name, strlen(name));
+        struct protocol_count *count = find_protocol_count(group, name, strlen(name));
         best = best == NULL || count->votes > best->votes ? count : best;
     }
     ASSERT(best != NULL && best->votes > 0);

@@ -30,8 +30,7 @@ void classic_record_add(struct coordinator_batch *batch, struct wire_str group_i
 
 static void add_group_record(const struct classic_group *group, struct coordinator_batch *batch)
 {
-    struct group_metadata_value value;
-    wire_defaults(&wire_group_metadata_value, &value);
+    WIRE_MESSAGE(group_metadata_value, value);
     value.protocol_type = wire_str(group->protocol_type != NULL ? group->protocol_type : "");
     value.generation = group->generation;
     value.protocol = wire_str(group->protocol_name);
@@ -62,12 +61,9 @@ static void on_stored(struct coordinator_wait *wait, int16_t error)
 void group_store_state(struct classic_group *group, void (*done)(struct group_write *, int16_t),
                        void *extra)
 {
-    struct group_write *write = mem_alloc(sizeof *write);
-    *write = (struct group_write){.wait.done = on_stored,
-                                  .shard = group->shard,
-                                  .group_id = mem_strdup(group->id),
-                                  .done = done,
-                                  .extra = extra};
+    struct group_write *write =
+        MEM_NEW(struct group_write, .wait.done = on_stored, .shard = group->shard,
+                .group_id = mem_strdup(group->id), .done = done, .extra = extra);
     struct coordinator_batch batch = coordinator_batch_of(&group->shard->base);
     batch.already_applied = true;
     batch.account = group->base->membership_charge.owned.account;

@@ -62,10 +62,8 @@ static void on_assignment_stored(struct group_write *write, int16_t error)
     struct group_shard *shard = write->shard;
     const int32_t *generation = write->extra;
     struct classic_group *group = classic_group_find(shard, wire_str(write->group_id));
-    if (group == NULL) {
-        return;
-    }
-    if (group->generation != *generation || group->state != GROUP_COMPLETING_REBALANCE) {
+    if (group == NULL || group->generation != *generation ||
+        group->state != GROUP_COMPLETING_REBALANCE) {
         return; /* A newer rebalance has superseded this assignment. */
     }
     group->storing_assignment = false;
@@ -77,9 +75,8 @@ static void on_assignment_stored(struct group_write *write, int16_t error)
         }
         return;
     }
-    logger_warn(env_logger(shard->service->env),
-                "group %s: cannot write the assignment to __consumer_offsets: %s", group->id,
-                kafka_error_name(error));
+    env_warn(shard->service->env, "group %s: cannot write the assignment to __consumer_offsets: %s",
+             group->id, kafka_error_name(error));
     fail_assignment(group, error);
 }
 

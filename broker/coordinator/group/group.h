@@ -10,7 +10,6 @@
 
 #include "broker/config/group_config.h"
 #include "broker/coordinator/runtime/coordinator.h"
-#include "broker/metadata/image.h"
 
 struct groups;
 struct persister;
@@ -67,8 +66,6 @@ struct groups_config {
                                      const char *group_id);
     void *ctx;
 };
-
-struct groups_config groups_config_default(void);
 
 /* Creates a coordinator that leads no partitions. `config` is copied. */
 struct groups *groups_new(struct env *env, const struct groups_config *config);

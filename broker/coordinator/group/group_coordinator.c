@@ -8,35 +8,6 @@
 const struct group_type *const group_types[] = {&classic_group_type, &consumer_protocol.type,
                                                 &share_protocol.type, &streams_protocol.type, NULL};
 
-static struct group_timing default_timing(UNUSED void *ctx, UNUSED enum heartbeat_protocol protocol,
-                                          UNUSED const char *group_id)
-{
-    return (struct group_timing){
-        .session_timeout_ms = 45000, .heartbeat_interval_ms = 5000, .assignment_interval_ms = 1000};
-}
-
-struct groups_config groups_config_default(void)
-{
-    return (struct groups_config){.min_session_timeout_ms = 6000,
-                                  .max_session_timeout_ms = 1800000,
-                                  .initial_rebalance_delay_ms = 3000,
-                                  .max_size = INT32_MAX,
-                                  .offset_metadata_max_bytes = 4096,
-                                  .offsets_retention_ms = INT64_C(10080) * 60000,
-                                  .offsets_check_interval_ms = 600000,
-                                  .commit_timeout_ms = 5000,
-                                  .load_buffer_bytes = 5242880,
-                                  .inline_cost_max = 5000,
-                                  .consumer = {.enabled = true,
-                                               .allows_upgrade = true,
-                                               .allows_downgrade = true,
-                                               .max_size = INT32_MAX,
-                                               .regex_refresh_interval_ms = 600000,
-                                               .assignors = {"uniform", "range"}},
-                                  .share = {.max_size = 200, .change_timeout_ms = 30000},
-                                  .timing_of = default_timing};
-}
-
 static bool on_expiry(struct coordinator_timer *timer)
 {
     struct group_shard *shard = CONTAINER_OF(timer, struct group_shard, expiry);
@@ -196,7 +167,7 @@ void groups_submit(struct groups *groups, struct coordinator_call *call)
         {WIRE_DELETE_GROUPS, group_delete},
     };
     ASSERT(call->done != NULL && call->arena != NULL);
-    for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(table); i++) {
         if (table[i].key == call->api_key) {
             table[i].handle(groups, call);
             return;

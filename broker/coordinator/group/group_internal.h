@@ -9,9 +9,7 @@
 #include "broker/coordinator/group/offset_store.h"
 #include "broker/coordinator/runtime/pattern_match.h"
 #include "broker/coordinator/runtime/string_set.h"
-#include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 /* The error for a new member whose client has no memory left. The Java client (4.3.1) and
  * librdkafka (2.15) retry it after a backoff, whereas GROUP_MAX_SIZE_REACHED is fatal to them. */
@@ -322,3 +320,19 @@ void group_offset_fetch(struct groups *service, struct coordinator_call *call);
 void group_list(struct groups *service, struct coordinator_call *call);
 void group_describe(struct groups *service, struct coordinator_call *call);
 void group_delete(struct groups *service, struct coordinator_call *call);
+
+/* The committed offsets of deleted topics that may be undeleted. */
+
+enum { HELD_ALIAS_PREFIX = '!' };
+
+/* Returns true if the offset is not one of `current`, the topic that now has its name, or NULL. */
+bool held_offsets_is_hidden(const struct committed_offset *offset,
+                            const struct image_topic *current);
+/* Returns the offset of a held topic that a commit to this partition would overwrite, or NULL. */
+const struct committed_offset *
+held_offsets_find(const struct group *group, const struct image_topic *topic, int32_t partition);
+/* Adds the record that copies such an offset to its alias. */
+void held_offsets_save(struct coordinator_batch *batch, const struct group *group,
+                       const struct committed_offset *offset);
+/* Moves the offsets of undeleted topics back. Returns false until that is committed. */
+bool held_offsets_restore(struct group *group);

@@ -1,15 +1,13 @@
 /* The groups of a shard, and the type of those that have no membership. */
 #include "broker/coordinator/group/group_internal.h"
 
-static struct group_summary summarize_simple(const struct group *group)
+static struct group_summary summarize_simple(const struct group *group UNUSED)
 {
-    (void)group;
     return (struct group_summary){.state = "Empty", .protocol_type = "", .empty = true};
 }
 
-static int16_t check_simple_commit(struct group *group, const struct committer *committer)
+static int16_t check_simple_commit(struct group *group UNUSED, const struct committer *committer)
 {
-    (void)group;
     return committer->generation < 0 ? KAFKA_NONE : KAFKA_UNKNOWN_MEMBER_ID;
 }
 

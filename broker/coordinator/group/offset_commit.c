@@ -7,7 +7,6 @@
  *
  * Source: Kafka's OffsetMetadataManager; KIP-447. */
 #include "broker/coordinator/group/group_internal.h"
-#include "broker/coordinator/group/held_offsets.h"
 #include "broker/metadata/restores.h"
 #include "common/base/utf8.h"
 
@@ -191,9 +190,7 @@ static void finish_commit(struct commit *commit, struct coordinator_call *call,
         coordinator_charge_adopt(&commit->group->offsets.charge, commit->batch.shard,
                                  commit->account);
     }
-    if (error == KAFKA_NONE) {
-        error = coordinator_append(&commit->batch);
-    }
+    ERR_CHAIN(error, coordinator_append(&commit->batch));
     if (error == KAFKA_NONE) {
         coordinator_respond(call, commit->batch.shard, fail);
         return;

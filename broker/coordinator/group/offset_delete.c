@@ -1,8 +1,7 @@
 /* Deletes committed offsets: for OffsetDelete, with their group or topic, and on expiry (KIP-211).
  */
 #include "broker/coordinator/group/group_internal.h"
-#include "broker/coordinator/group/held_offsets.h"
-#include "broker/coordinator/runtime/coordinator_audit.h"
+#include "broker/metadata/held_topics.h"
 
 /* A group with no more offsets than this is always handled within one turn. */
 enum { OFFSETS_PER_CHECK = 512 };
@@ -102,9 +101,9 @@ static int16_t delete_offsets(struct group *group, struct offset_filter filter,
 static int16_t warn_if_failed(const struct group *group, int16_t error)
 {
     if (error != KAFKA_NONE) {
-        logger_warn(env_logger(group->shard->service->env),
-                    "group %s: cannot write tombstones to __consumer_offsets: %s", group->id,
-                    kafka_error_name(error));
+        env_warn(group->shard->service->env,
+                 "group %s: cannot write tombstones to __consumer_offsets: %s", group->id,
+                 kafka_error_name(error));
     }
     return error;
 }
@@ -194,9 +193,7 @@ static int16_t delete_slice(struct offset_deletion *d, struct group_shard *shard
         const struct group_type *type = d->group->type;
         int16_t refusal =
             type->check_offset_delete != NULL ? type->check_offset_delete(d->group) : KAFKA_NONE;
-        if (refusal != KAFKA_NONE) {
-            return refusal;
-        }
+        RETURN_IF_ERROR(refusal);
         subscriptions_known = list_subscriptions(d->group, &subscribed);
     }
     if (d->subject == NULL) {
@@ -307,9 +304,8 @@ static void expire_group(struct group *group, struct offset_position *position)
     string_set_free(&expiry.subscribed);
     bool delete_group = summary.empty && group->offsets.count == 0;
     if (expiry.expired_count > 0 || delete_group) {
-        logger_info(env_logger(service->env), "group %s: deleting %lld expired offsets%s",
-                    group->id, (long long)expiry.expired_count,
-                    delete_group ? " and the empty group" : "");
+        env_info(service->env, "group %s: deleting %lld expired offsets%s", group->id,
+                 (long long)expiry.expired_count, delete_group ? " and the empty group" : "");
     }
     if (delete_group) {
         bool finished;

@@ -11,7 +11,6 @@
 
 #include "broker/coordinator/runtime/charge.h"
 #include "broker/metrics/change_table.h"
-#include "common/base/list.h"
 #include "common/wire/messages.h"
 
 struct offset_value {

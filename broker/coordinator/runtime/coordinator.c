@@ -168,8 +168,8 @@ void coordinator_resign(struct coordinator *coordinator, int32_t partition)
 {
     struct coordinator_shard *shard = HASH_GET(coordinator->shards, &partition, sizeof partition);
     if (shard != NULL) {
-        logger_debug(env_logger(coordinator->env), "resigning as the coordinator for %s-%d",
-                     coordinator->machine->topic, partition);
+        env_debug(coordinator->env, "resigning as the coordinator for %s-%d",
+                  coordinator->machine->topic, partition);
         unload_shard(coordinator, shard, KAFKA_NOT_COORDINATOR);
         coordinator->unload_turn.run = free_unloaded_shards;
         coordinator->unload_turn.activity = coordinator->machine->topic;

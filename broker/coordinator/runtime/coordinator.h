@@ -13,6 +13,7 @@
  * Errors of type int16_t are Kafka error codes. Source: Kafka's CoordinatorRuntime. */
 #pragma once
 
+#include "broker/env/audit.h"
 #include "broker/env/scheduler.h"
 #include "broker/memory/account.h"
 #include "broker/metadata/internal_topics.h"
@@ -307,6 +308,14 @@ struct wire_str coordinator_call_str(struct coordinator_call *call, const char *
 /* Returns a NUL-terminated copy that the caller frees. A null string gives "". */
 char *coordinator_strdup(struct wire_str text);
 
+/* Compares two strings bytewise, as strcmp() does. The null string sorts first. */
+static inline int wire_str_order(struct wire_str a, struct wire_str b)
+{
+    int32_t common = MIN(a.size, b.size);
+    int order = common > 0 ? memcmp(a.data, b.data, (size_t)common) : 0;
+    return order != 0 ? order : a.size - b.size;
+}
+
 /* Gives an array field of a wire message `n` zeroed items from the arena. */
 #define ALLOC_ITEMS(arena, array, n)                                                               \
     ((array).count = (n) > 0 ? (int32_t)(n) : 0,                                                   \
@@ -318,3 +327,15 @@ char *coordinator_strdup(struct wire_str text);
      &(array).items[(array).count++])
 void *coordinator_grow_items(struct arena *arena, void *items, size_t count, size_t *capacity,
                              size_t item_bytes);
+
+/* Writes the audit lines (broker/env/audit.h) of a change to a shard. */
+
+/* Returns the call's "PRINCIPAL at ADDRESS", in its arena. */
+const char *coordinator_requester(const struct coordinator_call *call);
+/* Returns the offset of the shard's next record. */
+int64_t coordinator_end_offset(const struct coordinator_shard *shard);
+/* Finishes the lines of a change that began at `start_offset` and whose last append returned
+ * `error`. They are discarded if nothing was appended. Otherwise they are written after the commit,
+ * even if the client disconnects, or as unconfirmed after a failure. Leaves `batch` empty. */
+void coordinator_audit(struct coordinator_shard *shard, struct audit_batch *batch,
+                       int64_t start_offset, int16_t error);

@@ -1,4 +1,3 @@
-#include "broker/coordinator/runtime/coordinator_audit.h"
 
 #include "broker/coordinator/runtime/runtime_internal.h"
 
@@ -39,9 +38,8 @@ void coordinator_audit(struct coordinator_shard *shard, struct audit_batch *batc
         audit_write(shard->coordinator->env, batch, false);
         return;
     }
-    struct audit_wait *wait = mem_alloc(sizeof *wait);
-    *wait = (struct audit_wait){
-        .wait.done = on_committed, .env = shard->coordinator->env, .batch = *batch};
+    struct audit_wait *wait = MEM_NEW(struct audit_wait, .wait.done = on_committed,
+                                      .env = shard->coordinator->env, .batch = *batch);
     *batch = (struct audit_batch){0};
     coordinator_await(shard, &wait->wait);
 }

@@ -32,11 +32,10 @@ static void finish_load(struct shard_load *load)
 {
     struct coordinator_shard *shard = load->shard;
     struct coordinator *coordinator = shard->coordinator;
-    logger_line(env_logger(coordinator->env), load->records > 0 ? LOGGER_INFO : LOGGER_DEBUG,
-                "loaded %s-%d as coordinator in %lld ms (records: %lld)",
-                coordinator->machine->topic, shard->partition,
-                (long long)(env_now_ms(coordinator->env) - load->started_ms),
-                (long long)load->records);
+    env_log(coordinator->env, load->records > 0 ? LOGGER_INFO : LOGGER_DEBUG,
+            "loaded %s-%d as coordinator in %lld ms (records: %lld)", coordinator->machine->topic,
+            shard->partition, (long long)(env_now_ms(coordinator->env) - load->started_ms),
+            (long long)load->records);
     shard_load_free(shard);
     shard->state = SHARD_ACTIVE;
     coordinator->machine->loaded(shard);
@@ -56,18 +55,17 @@ static void replay_chunk(struct turn *turn)
             return;
         }
         if (batch_parse(data, size - load->position, &batch, NULL) != ERR_NONE) {
-            logger_error(env_logger(env),
-                         "%s-%d: skipping %zu bytes after offset %lld that are not a "
-                         "valid batch",
-                         load->shard->coordinator->machine->topic, load->shard->partition,
-                         size - load->position, (long long)load->next);
+            env_error(env,
+                      "%s-%d: skipping %zu bytes after offset %lld that are not a "
+                      "valid batch",
+                      load->shard->coordinator->machine->topic, load->shard->partition,
+                      size - load->position, (long long)load->next);
             break;
         }
         load->records += shard_replay_batch(load->shard, data, batch.size, load->next);
         load->position += batch.size;
     }
-    buf_unref(read->bytes);
-    read->bytes = NULL;
+    RELEASE_AND_NULL(buf_unref, read->bytes);
     load->replaying = false;
     /* If the read made no progress, no records remain below limit_offset, so skip to that
      * offset. */
@@ -80,16 +78,15 @@ static void on_read(struct log_read *read)
     struct shard_load *load = CONTAINER_OF(read, struct shard_load, read);
     load->reading = false;
     /* Release the segment file; the loader uses only the bytes read into memory. */
-    env_file_unref(read->file);
-    read->file = NULL;
+    RELEASE_AND_NULL(env_file_unref, read->file);
     struct env *env = load->shard->coordinator->env;
     if (read->error != ERR_NONE) {
         bool report = read->error != ERR_BUSY &&
                       load->failed_reads++ % (LOAD_ERROR_INTERVAL_MS / LOAD_RETRY_MS) == 0;
-        logger_line(env_logger(env), report ? LOGGER_ERROR : LOGGER_DEBUG,
-                    "cannot load %s-%d at offset %lld: %s (%s); retrying",
-                    load->shard->coordinator->machine->topic, load->shard->partition,
-                    (long long)load->next, read->text.text, err_name(read->error));
+        env_log(env, report ? LOGGER_ERROR : LOGGER_DEBUG,
+                "cannot load %s-%d at offset %lld: %s (%s); retrying",
+                load->shard->coordinator->machine->topic, load->shard->partition,
+                (long long)load->next, read->text.text, err_name(read->error));
         env_timer_after(env, &load->retry, LOAD_RETRY_MS);
         return;
     }
@@ -104,9 +101,7 @@ static void read_next_chunk(struct shard_load *load)
     if (log == NULL) {
         return; /* The log has failed; coordinator_resign will cancel the load. */
     }
-    if (load->next < log_start(log)) {
-        load->next = log_start(log);
-    }
+    load->next = MAX(load->next, log_start(log));
     int64_t readable = log_end(log) < load->end ? log_end(log) : load->end;
     bool loaded = load->next >= load->end;
     if (loaded && replica_high_watermark(load->shard->replica) >= load->end) {

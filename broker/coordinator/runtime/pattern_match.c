@@ -44,10 +44,10 @@ static void remember_failure(struct pattern_matcher *matcher, const struct coord
     matcher->failures[key % PATTERN_FAILURES_MAX].key = key;
     matcher->failures[key % PATTERN_FAILURES_MAX].until_ms = now_ms + PATTERN_FAILURE_MS;
     if (logger_limit_is_first(&matcher->warning, now_ms, WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(matcher->env),
-                    "rejected a regular expression from %s at %s, because matching it against %zu "
-                    "names takes too long; the client must simplify it",
-                    call->principal, call->client_host, match->count);
+        env_warn(matcher->env,
+                 "rejected a regular expression from %s at %s, because matching it against %zu "
+                 "names takes too long; the client must simplify it",
+                 call->principal, call->client_host, match->count);
     }
 }
 

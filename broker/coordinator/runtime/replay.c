@@ -50,8 +50,7 @@ static bool replay_record(struct coordinator_shard *shard, const struct batch *b
     int64_t owner_id = (int64_t)wire_load_be(header.value.data, sizeof owner_id);
     shard->replay_account = memory_account_of_owner(shard->coordinator->env, owner_id);
     bool is_valid = machine->replay(shard, &record);
-    memory_account_unref(shard->replay_account);
-    shard->replay_account = NULL;
+    RELEASE_AND_NULL(memory_account_unref, shard->replay_account);
     return is_valid;
 }
 
@@ -69,7 +68,7 @@ int64_t shard_replay_batch(struct coordinator_shard *shard, const uint8_t *data,
         return 0;
     }
     int64_t count = 0;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct record record;
     while (record_iterator_next(&iterator, &record)) {
         if (record.offset < first_offset) {
@@ -85,7 +84,6 @@ int64_t shard_replay_batch(struct coordinator_shard *shard, const uint8_t *data,
         logger_error(logger, "%s-%d: skipping the rest of a malformed batch at offset %lld", topic,
                      shard->partition, (long long)iterator.batch.base_offset);
     }
-    arena_free(&arena);
     record_iterator_free(&iterator);
     return count;
 }

@@ -8,9 +8,8 @@ struct string_set_entry {
 
 bool string_set_contains(const struct string_set *set, struct wire_str name)
 {
-    struct string_set_entry *entry = NULL;
     name = name.size > 0 ? name : wire_str("");
-    HASH_FIND(hh, set->entries, name.data, (unsigned)name.size, entry);
+    struct string_set_entry *entry = HASH_GET(set->entries, name.data, name.size);
     return entry != NULL;
 }
 

@@ -152,11 +152,11 @@ static void report_timeout(struct pending_state_call *pending, const struct stat
         arena_printf(&pending->results, "the share coordinator is not available: %.300s", reason);
     if (logger_limit_is_first(&persister->warning, env_now_ms(persister->env),
                               WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(persister->env),
-                    "share group %.200s: %s failed after %d attempt(s): %s; check the leaders and "
-                    "in-sync replicas of __share_group_state",
-                    pending->call->group_id, wire_api_of(entry->api_key)->name,
-                    entry->base.attempts, state->error_message);
+        env_warn(persister->env,
+                 "share group %.200s: %s failed after %d attempt(s): %s; check the leaders and "
+                 "in-sync replicas of __share_group_state",
+                 pending->call->group_id, wire_api_of(entry->api_key)->name, entry->base.attempts,
+                 state->error_message);
     }
 }
 

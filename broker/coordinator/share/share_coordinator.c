@@ -6,9 +6,8 @@ enum { WARNING_INTERVAL_MS = 10000 };
 struct wire_str share_coordinator_key(struct arena *arena, struct wire_str group_id,
                                       const struct uuid *topic_id, int32_t partition)
 {
-    char id[UUID_TEXT_BYTES];
     return wire_str(arena_printf(arena, "%.*s:%s:%d", group_id.size, group_id.data,
-                                 uuid_format(topic_id, id), partition));
+                                 UUID_TEXT(topic_id), partition));
 }
 
 /* Ends `text` at its last colon, and returns what follows. Returns "" if it has none. */
@@ -53,11 +52,11 @@ int16_t share_shard_append(struct coordinator_batch *batch)
     int16_t error = coordinator_append(batch);
     if (error != KAFKA_NONE &&
         logger_limit_is_first(&shard->service->warning, env_now_ms(env), WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(env),
-                    "cannot write share-group state to %s-%d: %s; check the partition's in-sync "
-                    "replicas and max.message.bytes",
-                    shard->base.coordinator->machine->topic, shard->base.partition,
-                    kafka_error_name(error));
+        env_warn(env,
+                 "cannot write share-group state to %s-%d: %s; check the partition's in-sync "
+                 "replicas and max.message.bytes",
+                 shard->base.coordinator->machine->topic, shard->base.partition,
+                 kafka_error_name(error));
     }
     return error;
 }

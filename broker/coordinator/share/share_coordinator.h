@@ -10,7 +10,6 @@
 #pragma once
 
 #include "broker/coordinator/runtime/coordinator.h"
-#include "broker/metadata/image.h"
 
 struct share_coordinator;
 struct share_state;

@@ -39,7 +39,7 @@ static const struct {
 
 void state_message_read(struct wire_value message, struct share_state *state)
 {
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(numbers); i++) {
         const void *from = wire_value_field(message, numbers[i].name).at;
         if (from != NULL) {
             memcpy((char *)state + numbers[i].offset, from, numbers[i].size);
@@ -56,7 +56,7 @@ void state_message_read(struct wire_value message, struct share_state *state)
 
 void state_message_write(struct wire_value message, const struct share_state *state)
 {
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(numbers); i++) {
         void *to = wire_value_field(message, numbers[i].name).at;
         if (to != NULL) {
             memcpy(to, (const char *)state + numbers[i].offset, numbers[i].size);

@@ -8,7 +8,6 @@
 #include "broker/coordinator/share/share_internal.h"
 #include "broker/coordinator/share/state_messages.h"
 #include "broker/metadata/held_topics.h"
-#include "common/wire/messages.h"
 
 enum {
     ENCODED_BATCH_BYTES = 20,
@@ -201,10 +200,7 @@ static int16_t read_state(struct operation *op)
         struct share_state value = op->stored->value;
         value.leader_epoch = op->requested.leader_epoch;
         value.batch_count = 0;
-        int16_t error = store_change(op, value);
-        if (error != KAFKA_NONE) {
-            return error;
-        }
+        RETURN_IF_ERROR(store_change(op, value));
     }
     struct state_batches batches = op->stored->batches;
     op->result = op->stored->value;
@@ -283,7 +279,7 @@ static void handle_partition(struct coordinator_call *call, const struct uuid *t
         op.shard = share_shard_of(base);
         op.stored = stored_state_find(op.shard, op.key);
         error = check(&op);
-        error = error == KAFKA_NONE ? apply(&op) : error;
+        ERR_CHAIN(error, apply(&op));
     }
     arena_free(&scratch);
     op.result.error = error;
@@ -327,12 +323,9 @@ static void handle_partitions(struct coordinator_call *call)
 
 static bool has_empty_topic(struct wire_value topics)
 {
-    for (int32_t i = 0; i < wire_value_count(topics); i++) {
-        if (wire_value_count(state_message_partitions(wire_value_item(topics, i))) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return FIND_INDEX(i, wire_value_count(topics),
+                      wire_value_count(state_message_partitions(wire_value_item(topics, i))) ==
+                          0) >= 0;
 }
 
 void share_coordinator_submit(struct share_coordinator *service, struct coordinator_call *call)

@@ -47,11 +47,11 @@ static void prune_log(struct coordinator_wait *wait, int16_t error)
         shard->service->metrics.pruned_record_count += error == KAFKA_NONE ? record_count : 0;
     }
     if (error != KAFKA_NONE && record_count > 0) {
-        logger_warn(env_logger(shard->base.coordinator->env),
-                    "cannot delete the obsolete records of %s-%d: %s; check the partition's "
-                    "in-sync replicas, and that its cleanup.policy is delete",
-                    shard->base.coordinator->machine->topic, shard->base.partition,
-                    kafka_error_name(error));
+        env_warn(shard->base.coordinator->env,
+                 "cannot delete the obsolete records of %s-%d: %s; check the partition's "
+                 "in-sync replicas, and that its cleanup.policy is delete",
+                 shard->base.coordinator->machine->topic, shard->base.partition,
+                 kafka_error_name(error));
     }
     start_next_sweep(shard);
 }

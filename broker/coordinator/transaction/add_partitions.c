@@ -3,7 +3,6 @@
  *
  * A partition is confirmed only once the record that adds it is committed. Otherwise the next
  * coordinator might not send it a marker. */
-#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/runtime/string_set.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/rpc/topic_creator.h"
@@ -48,7 +47,7 @@ static int16_t add_topics(struct transaction *txn, struct memory_account *accoun
         has_all_partitions(txn, topics, topic_count)) {
         return KAFKA_NONE;
     }
-    struct txn_partition *items = NULL;
+    AUTO_FREE struct txn_partition *items = NULL;
     size_t count = 0;
     size_t capacity = 0;
     for (int32_t i = 0; i < txn->partitions.count; i++) {
@@ -84,7 +83,6 @@ static int16_t add_topics(struct transaction *txn, struct memory_account *accoun
         }
         mem_free(added.items);
     }
-    mem_free(items);
     return error;
 }
 

@@ -141,11 +141,11 @@ void held_markers_fill(const struct transaction *txn, struct transaction_log_val
         if (room_bytes >= 0) {
             *PUSH_ITEM(arena, next->held_markers, capacity) = held;
         } else {
-            logger_warn(env_logger(service->env),
-                        "transaction %s: cannot keep its %s marker for deleted topic %.*s, because "
-                        "it has too many; after an undelete, check for a hanging transaction",
-                        txn->id, held.commits ? "commit" : "abort", topic->name.size,
-                        topic->name.data);
+            env_warn(service->env,
+                     "transaction %s: cannot keep its %s marker for deleted topic %.*s, because "
+                     "it has too many; after an undelete, check for a hanging transaction",
+                     txn->id, held.commits ? "commit" : "abort", topic->name.size,
+                     topic->name.data);
         }
     }
 }
@@ -248,7 +248,6 @@ void held_markers_free(struct transaction *txn)
         rpc_cancel_entries(&txn->held->requests);
         coordinator_timer_cancel(&txn->held->timer);
         mem_free(txn->held->items);
-        mem_free(txn->held);
-        txn->held = NULL;
+        MEM_FREE_AND_NULL(txn->held);
     }
 }

@@ -6,7 +6,6 @@
  *
  * Failure modes: an ongoing transaction is aborted first, and the producer retries after
  * CONCURRENT_TRANSACTIONS. A producer that names an outdated ID or epoch is fenced. */
-#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/memory/budget.h"
 
@@ -83,9 +82,7 @@ static int16_t init_transactional(struct txn_shard *shard, struct transaction *t
                   txn->id);
         coordinator_audit(&shard->base, &audit, start_offset, KAFKA_NONE);
     }
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     ASSERT(response->producer_epoch <= TXN_LAST_EPOCH);
     ASSERT(txn == NULL || txn->completion == NULL);
     struct transaction_log_value state = {.producer_id = response->producer_id,

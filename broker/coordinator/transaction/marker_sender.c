@@ -104,11 +104,10 @@ static void report_delay(struct transaction *txn, const struct txn_partition *pa
 {
     struct transactions *service = txn->shard->service;
     int64_t age_ms = env_now_ms(service->env) - txn->completion->started_ms;
-    logger_line(env_logger(service->env),
-                age_ms >= WARN_AFTER_MS ? txn_warning_level(service) : LOGGER_DEBUG,
-                "transaction %s: cannot write its marker to %.*s-%d after %lld ms: %s; retrying",
-                txn->id, partition->topic.size, partition->topic.data, partition->partition,
-                (long long)age_ms, reason);
+    env_log(service->env, age_ms >= WARN_AFTER_MS ? txn_warning_level(service) : LOGGER_DEBUG,
+            "transaction %s: cannot write its marker to %.*s-%d after %lld ms: %s; retrying",
+            txn->id, partition->topic.size, partition->topic.data, partition->partition,
+            (long long)age_ms, reason);
 }
 
 static void apply_result(struct transaction *txn, struct txn_partition *partition, int16_t error)
@@ -117,11 +116,11 @@ static void apply_result(struct transaction *txn, struct txn_partition *partitio
     if (error == KAFKA_INVALID_PRODUCER_EPOCH) {
         /* No retry can succeed. Usually a newer coordinator has completed the transaction, and this
          * one can no longer commit a record. */
-        logger_line(env_logger(service->env), txn_warning_level(service),
-                    "transaction %s: %.*s-%d rejected its marker because producer %lld has a newer "
-                    "epoch there; check the partition for a hanging transaction",
-                    txn->id, partition->topic.size, partition->topic.data, partition->partition,
-                    (long long)txn->state.producer_id);
+        env_log(service->env, txn_warning_level(service),
+                "transaction %s: %.*s-%d rejected its marker because producer %lld has a newer "
+                "epoch there; check the partition for a hanging transaction",
+                txn->id, partition->topic.size, partition->topic.data, partition->partition,
+                (long long)txn->state.producer_id);
     } else if (error != KAFKA_NONE) {
         report_delay(txn, partition, kafka_error_name(error));
         return;
@@ -322,11 +321,9 @@ static void on_decided(struct coordinator_wait *wait, int16_t error)
 void txn_completion_start(struct transaction *txn)
 {
     ASSERT(txn->completion == NULL && txn_is_prepared(txn));
-    struct txn_completion *completion = mem_alloc(sizeof *completion);
-    *completion = (struct txn_completion){.txn = txn,
-                                          .started_ms = env_now_ms(txn->shard->service->env),
-                                          .decision.done = on_decided,
-                                          .retry.fire = on_retry};
+    struct txn_completion *completion = MEM_NEW(
+        struct txn_completion, .txn = txn, .started_ms = env_now_ms(txn->shard->service->env),
+        .decision.done = on_decided, .retry.fire = on_retry);
     list_init(&completion->requests);
     list_init(&completion->delayed_calls);
     txn->completion = completion;

@@ -3,7 +3,6 @@
  *
  * Failure modes: errors are reported per partition. A marker with an outdated producer epoch or
  * coordinator epoch is rejected, because it could end a later transaction of the producer. */
-#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/transaction/transaction_internal.h"
 #include "broker/log/write/txn_marker.h"
 
@@ -106,15 +105,11 @@ static int16_t append_marker(struct marker_writes *writes,
     replica_prioritize(replica);
     int16_t error =
         replica != NULL ? replica_check(replica, -1, true) : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    if (error == KAFKA_NONE) {
-        error = check_epochs(replica_log(replica), marker);
-    }
+    ERR_CHAIN(error, check_epochs(replica_log(replica), marker));
     if (error == KAFKA_NONE && writes->requester != NULL && audit_is_backlogged(true)) {
         error = KAFKA_POLICY_VIOLATION;
     }
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     struct coordinator_shard *shard = NULL;
     if (wire_str_is(in->name, groups->machine->topic)) {
         shard = coordinator_shard_at(groups, out->partition_index, &error);

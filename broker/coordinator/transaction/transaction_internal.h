@@ -9,7 +9,6 @@
 #include "broker/coordinator/runtime/pattern_match.h"
 #include "broker/coordinator/transaction/transaction.h"
 #include "broker/rpc/batch.h"
-#include "common/base/logger_limit.h"
 #include "common/wire/kafka_error.h"
 #include "common/wire/messages.h"
 

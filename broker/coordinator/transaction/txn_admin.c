@@ -106,7 +106,7 @@ static void add_state_filter(struct coordinator_call *call, struct wire_str name
 {
     struct list_transactions_response *response = call->response;
     struct txn_listing *listing = call->state;
-    for (size_t i = 0; i < sizeof status_names / sizeof status_names[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(status_names); i++) {
         if (wire_str_is(name, status_names[i])) {
             listing->states |= 1U << i;
             return;
@@ -204,9 +204,9 @@ static void on_matched(struct coordinator_call *call, const struct pattern_match
     }
     bool failed = match->failure[0] != '\0';
     if (failed) { /* The response has no field for the reason. */
-        logger_line(env_logger(listing->service->env), txn_warning_level(listing->service),
-                    "rejected the ListTransactions request from %s, because its pattern %s",
-                    call->client_host, match->failure);
+        env_log(listing->service->env, txn_warning_level(listing->service),
+                "rejected the ListTransactions request from %s, because its pattern %s",
+                call->client_host, match->failure);
     }
     finish_listing(call, failed ? KAFKA_INVALID_REGULAR_EXPRESSION : KAFKA_NONE);
 }

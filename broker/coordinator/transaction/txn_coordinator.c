@@ -44,10 +44,10 @@ static void abort_timed_out(struct coordinator_turn *turn)
             continue;
         }
         counters_add(env->counters, COUNTER_TRANSACTION_TIMEOUTS, 1);
-        logger_info(env_logger(env),
-                    "transaction %s: aborting because producer %lld exceeded its "
-                    "transaction.timeout.ms of %d",
-                    txn->id, (long long)txn->state.producer_id, txn->state.transaction_timeout_ms);
+        env_info(env,
+                 "transaction %s: aborting because producer %lld exceeded its "
+                 "transaction.timeout.ms of %d",
+                 txn->id, (long long)txn->state.producer_id, txn->state.transaction_timeout_ms);
     }
     if (shard->timeout_sweep.scan.current == NULL && shard->abort_failed) {
         coordinator_timer_after(&shard->base, &shard->timeout_check, ABORT_RETRY_MS);
@@ -86,10 +86,10 @@ static void expire_ids(struct coordinator_turn *turn)
         }
     } while (txn != NULL && error == KAFKA_NONE);
     if (error != KAFKA_NONE) {
-        logger_line(env_logger(service->env), txn_warning_level(service),
-                    "cannot delete expired transactional ids from __transaction_state-%d: %s; "
-                    "retrying at the next check",
-                    shard->base.partition, kafka_error_name(error));
+        env_log(service->env, txn_warning_level(service),
+                "cannot delete expired transactional ids from __transaction_state-%d: %s; "
+                "retrying at the next check",
+                shard->base.partition, kafka_error_name(error));
         shard_scan_end(&shard->expiry_sweep.scan);
     }
     if (shard->expiry_sweep.scan.current == NULL) {
@@ -107,10 +107,9 @@ static bool on_expiry_check(struct coordinator_timer *timer)
 
 static struct coordinator_shard *create_shard(void *ctx)
 {
-    struct txn_shard *shard = mem_zalloc(sizeof *shard);
-    shard->service = ctx;
-    shard->timeout_check.fire = on_timeout_check;
-    shard->expiry_check.fire = on_expiry_check;
+    struct txn_shard *shard =
+        MEM_NEW(struct txn_shard, .service = ctx, .timeout_check.fire = on_timeout_check,
+                .expiry_check.fire = on_expiry_check);
     return &shard->base;
 }
 
@@ -224,7 +223,7 @@ void transactions_submit(struct transactions *service, struct coordinator_call *
         [WIRE_DESCRIBE_TRANSACTIONS] = txn_describe,
         [WIRE_LIST_TRANSACTIONS] = txn_list,
     };
-    ASSERT((size_t)call->api_key < sizeof handlers / sizeof handlers[0]);
+    ASSERT((size_t)call->api_key < ARRAY_LENGTH(handlers));
     ASSERT(handlers[call->api_key] != NULL && service->image != NULL);
     handlers[call->api_key](service, call);
 }

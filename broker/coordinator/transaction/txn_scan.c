@@ -1,4 +1,3 @@
-#include "broker/coordinator/transaction/txn_scan.h"
 
 #include "broker/coordinator/transaction/transaction_internal.h"
 

@@ -3,22 +3,10 @@
 
 enum { RECORD_TRANSACTION = 0, WARNING_INTERVAL_MS = 10000 };
 
-static int compare_topic_names(const void *a, const void *b)
-{
-    const struct txn_partition *x = a;
-    const struct txn_partition *y = b;
-    int32_t common = x->topic.size < y->topic.size ? x->topic.size : y->topic.size;
-    int order = common > 0 ? memcmp(x->topic.data, y->topic.data, (size_t)common) : 0;
-    return order != 0 ? order : x->topic.size - y->topic.size;
-}
+DEFINE_ORDER(compare_topic_names, struct txn_partition, wire_str_order(a->topic, b->topic))
 
-static int compare_partitions(const void *a, const void *b)
-{
-    const struct txn_partition *x = a;
-    const struct txn_partition *y = b;
-    int order = compare_topic_names(a, b);
-    return order != 0 ? order : COMPARE(x->partition, y->partition);
-}
+DEFINE_ORDER(compare_partitions, struct txn_partition, compare_topic_names(a, b),
+             COMPARE(a->partition, b->partition))
 
 void txn_partitions_sort(struct txn_partitions *partitions)
 {
@@ -249,7 +237,7 @@ int16_t txn_store(struct txn_shard *shard, struct wire_str id, struct transactio
                   struct txn_partitions partitions)
 {
     const struct transaction *txn = txn_find(shard, id);
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     if (txn != NULL) {
         held_markers_fill(txn, &state, &arena);
     }
@@ -262,13 +250,12 @@ int16_t txn_store(struct txn_shard *shard, struct wire_str id, struct transactio
     batch.account = txn != NULL ? txn->charge.owned.account : shard->initializer;
     coordinator_batch_add(&batch, RECORD_TRANSACTION, &wire_transaction_log_key, &key,
                           &wire_transaction_log_value, value_version(shard, &state), &state);
-    arena_free(&arena);
     int16_t error = coordinator_append(&batch);
     if (error != KAFKA_NONE) {
-        logger_line(env_logger(shard->service->env), txn_warning_level(shard->service),
-                    "transaction %.*s: cannot write to __transaction_state-%d: %s; check the "
-                    "partition's in-sync replicas and max.message.bytes",
-                    id.size, id.data, shard->base.partition, kafka_error_name(error));
+        env_log(shard->service->env, txn_warning_level(shard->service),
+                "transaction %.*s: cannot write to __transaction_state-%d: %s; check the "
+                "partition's in-sync replicas and max.message.bytes",
+                id.size, id.data, shard->base.partition, kafka_error_name(error));
     }
     return error == KAFKA_MESSAGE_TOO_LARGE ? KAFKA_UNKNOWN_SERVER_ERROR : error;
 }

@@ -104,7 +104,7 @@ static const struct rpc_entry_type verify_type = {.api_key = WIRE_ADD_PARTITIONS
  */
 static bool send_request(struct txn_verification *v)
 {
-    struct txn_partition *items = NULL;
+    AUTO_FREE struct txn_partition *items = NULL;
     size_t count = 0;
     size_t capacity = 0;
     ASSERT(list_empty(&v->requests)); /* A verification has one request at a time. */
@@ -149,7 +149,6 @@ static bool send_request(struct txn_verification *v)
         }
         env_timer_set(v->service->env, &v->timer, v->started_ms + VERIFICATION_TIMEOUT_MS);
     }
-    mem_free(items);
     return broker_id >= 0;
 }
 
@@ -262,10 +261,10 @@ static void on_response(struct rpc_entry *entry, const struct client_result *rep
     struct txn_verification *v = entry->ctx;
     struct transactions *service = v->service;
     if (result == NULL) {
-        logger_line(env_logger(service->env), txn_warning_level(service),
-                    "transaction %s: cannot verify partitions with its coordinator, broker %d: %s; "
-                    "the producer will retry",
-                    transaction_of(entry)->transactional_id.data, entry->broker_id, failure);
+        env_log(service->env, txn_warning_level(service),
+                "transaction %s: cannot verify partitions with its coordinator, broker %d: %s; "
+                "the producer will retry",
+                transaction_of(entry)->transactional_id.data, entry->broker_id, failure);
         finish(v);
         return;
     }

@@ -53,8 +53,7 @@ static enum err open_source(struct compaction *c, struct env_fs *fs, struct err_
 
 static void close_source(struct compaction *c)
 {
-    env_file_unref(c->from);
-    c->from = NULL;
+    RELEASE_AND_NULL(env_file_unref, c->from);
     c->position = 0;
     c->at++;
 }
@@ -110,9 +109,7 @@ static enum err read_batches(struct compaction *c, struct env_fs *fs, int64_t bu
             *ended = true;
             break;
         }
-        if (e == ERR_NONE) {
-            e = each(c, fs, &found, text);
-        }
+        ERR_CHAIN(e, each(c, fs, &found, text));
         if (e == ERR_NONE) {
             c->position = checker.scan.at;
             c->next_offset = checker.next_offset;
@@ -128,11 +125,9 @@ static enum err read_batches(struct compaction *c, struct env_fs *fs, int64_t bu
 }
 
 /* Adds the batch's keys to the offset map. Returns ERR_BUSY if the map is full. */
-static enum err map_batch(struct compaction *c, struct env_fs *fs,
-                          const struct scanned_batch *found, struct err_text *text)
+static enum err map_batch(struct compaction *c, struct env_fs *fs UNUSED,
+                          const struct scanned_batch *found, struct err_text *text UNUSED)
 {
-    (void)fs;
-    (void)text;
     struct record_iterator walk;
     struct record record;
     if ((found->batch.attributes & BATCH_CONTROL) ||
@@ -169,8 +164,7 @@ static enum err map_batch(struct compaction *c, struct env_fs *fs,
 
 static void begin_copy(struct compaction *c)
 {
-    env_file_unref(c->from);
-    c->from = NULL;
+    RELEASE_AND_NULL(env_file_unref, c->from);
     c->position = 0;
     c->at = 0;
     c->group = 0;
@@ -195,9 +189,7 @@ static enum err map_step(struct compaction *c, struct env_fs *fs, int64_t budget
             begin_copy(c);
             return ERR_NONE;
         }
-        if (e != ERR_NONE) {
-            return e;
-        }
+        RETURN_IF_ERROR(e);
         if (ended) {
             c->map_end = source->end_offset;
             close_source(c);
@@ -461,10 +453,9 @@ static enum err copy_step(struct compaction *c, struct env_fs *fs, int64_t budge
             c->phase = COMPACTION_DONE;
             return ERR_NONE;
         }
-        char *path = cleaned_path(c, ".log.cleaned");
+        AUTO_FREE char *path = cleaned_path(c, ".log.cleaned");
         e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &c->to,
                         text);
-        mem_free(path);
         int64_t base = c->sources[c->group].base_offset;
         index_free(&c->summary.index);
         c->summary = segment_summary_empty(base);
@@ -474,9 +465,7 @@ static enum err copy_step(struct compaction *c, struct env_fs *fs, int64_t budge
     while (e == ERR_NONE && c->at < c->group_end && c->step_bytes < budget_bytes) {
         bool ended = false;
         e = c->from == NULL ? open_source(c, fs, text) : ERR_NONE;
-        if (e == ERR_NONE) {
-            e = read_batches(c, fs, budget_bytes, copy_batch, &ended, text);
-        }
+        ERR_CHAIN(e, read_batches(c, fs, budget_bytes, copy_batch, &ended, text));
         if (e == ERR_NONE && ended) {
             close_source(c);
         }
@@ -508,35 +497,23 @@ static enum err write_txns(struct compaction *c, struct env_fs *fs, struct err_t
 
 static enum err seal_step(struct compaction *c, struct env_fs *fs, struct err_text *text)
 {
-    struct bytes offsets = {0};
-    struct bytes times = {0};
+    LOCAL_BYTES(offsets);
+    LOCAL_BYTES(times);
     index_add_time(&c->summary.index, c->summary.base_offset, c->summary.max_timestamp,
                    c->summary.max_timestamp_offset);
     index_encode(&c->summary.index, &offsets, &times);
     enum err e = write_pending(c, fs, text);
     ASSERT(e != ERR_NONE || c->to_size == c->summary.size);
-    if (e == ERR_NONE) {
-        e = segment_sync(fs, c->to, text);
-    }
-    if (e == ERR_NONE) {
-        e = write_index(c, fs, &offsets, ".index.cleaned", text);
-    }
-    if (e == ERR_NONE) {
-        e = write_index(c, fs, &times, ".timeindex.cleaned", text);
-    }
+    ERR_CHAIN(e, segment_sync(fs, c->to, text));
+    ERR_CHAIN(e, write_index(c, fs, &offsets, ".index.cleaned", text));
+    ERR_CHAIN(e, write_index(c, fs, &times, ".timeindex.cleaned", text));
     if (e == ERR_NONE) {
         int64_t next_base = c->sources[c->group_end - 1].next_base_offset;
         gap_writer_add(&c->gaps, fs, next_base, next_base);
         e = gap_writer_finish(&c->gaps, fs, true, text);
     }
-    if (e == ERR_NONE) {
-        e = write_txns(c, fs, text);
-    }
-    if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, c->path, text);
-    }
-    bytes_free(&offsets);
-    bytes_free(&times);
+    ERR_CHAIN(e, write_txns(c, fs, text));
+    ERR_CHAIN(e, env_fs_sync_dir(fs, c->path, text));
     index_free(&c->summary.index);
     c->phase = COMPACTION_SWAP;
     return e;
@@ -589,10 +566,8 @@ static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_te
     bool has_later_snapshot = end <= c->snapshot_offset || has_snapshot(c, fs, end);
     enum err e = rename_all(c, fs, base, ".cleaned", ".swap", text);
     c->swap_committed = c->swap_committed || e == ERR_NONE;
-    if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, c->path, text);
-    }
-    e = e == ERR_NONE ? gap_index_install(fs, c->path, base, GAP_INDEX_CLEANED_SUFFIX, text) : e;
+    ERR_CHAIN(e, env_fs_sync_dir(fs, c->path, text));
+    ERR_CHAIN(e, gap_index_install(fs, c->path, base, GAP_INDEX_CLEANED_SUFFIX, text));
     if (e == ERR_NOT_FOUND && c->swap_committed) {
         /* Unless an earlier attempt has renamed the new index, another program has removed it. */
         e = c->swap_retried ? ERR_NONE
@@ -608,18 +583,11 @@ static enum err swap_step(struct compaction *c, struct env_fs *fs, struct err_te
          * system without a journal, a crash could otherwise leave overlapping segments. */
         e = env_fs_sync_dir(fs, c->path, text);
     }
-    if (e == ERR_NONE) {
-        e = rename_all(c, fs, base, ".swap", "", text);
-    }
-    if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, c->path, text);
-    }
+    ERR_CHAIN(e, rename_all(c, fs, base, ".swap", "", text));
+    ERR_CHAIN(e, env_fs_sync_dir(fs, c->path, text));
     c->swap_retried = e == ERR_NO_SPACE && c->swap_committed;
-    if (e != ERR_NONE) {
-        return e;
-    }
-    env_file_unref(c->to);
-    c->to = NULL;
+    RETURN_IF_ERROR(e);
+    RELEASE_AND_NULL(env_file_unref, c->to);
     c->swap_committed = false;
     c->phase = COMPACTION_COPY;
     return e;

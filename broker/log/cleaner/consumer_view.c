@@ -89,7 +89,7 @@ void consumer_view_filter(const struct consumer_view *view, struct buf **batches
                           int64_t limit_offset)
 {
     const struct buf *in = *batches;
-    struct bytes out = {0};
+    LOCAL_BYTES(out);
     struct batch batch;
     size_t at = 0;
     while (at < in->size && batch_parse(in->data + at, in->size - at, &batch, NULL) == ERR_NONE) {
@@ -100,5 +100,4 @@ void consumer_view_filter(const struct consumer_view *view, struct buf **batches
     ASSERT(at == in->size);
     buf_unref(*batches);
     *batches = out.size > 0 ? buf_copy(out.data, out.size) : NULL;
-    bytes_free(&out);
 }

@@ -254,9 +254,7 @@ static void end_swap(struct log *log)
         segment_free(gone);
     }
     log->segments[first] = segment;
-    memmove(log->segments + first + 1, log->segments + first + count,
-            (log->segment_count - first - count) * sizeof *log->segments);
-    log->segment_count -= count - 1;
+    ARRAY_REMOVE(log->segments, log->segment_count, first + 1, count - 1);
     log_resize(log, segment->size);
     damage_list_remove(log, segment->base_offset, end_offset);
     txn_tracker_prune(&c->txns, &log_edit_producers(log)->aborted);
@@ -339,8 +337,7 @@ static void step_failed(struct log *log, struct task *task)
     bool was_truncated = task->error == ERR_CORRUPT && log->activity->cleaning.cancelled;
     if (task->error == ERR_NO_SPACE || task->error == ERR_NOT_FOUND || was_truncated ||
         is_damaged) {
-        logger_warn(env_logger(log->env), "compaction was aborted and will be retried: %s",
-                    task->text.text);
+        env_warn(log->env, "compaction was aborted and will be retried: %s", task->text.text);
         return;
     }
     log_fail(log, task->error, &task->text);
@@ -404,8 +401,7 @@ static void step_due(struct env_timer *timer)
  * compact iterates over all logs. */
 static int64_t pause_ms(const struct log_dir *dir)
 {
-    return dir->cleaner.config.backoff_ms > MIN_BACKOFF_MS ? dir->cleaner.config.backoff_ms
-                                                           : MIN_BACKOFF_MS;
+    return MAX(dir->cleaner.config.backoff_ms, MIN_BACKOFF_MS);
 }
 
 /* Returns the number of compactions that a due log has waited for, or 0 if they are few. Without

@@ -43,8 +43,7 @@ void offset_map_init(struct offset_map *map, size_t bytes, const uint64_t secret
     size_t staged = share_bytes / sizeof *map->staged;
     map->staged_max = staged < STAGED_MIN ? STAGED_MIN : staged < STAGED_MAX ? staged : STAGED_MAX;
     map->staged = mem_alloc(map->staged_max * sizeof *map->staged);
-    map->superseded_bytes_max =
-        share_bytes < SUPERSEDED_BYTES_MAX ? share_bytes : SUPERSEDED_BYTES_MAX;
+    map->superseded_bytes_max = MIN(share_bytes, SUPERSEDED_BYTES_MAX);
 }
 
 void offset_map_free(struct offset_map *map)

@@ -57,8 +57,8 @@ bool txn_tracker_visit(struct txn_tracker *tracker, const struct batch *batch)
     if (!(batch->attributes & BATCH_TRANSACTIONAL)) {
         return false;
     }
-    struct producer_with_data *producer = NULL;
-    HASH_FIND(hh, tracker->with_data, &batch->producer_id, sizeof batch->producer_id, producer);
+    struct producer_with_data *producer =
+        HASH_GET(tracker->with_data, &batch->producer_id, sizeof batch->producer_id);
     if (!(batch->attributes & BATCH_CONTROL)) {
         if (producer == NULL) {
             producer = mem_zalloc(sizeof *producer);

@@ -47,9 +47,7 @@ enum err dir_remove_tree(struct env_fs *fs, const char *path, bool in_use, struc
     if (e == ERR_NONE && in_use) {
         e = env_fs_sync_dir(fs, path, text);
     }
-    if (e == ERR_NONE) {
-        e = file_remove_in(fs, path, metadata, text);
-    }
+    ERR_CHAIN(e, file_remove_in(fs, path, metadata, text));
     return e == ERR_NONE ? env_fs_rmdir(fs, path, text) : e;
 }
 
@@ -61,9 +59,7 @@ static enum err remove_segment(struct env_fs *fs, const char *path, struct err_t
         bytes_printf(&name, "%s%s.deleted", path, segment_file_kinds[i].suffix);
         e = file_remove(fs, (const char *)name.data, text);
     }
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     /* Fsync the parent directory. The file system frees the disk space only once the deletion is
      * durable. */
     AUTO_FREE char *dir = mem_strdup(path);
@@ -84,8 +80,8 @@ static void remove_finished(struct task *task)
     struct remove_task *t = CONTAINER_OF(task, struct remove_task, task);
     task->dir->space.removed_bytes += t->bytes;
     if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
-        logger_warn(env_logger(task->dir->env),
-                    "cannot remove %s; will retry at the next start: %s", t->path, task->text.text);
+        env_warn(task->dir->env, "cannot remove %s; will retry at the next start: %s", t->path,
+                 task->text.text);
     }
 }
 

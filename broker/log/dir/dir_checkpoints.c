@@ -114,10 +114,9 @@ enum err dir_checkpoint_write(struct env_fs *fs, const char *dir_path,
     enum err e = ERR_NONE;
     for (int i = 0; e == ERR_NONE && i < CHECKPOINTS; i++) {
         if (mask & (1 << i)) {
-            struct bytes content = {0};
+            LOCAL_BYTES(content);
             checkpoint_format(&lists[i], &content);
             e = checked_file_replace(fs, dir_path, dir_checkpoint_names[i], &content, text);
-            bytes_free(&content);
         }
     }
     return e;
@@ -127,10 +126,8 @@ static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
     task->error = dir_checkpoint_write(fs, task->dir->path, t->lists, t->mask, &task->text);
-    if (task->error == ERR_NONE) {
-        task->error =
-            env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text);
-    }
+    ERR_CHAIN(task->error,
+              env_fs_space(fs, task->dir->path, &t->free_bytes, &t->total_bytes, &task->text));
 }
 
 int64_t log_durable_start(const struct log *log)

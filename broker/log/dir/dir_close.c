@@ -31,10 +31,8 @@ static void close_run(struct task *task, struct env_fs *fs)
     if (task->error == ERR_NONE && t->has_journal) {
         task->error = file_remove_in(fs, task->path, JOURNAL_FILE, &task->text);
     }
-    if (task->error == ERR_NONE) {
-        task->error =
-            dir_checkpoint_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text);
-    }
+    ERR_CHAIN(task->error,
+              dir_checkpoint_write(fs, task->dir->path, t->lists, CHECKPOINT_ALL, &task->text));
     for (size_t at = 0; task->error == ERR_NONE && at < t->markers.size;) {
         const char *path = (const char *)t->markers.data + at;
         task->error = file_remove(fs, path, &task->text);
@@ -116,13 +114,11 @@ void dir_close_step(struct env_post *post)
         close_start(dir);
         return;
     }
-    env_file_unref(dir->lock);
-    dir->lock = NULL;
+    RELEASE_AND_NULL(env_file_unref, dir->lock);
     dir->close.done(dir->close.ctx, dir->error, &dir->text);
 }
 
-void log_dir_close(struct log_dir *dir, int64_t broker_epoch,
-                   void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx)
+void log_dir_close(struct log_dir *dir, int64_t broker_epoch, log_done_fn *done, void *ctx)
 {
     ASSERT(done != NULL && dir->close.state == DIR_CLOSE_NONE);
     dir->close.state = DIR_CLOSE_STARTED;
@@ -164,10 +160,7 @@ void log_dir_free(struct log_dir *dir)
         sync_group_fini(&dir->writers[i]);
     }
     pending_batches_free_spare(dir);
-    struct dir_entry *entry = NULL;
-    struct dir_entry *next = NULL;
-    HASH_ITER(hh, dir->entries, entry, next)
-    {
+    HASH_FOREACH(entry, dir->entries) {
         ASSERT(entry->log == NULL);
         dir_entry_drop(dir, entry);
     }
@@ -175,9 +168,7 @@ void log_dir_free(struct log_dir *dir)
     dir_commits_fini(dir);
     env_queue_close(dir->env, dir->checkpoint_queue);
     env_queue_close(dir->env, dir->bulk_queue);
-    if (dir->cleaner.queue != NULL) {
-        env_queue_close(dir->env, dir->cleaner.queue);
-    }
+    env_queue_close(dir->env, dir->cleaner.queue);
     sendfile_tracker_fini(dir);
     env_file_unref(dir->lock);
     mem_free(dir->path);

@@ -84,11 +84,8 @@ static enum err sync_parent(struct env_fs *fs, char *path, struct err_text *text
  * syncing. */
 static bool is_formatted(struct env_fs *fs, const char *path)
 {
-    struct env_file *file = NULL;
     AUTO_FREE char *meta = path_join(path, "meta.properties");
-    enum err e = env_fs_open(fs, meta, ENV_OPEN_READ, &file, NULL);
-    env_file_unref(file);
-    return e == ERR_NONE;
+    return env_fs_touch(fs, meta, ENV_OPEN_READ, NULL) == ERR_NONE;
 }
 
 static enum err create_directories(struct env_fs *fs, const char *path, struct err_text *text)
@@ -223,9 +220,7 @@ static enum err read_clean_marker(struct open_task *t, struct env_fs *fs)
     if (e == ERR_NOT_FOUND) {
         return ERR_NONE;
     }
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     t->found.clean_shutdown = true;
     t->found.clean_shutdown_broker_epoch = clean_shutdown_parse(t->content.data, t->content.size);
     t->found.intact_broker_epoch = t->found.clean_shutdown_broker_epoch;
@@ -237,11 +232,10 @@ static enum err read_clean_marker(struct open_task *t, struct env_fs *fs)
 static enum err remove_clean_marker(struct open_task *t, struct env_fs *fs)
 {
     static const char *const names[] = {DIR_CLEAN_FILE, DIR_MANIFEST_FILE};
-    enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < sizeof names / sizeof *names; i++) {
-        e = file_remove_in(fs, t->task.path, names[i], &t->task.text);
+    for (size_t i = 0; i < ARRAY_LENGTH(names); i++) {
+        RETURN_IF_ERROR(file_remove_in(fs, t->task.path, names[i], &t->task.text));
     }
-    return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+    return env_fs_sync_dir(fs, t->task.path, &t->task.text);
 }
 
 /* Compares partition directories by name, the order in which env_fs_list returns them. */
@@ -332,8 +326,7 @@ static enum err restore_recovery_points(struct open_task *t, struct env_fs *fs)
     if ((t->lost_checkpoints & CHECKPOINT_RECOVERY_POINT) == 0) {
         return ERR_NONE;
     }
-    for (size_t i = 0; i < t->entry_count; i++) {
-        const struct open_entry *entry = &t->entries[i];
+    FOR_EACH(entry, t->entries, t->entry_count) {
         char topic[LOG_NAME_MAX];
         int32_t partition = 0;
         if (entry->manifest_count > 0 &&
@@ -374,10 +367,9 @@ static enum err open_commit_points(struct open_task *t, struct env_fs *fs)
         }
     }
     mem_free(all.items);
-    e = e == ERR_NONE ? commit_points_replace(kept, t->entry_count, fs, t->task.path, &t->task.text)
-                      : e;
+    ERR_CHAIN(e, commit_points_replace(kept, t->entry_count, fs, t->task.path, &t->task.text));
     struct env_file *file = NULL;
-    e = e == ERR_NONE ? commit_points_open(fs, t->task.path, &file, &t->task.text) : e;
+    ERR_CHAIN(e, commit_points_open(fs, t->task.path, &file, &t->task.text));
     t->commits.file = file;
     return e;
 }
@@ -386,9 +378,7 @@ static enum err lock_directory(struct open_task *t, struct env_fs *fs)
 {
     AUTO_FREE char *path = path_join(t->task.path, DIR_LOCK_FILE);
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->lock, &t->task.text);
-    if (e == ERR_NONE) {
-        e = env_fs_lock(fs, t->lock, &t->task.text);
-    }
+    ERR_CHAIN(e, env_fs_lock(fs, t->lock, &t->task.text));
     if (e == ERR_IN_USE) {
         err_set(&t->task.text,
                 "another process uses log directory %s (it has locked %s): stop that process, or "
@@ -440,10 +430,7 @@ static enum err read_meta(struct open_task *t, struct env_fs *fs)
     if (e != ERR_NONE || state == CHECKED_ABSENT || state == CHECKED_MISSING) {
         return e;
     }
-    e = state == CHECKED_DAMAGED ? accept_edited_meta(t, fs, &state) : ERR_NONE;
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(state == CHECKED_DAMAGED ? accept_edited_meta(t, fs, &state) : ERR_NONE);
     struct err_text cause = {"the file and its " CHECKED_COPY_SUFFIX " copy are both damaged"};
     if (state == CHECKED_LOST ||
         meta_parse(t->content.data, t->content.size, &t->found.meta, &cause) != ERR_NONE) {
@@ -475,7 +462,7 @@ static void open_run(struct task *task, struct env_fs *fs)
                                                          read_topic_ids,
                                                          sync_partitions,
                                                          restore_recovery_points};
-    for (size_t i = 0; e == ERR_NONE && i < sizeof steps / sizeof *steps; i++) {
+    for (size_t i = 0; e == ERR_NONE && i < ARRAY_LENGTH(steps); i++) {
         e = steps[i](t, fs);
     }
     if (e == ERR_NONE && t->found.clean_shutdown) {
@@ -484,9 +471,7 @@ static void open_run(struct task *task, struct env_fs *fs)
     t->free_bytes = -1;
     t->total_bytes = -1;
     t->volume_id = env_fs_volume_id(fs, t->task.path);
-    if (e == ERR_NONE) {
-        e = env_fs_space(fs, t->task.path, &t->free_bytes, &t->total_bytes, &task->text);
-    }
+    ERR_CHAIN(e, env_fs_space(fs, t->task.path, &t->free_bytes, &t->total_bytes, &task->text));
     task->error = e;
 }
 
@@ -539,10 +524,7 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
         apply_checkpoint(dir, &t->checkpoints[i], i);
     }
     bool all_present = true;
-    struct dir_entry *entry = NULL;
-    struct dir_entry *next = NULL;
-    HASH_ITER(hh, dir->entries, entry, next)
-    {
+    HASH_FOREACH(entry, dir->entries) {
         if (!entry->on_disk) {
             /* The partition is checkpointed but has no directory. Unless it was being moved, it was
              * deleted just before a crash or by hand, so acknowledged records may be missing. */
@@ -550,11 +532,11 @@ static void add_entries(struct log_dir *dir, struct open_task *t)
             if (entry->high_watermark > 0 && !moved &&
                 !held_logs_explain(dir, entry->topic, entry->partition, entry->high_watermark)) {
                 t->found.intact_broker_epoch = -1;
-                logger_warn(env_logger(dir->env),
-                            "%s/%s is missing, although it had records up to offset %lld. Unless "
-                            "the replica was deleted or moved, it starts empty and copies what the "
-                            "other replicas have",
-                            dir->path, entry->name, (long long)entry->high_watermark - 1);
+                env_warn(dir->env,
+                         "%s/%s is missing, although it had records up to offset %lld. Unless "
+                         "the replica was deleted or moved, it starts empty and copies what the "
+                         "other replicas have",
+                         dir->path, entry->name, (long long)entry->high_watermark - 1);
             }
             dir_entry_drop(dir, entry);
             all_present = false;
@@ -581,8 +563,8 @@ static void open_finished(struct task *task)
         t->commits = (struct dir_commits){.slot_count = 0};
         dir->had_write_failure = t->had_write_failure;
         if (t->had_write_failure) {
-            logger_warn(
-                env_logger(dir->env),
+            env_warn(
+                dir->env,
                 "log directory %s had an I/O error before this start (%s); rewriting data that "
                 "may not have reached the disk. Check the disk and the kernel log",
                 dir->path, t->write_failure.text);

@@ -65,8 +65,8 @@ static void report_full(struct log_dir *dir, const char *reason)
         (dir->space.full_logged_ms != 0 && now - dir->space.full_logged_ms < LOG_INTERVAL_MS)) {
         return;
     }
-    logger_error(
-        env_logger(dir->env),
+    env_error(
+        dir->env,
         "log directory %s is full: producers get KAFKA_STORAGE_ERROR, while reads continue. Free "
         "disk space, delete topics or shorten their retention; writes are retried every second: %s",
         dir->path, reason);
@@ -77,9 +77,8 @@ static void report_full(struct log_dir *dir, const char *reason)
 static void report_recovered(struct log_dir *dir)
 {
     if (dir->space.full_logged) {
-        logger_info(env_logger(dir->env),
-                    "log directory %s has %lld bytes free and accepts writes again", dir->path,
-                    (long long)dir->space.free_bytes);
+        env_info(dir->env, "log directory %s has %lld bytes free and accepts writes again",
+                 dir->path, (long long)dir->space.free_bytes);
         dir->space.full_logged = false;
     }
 }

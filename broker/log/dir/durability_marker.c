@@ -37,10 +37,9 @@ static void synced_run(struct task *task, struct env_fs *fs)
         task->error = durability_marker_remove(fs, task->path, &task->text);
         return;
     }
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     bytes_printf(&content, "%" PRId64 "\n", t->broker_epoch);
     task->error = file_replace_in(fs, task->path, DIR_SYNCED_FILE, &content, &task->text);
-    bytes_free(&content);
 }
 
 static void synced_finished(struct task *task)

@@ -23,9 +23,8 @@ static enum err save_each(struct sync_round *round, struct env_fs *fs, struct er
     for (size_t i = 0; e == ERR_NONE && i < round->item_count; i++) {
         const struct sync_item *item = &round->items[i];
         e = partition_put_id_copy(item, fs, true, text);
-        e = e == ERR_NONE
-                ? checked_file_replace(fs, item->path, EPOCH_CHECKPOINT_FILE, &item->content, text)
-                : e;
+        ERR_CHAIN(
+            e, checked_file_replace(fs, item->path, EPOCH_CHECKPOINT_FILE, &item->content, text));
     }
     return e;
 }
@@ -67,9 +66,7 @@ static enum err run_round(struct sync_round *round, struct env_fs *fs, struct er
         return save_each(round, fs, text);
     }
     enum err e = put_each(round, fs, false, text);
-    if (e == ERR_NONE) {
-        e = put_each(round, fs, true, text);
-    }
+    ERR_CHAIN(e, put_each(round, fs, true, text));
     if (e == ERR_NO_SPACE) {
         remove_temp_files(round, fs);
     }

@@ -60,10 +60,8 @@ void file_cache_evict(struct segment *segment)
     dir->files.open_count--;
     sendfile_tracker_on_evict(dir, segment);
     segment->dir = NULL;
-    env_file_unref(segment->file);
-    segment->file = NULL;
-    mem_free(segment->read_cursors);
-    segment->read_cursors = NULL;
+    RELEASE_AND_NULL(env_file_unref, segment->file);
+    MEM_FREE_AND_NULL(segment->read_cursors);
     wake_waiting_logs(dir);
 }
 

@@ -124,9 +124,7 @@ void sync_group_fini(struct sync_group *group)
 {
     ASSERT(list_empty(&group->waiting));
     env_post_cancel(group->dir->env, &group->post);
-    if (group->queue != NULL) {
-        env_queue_close(group->dir->env, group->queue);
-    }
+    env_queue_close(group->dir->env, group->queue);
 }
 
 void sync_member_init(struct sync_member *member, struct log *log)

@@ -7,7 +7,6 @@
 
 #include "broker/log/dir/dir_commits.h"
 #include "broker/log/dir/group_write.h"
-#include "broker/log/files/io_job.h"
 #include "broker/log/journal/journal.h"
 
 enum {

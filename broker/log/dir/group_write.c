@@ -144,9 +144,7 @@ enum err segment_writes_run(struct sync_round *round, struct env_fs *fs, struct 
         if (e == ERR_NONE && write->log_path != NULL) {
             e = write_gap_index(write, fs, text);
         }
-        if (e == ERR_NONE) {
-            e = write_batches(write, fs, text);
-        }
+        ERR_CHAIN(e, write_batches(write, fs, text));
         write->succeeded = e == ERR_NONE;
     }
     return e == ERR_NO_SPACE ? ERR_NONE : e;
@@ -234,9 +232,8 @@ static void finish_item(struct log *log, struct sync_item *item, enum err error)
     }
 }
 
-static bool is_short(const struct log_dir *dir)
+static bool is_short(const struct log_dir *dir UNUSED)
 {
-    (void)dir;
     return true; /* A write only copies to the page cache. */
 }
 

@@ -95,8 +95,8 @@ static void erase_finished(struct task *task)
     if (task->error == ERR_IO) {
         dir_fail(dir, task->error, &task->text);
     } else if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
-        logger_warn(env_logger(dir->env), "cannot remove %s; will retry at the next start: %s",
-                    CONTAINER_OF(task, struct held_task, task)->from, task->text.text);
+        env_warn(dir->env, "cannot remove %s; will retry at the next start: %s",
+                 CONTAINER_OF(task, struct held_task, task)->from, task->text.text);
     }
 }
 
@@ -199,10 +199,9 @@ void held_logs_add(struct log_dir *dir, const char *topic, int32_t partition,
     const int64_t fields[HELD_FIELDS] = {env_wall_ms(dir->env), bytes,
                                          entry->start,          entry->high_watermark,
                                          entry->recovery_point, entry->first_dirty_offset};
-    char id[UUID_TEXT_BYTES];
     struct bytes path = {0};
     bytes_printf(&path, "%s" HELD_NAME "%s%x", dir->path, topic, (int)partition,
-                 uuid_format(topic_id, id), (unsigned)partition);
+                 UUID_TEXT(topic_id), (unsigned)partition);
     for (int i = 0; i < HELD_FIELDS; i++) {
         bytes_printf(&path, "_%" PRIx64, (uint64_t)fields[i] + 1);
     }
@@ -350,10 +349,10 @@ static void measure_finished(struct task *task)
         dir_run_deletions_now(dir);
         dir->held.must_erase = must_erase;
     } else {
-        logger_warn(env_logger(dir->env),
-                    "erasing %s, a replica of a deleted topic, before its time: the disk lacks "
-                    "space, inodes or quota",
-                    oldest->path);
+        env_warn(dir->env,
+                 "erasing %s, a replica of a deleted topic, before its time: the disk lacks "
+                 "space, inodes or quota",
+                 oldest->path);
         erase_held(dir, oldest);
     }
     reclaim_in(dir, wanted_bytes);
@@ -394,12 +393,8 @@ void held_logs_on_failed_write(struct log_dir *dir)
 
 bool held_logs_are_reclaiming(const struct log_dir *dir)
 {
-    bool is_busy = false;
-    for (int i = 0; i < dir->held.dir_count; i++) {
-        is_busy |=
-            dir->held.dirs[i]->held.is_measuring || dir->held.dirs[i]->held.erasing_count > 0;
-    }
-    return is_busy;
+    return ARRAY_ANY(other, dir->held.dirs, dir->held.dir_count,
+                     (*other)->held.is_measuring || (*other)->held.erasing_count > 0);
 }
 
 static int by_hold_time(const struct held_log *a, const struct held_log *b)

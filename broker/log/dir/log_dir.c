@@ -29,8 +29,7 @@ struct dir_entry *dir_find_or_add_entry(struct log_dir *dir, const char *topic, 
     char name[LOG_NAME_MAX];
     int length = snprintf(name, sizeof name, "%s-%d", topic, (int)partition);
     ASSERT(length > 0 && (size_t)length < sizeof name);
-    struct dir_entry *entry = NULL;
-    HASH_FIND_STR(dir->entries, name, entry);
+    struct dir_entry *entry = HASH_GET(dir->entries, name, strlen(name));
     if (entry == NULL) {
         entry = mem_zalloc(sizeof *entry + (size_t)length + 1);
         memcpy(entry->name, name, (size_t)length + 1);
@@ -70,7 +69,7 @@ struct format_task {
     struct task task;
     struct bytes content;
     struct log_dir_meta meta;
-    void (*done)(void *ctx, enum err error, const struct err_text *text);
+    log_done_fn *done;
     void *ctx;
 };
 
@@ -95,8 +94,8 @@ static void format_release(struct task *task)
     bytes_free(&t->content);
 }
 
-void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta,
-                    void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx)
+void log_dir_format(struct log_dir *dir, const struct log_dir_meta *meta, log_done_fn *done,
+                    void *ctx)
 {
     static const struct task_ops task_ops = {format_run, format_finished, format_release};
     ASSERT(dir->ready && done != NULL);
@@ -146,8 +145,7 @@ const struct dir_entry *dir_find_entry(const struct log_dir *dir, const char *to
     char name[LOG_NAME_MAX];
     int length = snprintf(name, sizeof name, "%s-%d", topic, (int)partition);
     ASSERT(length > 0 && (size_t)length < sizeof name);
-    const struct dir_entry *entry = NULL;
-    HASH_FIND_STR(dir->entries, name, entry);
+    const struct dir_entry *entry = HASH_GET(dir->entries, name, strlen(name));
     return entry;
 }
 
@@ -175,10 +173,7 @@ void log_dir_each_unopened(const struct log_dir *dir,
                                         const struct uuid *topic_id),
                            void *ctx)
 {
-    struct dir_entry *entry = NULL;
-    struct dir_entry *next = NULL;
-    HASH_ITER(hh, dir->entries, entry, next)
-    {
+    HASH_FOREACH(entry, dir->entries) {
         if (entry->log == NULL && entry->on_disk && !entry->renaming) {
             each(ctx, entry->topic, entry->partition, &entry->topic_id);
         }
@@ -201,8 +196,7 @@ void dir_purge_checkpoints(struct log_dir *dir)
 
 void dir_entry_clear_manifest(struct dir_entry *entry)
 {
-    mem_free(entry->manifest);
-    entry->manifest = NULL;
+    MEM_FREE_AND_NULL(entry->manifest);
     entry->manifest_count = 0;
     entry->manifest_capacity = 0;
 }

@@ -179,7 +179,7 @@ enum dir_close_state {
 
 struct dir_close {
     enum dir_close_state state;
-    void (*done)(void *ctx, enum err error, const struct err_text *text);
+    log_done_fn *done;
     void *ctx;
     int64_t broker_epoch;
     bool needs_sync; /* logs were closed without fsync, so a final syncfs is required */

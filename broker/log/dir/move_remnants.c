@@ -111,8 +111,8 @@ enum err remnants_load(struct list *remnants, struct env_fs *fs, const char *dir
                        struct err_text *text)
 {
     LIST_FOREACH_ENTRY(remnant, remnants, struct remnant, node) {
-        struct bytes path = {0};
-        struct bytes content = {0};
+        LOCAL_BYTES(path);
+        LOCAL_BYTES(content);
         bytes_printf(&path, "%s/%s/partition.metadata", dir_path, remnant->name);
         enum checked_state state = CHECKED_ABSENT;
         enum err e = checked_file_read(fs, (const char *)path.data, &content, &state, text);
@@ -122,11 +122,7 @@ enum err remnants_load(struct list *remnants, struct env_fs *fs, const char *dir
             (void)partition_metadata_parse(content.data, content.size, &remnant->topic_id,
                                            &ignored);
         }
-        bytes_free(&path);
-        bytes_free(&content);
-        if (e != ERR_NONE) {
-            return e;
-        }
+        RETURN_IF_ERROR(e);
     }
     /* The previous process may have died between a rename and its sync. A power loss must not bring
      * the old log back after the new one has accepted records. */
@@ -178,15 +174,15 @@ static void removal_finished(struct task *task)
     task->dir->remnant_removals--;
     struct removal_task *t = CONTAINER_OF(task, struct removal_task, task);
     if (task->error == ERR_NONE && t->keep_data) {
-        logger_warn(env_logger(task->dir->env),
-                    "%s is left from a move between log directories, and the replica's own log is "
-                    "missing. It may hold some of the records; delete it when you no longer need "
-                    "them",
-                    t->to);
+        env_warn(task->dir->env,
+                 "%s is left from a move between log directories, and the replica's own log is "
+                 "missing. It may hold some of the records; delete it when you no longer need "
+                 "them",
+                 t->to);
     } else if (task->error != ERR_NONE && task->error != ERR_NOT_FOUND) {
         err_wrap(&task->text, "cannot remove %s", t->from);
         if (task->error == ERR_NO_SPACE || task->error == ERR_BUSY) {
-            logger_warn(env_logger(task->dir->env), "%s; delete it by hand", task->text.text);
+            env_warn(task->dir->env, "%s; delete it by hand", task->text.text);
         } else {
             dir_fail(task->dir, task->error, &task->text);
         }
@@ -215,9 +211,8 @@ bool log_dir_is_removing_remnants(const struct log_dir *dir)
 
 static void remove_listed(struct log_dir *dir, struct remnant *remnant, bool keep_data)
 {
-    char *path = path_join(dir->path, remnant->name);
+    AUTO_FREE char *path = path_join(dir->path, remnant->name);
     remnant_remove(dir, path, keep_data);
-    mem_free(path);
     list_remove(&remnant->node);
     mem_free(remnant);
 }

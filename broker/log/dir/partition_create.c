@@ -43,7 +43,7 @@ static enum err create_directory(struct sync_item *item, struct env_fs *fs, bool
     }
     AUTO_FREE char *path = path_join(item->path, PARTITION_METADATA_FILE);
     e = file_put(fs, path, item->content.data, item->content.size, sync, text);
-    e = e == ERR_NONE ? partition_put_id_copy(item, fs, sync, text) : e;
+    ERR_CHAIN(e, partition_put_id_copy(item, fs, sync, text));
     if (e == ERR_NONE && sync) {
         e = env_fs_sync_dir(fs, item->path, text);
     }

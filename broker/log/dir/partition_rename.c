@@ -27,7 +27,7 @@ struct rename_task {
     char *to;
     char *reason;             /* NULL for log_dir_set_aside */
     struct set_aside_log old; /* The path is NULL except for log_dir_put_back. */
-    void (*done)(void *ctx, enum err error, const struct err_text *text);
+    log_done_fn *done;
     void *ctx;
 };
 
@@ -91,14 +91,13 @@ static void rename_finished(struct task *task)
     if (task->error == ERR_NONE && t->old.path != NULL) {
         restore_entry(dir, t);
     } else if (task->error == ERR_NONE && t->reason == NULL) {
-        logger_info(env_logger(dir->env), "%s: its directory was renamed to %s", t->entry->name,
-                    t->to);
+        env_info(dir->env, "%s: its directory was renamed to %s", t->entry->name, t->to);
         dir_entry_discard(dir, t->entry);
     } else if (task->error == ERR_NONE) {
-        logger_warn(env_logger(dir->env),
-                    "%s: %s. Its directory was renamed to %s; the broker will not read or remove "
-                    "it, so delete it when you no longer need the data",
-                    t->entry->name, t->reason, t->to);
+        env_warn(dir->env,
+                 "%s: %s. Its directory was renamed to %s; the broker will not read or remove "
+                 "it, so delete it when you no longer need the data",
+                 t->entry->name, t->reason, t->to);
         dir_entry_discard(dir, t->entry);
     } else {
         err_wrap(&task->text, "cannot rename stray replica %s", t->from);
@@ -123,10 +122,9 @@ static void rename_release(struct task *task)
     mem_free(t->old.path);
 }
 
-static const char *
-start_rename(struct log_dir *dir, const char *topic, int32_t partition, const char *reason,
-             const struct set_aside_log *old,
-             void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx)
+static const char *start_rename(struct log_dir *dir, const char *topic, int32_t partition,
+                                const char *reason, const struct set_aside_log *old,
+                                log_done_fn *done, void *ctx)
 {
     static const struct task_ops task_ops = {rename_run, rename_finished, rename_release};
     ASSERT(dir->ready && dir->close.state == DIR_CLOSE_NONE);
@@ -151,25 +149,19 @@ start_rename(struct log_dir *dir, const char *topic, int32_t partition, const ch
 }
 
 void log_dir_rename_stray(struct log_dir *dir, const char *topic, int32_t partition,
-                          const char *reason,
-                          void (*done)(void *ctx, enum err error, const struct err_text *text),
-                          void *ctx)
+                          const char *reason, log_done_fn *done, void *ctx)
 {
     (void)start_rename(dir, topic, partition, reason, NULL, done, ctx);
 }
 
 const char *log_dir_set_aside(struct log_dir *dir, const char *topic, int32_t partition,
-                              const struct set_aside_log *kept,
-                              void (*done)(void *ctx, enum err error, const struct err_text *text),
-                              void *ctx)
+                              const struct set_aside_log *kept, log_done_fn *done, void *ctx)
 {
     return start_rename(dir, topic, partition, NULL, kept, done, ctx);
 }
 
 void log_dir_put_back(struct log_dir *dir, const char *topic, int32_t partition,
-                      const struct set_aside_log *old,
-                      void (*done)(void *ctx, enum err error, const struct err_text *text),
-                      void *ctx)
+                      const struct set_aside_log *old, log_done_fn *done, void *ctx)
 {
     (void)start_rename(dir, topic, partition, NULL, old, done, ctx);
 }

@@ -32,15 +32,14 @@ void manifest_record_log(struct dir_entry *entry, const struct log *log)
 void manifest_format(const struct log_dir *dir, int64_t broker_epoch, struct bytes *out)
 {
     bytes_printf(out, "segment manifest 3, broker epoch %" PRId64 "\n", broker_epoch);
-    char id[UUID_TEXT_BYTES];
     for (const struct dir_entry *entry = dir->entries; entry != NULL; entry = entry->hh.next) {
         FOR_EACH(k, entry->manifest, entry->manifest_count) {
             bytes_printf(out,
                          "%s %s %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64
                          " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 "\n",
-                         entry->name, uuid_format(&entry->topic_id, id), k->base_offset,
-                         k->end_offset, k->size, k->max_timestamp, k->max_timestamp_offset,
-                         k->first_timestamp, k->unindexed_bytes, k->producers, k->index_crc);
+                         entry->name, UUID_TEXT(&entry->topic_id), k->base_offset, k->end_offset,
+                         k->size, k->max_timestamp, k->max_timestamp_offset, k->first_timestamp,
+                         k->unindexed_bytes, k->producers, k->index_crc);
         }
     }
     bytes_printf(out, "crc %08x\n", crc32c(out->data, out->size));

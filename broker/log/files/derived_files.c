@@ -10,7 +10,6 @@
 #include "broker/log/files/derived_files.h"
 
 #include "broker/log/format/derived_check.h"
-#include "broker/log/format/segment_checker.h"
 #include "broker/log/repair/damage_list.h"
 
 /* Every read near a damaged batch suspects the index, and must not cause another scan. */
@@ -97,9 +96,7 @@ static void write_run(struct task *task, struct env_fs *fs)
                                       "is incomplete");
         }
     }
-    if (task->error == ERR_NONE) {
-        task->error = env_fs_sync_dir(fs, task->path, &task->text);
-    }
+    ERR_CHAIN(task->error, env_fs_sync_dir(fs, task->path, &task->text));
 }
 
 static void write_finished(struct task *task)
@@ -217,11 +214,9 @@ static void scan_run(struct task *task, struct env_fs *fs)
     int64_t base_offset = t->summary.base_offset;
     enum err e = derived_check_begin(&t->check, fs, task->path, base_offset, t->flushed,
                                      t->start_offset, &task->text);
-    if (e == ERR_NONE) {
-        e = segment_open_file(fs, task->path, base_offset, ".log", ENV_OPEN_READ, &file,
-                              &task->text);
-    }
-    e = e == ERR_NONE ? scan_batches(t, fs, file) : e;
+    ERR_CHAIN(e, segment_open_file(fs, task->path, base_offset, ".log", ENV_OPEN_READ, &file,
+                                   &task->text));
+    ERR_CHAIN(e, scan_batches(t, fs, file));
     env_file_unref(file);
     if (e == ERR_NONE && !derived_check_end(&t->check)) {
         replay_producers(t, fs);

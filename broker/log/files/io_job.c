@@ -12,11 +12,8 @@ static void task_release(void *self)
 
 void dir_mark_write_failure(struct env_fs *fs, const char *dir_path)
 {
-    struct env_file *file = NULL;
-    char *path = path_join(dir_path, DIR_WRITE_FAILED_FILE);
-    (void)env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, NULL);
-    env_file_unref(file);
-    mem_free(path);
+    AUTO_FREE char *path = path_join(dir_path, DIR_WRITE_FAILED_FILE);
+    (void)env_fs_touch(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, NULL);
 }
 
 static void task_run(void *self, struct env_fs *fs)

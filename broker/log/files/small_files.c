@@ -32,12 +32,10 @@ struct dir_check_task {
 static enum err find_damage(struct task *task, struct env_fs *fs, const char *name, bool required,
                             const char **damage)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     enum checked_state state = CHECKED_INTACT;
-    char *path = path_join(task->path, name);
+    AUTO_FREE char *path = path_join(task->path, name);
     enum err e = checked_file_read(fs, path, &content, &state, &task->text);
-    mem_free(path);
-    bytes_free(&content);
     *damage = e != ERR_NONE                         ? NULL
               : state == CHECKED_UNVERIFIED         ? "has lost its " CHECKED_COPY_SUFFIX " copy"
               : state == CHECKED_ABSENT && required ? "is missing"
@@ -88,13 +86,12 @@ static enum err check_snapshots(struct log_check_task *t, struct env_fs *fs)
 static void log_check_run(struct task *task, struct env_fs *fs)
 {
     struct log_check_task *t = CONTAINER_OF(task, struct log_check_task, task);
-    struct bytes metadata = {0};
+    LOCAL_BYTES(metadata);
     partition_metadata_format(&t->topic_id, &metadata);
     enum err e = find_damage(task, fs, EPOCH_CHECKPOINT_FILE, t->expects_epochs, &t->epoch_damage);
     if (e == ERR_NONE && !uuid_is_zero(&t->topic_id)) {
         e = restore_if_damaged(task, fs, PARTITION_METADATA_FILE, &metadata, &t->rebuilt);
     }
-    bytes_free(&metadata);
     task->error = e == ERR_NONE ? check_snapshots(t, fs) : e;
 }
 
@@ -150,9 +147,8 @@ void dir_report_rebuilt_files(struct log_dir *dir, const struct rebuilt_files *f
 {
     if (files->count > 0) {
         dir->damage_stats.rebuilt_files += files->count;
-        logger_warn(env_logger(dir->env),
-                    "rebuilt %d %s of log directory %s; no record is affected: %s", files->count,
-                    files->count == 1 ? "file" : "files", dir->path, files->first.text);
+        env_warn(dir->env, "rebuilt %d %s of log directory %s; no record is affected: %s",
+                 files->count, files->count == 1 ? "file" : "files", dir->path, files->first.text);
     }
 }
 
@@ -181,9 +177,8 @@ static void dir_check_finished(struct task *task)
     }
     dir_report_rebuilt_files(dir, &t->rebuilt);
     if (task->error != ERR_NONE) {
-        logger_warn(env_logger(dir->env),
-                    "cannot check the files of log directory %s, and will retry later: %s",
-                    dir->path, task->text.text);
+        env_warn(dir->env, "cannot check the files of log directory %s, and will retry later: %s",
+                 dir->path, task->text.text);
     }
 }
 

@@ -14,8 +14,7 @@ void batch_scanner_init(struct batch_scanner *s, struct env_fs *fs, struct env_f
 
 void batch_scanner_free(struct batch_scanner *s)
 {
-    mem_free(s->chunk);
-    s->chunk = NULL;
+    MEM_FREE_AND_NULL(s->chunk);
 }
 
 /* Ensures that the buffer holds the next `want` bytes, which must lie within the file. */
@@ -81,13 +80,10 @@ enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_
                 (long long)left, (long long)s->at);
         return reject_header(s, text);
     }
-    enum err e = fill(s, BATCH_HEADER_BYTES, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(fill(s, BATCH_HEADER_BYTES, text));
     struct err_text reason = {{0}};
     const uint8_t *head = s->chunk + (s->at - s->chunk_at);
-    e = batch_parse_header(head, BATCH_HEADER_BYTES, &out->batch, &reason);
+    enum err e = batch_parse_header(head, BATCH_HEADER_BYTES, &out->batch, &reason);
     if (e == ERR_NONE && (int64_t)out->batch.size > left) {
         err_set(&reason,
                 "the batch header specifies a size of %u bytes, but only %lld remain in the file",
@@ -101,9 +97,7 @@ enum err batch_scanner_next(struct batch_scanner *s, bool whole, struct scanned_
     bool derive = s->exact_timestamps && batch_max_timestamp_is_unset(&out->batch);
     if (whole || derive) {
         e = fill(s, out->batch.size, text);
-        if (e != ERR_NONE) {
-            return e;
-        }
+        RETURN_IF_ERROR(e);
         head = s->chunk + (s->at - s->chunk_at);
         bool intact = batch_crc_ok(head, &out->batch);
         if (intact && derive) {

@@ -45,21 +45,16 @@ static int count_wrong_digits(const struct bytes *copy, const uint8_t *data, siz
 static enum err read_if_present(struct env_fs *fs, const char *path, const char *suffix,
                                 struct bytes *out, bool *exists, struct err_text *text)
 {
-    char *full_path = with_suffix(path, suffix);
+    AUTO_FREE char *full_path = with_suffix(path, suffix);
     enum err e = env_fs_read_file(fs, full_path, CHECKPOINT_LIMIT_BYTES + HEADER_BYTES, out, text);
-    mem_free(full_path);
     *exists = e == ERR_NONE;
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
 
 static bool is_staged(struct env_fs *fs, const char *path)
 {
-    struct env_file *file = NULL;
-    char *staged = with_suffix(path, STAGED_SUFFIX);
-    bool exists = env_fs_open(fs, staged, ENV_OPEN_READ, &file, NULL) == ERR_NONE;
-    env_file_unref(file);
-    mem_free(staged);
-    return exists;
+    AUTO_FREE char *staged = with_suffix(path, STAGED_SUFFIX);
+    return env_fs_touch(fs, staged, ENV_OPEN_READ, NULL) == ERR_NONE;
 }
 
 /* `file` is NULL if it does not exist. */
@@ -95,9 +90,7 @@ enum err checked_file_read(struct env_fs *fs, const char *path, struct bytes *co
     bool copy_exists = false;
     content->size = 0;
     enum err e = read_if_present(fs, path, "", content, &exists, text);
-    if (e == ERR_NONE) {
-        e = read_if_present(fs, path, CHECKED_COPY_SUFFIX, &copy, &copy_exists, text);
-    }
+    ERR_CHAIN(e, read_if_present(fs, path, CHECKED_COPY_SUFFIX, &copy, &copy_exists, text));
     *state = compare(exists ? content : NULL, &copy);
     if (*state == CHECKED_DAMAGED || *state == CHECKED_MISSING) {
         content->size = 0;
@@ -128,10 +121,8 @@ const char *checked_state_damage(enum checked_state state)
 static enum err put(struct env_fs *fs, const char *path, const char *suffix,
                     const struct bytes *content, bool sync, struct err_text *text)
 {
-    char *full_path = with_suffix(path, suffix);
-    enum err e = file_put(fs, full_path, content->data, content->size, sync, text);
-    mem_free(full_path);
-    return e;
+    AUTO_FREE char *full_path = with_suffix(path, suffix);
+    return file_put(fs, full_path, content->data, content->size, sync, text);
 }
 
 static enum err put_copy(struct env_fs *fs, const char *path, const char *suffix,
@@ -161,12 +152,9 @@ enum err checked_file_stage(struct env_fs *fs, const char *path, const struct by
 static enum err change_suffix(struct env_fs *fs, const char *path, const char *from, const char *to,
                               struct err_text *text)
 {
-    char *from_path = with_suffix(path, from);
-    char *to_path = with_suffix(path, to);
-    enum err e = env_fs_rename(fs, from_path, to_path, text);
-    mem_free(from_path);
-    mem_free(to_path);
-    return e;
+    AUTO_FREE char *from_path = with_suffix(path, from);
+    AUTO_FREE char *to_path = with_suffix(path, to);
+    return env_fs_rename(fs, from_path, to_path, text);
 }
 
 enum err checked_file_commit(struct env_fs *fs, const char *path, struct err_text *text)
@@ -178,23 +166,21 @@ enum err checked_file_commit(struct env_fs *fs, const char *path, struct err_tex
 void checked_file_unstage(struct env_fs *fs, const char *path)
 {
     static const char *const suffixes[] = {STAGED_COPY_SUFFIX, STAGED_SUFFIX};
-    for (size_t i = 0; i < sizeof suffixes / sizeof *suffixes; i++) {
-        char *staged = with_suffix(path, suffixes[i]);
+    for (size_t i = 0; i < ARRAY_LENGTH(suffixes); i++) {
+        AUTO_FREE char *staged = with_suffix(path, suffixes[i]);
         (void)file_remove(fs, staged, NULL);
-        mem_free(staged);
     }
 }
 
 enum err checked_file_replace(struct env_fs *fs, const char *dir_path, const char *name,
                               const struct bytes *content, struct err_text *text)
 {
-    char *path = path_join(dir_path, name);
+    AUTO_FREE char *path = path_join(dir_path, name);
     enum err e = checked_file_stage(fs, path, content, true, text);
-    e = e == ERR_NONE ? checked_file_commit(fs, path, text) : e;
+    ERR_CHAIN(e, checked_file_commit(fs, path, text));
     if (e == ERR_NO_SPACE) {
         checked_file_unstage(fs, path);
     }
-    mem_free(path);
     return e == ERR_NONE ? env_fs_sync_dir(fs, dir_path, text) : e;
 }
 

@@ -104,13 +104,13 @@ enum err commit_points_append(const struct commit_points *points, struct env_fs 
     int64_t size = 0;
     AUTO_FREE char *path = path_join(dir_path, COMMIT_POINTS_FILE);
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text);
-    e = e == ERR_NONE ? env_fs_size(fs, file, &size, text) : e;
+    ERR_CHAIN(e, env_fs_size(fs, file, &size, text));
     for (size_t i = 0; e == ERR_NONE && i < points->count; i++) {
         struct commit_point point = points->items[i];
         point.cell = (uint32_t)((size_t)size / CELL_BYTES + i);
         e = commit_point_write(&point, fs, file, text);
     }
-    e = e == ERR_NONE ? env_fs_sync_data(fs, file, text) : e;
+    ERR_CHAIN(e, env_fs_sync_data(fs, file, text));
     env_file_unref(file);
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
@@ -155,8 +155,7 @@ void commit_points_read(struct commit_points *out, struct env_fs *fs, const char
 
 static void merge(struct commit_point *into, const struct commit_point *point)
 {
-    int64_t end_offset =
-        into->end_offset > point->end_offset ? into->end_offset : point->end_offset;
+    int64_t end_offset = MAX(into->end_offset, point->end_offset);
     *into = point->epoch_end >= into->epoch_end ? *point : *into;
     into->end_offset = end_offset;
 }

@@ -4,10 +4,9 @@
 
 void meta_format(const struct log_dir_meta *meta, struct bytes *out)
 {
-    char id[UUID_TEXT_BYTES];
     ASSERT(meta->cluster_id[0] != '\0');
     bytes_printf(out, "version=1\ncluster.id=%s\nnode.id=%" PRId32 "\ndirectory.id=%s\n",
-                 meta->cluster_id, meta->node_id, uuid_format(&meta->directory_id, id));
+                 meta->cluster_id, meta->node_id, UUID_TEXT(&meta->directory_id));
 }
 
 /* Copies the next line, without surrounding whitespace, and advances *at. Returns false at the
@@ -137,8 +136,7 @@ enum err meta_parse(const void *data, size_t size, struct log_dir_meta *meta, st
 
 void partition_metadata_format(const struct uuid *topic_id, struct bytes *out)
 {
-    char id[UUID_TEXT_BYTES];
-    bytes_printf(out, "version: 0\ntopic_id: %s\n", uuid_format(topic_id, id));
+    bytes_printf(out, "version: 0\ntopic_id: %s\n", UUID_TEXT(topic_id));
 }
 
 enum err partition_metadata_parse(const void *data, size_t size, struct uuid *topic_id,

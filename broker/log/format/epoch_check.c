@@ -43,7 +43,7 @@ static enum err check_segment(struct epoch_check *check, int64_t base_offset, in
         .fs = check->fs, .log_path = check->log_path, .base_offset = base_offset};
     enum err e = segment_open_file(check->fs, check->log_path, base_offset, ".log", ENV_OPEN_READ,
                                    &search.file, text);
-    e = e == ERR_NONE ? env_fs_size(check->fs, search.file, &search.file_size, text) : e;
+    ERR_CHAIN(e, env_fs_size(check->fs, search.file, &search.file_size, text));
     if (e == ERR_NONE) {
         int64_t first = base_offset > check->start_offset ? base_offset : check->start_offset;
         check_batches(check, &search, first, first);

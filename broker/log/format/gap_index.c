@@ -113,8 +113,7 @@ int64_t gap_reader_skip(struct gap_reader *reader, int64_t offset)
 
 void gap_reader_free(struct gap_reader *reader)
 {
-    mem_free(reader->entries);
-    reader->entries = NULL;
+    MEM_FREE_AND_NULL(reader->entries);
 }
 
 int64_t gap_index_skip(struct env_fs *fs, const char *log_path, int64_t base_offset, int64_t offset)
@@ -208,7 +207,7 @@ enum err gap_writer_finish(struct gap_writer *w, struct env_fs *fs, bool sync,
     end_entry(w, fs, INT64_MAX);
     flush(w, fs);
     enum err e = w->error;
-    e = e == ERR_NONE ? env_fs_truncate(fs, w->file, w->position, &w->text) : e;
+    ERR_CHAIN(e, env_fs_truncate(fs, w->file, w->position, &w->text));
     e = e == ERR_NONE && sync ? segment_sync(fs, w->file, &w->text) : e;
     if (e != ERR_NONE) {
         err_set(text, "%s", w->text.text);
@@ -230,7 +229,7 @@ enum err gap_index_sync(struct env_fs *fs, const char *log_path, int64_t base_of
     struct env_file *file = NULL;
     enum err e =
         segment_open_file(fs, log_path, base_offset, GAP_INDEX_SUFFIX, ENV_OPEN_WRITE, &file, text);
-    e = e == ERR_NONE ? env_fs_sync_data(fs, file, text) : e;
+    ERR_CHAIN(e, env_fs_sync_data(fs, file, text));
     env_file_unref(file);
     return e == ERR_NOT_FOUND ? ERR_NONE : e;
 }
@@ -238,11 +237,9 @@ enum err gap_index_sync(struct env_fs *fs, const char *log_path, int64_t base_of
 enum err gap_index_install(struct env_fs *fs, const char *log_path, int64_t base_offset,
                            const char *suffix, struct err_text *text)
 {
-    char *from = segment_path(log_path, base_offset, suffix);
-    char *to = segment_path(log_path, base_offset, GAP_INDEX_SUFFIX);
+    AUTO_FREE char *from = segment_path(log_path, base_offset, suffix);
+    AUTO_FREE char *to = segment_path(log_path, base_offset, GAP_INDEX_SUFFIX);
     enum err e = env_fs_rename(fs, from, to, text);
-    mem_free(from);
-    mem_free(to);
     return e == ERR_NONE ? env_fs_sync_dir(fs, log_path, text) : e;
 }
 
@@ -317,8 +314,6 @@ enum err gap_index_patch(struct env_fs *fs, const char *log_path, int64_t base_o
     gap_writer_add(&writer, fs, next_offset, next_offset);
     copy_entries(&reader, &writer, INT64_MAX);
     gap_reader_free(&reader);
-    enum err e = gap_writer_finish(&writer, fs, true, text);
-    return e == ERR_NONE
-               ? gap_index_install(fs, log_path, base_offset, GAP_INDEX_STAGED_SUFFIX, text)
-               : e;
+    RETURN_IF_ERROR(gap_writer_finish(&writer, fs, true, text));
+    return gap_index_install(fs, log_path, base_offset, GAP_INDEX_STAGED_SUFFIX, text);
 }

@@ -1,5 +1,4 @@
 /* A segment's sparse offset and time indexes (Kafka's OffsetIndex and TimeIndex). */
-#include <endian.h>
 
 #include "broker/log/format/format.h"
 #include "common/base/crc32c.h"
@@ -159,9 +158,7 @@ enum err index_decode(struct segment_index *index, const struct bytes *offsets,
     ASSERT(index->offset_count == 0 && index->time_count == 0);
     ASSERT(base_offset >= 0);
     enum err e = decode_offsets(index, offsets, log_size, text);
-    if (e == ERR_NONE) {
-        e = decode_times(index, times, text);
-    }
+    ERR_CHAIN(e, decode_times(index, times, text));
     if (e != ERR_NONE) {
         index_free(index);
     }

@@ -25,11 +25,8 @@ char *journal_marker_path(const char *partition_path, uint32_t marker)
 enum err journal_check_marker(struct env_fs *fs, const char *partition_path, uint32_t marker,
                               struct err_text *text)
 {
-    struct env_file *file = NULL;
-    char *path = journal_marker_path(partition_path, marker);
-    enum err e = env_fs_open(fs, path, ENV_OPEN_READ, &file, text);
-    env_file_unref(file);
-    mem_free(path);
+    AUTO_FREE char *path = journal_marker_path(partition_path, marker);
+    enum err e = env_fs_touch(fs, path, ENV_OPEN_READ, text);
     return e == ERR_NOT_FOUND ? ERR_STALE : e;
 }
 

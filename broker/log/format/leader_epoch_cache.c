@@ -38,8 +38,7 @@ bool epochs_insert(struct epochs *e, int32_t epoch, int64_t start_offset)
         return false;
     }
     if (i == e->count || e->entries[i].epoch > epoch) {
-        (void)MEM_PUSH(e->entries, e->count, e->capacity);
-        memmove(e->entries + i + 1, e->entries + i, (e->count - 1 - i) * sizeof *e->entries);
+        (void)MEM_INSERT(e->entries, e->count, e->capacity, i);
     }
     e->entries[i] = (struct epoch_entry){.epoch = epoch, .start_offset = start_offset};
     if (i > 0 && e->entries[i - 1].start_offset == start_offset) {
@@ -67,8 +66,7 @@ bool epochs_truncate_start(struct epochs *e, int64_t start_offset)
         return false;
     }
     drop--; /* Keep the epoch that contains start_offset. */
-    memmove(e->entries, e->entries + drop, (e->count - drop) * sizeof *e->entries);
-    e->count -= drop;
+    ARRAY_REMOVE(e->entries, e->count, 0, drop);
     e->entries[0].start_offset = start_offset;
     return true;
 }

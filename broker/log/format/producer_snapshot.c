@@ -3,7 +3,6 @@
  * Kafka stores only each producer's last batch, so it cannot detect retries of earlier in-flight
  * batches after a restart. Barnabas stores every retained batch, oldest first. Kafka can read such
  * a file, because a producer's later entries replace the earlier ones. */
-#include <endian.h>
 
 #include "broker/log/format/segment_file.h"
 #include "common/base/crc32c.h"
@@ -94,9 +93,7 @@ static void restore_entry(struct producers *p, struct wire_in *in)
     producer->txn_first_offset = wire_get_i64(in);
     producer->has_older_batches = true;
     if (producer->count == PRODUCER_BATCHES) {
-        memmove(producer->batches, producer->batches + 1,
-                (PRODUCER_BATCHES - 1) * sizeof producer->batches[0]);
-        producer->count--;
+        ARRAY_REMOVE(producer->batches, producer->count, 0, 1);
     }
     if (last_offset >= 0 && delta >= 0 && delta <= last_offset && last_sequence >= 0) {
         int64_t first = (int64_t)last_sequence - delta;
@@ -143,8 +140,7 @@ enum err producers_restore(struct producers *p, const void *data, size_t size,
         return ERR_UNSUPPORTED;
     }
     if (crc32c((const uint8_t *)data + COUNT_AT, size - COUNT_AT) != crc) {
-        err_set(text, "the producer snapshot does not match its checksum");
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT, "the producer snapshot does not match its checksum");
     }
     int32_t count = wire_get_i32(&in);
     if (count < 0 || (size - ENTRIES_AT) / ENTRY_BYTES != (size_t)count ||

@@ -4,7 +4,6 @@
  * The state includes queued batches, so a retry is detected before the original is written. A
  * truncation or failed write removes entries. If that empties a producer that has older batches in
  * the log, the caller must rebuild the state. */
-#include <endian.h>
 
 #include "broker/log/format/format.h"
 #include "common/wire/kafka_error.h"
@@ -231,9 +230,7 @@ struct producer *producers_update(struct producers *p, const struct producer_app
         set_txn(p, producer, append->first_offset);
     }
     if (producer->count == PRODUCER_BATCHES) {
-        memmove(producer->batches, producer->batches + 1,
-                (PRODUCER_BATCHES - 1) * sizeof producer->batches[0]);
-        producer->count--;
+        ARRAY_REMOVE(producer->batches, producer->count, 0, 1);
         producer->has_older_batches = true;
     }
     producer->batches[producer->count++] =

@@ -81,7 +81,7 @@ bool segment_checker_peek(struct segment_checker *checker, struct batch *out)
 static bool crc_difference(struct segment_checker *c, int64_t position, int64_t size,
                            uint32_t *difference)
 {
-    uint8_t *block = mem_alloc(CRC_BLOCK_BYTES);
+    AUTO_FREE uint8_t *block = mem_alloc(CRC_BLOCK_BYTES);
     bool readable = read_at(c, position + MAGIC_AT + 1, block, sizeof(uint32_t));
     struct wire_in in = wire_in_of(block, sizeof(uint32_t));
     uint32_t stored = readable ? wire_get_u32(&in) : 0;
@@ -91,7 +91,6 @@ static bool crc_difference(struct segment_checker *c, int64_t position, int64_t 
         readable = read_at(c, position + at, block, count);
         actual = readable ? crc32c_extend(actual, block, count) : actual;
     }
-    mem_free(block);
     *difference = stored ^ actual;
     return readable;
 }
@@ -324,7 +323,7 @@ enum err segment_checker_next_intact(struct segment_checker *c, struct scanned_b
 {
     int64_t position = c->scan.at;
     enum err e = read_batch(c, found, text);
-    e = e == ERR_NONE ? check_offsets(c, found, text) : e;
+    ERR_CHAIN(e, check_offsets(c, found, text));
     if (e == ERR_NONE && !epoch_is_plausible(c, found)) {
         err_set(text,
                 "the batch at position %" PRId64 " (offset %" PRId64

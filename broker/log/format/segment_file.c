@@ -11,7 +11,7 @@ const struct segment_file_kind segment_file_kinds[] = {
     {.suffix = ".snapshot", .content = SEGMENT_SNAPSHOT},
     {.suffix = ".log", .content = SEGMENT_RECORDS},
 };
-const size_t segment_file_kind_count = sizeof segment_file_kinds / sizeof *segment_file_kinds;
+const size_t segment_file_kind_count = ARRAY_LENGTH(segment_file_kinds);
 
 struct segment_summary segment_summary_empty(int64_t base_offset)
 {
@@ -93,9 +93,7 @@ enum err segment_rebuild_gap_index(struct env_fs *fs, const struct segment_conte
     const char *path = context->log_path;
     enum err e =
         segment_open_file(fs, path, context->base_offset, ".log", ENV_OPEN_READ, &file, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     segment_checker_init(&checker, fs, file, 0, size, context);
     checker.context.ignores_epochs = true;
     checker.context.read_errors_are_damage = true;

@@ -7,7 +7,6 @@
  * Only a scan of the segment could show that a .txnindex is damaged or missing, so each has a
  * .txnsum file with its CRC-32C. After a crash between the two writes, or after Kafka has changed
  * the .txnindex, they disagree, and the segment is scanned. */
-#include <endian.h>
 
 #include "broker/log/format/segment_file.h"
 #include "common/base/crc32c.h"
@@ -30,9 +29,7 @@ void txns_add(struct txns *t, const struct txn *txn)
     if (at > 0 && t->items[at - 1].last_offset == txn->last_offset) {
         return;
     }
-    (void)MEM_PUSH(t->items, t->count, t->capacity);
-    memmove(t->items + at + 1, t->items + at, (t->count - 1 - at) * sizeof *t->items);
-    t->items[at] = *txn;
+    *MEM_INSERT(t->items, t->count, t->capacity, at) = *txn;
 }
 
 size_t txns_count_below(const struct txns *t, int64_t offset)
@@ -104,9 +101,8 @@ static enum err read_file(struct env_fs *fs, const char *log_path, int64_t base_
                           const char *suffix, struct bytes *out, bool *exists,
                           struct err_text *text)
 {
-    char *path = segment_path(log_path, base_offset, suffix);
+    AUTO_FREE char *path = segment_path(log_path, base_offset, suffix);
     enum err e = env_fs_read_file(fs, path, LIMIT_BYTES, out, text);
-    mem_free(path);
     *exists = e != ERR_NOT_FOUND;
     return e == ERR_NOT_FOUND ? ERR_NONE : e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
 }
@@ -114,28 +110,20 @@ static enum err read_file(struct env_fs *fs, const char *log_path, int64_t base_
 enum err txns_read(struct env_fs *fs, const char *log_path, int64_t base_offset, int64_t below,
                    struct txns *out, bool *verified, struct err_text *text)
 {
-    struct bytes content = {0};
-    struct bytes stored = {0};
-    struct bytes computed = {0};
+    LOCAL_BYTES(content);
+    LOCAL_BYTES(stored);
+    LOCAL_BYTES(computed);
     bool has_index = false;
     bool has_checksum = false;
     enum err e = read_file(fs, log_path, base_offset, ".txnindex", &content, &has_index, text);
-    if (e == ERR_NONE) {
-        e = read_file(fs, log_path, base_offset, ".txnsum", &stored, &has_checksum, text);
-    }
+    ERR_CHAIN(e, read_file(fs, log_path, base_offset, ".txnsum", &stored, &has_checksum, text));
     format_checksum(&content, &computed);
     if (e == ERR_NONE && has_checksum &&
         (stored.size != computed.size || memcmp(stored.data, computed.data, stored.size) != 0)) {
-        err_set(text, "the transaction index does not match its checksum");
-        e = ERR_CORRUPT;
+        e = ERR_FAIL(text, ERR_CORRUPT, "the transaction index does not match its checksum");
     }
-    if (e == ERR_NONE) {
-        e = txns_decode(content.data, content.size, below, out, text);
-    }
+    ERR_CHAIN(e, txns_decode(content.data, content.size, below, out, text));
     *verified = e == ERR_NONE && has_index == has_checksum;
-    bytes_free(&content);
-    bytes_free(&stored);
-    bytes_free(&computed);
     return e;
 }
 
@@ -154,9 +142,8 @@ enum err txns_write(struct env_fs *fs, const char *log_path, int64_t base_offset
     }
     LOCAL_BYTES(checksum);
     format_checksum(content, &checksum);
-    enum err e = replace_file(fs, log_path, base_offset, ".txnindex", content, text);
-    e = e == ERR_NONE ? replace_file(fs, log_path, base_offset, ".txnsum", &checksum, text) : e;
-    return e;
+    RETURN_IF_ERROR(replace_file(fs, log_path, base_offset, ".txnindex", content, text));
+    return replace_file(fs, log_path, base_offset, ".txnsum", &checksum, text);
 }
 
 enum err txns_write_or_remove(struct env_fs *fs, const char *log_path, int64_t base_offset,

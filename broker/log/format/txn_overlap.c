@@ -1,4 +1,4 @@
-#include "broker/log/format/txn_overlap.h"
+#include "broker/log/format/format.h"
 
 size_t txns_each_overlapping(const struct txns *aborted, int64_t from, int64_t to,
                              void (*each)(void *ctx, int64_t producer_id, int64_t first_offset),

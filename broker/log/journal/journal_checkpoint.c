@@ -54,12 +54,11 @@ static enum err write_headers(struct env_fs *fs, struct env_file *file,
 {
     uint8_t block[ENV_BLOCK_BYTES];
     const struct env_iov iov = {block, sizeof block};
-    enum err e = ERR_NONE;
     journal_header_format(header, block);
-    for (int64_t i = 0; e == ERR_NONE && i < JOURNAL_HEADER_COPIES; i++) {
-        e = env_fs_write(fs, file, &iov, 1, i * ENV_BLOCK_BYTES, text);
+    for (int64_t i = 0; i < JOURNAL_HEADER_COPIES; i++) {
+        RETURN_IF_ERROR(env_fs_write(fs, file, &iov, 1, i * ENV_BLOCK_BYTES, text));
     }
-    return e;
+    return ERR_NONE;
 }
 
 /* Blocks from fallocate would not do: the first write to each changes the file's metadata. */
@@ -68,14 +67,13 @@ static enum err fill_file(struct create_task *t, struct env_fs *fs, const char *
     struct env_file *file = NULL;
     int flags = ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE | ENV_OPEN_SYNC_WRITES;
     enum err e = env_fs_open(fs, path, flags, &file, &t->task.text);
-    uint8_t *zeros = mem_zalloc(FILL_BYTES);
+    AUTO_FREE uint8_t *zeros = mem_zalloc(FILL_BYTES);
     for (int64_t at = 0; e == ERR_NONE && at < t->size; at += FILL_BYTES) {
         struct env_iov iov = {zeros,
                               t->size - at < FILL_BYTES ? (size_t)(t->size - at) : FILL_BYTES};
         e = env_fs_write(fs, file, &iov, 1, at, &t->task.text);
     }
-    mem_free(zeros);
-    e = e == ERR_NONE ? write_headers(fs, file, &t->header, &t->task.text) : e;
+    ERR_CHAIN(e, write_headers(fs, file, &t->header, &t->task.text));
     env_file_unref(file);
     return e;
 }
@@ -83,11 +81,11 @@ static enum err fill_file(struct create_task *t, struct env_fs *fs, const char *
 static void create_run(struct task *task, struct env_fs *fs)
 {
     struct create_task *t = CONTAINER_OF(task, struct create_task, task);
-    char *staged = path_join(task->path, JOURNAL_STAGED_FILE);
-    char *path = path_join(task->path, JOURNAL_FILE);
+    AUTO_FREE char *staged = path_join(task->path, JOURNAL_STAGED_FILE);
+    AUTO_FREE char *path = path_join(task->path, JOURNAL_FILE);
     enum err e = fill_file(t, fs, staged);
-    e = e == ERR_NONE ? env_fs_rename(fs, staged, path, &task->text) : e;
-    e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+    ERR_CHAIN(e, env_fs_rename(fs, staged, path, &task->text));
+    ERR_CHAIN(e, env_fs_sync_dir(fs, task->path, &task->text));
     if (e == ERR_NONE) {
         e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_SYNC_WRITES, &t->file, &task->text);
     }
@@ -96,8 +94,6 @@ static void create_run(struct task *task, struct env_fs *fs)
         (void)file_remove(fs, staged, NULL);
         (void)file_remove(fs, path, NULL);
     }
-    mem_free(staged);
-    mem_free(path);
     task->error = e;
 }
 
@@ -105,11 +101,11 @@ static void go_without_journal(struct log_dir *dir)
 {
     dir->journal.state = JOURNAL_ABSENT;
     if (dir->journal.create_after_ms == 0) {
-        logger_warn(env_logger(dir->env),
-                    "log directory %s has too little space for its write-ahead journal, so small "
-                    "writes are slower, and as durable as before. Free disk space, or lower "
-                    "log.journal.bytes",
-                    dir->path);
+        env_warn(dir->env,
+                 "log directory %s has too little space for its write-ahead journal, so small "
+                 "writes are slower, and as durable as before. Free disk space, or lower "
+                 "log.journal.bytes",
+                 dir->path);
     }
     dir->journal.create_after_ms = env_now_ms(dir->env) + CREATE_RETRY_MS;
 }
@@ -206,11 +202,10 @@ static enum err sync_segments(struct checkpoint_task *t, struct env_fs *fs)
 static enum err update_headers(struct checkpoint_task *t, struct env_fs *fs)
 {
     struct env_file *file = NULL;
-    char *path = path_join(t->task.path, JOURNAL_FILE);
+    AUTO_FREE char *path = path_join(t->task.path, JOURNAL_FILE);
     enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_SYNC_WRITES, &file, &t->task.text);
-    e = e == ERR_NONE ? write_headers(fs, file, &t->header, &t->task.text) : e;
+    ERR_CHAIN(e, write_headers(fs, file, &t->header, &t->task.text));
     env_file_unref(file);
-    mem_free(path);
     return e;
 }
 
@@ -230,13 +225,13 @@ static void checkpoint_run(struct task *task, struct env_fs *fs)
 {
     struct checkpoint_task *t = CONTAINER_OF(task, struct checkpoint_task, task);
     enum err e = restore_markers(t, fs);
-    e = e == ERR_NONE ? sync_segments(t, fs) : e;
-    e = e == ERR_NONE ? write_points(t, fs) : e;
+    ERR_CHAIN(e, sync_segments(t, fs));
+    ERR_CHAIN(e, write_points(t, fs));
     if (e == ERR_NONE && !t->removes_file) {
         e = update_headers(t, fs);
     } else if (e == ERR_NONE) {
         e = file_remove_in(fs, task->path, JOURNAL_FILE, &task->text);
-        e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+        ERR_CHAIN(e, env_fs_sync_dir(fs, task->path, &task->text));
     }
     task->error = e;
 }
@@ -268,10 +263,10 @@ static void checkpoint_finished(struct task *task)
     if (task->error == ERR_NO_SPACE && !t->removes_file) {
         journal->state = JOURNAL_RETIRING;
     } else if (task->error == ERR_NOT_FOUND && !t->removes_file) {
-        logger_error(env_logger(dir->env),
-                     "%s/" JOURNAL_FILE " was removed while the broker was using it. The records "
-                     "are now synced, and a new journal will be created; do not remove that file",
-                     dir->path);
+        env_error(dir->env,
+                  "%s/" JOURNAL_FILE " was removed while the broker was using it. The records "
+                  "are now synced, and a new journal will be created; do not remove that file",
+                  dir->path);
         journal->state = JOURNAL_RETIRING;
         journal->create_after_ms = env_now_ms(dir->env); /* Lack of space is not the cause. */
     } else if (task->error != ERR_NONE) {
@@ -414,15 +409,12 @@ void journal_stop(struct log_dir *dir)
 {
     env_timer_cancel(dir->env, &dir->journal.checkpoint_timer);
     env_post_cancel(dir->env, &dir->journal.checkpoint_post);
-    env_file_unref(dir->journal.file);
-    dir->journal.file = NULL;
+    RELEASE_AND_NULL(env_file_unref, dir->journal.file);
 }
 
 void journal_fini(struct log_dir *dir)
 {
     ASSERT(list_empty(&dir->journal.logs) && dir->journal.copied_bytes == 0);
     journal_stop(dir);
-    if (dir->journal.queue != NULL) {
-        env_queue_close(dir->env, dir->journal.queue);
-    }
+    env_queue_close(dir->env, dir->journal.queue);
 }

@@ -212,12 +212,9 @@ void journal_prepare_log(struct log *log, struct sync_item *item)
 enum err journal_create_marker(struct env_fs *fs, const char *log_path, uint32_t *marker,
                                struct err_text *text)
 {
-    struct env_file *file = NULL;
     struct err_text cause;
-    char *path = journal_marker_path(log_path, *marker);
-    enum err e = env_fs_open(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &cause);
-    env_file_unref(file);
-    mem_free(path);
+    AUTO_FREE char *path = journal_marker_path(log_path, *marker);
+    enum err e = env_fs_touch(fs, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &cause);
     if (e == ERR_NO_SPACE) {
         *marker = 0;
         return ERR_NONE;

@@ -97,7 +97,7 @@ static enum err compare_extent(const struct extent *extent, struct env_fs *fs,
     size_t got = 0;
     size_t conflicts = 0;
     size_t first_conflict = 0;
-    uint8_t *stored = mem_alloc(extent->data.size);
+    AUTO_FREE uint8_t *stored = mem_alloc(extent->data.size);
     if (env_fs_read(fs, file, stored, extent->data.size, extent->position, &got, NULL) !=
         ERR_NONE) {
         got = 0; /* The write may replace a bad sector, and fails otherwise. */
@@ -109,7 +109,6 @@ static enum err compare_extent(const struct extent *extent, struct env_fs *fs,
             first_conflict = i;
         }
     }
-    mem_free(stored);
     return conflicts > 1 ? check_not_intact(fs, file, size, extent->base_offset,
                                             extent->position + (int64_t)first_conflict, text)
                          : ERR_NONE;
@@ -130,7 +129,7 @@ static enum err write_entries(struct journal_replay *replay, struct segment_entr
         int64_t missing_bytes = 0;
         const struct env_iov iov = {extent.data.data, extent.data.size};
         e = compare_extent(&extent, fs, file, &missing_bytes, text);
-        e = e == ERR_NONE ? env_fs_write(fs, file, &iov, 1, extent.position, text) : e;
+        ERR_CHAIN(e, env_fs_write(fs, file, &iov, 1, extent.position, text));
         restored_bytes += e == ERR_NONE ? missing_bytes : 0;
         bytes_free(&extent.data);
     }
@@ -146,14 +145,13 @@ static enum err replay_segment(struct journal_replay *replay, struct segment_ent
     struct env_file *file = NULL;
     char *path = path_join(replay->dir_path, first->partition);
     enum err e = journal_check_marker(fs, path, first->marker, text);
-    if (e == ERR_NONE) {
-        e = segment_open_file(fs, path, first->base_offset, ".log", ENV_OPEN_WRITE, &file, text);
-    }
+    ERR_CHAIN(e,
+              segment_open_file(fs, path, first->base_offset, ".log", ENV_OPEN_WRITE, &file, text));
     mem_free(path);
     if (e == ERR_NOT_FOUND) {
         return ERR_NONE; /* Retention has deleted the segment, or else recovery reports the loss. */
     }
-    e = e == ERR_NONE ? write_entries(replay, entries, fs, file, text) : e;
+    ERR_CHAIN(e, write_entries(replay, entries, fs, file, text));
     if (e == ERR_STALE) {
         if (replay->skipped_segments++ == 0) {
             snprintf(replay->skipped_partition, LOG_NAME_MAX, "%s", first->partition);
@@ -191,7 +189,7 @@ static enum err replay_content(struct journal_replay *replay, struct journal_con
     /* The segments are synced first, because the journal's last commit may never have become
      * durable. */
     e = e == ERR_NONE && replay->lock != NULL ? sync_all(fs, replay->lock, text) : e;
-    e = e == ERR_NONE ? commit_points_append(&points, fs, replay->dir_path, text) : e;
+    ERR_CHAIN(e, commit_points_append(&points, fs, replay->dir_path, text));
     mem_free(points.items);
     return e;
 }
@@ -210,7 +208,7 @@ static enum err read_by_block(struct journal_replay *replay, struct env_fs *fs, 
     int64_t size = 0;
     int64_t unreadable = 0;
     enum err e = env_fs_open(fs, path, ENV_OPEN_READ | ENV_OPEN_DIRECT, &file, text);
-    e = e == ERR_NONE ? env_fs_size(fs, file, &size, text) : e;
+    ERR_CHAIN(e, env_fs_size(fs, file, &size, text));
     for (int64_t at = 0; e == ERR_NONE && at < size && at < JOURNAL_MAX_BYTES;
          at += ENV_BLOCK_BYTES) {
         size_t got = 0;
@@ -230,10 +228,9 @@ enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, st
 {
     struct bytes file = {0};
     struct journal_content content = {0};
-    char *path = path_join(replay->dir_path, JOURNAL_FILE);
+    AUTO_FREE char *path = path_join(replay->dir_path, JOURNAL_FILE);
     enum err e = env_fs_read_file(fs, path, JOURNAL_MAX_BYTES, &file, text);
     if (e == ERR_NOT_FOUND) {
-        mem_free(path);
         return file_remove_in(fs, replay->dir_path, JOURNAL_STAGED_FILE, text);
     }
     e = e == ERR_IO ? read_by_block(replay, fs, path, &file, text) : e;
@@ -247,15 +244,14 @@ enum err journal_replay_run(struct journal_replay *replay, struct env_fs *fs, st
          * told the controller. */
         e = durability_marker_remove(fs, replay->dir_path, text);
     }
-    e = e == ERR_NONE ? file_remove(fs, path, text) : e;
-    e = e == ERR_NONE ? env_fs_sync_dir(fs, replay->dir_path, text) : e;
+    ERR_CHAIN(e, file_remove(fs, path, text));
+    ERR_CHAIN(e, env_fs_sync_dir(fs, replay->dir_path, text));
     if (e != ERR_NONE) {
         err_wrap(text, "cannot replay " JOURNAL_FILE "; correct the cause, or remove it and "
                        ".barnabas-synced and lose the last records");
     }
     mem_free(content.entries);
     bytes_free(&file);
-    mem_free(path);
     return e;
 }
 

@@ -49,13 +49,9 @@ static void flush_run(struct task *task, struct env_fs *fs)
         if (file->file != NULL) {
             e = segment_sync(fs, file->file, &task->text);
         }
-        if (e == ERR_NONE) {
-            e = segment_write_indexes(fs, t->task.path, file->base_offset, &file->index, t->sync,
-                                      &task->text);
-        }
-        if (e == ERR_NONE) {
-            e = txns_write(fs, t->task.path, file->base_offset, &file->txns, &task->text);
-        }
+        ERR_CHAIN(e, segment_write_indexes(fs, t->task.path, file->base_offset, &file->index,
+                                           t->sync, &task->text));
+        ERR_CHAIN(e, txns_write(fs, t->task.path, file->base_offset, &file->txns, &task->text));
     }
     if (e == ERR_NONE && t->writes_snapshot) {
         e = producer_table_write(&t->producers, fs, task->path, t->end_offset, t->sync,
@@ -189,8 +185,7 @@ void log_close_step(struct log *log)
     }
 }
 
-void log_close(struct log *log,
-               void (*done)(void *ctx, enum err error, const struct err_text *text), void *ctx)
+void log_close(struct log *log, log_done_fn *done, void *ctx)
 {
     ASSERT(log->state == LOG_OPEN);
     ASSERT(done != NULL);
@@ -236,9 +231,7 @@ static void delete_run(struct task *task, struct env_fs *fs)
         }
         t->renamed = task->error == ERR_NONE;
     }
-    if (task->error == ERR_NONE) {
-        task->error = env_fs_sync_dir(fs, task->dir->path, &task->text);
-    }
+    ERR_CHAIN(task->error, env_fs_sync_dir(fs, task->dir->path, &task->text));
 }
 
 static void delete_finished(struct task *task)

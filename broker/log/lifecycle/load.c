@@ -1,7 +1,6 @@
 /* The first part of opening a log, on a worker thread: checks partition.metadata, removes temporary
  * files, completes interrupted compactions and lists the segments. */
 #include "broker/log/format/checked_file.h"
-#include "broker/log/format/local_start_file.h"
 #include "broker/log/lifecycle/load.h"
 #include "common/base/crc32c.h"
 
@@ -162,8 +161,7 @@ static int compare_damaged_id(struct load *load, struct env_fs *fs, const char *
 /* Topic ids are random, so a part of one shows whether the records are those of a deleted topic. */
 static bool may_have_other_id(struct load *load, struct env_fs *fs)
 {
-    char id[UUID_TEXT_BYTES];
-    (void)uuid_format(&load->topic_id, id);
+    const char *id = UUID_TEXT(&load->topic_id);
     int balance = compare_damaged_id(load, fs, PARTITION_METADATA_FILE, id);
     balance += compare_damaged_id(load, fs, PARTITION_METADATA_FILE CHECKED_COPY_SUFFIX, id);
     return balance < (load->needs_topic_id ? 3 : -2) && !uuid_is_zero(&load->topic_id);
@@ -189,7 +187,7 @@ static void verify_without_copy(struct load *load, struct bytes *content, enum c
     struct uuid metadata_log_id = uuid_from_number(1);
     bool is_distinctive = memcmp(&load->topic_id, &(uint64_t){0}, sizeof(uint64_t)) != 0 ||
                           uuid_equal(&load->topic_id, &metadata_log_id);
-    struct bytes right = {0};
+    LOCAL_BYTES(right);
     partition_metadata_format(has_point ? &load->commit.topic_id : &load->topic_id, &right);
     if (content->size == right.size && memcmp(content->data, right.data, right.size) == 0) {
         *state = has_point ? CHECKED_INTACT : *state;
@@ -199,7 +197,6 @@ static void verify_without_copy(struct load *load, struct bytes *content, enum c
         bytes_append(content, right.data, right.size);
     }
     load->lacks_id_copy = has_point;
-    bytes_free(&right);
 }
 
 /* A partition without any trace of a topic id adopts the expected one, if its owner allows that. */
@@ -220,10 +217,9 @@ static enum err check_metadata(struct load *load, struct env_fs *fs)
     const char *damage =
         valid || state == CHECKED_ABSENT ? checked_state_damage(state) : "is corrupt";
     if (valid && !uuid_equal(&found, &load->topic_id) && !uuid_is_zero(&load->topic_id)) {
-        char actual[UUID_TEXT_BYTES];
         char expected[UUID_TEXT_BYTES];
         err_set(&load->task.text, "%s belongs to topic id %s, not to %s", load->task.path,
-                uuid_format(&found, actual), uuid_format(&load->topic_id, expected));
+                UUID_TEXT(&found), uuid_format(&load->topic_id, expected));
         e = ERR_STALE;
     } else if (e == ERR_NONE && !valid && used && may_have_other_id(load, fs)) {
         err_set(&load->task.text, "the damaged %s of %s does not name this topic's id",
@@ -290,10 +286,8 @@ static enum err install_swap_gap_index(struct load *load, struct env_fs *fs, con
     int64_t base = 0;
     (void)segment_name_parse(name, ".log.swap", &base);
     enum err e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
-    if (e == ERR_NONE) {
-        e = gap_index_install(fs, load->task.path, base, GAP_INDEX_CLEANED_SUFFIX,
-                              &load->task.text);
-    }
+    ERR_CHAIN(e, gap_index_install(fs, load->task.path, base, GAP_INDEX_CLEANED_SUFFIX,
+                                   &load->task.text));
     if (e == ERR_NO_SPACE) {
         e = segment_remove_file(fs, load->task.path, base, GAP_INDEX_SUFFIX, &load->task.text);
     }
@@ -312,9 +306,7 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
     struct segment_summary summary = {.base_offset = base};
     int64_t size = 0;
     enum err e = env_fs_open(fs, from, ENV_OPEN_READ, &file, &load->task.text);
-    if (e == ERR_NONE) {
-        e = env_fs_size(fs, file, &size, &load->task.text);
-    }
+    ERR_CHAIN(e, env_fs_size(fs, file, &size, &load->task.text));
     if (e == ERR_NONE) {
         struct segment_scan_options options = {
             .context = {.log_path = load->task.path, .base_offset = base, .end_offset = INT64_MAX},
@@ -336,12 +328,8 @@ static enum err finish_swap(struct load *load, struct env_fs *fs, const char *na
         /* The removals must be durable before the rename, or segments could overlap. */
         e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
     }
-    if (e == ERR_NONE) {
-        e = env_fs_rename(fs, from, to, &load->task.text);
-    }
-    if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
-    }
+    ERR_CHAIN(e, env_fs_rename(fs, from, to, &load->task.text));
+    ERR_CHAIN(e, env_fs_sync_dir(fs, load->task.path, &load->task.text));
     index_free(&summary.index);
     env_file_unref(file);
     return e;
@@ -384,7 +372,7 @@ static enum err clean_up_directory(struct load *load, struct env_fs *fs)
     for (size_t i = 0; e == ERR_NONE && i < load->swap_count; i++) {
         e = install_swap_gap_index(load, fs, load->swaps[i]);
     }
-    e = e == ERR_NONE ? remove_leftovers(load, fs) : e;
+    ERR_CHAIN(e, remove_leftovers(load, fs));
     for (size_t i = 0; e == ERR_NONE && i < load->swap_count; i++) {
         e = finish_swap(load, fs, load->swaps[i]);
     }
@@ -415,9 +403,7 @@ void load_run(struct task *task, struct env_fs *fs)
         }
     } else if (e == ERR_NONE) {
         e = check_metadata(load, fs);
-        if (e == ERR_NONE) {
-            e = clean_up_directory(load, fs);
-        }
+        ERR_CHAIN(e, clean_up_directory(load, fs));
     }
     if (load->found_local_start_file) {
         load->saved_local_start = local_start_file_read(fs, load->task.path);
@@ -425,8 +411,6 @@ void load_run(struct task *task, struct env_fs *fs)
     if (e == ERR_NONE && load->found_removal_file) {
         e = removal_read(fs, load->task.path, &load->removal, &task->text);
     }
-    if (e == ERR_NONE) {
-        e = load_segments(load, fs);
-    }
+    ERR_CHAIN(e, load_segments(load, fs));
     task->error = e;
 }

@@ -16,12 +16,9 @@ enum err load_index(struct load *load, struct env_fs *fs, int64_t base, int64_t 
     LOCAL_BYTES(offsets);
     LOCAL_BYTES(times);
     enum err e = index_file_read(fs, load->task.path, base, ".index", &offsets, &load->task.text);
-    if (e == ERR_NONE) {
-        e = index_file_read(fs, load->task.path, base, ".timeindex", &times, &load->task.text);
-    }
-    if (e == ERR_NONE) {
-        e = index_decode(index, &offsets, &times, base, size, &load->task.text);
-    }
+    ERR_CHAIN(e,
+              index_file_read(fs, load->task.path, base, ".timeindex", &times, &load->task.text));
+    ERR_CHAIN(e, index_decode(index, &offsets, &times, base, size, &load->task.text));
     if (e == ERR_NONE && size > 0 && index->time_count == 0) {
         /* The segment has data but its time index is empty. Report the index as missing, so that
          * the caller rebuilds it. */
@@ -387,18 +384,12 @@ enum err load_renew_snapshot(struct load *load, struct env_fs *fs, bool *disk_fu
     if (load->producers.damage.found || (!outdated && !load->lost_snapshot)) {
         return ERR_NONE;
     }
-    struct bytes content = {0};
-    char *path = segment_path(load->task.path, load->opened.end_offset, ".snapshot");
+    LOCAL_BYTES(content);
+    AUTO_FREE char *path = segment_path(load->task.path, load->opened.end_offset, ".snapshot");
     producers_snapshot(&load->producers, &content);
     enum err e = save_txns(load, fs);
-    if (e == ERR_NONE) {
-        e = file_put(fs, path, content.data, content.size, true, &load->task.text);
-    }
-    if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
-    }
-    mem_free(path);
-    bytes_free(&content);
+    ERR_CHAIN(e, file_put(fs, path, content.data, content.size, true, &load->task.text));
+    ERR_CHAIN(e, env_fs_sync_dir(fs, load->task.path, &load->task.text));
     *disk_full = e == ERR_NO_SPACE;
     return *disk_full ? ERR_NONE : e;
 }

@@ -15,19 +15,16 @@ enum err load_remove_snapshots_above(struct load *load, struct env_fs *fs, int64
 static enum err write_placeholder(struct load *load, struct env_fs *fs, int64_t base)
 {
     static const uint8_t zeros[BATCH_HEADER_BYTES];
-    char *path = segment_path(load->task.path, base, ".log");
-    enum err e = load_remove_snapshots_above(load, fs, base);
-    e = e == ERR_NONE ? segment_remove_indexes(fs, load->task.path, base, &load->task.text) : e;
-    e = e == ERR_NONE ? file_put(fs, path, zeros, sizeof zeros, true, &load->task.text) : e;
-    mem_free(path);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, load->task.path, &load->task.text) : e;
+    AUTO_FREE char *path = segment_path(load->task.path, base, ".log");
+    RETURN_IF_ERROR(load_remove_snapshots_above(load, fs, base));
+    RETURN_IF_ERROR(segment_remove_indexes(fs, load->task.path, base, &load->task.text));
+    RETURN_IF_ERROR(file_put(fs, path, zeros, sizeof zeros, true, &load->task.text));
+    return env_fs_sync_dir(fs, load->task.path, &load->task.text);
 }
 
 static void insert_base(struct load *load, size_t i, int64_t base)
 {
-    (void)MEM_PUSH(load->bases, load->base_count, load->base_capacity);
-    memmove(load->bases + i + 1, load->bases + i, (load->base_count - i - 1) * sizeof *load->bases);
-    load->bases[i] = base;
+    *MEM_INSERT(load->bases, load->base_count, load->base_capacity, i) = base;
 }
 
 /* Retention raises the log start offset checkpoint before it deletes a segment, and the first

@@ -19,8 +19,7 @@ enum { REWRITE_CHUNK_BYTES = 1 << 20 };
 
 int64_t load_checkpointed_end(const struct load *load)
 {
-    int64_t end =
-        load->recovery_point > load->high_watermark ? load->recovery_point : load->high_watermark;
+    int64_t end = MAX(load->recovery_point, load->high_watermark);
     return load->commit.end_offset > end ? load->commit.end_offset : end;
 }
 
@@ -35,9 +34,9 @@ static enum err write_index(struct load *load, struct env_fs *fs, struct segment
 {
     index_add_time(&summary->index, summary->base_offset, summary->max_timestamp,
                    summary->max_timestamp_offset);
-    enum err e = segment_write_indexes(fs, load->task.path, summary->base_offset, &summary->index,
-                                       true, &load->task.text);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, load->task.path, &load->task.text) : e;
+    RETURN_IF_ERROR(segment_write_indexes(fs, load->task.path, summary->base_offset,
+                                          &summary->index, true, &load->task.text));
+    return env_fs_sync_dir(fs, load->task.path, &load->task.text);
 }
 
 struct segment_context load_segment_context(const struct load *load, int64_t base_offset)
@@ -226,7 +225,7 @@ static enum err rewrite_file(struct env_fs *fs, struct env_file *file, int64_t s
 {
     enum err e = ERR_NONE;
     size_t got = 0;
-    uint8_t *part = mem_alloc(REWRITE_CHUNK_BYTES);
+    AUTO_FREE uint8_t *part = mem_alloc(REWRITE_CHUNK_BYTES);
     for (int64_t at = 0; e == ERR_NONE && at < size; at += (int64_t)got) {
         size_t wanted = size - at < REWRITE_CHUNK_BYTES ? (size_t)(size - at) : REWRITE_CHUNK_BYTES;
         e = env_fs_read(fs, file, part, wanted, at, &got, text);
@@ -235,7 +234,6 @@ static enum err rewrite_file(struct env_fs *fs, struct env_file *file, int64_t s
             e = got > 0 ? env_fs_write(fs, file, &iov, 1, at, text) : ERR_IO;
         }
     }
-    mem_free(part);
     return e;
 }
 
@@ -252,9 +250,7 @@ static enum err remove_after(struct load *load, struct env_fs *fs, size_t keep)
         }
         env_file_unref(file);
         e = segment_remove_files(fs, load->task.path, load->bases[i - 1], 0, &load->task.text);
-        if (e == ERR_NONE) {
-            e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
-        }
+        ERR_CHAIN(e, env_fs_sync_dir(fs, load->task.path, &load->task.text));
     }
     load->base_count = keep;
     return e;
@@ -319,9 +315,7 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     *intact = true;
     enum err e = segment_open_file(fs, load->task.path, base, ".log", ENV_OPEN_WRITE, &file,
                                    &load->task.text);
-    if (e == ERR_NONE) {
-        e = env_fs_size(fs, file, &size, &load->task.text);
-    }
+    ERR_CHAIN(e, env_fs_size(fs, file, &size, &load->task.text));
     if (e == ERR_NONE && check && load->is_metadata_log) {
         e = metadata_headers_restore(fs, file, base, size, &load->restored_headers,
                                      &load->task.text);
@@ -329,9 +323,7 @@ static enum err load_segment(struct load *load, struct env_fs *fs, size_t i, boo
     bool rebuild_index = check || is_marked(load, base);
     if (e == ERR_NONE && !rebuild_index) {
         enum err loaded = load_index(load, fs, base, size, &summary->index);
-        if (loaded == ERR_NONE) {
-            loaded = load_summary_from_index(load, fs, file, size, summary);
-        }
+        ERR_CHAIN(loaded, load_summary_from_index(load, fs, file, size, summary));
         rebuild_index = loaded != ERR_NONE;
         bool is_damaged = loaded == ERR_NOT_FOUND || loaded == ERR_CORRUPT ||
                           loaded == ERR_UNSUPPORTED || (loaded == ERR_IO && load->keeps_damage);
@@ -411,7 +403,7 @@ static enum err load_each(struct load *load, struct env_fs *fs, size_t check_fro
             /* The broker is shutting down. Abandon the recovery; the next start repeats it. */
             e = ERR_CANCELLED;
         }
-        e = e == ERR_NONE ? load_segment(load, fs, i, i >= check_from, &intact) : e;
+        ERR_CHAIN(e, load_segment(load, fs, i, i >= check_from, &intact));
         if (e == ERR_NONE && !intact && i + 1 < load->base_count) {
             e = remove_after(load, fs, i + 1);
         }
@@ -462,9 +454,7 @@ static enum err restart_at_log_start(struct load *load, struct env_fs *fs)
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &load->task.text);
         env_file_unref(file);
     }
-    if (e == ERR_NONE) {
-        e = env_fs_sync_dir(fs, load->task.path, &load->task.text);
-    }
+    ERR_CHAIN(e, env_fs_sync_dir(fs, load->task.path, &load->task.text));
     *MEM_PUSH(load->segments, load->segment_count, load->segment_capacity) =
         segment_summary_empty(load->start_offset);
     return e;
@@ -503,8 +493,7 @@ static enum err drop_below_start(struct load *load, struct env_fs *fs)
         e = load_remove_segment(load, fs, load->segments[i].base_offset, false);
         index_free(&load->segments[i].index);
     }
-    load->segment_count -= drop;
-    memmove(load->segments, load->segments + drop, load->segment_count * sizeof *load->segments);
+    ARRAY_REMOVE(load->segments, load->segment_count, 0, drop);
     return e;
 }
 
@@ -553,14 +542,12 @@ enum err load_segments(struct load *load, struct env_fs *fs)
     }
     if (e == ERR_NONE && !from_manifest) {
         e = load_remove_orphaned_indexes(load, fs);
-        e = e == ERR_NONE ? load_remove_leading_indexes(load, fs) : e;
-        e = e == ERR_NONE ? load_active_index(load, fs) : e;
+        ERR_CHAIN(e, load_remove_leading_indexes(load, fs));
+        ERR_CHAIN(e, load_active_index(load, fs));
     }
     size_t count = load->segment_count;
     load->opened.end_offset = count == 0 ? 0 : load->segments[count - 1].end_offset;
-    if (e == ERR_NONE) {
-        e = check_end(load);
-    }
+    ERR_CHAIN(e, check_end(load));
     if (e == ERR_NONE && load->start_offset > load->opened.end_offset) {
         e = restart_at_log_start(load, fs);
         load->opened.end_offset = load->start_offset;
@@ -573,18 +560,15 @@ enum err load_segments(struct load *load, struct env_fs *fs)
     if (e == ERR_NONE) {
         (void)epochs_truncate_end(&load->epochs, load->opened.end_offset);
         (void)epochs_truncate_start(&load->epochs, load->opened.start_offset);
-        struct bytes now = {0};
+        LOCAL_BYTES(now);
         epochs_format(&load->epochs, &now);
         load->epoch_file_current = !load->lacks_epoch_file && now.size == as_read.size &&
                                    memcmp(now.data, as_read.data, now.size) == 0;
-        bytes_free(&now);
         e = load_producers(load, fs, load->opened.end_offset);
     }
     bytes_free(&as_read);
-    if (e == ERR_NONE) {
-        e = drop_below_start(load, fs);
-    }
-    e = e == ERR_NONE ? load_gap_indexes(load, fs, from_manifest) : e;
+    ERR_CHAIN(e, drop_below_start(load, fs));
+    ERR_CHAIN(e, load_gap_indexes(load, fs, from_manifest));
     if (e == ERR_NONE && !load->clean && !load->opened.created &&
         !load_names_are_synced(load, fs)) {
         e = env_fs_sync_dir(fs, load->task.path, &load->task.text);

@@ -53,11 +53,10 @@ void dir_fail(struct log_dir *dir, enum err error, const struct err_text *text)
     dir->failed = true;
     dir->error = error;
     dir->text = *text;
-    logger_error(
-        env_logger(dir->env),
-        "log directory %s is offline; its partitions return KAFKA_STORAGE_ERROR. Check the "
-        "disk and restart the broker: %s",
-        dir->path, text->text);
+    env_error(dir->env,
+              "log directory %s is offline; its partitions return KAFKA_STORAGE_ERROR. Check the "
+              "disk and restart the broker: %s",
+              dir->path, text->text);
     dir_stop_checkpoints(dir);
     disk_space_stop_polling(dir);
     cleaner_stop(dir);

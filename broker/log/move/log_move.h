@@ -17,7 +17,7 @@ struct log_move_events {
     /* Called once, after the move has been freed. With ERR_NONE the log is in the destination.
      * Otherwise it is still in the source; ERR_CANCELLED means that the move was cancelled or that
      * the log was closed or deleted. */
-    void (*ended)(void *ctx, enum err error, const struct err_text *text);
+    log_done_fn *ended;
 };
 
 /* Returns false if the name of the partition's future directory would exceed 255 bytes. */

@@ -7,7 +7,6 @@
 #include "broker/log/cleaner/removal_state.h"
 #include "broker/log/dir/log_dir.h"
 #include "broker/log/format/checked_file.h"
-#include "broker/log/format/local_start_file.h"
 #include "broker/log/trim/set_aside.h"
 
 enum { COMPANION_LIMIT_BYTES = 1 << 30, ZEROS_MAX_BYTES = 16 << 20 };
@@ -20,17 +19,13 @@ static enum err from_source(struct move_files *files, enum err error)
 
 enum err move_create_future(struct move_files *files, struct env_fs *fs, struct err_text *text)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     partition_metadata_format(&files->topic_id, &content);
-    enum err e = env_fs_mkdir(fs, files->staging, text);
-    if (e == ERR_NONE) {
-        e = checked_file_replace(fs, files->staging, PARTITION_METADATA_FILE, &content, text);
-    }
-    if (e == ERR_NONE) {
-        e = env_fs_rename(fs, files->staging, files->future, text);
-    }
-    bytes_free(&content);
-    return e == ERR_NONE ? env_fs_sync_dir(fs, files->destination_dir, text) : e;
+    RETURN_IF_ERROR(env_fs_mkdir(fs, files->staging, text));
+    RETURN_IF_ERROR(
+        checked_file_replace(fs, files->staging, PARTITION_METADATA_FILE, &content, text));
+    RETURN_IF_ERROR(env_fs_rename(fs, files->staging, files->future, text));
+    return env_fs_sync_dir(fs, files->destination_dir, text);
 }
 
 /* Damage that no reader needs is never repaired, but the batches after it must keep their
@@ -39,9 +34,8 @@ static bool copy_as_zeros(const struct damaged_range *range, struct segment_copy
                           struct bytes *out)
 {
     size_t size = (size_t)(range->size < ZEROS_MAX_BYTES ? range->size : ZEROS_MAX_BYTES);
-    void *zeros = mem_zalloc(size);
+    AUTO_FREE void *zeros = mem_zalloc(size);
     bytes_append(out, zeros, size);
-    mem_free(zeros);
     segment->end_offset = (int64_t)size == range->size ? range->next_offset : segment->end_offset;
     return (int64_t)size == range->size;
 }
@@ -53,9 +47,7 @@ static enum err read_batches(struct move_files *files, struct env_fs *fs, struct
     struct env_file *file = NULL;
     enum err e = segment_open_file(fs, files->source, segment->base_offset, ".log", ENV_OPEN_READ,
                                    &file, text);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     struct epochs epochs = {0};
     (void)epochs_parse(files->epochs.data, files->epochs.size, &epochs, NULL);
     struct segment_context context = {.log_path = files->source,
@@ -130,13 +122,12 @@ static enum err write_batches(struct move_files *files, struct env_fs *fs,
 static enum err copy_file(struct move_files *files, struct env_fs *fs, char *from, char *to,
                           struct err_text *text)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     enum err e = env_fs_read_file(fs, from, COMPANION_LIMIT_BYTES, &content, text);
     e = e == ERR_NONE ? file_put(fs, to, content.data, content.size, true, text)
                       : from_source(files, e == ERR_NOT_FOUND ? ERR_NONE : e);
     mem_free(from);
     mem_free(to);
-    bytes_free(&content);
     return e;
 }
 
@@ -164,15 +155,14 @@ static enum err write_epochs(struct move_files *files, struct env_fs *fs, struct
 enum err move_copy_segment(struct move_files *files, struct env_fs *fs, struct err_text *text)
 {
     struct segment_copy *segment = &files->segment;
-    struct bytes batches = {0};
+    LOCAL_BYTES(batches);
     enum err e = from_source(files, read_batches(files, fs, &batches, text));
-    e = e == ERR_NONE ? check_free_space(files, fs, batches.size, text) : e;
-    e = e == ERR_NONE ? write_batches(files, fs, &batches, text) : e;
-    bytes_free(&batches);
+    ERR_CHAIN(e, check_free_space(files, fs, batches.size, text));
+    ERR_CHAIN(e, write_batches(files, fs, &batches, text));
     segment->complete = files->segment_flushed && segment->bytes == files->segment_bytes;
     if (e == ERR_NONE && segment->complete) {
         e = copy_companions(files, fs, segment->base_offset, text);
-        e = e == ERR_NONE ? write_epochs(files, fs, text) : e;
+        ERR_CHAIN(e, write_epochs(files, fs, text));
     }
     return e;
 }
@@ -180,8 +170,7 @@ enum err move_copy_segment(struct move_files *files, struct env_fs *fs, struct e
 enum err move_copy_set_aside(struct move_files *files, struct env_fs *fs, struct err_text *text)
 {
     enum err e = check_free_space(files, fs, 0, text);
-    e = e == ERR_NONE ? set_aside_copy(fs, files->source, files->future, &files->max_bytes, text)
-                      : e;
+    ERR_CHAIN(e, set_aside_copy(fs, files->source, files->future, &files->max_bytes, text));
     if (e == ERR_CORRUPT) {
         err_wrap(text, "cannot copy the discarded or skipped records; remove the unreadable file");
         return from_source(files, ERR_IO);
@@ -215,7 +204,7 @@ enum err move_copy_remaining_files(struct move_files *files, struct env_fs *fs,
     }
     mem_free(offsets.items);
     static const char *const names[] = {REMOVAL_FILE, LOCAL_START_FILE};
-    for (size_t i = 0; e == ERR_NONE && i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; e == ERR_NONE && i < ARRAY_LENGTH(names); i++) {
         e = copy_file(files, fs, path_join(files->source, names[i]),
                       path_join(files->future, names[i]), text);
     }
@@ -229,7 +218,7 @@ static enum err revert_target(struct move_files *files, struct env_fs *fs, struc
     if (e == ERR_NO_SPACE) {
         e = dir_remove_tree(fs, files->target, true, text);
     }
-    e = e == ERR_NONE ? env_fs_sync_dir(fs, files->destination_dir, text) : e;
+    ERR_CHAIN(e, env_fs_sync_dir(fs, files->destination_dir, text));
     files->target_exists = e != ERR_NONE;
     return e == ERR_NONE ? from_source(files, ERR_NO_SPACE) : e;
 }
@@ -240,10 +229,8 @@ enum err move_rename_directories(struct move_files *files, struct env_fs *fs, st
 {
     enum err e = env_fs_rename(fs, files->future, files->target, text);
     files->target_exists = e != ERR_NO_SPACE;
-    e = e == ERR_NONE ? env_fs_sync_dir(fs, files->destination_dir, text) : e;
-    if (e != ERR_NONE) {
-        return e;
-    }
+    ERR_CHAIN(e, env_fs_sync_dir(fs, files->destination_dir, text));
+    RETURN_IF_ERROR(e);
     e = env_fs_rename(fs, files->source, files->retired, text);
     if (e == ERR_NO_SPACE) {
         return revert_target(files, fs, text);

@@ -100,8 +100,7 @@ void producer_memory_recount(struct log *log)
     }
     struct producers *p = log_edit_producers(log);
     size_t owned = ARRAY_SUM(size_t, item, p->owners, p->owner_count, item->aborted);
-    for (size_t i = 0; i < p->owner_count; i++) {
-        struct producer_owner *owner = &p->owners[i];
+    FOR_EACH_MUTABLE(owner, p->owners, p->owner_count) {
         /* Aborted transactions do not record their owner. The unowned ones are the oldest and go
          * first, and after them every owner is relieved in proportion. */
         if (owned > p->aborted.count) {

@@ -42,8 +42,7 @@ void snapshot_end(struct segment *segment, enum snapshot_state state)
     segment->snapshot = state;
     if (segment->producers != NULL) {
         producer_table_free(segment->producers);
-        mem_free(segment->producers);
-        segment->producers = NULL;
+        MEM_FREE_AND_NULL(segment->producers);
     }
 }
 
@@ -130,9 +129,7 @@ static void snapshot_run(struct task *task, struct env_fs *fs)
 {
     struct snapshot_task *t = CONTAINER_OF(task, struct snapshot_task, task);
     task->error = producer_table_write(t->producers, fs, task->path, t->offset, true, &task->text);
-    if (task->error == ERR_NONE) {
-        task->error = env_fs_sync_dir(fs, task->path, &task->text);
-    }
+    ERR_CHAIN(task->error, env_fs_sync_dir(fs, task->path, &task->text));
 }
 
 static void snapshot_finished(struct task *task)

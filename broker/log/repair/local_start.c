@@ -3,7 +3,6 @@
  * needed.
  *
  * Failure modes: on a full disk nothing changes, and the loss is found again later. */
-#include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/trim/tiering.h"
 
@@ -113,8 +112,7 @@ static void placeholder_finished(struct task *task)
     summary.end_offset = log_first_base_offset(log);
     summary.size = BATCH_HEADER_BYTES;
     summary.flushed = true;
-    (void)MEM_PUSH(log->segments, log->segment_count, log->segment_capacity);
-    memmove(log->segments + 1, log->segments, (log->segment_count - 1) * sizeof *log->segments);
+    (void)MEM_INSERT(log->segments, log->segment_count, log->segment_capacity, 0);
     log->segments[0] = segment_from_summary(&summary, env_wall_ms(log->env));
     log_resize(log, summary.size);
     log->entry->clean = false;

@@ -68,8 +68,7 @@ enum err patch_from_records(struct patch *patch, const struct damage_entry *entr
         if (batch.base_offset >= entry->range.next_offset) {
             patch->next_offset = entry->range.next_offset; /* The rest has been compacted. */
         } else {
-            patch->first_offset =
-                batch.base_offset < patch->first_offset ? batch.base_offset : patch->first_offset;
+            patch->first_offset = MIN(batch.base_offset, patch->first_offset);
             add_batch(patch, records + at, &batch);
         }
     }

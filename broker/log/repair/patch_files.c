@@ -82,12 +82,11 @@ enum err patch_save_damaged_bytes(const struct damage_entry *entry,
     struct source from = {.fs = fs, .reader = reader};
     struct env_file *to = NULL;
     enum err e = open_source(&from, log_path, text);
-    if (e == ERR_NONE) {
-        e = segment_open_file(fs, log_path, range->first_offset, SKIPPED_SUFFIX,
-                              ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &to, text);
-    }
-    e = e == ERR_NONE ? copy_bytes(&from, range->position, to, 0, range->size, text) : e;
-    e = e == ERR_NONE ? segment_sync(fs, to, text) : e;
+    ERR_CHAIN(e,
+              segment_open_file(fs, log_path, range->first_offset, SKIPPED_SUFFIX,
+                                ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &to, text));
+    ERR_CHAIN(e, copy_bytes(&from, range->position, to, 0, range->size, text));
+    ERR_CHAIN(e, segment_sync(fs, to, text));
     env_file_unref(from.file);
     env_file_unref(to);
     return e == ERR_NONE ? env_fs_sync_dir(fs, log_path, text) : e;
@@ -101,7 +100,7 @@ bool patch_file_is_unlinked(const struct segment_reader *reader, struct env_file
     int64_t open_size = 0;
     int64_t named_size = -1;
     enum err e = env_fs_size(fs, open_file, &open_size, NULL);
-    e = e == ERR_NONE ? open_source(&named, reader->log_path, NULL) : e;
+    ERR_CHAIN(e, open_source(&named, reader->log_path, NULL));
     e = named.file != NULL ? env_fs_size(fs, named.file, &named_size, NULL) : e;
     env_file_unref(named.file);
     return e == ERR_NONE && named_size < open_size;
@@ -113,10 +112,8 @@ enum err patch_restore_file(const struct segment_reader *reader, struct env_file
     struct env_file *to = NULL;
     enum err e = segment_open_file(fs, reader->log_path, reader->context.base_offset, ".log",
                                    ENV_OPEN_WRITE | ENV_OPEN_CREATE, &to, text);
-    e = e == ERR_NONE
-            ? copy_bytes(&(struct source){fs, open_file, reader}, 0, to, 0, reader->size, text)
-            : e;
-    e = e == ERR_NONE ? segment_sync(fs, to, text) : e;
+    ERR_CHAIN(e, copy_bytes(&(struct source){fs, open_file, reader}, 0, to, 0, reader->size, text));
+    ERR_CHAIN(e, segment_sync(fs, to, text));
     env_file_unref(to);
     return e == ERR_NONE ? env_fs_sync_dir(fs, reader->log_path, text) : e;
 }
@@ -147,21 +144,19 @@ static enum err write_in_place(const struct patch *patch, const struct log_damag
     int64_t end = file_size + placement->shift_bytes;
     enum err e = segment_open_file(fs, log_path, range->segment_base_offset, ".log",
                                    ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, text);
-    e = e == ERR_NONE ? env_fs_size(fs, file, &size, text) : e;
+    ERR_CHAIN(e, env_fs_size(fs, file, &size, text));
     if (e == ERR_NONE && size < end) {
         /* A file that ended after some of the batches would look complete after a crash. */
         e = write_bytes(fs, file, "", 1, end - 1, text);
-        e = e == ERR_NONE ? segment_sync(fs, file, text) : e;
-        e = e == ERR_NONE ? env_fs_sync_dir(fs, log_path, text) : e;
+        ERR_CHAIN(e, segment_sync(fs, file, text));
+        ERR_CHAIN(e, env_fs_sync_dir(fs, log_path, text));
     }
     int64_t patch_end = placement->position + (int64_t)patch->batches.size;
-    e = e == ERR_NONE ? clear_if_unreadable(fs, file, placement->position, range, text) : e;
-    e = e == ERR_NONE ? clear_if_unreadable(fs, file, patch_end - 1, range, text) : e;
-    if (e == ERR_NONE) {
-        e = write_bytes(fs, file, patch->batches.data, patch->batches.size, placement->position,
-                        text);
-    }
-    e = e == ERR_NONE ? segment_sync(fs, file, text) : e;
+    ERR_CHAIN(e, clear_if_unreadable(fs, file, placement->position, range, text));
+    ERR_CHAIN(e, clear_if_unreadable(fs, file, patch_end - 1, range, text));
+    ERR_CHAIN(e, write_bytes(fs, file, patch->batches.data, patch->batches.size,
+                             placement->position, text));
+    ERR_CHAIN(e, segment_sync(fs, file, text));
     env_file_unref(file);
     return e;
 }
@@ -175,19 +170,14 @@ static enum err write_copy(const struct patch *patch, const struct log_damage *r
     int64_t old_end = range->position + range->size;
     int64_t new_end = old_end + placement->shift_bytes;
     int64_t patch_end = placement->position + (int64_t)patch->batches.size;
-    enum err e = copy_bytes(from, 0, to, 0, range->position, text);
-    if (e == ERR_NONE) {
-        e = copy_bytes(&zeros, 0, to, range->position, placement->position - range->position, text);
-    }
-    if (e == ERR_NONE) {
-        e = write_bytes(from->fs, to, patch->batches.data, patch->batches.size, placement->position,
-                        text);
-    }
-    e = e == ERR_NONE ? copy_bytes(&zeros, 0, to, patch_end, new_end - patch_end, text) : e;
-    if (e == ERR_NONE) {
-        e = copy_bytes(from, old_end, to, new_end, from->reader->size - old_end, text);
-    }
-    return e == ERR_NONE ? segment_sync(from->fs, to, text) : e;
+    RETURN_IF_ERROR(copy_bytes(from, 0, to, 0, range->position, text));
+    RETURN_IF_ERROR(
+        copy_bytes(&zeros, 0, to, range->position, placement->position - range->position, text));
+    RETURN_IF_ERROR(write_bytes(from->fs, to, patch->batches.data, patch->batches.size,
+                                placement->position, text));
+    RETURN_IF_ERROR(copy_bytes(&zeros, 0, to, patch_end, new_end - patch_end, text));
+    RETURN_IF_ERROR(copy_bytes(from, old_end, to, new_end, from->reader->size - old_end, text));
+    return segment_sync(from->fs, to, text);
 }
 
 enum err patch_write(const struct patch *patch, const struct damage_entry *entry,
@@ -203,16 +193,14 @@ enum err patch_write(const struct patch *patch, const struct damage_entry *entry
     AUTO_FREE char *copy_path = segment_path(log_path, range->segment_base_offset, ".log.cleaned");
     AUTO_FREE char *path = segment_path(log_path, range->segment_base_offset, ".log");
     enum err e = open_source(&from, log_path, text);
-    if (e == ERR_NONE) {
-        e = env_fs_open(fs, copy_path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE, &to,
-                        text);
-    }
-    e = e == ERR_NONE ? write_copy(patch, range, placement, &from, to, text) : e;
+    ERR_CHAIN(e, env_fs_open(fs, copy_path, ENV_OPEN_WRITE | ENV_OPEN_CREATE | ENV_OPEN_TRUNCATE,
+                             &to, text));
+    ERR_CHAIN(e, write_copy(patch, range, placement, &from, to, text));
     env_file_unref(from.file);
     env_file_unref(to);
-    e = e == ERR_NONE ? segment_remove_indexes(fs, log_path, range->segment_base_offset, text) : e;
-    e = e == ERR_NONE ? env_fs_sync_dir(fs, log_path, text) : e;
-    e = e == ERR_NONE ? env_fs_rename(fs, copy_path, path, text) : e;
+    ERR_CHAIN(e, segment_remove_indexes(fs, log_path, range->segment_base_offset, text));
+    ERR_CHAIN(e, env_fs_sync_dir(fs, log_path, text));
+    ERR_CHAIN(e, env_fs_rename(fs, copy_path, path, text));
     if (e != ERR_NONE) {
         (void)file_remove(fs, copy_path, NULL);
     } else if (env_fs_sync_dir(fs, log_path, text) != ERR_NONE) {

@@ -63,10 +63,8 @@ static enum err rebuild_indexes(struct repair_task *t, struct env_fs *fs)
     options.context.ignores_epochs = true; /* The patch may complete the leader epoch cache. */
     enum err e = segment_open_file(fs, t->task.path, base_offset, ".log", ENV_OPEN_READ, &file,
                                    &t->task.text);
-    if (e == ERR_NONE) {
-        e = segment_scan(fs, file, t->reader.size + t->placement.shift_bytes, &options, &t->summary,
-                         &t->task.text);
-    }
+    ERR_CHAIN(e, segment_scan(fs, file, t->reader.size + t->placement.shift_bytes, &options,
+                              &t->summary, &t->task.text));
     env_file_unref(file);
     if (e == ERR_NONE) {
         index_add_time(&t->summary.index, base_offset, t->summary.max_timestamp,
@@ -100,17 +98,15 @@ static void repair_run(struct task *task, struct env_fs *fs)
     }
     if (e == ERR_NONE && t->reindexes && t->placement.in_place) {
         e = segment_remove_indexes(fs, task->path, range->segment_base_offset, &task->text);
-        e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
+        ERR_CHAIN(e, env_fs_sync_dir(fs, task->path, &task->text));
     }
     if (e == ERR_NONE && t->source != SOURCE_LOCAL) {
         e = gap_index_patch(fs, task->path, range->segment_base_offset, t->patch.first_offset,
                             t->patch.next_offset, &t->patch.batches, !t->is_flushed,
                             !t->reader.context.is_uncompacted, &task->text);
     }
-    if (e == ERR_NONE) {
-        e = patch_write(&t->patch, &t->entry, &t->placement, &t->reader, fs, task->path,
-                        &task->text);
-    }
+    ERR_CHAIN(e, patch_write(&t->patch, &t->entry, &t->placement, &t->reader, fs, task->path,
+                             &task->text));
     t->written = e == ERR_NONE;
     task->error = t->written && t->reindexes ? rebuild_indexes(t, fs) : e;
     if (t->written && task->error == ERR_NOT_FOUND) {
@@ -251,9 +247,8 @@ static enum err check_repair(const struct log *log, struct repair_task *t)
 /* Makes the cleaner visit the range again. Returns true once that is on disk. */
 static bool mark_dirty(struct log *log, struct repair_task *t)
 {
-    if (log->removal.copied_clean_offset > t->entry.range.first_offset) {
-        log->removal.copied_clean_offset = t->entry.range.first_offset;
-    }
+    log->removal.copied_clean_offset =
+        MIN(log->removal.copied_clean_offset, t->entry.range.first_offset);
     if (log->entry->first_dirty_offset > t->entry.range.first_offset) {
         log->entry->first_dirty_offset = t->entry.range.first_offset;
         t->checkpoint = dir_request_checkpoint(log->dir, CHECKPOINT_CLEANER);

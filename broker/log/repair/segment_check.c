@@ -56,8 +56,7 @@ static void check_run(struct task *task, struct env_fs *fs)
 
 static void end_check(struct damage_list *list)
 {
-    mem_free(list->check);
-    list->check = NULL;
+    MEM_FREE_AND_NULL(list->check);
 }
 
 static void check_finished(struct task *task)
@@ -111,8 +110,7 @@ bool segment_check_step(struct log *log)
     if (list->check == NULL && list->check_count > 0) {
         list->check = mem_zalloc(sizeof *list->check);
         list->check->offset = list->check_offsets[0];
-        memmove(list->check_offsets, list->check_offsets + 1,
-                --list->check_count * sizeof *list->check_offsets);
+        ARRAY_REMOVE(list->check_offsets, list->check_count, 0, 1);
     }
     if (list->check == NULL || list->check->running) {
         return false;

@@ -88,13 +88,9 @@ enum err segment_reader_open(struct segment_reader *reader, struct env_fs *fs, c
 const struct log_damage *segment_reader_listed_from(const struct segment_reader *reader,
                                                     int64_t position)
 {
-    for (size_t i = 0; i < reader->listed_count; i++) {
-        const struct log_damage *range = &reader->listed[i].range;
-        if (range->position + range->size > position) {
-            return range;
-        }
-    }
-    return NULL;
+    __auto_type found = ARRAY_FIND(entry, reader->listed, reader->listed_count,
+                                   entry->range.position + entry->range.size > position);
+    return found != NULL ? &found->range : NULL;
 }
 
 enum err segment_reader_next(struct segment_reader *reader, struct scanned_batch *found,

@@ -19,7 +19,7 @@ static bool parse(char *content, size_t size, struct scrub_position *p)
     int64_t *numbers[] = {&p->passes_completed, &p->last_completed_ms, &p->checked_bytes,
                           &p->offset};
     char *at = content;
-    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(numbers); i++) {
         *numbers[i] = strtoll(at, &at, 10);
         if (*at++ != ' ' || *numbers[i] < -1) {
             return false;

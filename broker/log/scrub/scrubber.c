@@ -113,10 +113,10 @@ static void save_finished(struct task *task)
 {
     enum err e = CONTAINER_OF(task, struct position_task, task)->error;
     if (e != ERR_NONE && e != ERR_NO_SPACE) {
-        logger_warn(env_logger(task->dir->env),
-                    "cannot save the scrubber's position, so a restart will repeat some of its "
-                    "work: %s",
-                    task->text.text);
+        env_warn(task->dir->env,
+                 "cannot save the scrubber's position, so a restart will repeat some of its "
+                 "work: %s",
+                 task->text.text);
     }
     task->dir->scrubber->job_running = false;
     task->dir->scrubber->saved_ms = env_now_ms(task->dir->env); /* The job may have been slow. */
@@ -163,8 +163,8 @@ static void end_pass(struct scrubber *s)
     s->progress.total_bytes = s->progress.checked_bytes;
     s->progress.passes_completed++;
     s->progress.last_completed_ms = env_wall_ms(s->dir->env);
-    logger_debug(env_logger(s->dir->env), "the scrubber has checked %" PRId64 " bytes in %s",
-                 s->progress.checked_bytes, s->dir->path);
+    env_debug(s->dir->env, "the scrubber has checked %" PRId64 " bytes in %s",
+              s->progress.checked_bytes, s->dir->path);
     if (s->config.pause_ms >= SAVE_INTERVAL_MS) {
         save_position(s);
     }

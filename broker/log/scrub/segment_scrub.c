@@ -14,10 +14,9 @@ struct direct_fs {
     int64_t read_bytes;
 };
 
-static enum err direct_open(struct env_fs *fs, const char *path, int flags, struct env_file **out,
-                            struct err_text *text)
+static enum err direct_open(struct env_fs *fs, const char *path, int flags UNUSED,
+                            struct env_file **out, struct err_text *text)
 {
-    (void)flags;
     return env_fs_open(CONTAINER_OF(fs, struct direct_fs, fs)->inner, path, ENV_OPEN_DIRECT, out,
                        text);
 }

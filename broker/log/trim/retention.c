@@ -6,7 +6,6 @@
  *
  * Local retention of a tiered log advances only the local log start offset. After a restart, that
  * is the base offset of the first segment, as in Kafka. LOCAL_START_FILE is raised first. */
-#include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/damage_list.h"
 #include "broker/log/trim/tiering.h"
 
@@ -52,7 +51,7 @@ static enum err drop_segment(struct drop_task *t, struct env_fs *fs, int64_t bas
         /* A segment that reappears after a crash is served again. It must then have its .txnindex,
          * and the later segments, or recovery would treat the gap after it as data loss. */
         e = rename_to_deleted(t, fs, base_offset, ".log");
-        e = e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+        ERR_CHAIN(e, env_fs_sync_dir(fs, t->task.path, &t->task.text));
     }
     for (size_t i = 0; e == ERR_NONE && i < segment_file_kind_count; i++) {
         e = rename_to_deleted(t, fs, base_offset, segment_file_kinds[i].suffix);
@@ -65,18 +64,16 @@ static enum err drop_segment(struct drop_task *t, struct env_fs *fs, int64_t bas
  * not prevent the deletion, and recovery has a later snapshot (snapshot_covered_segments). */
 static enum err save_first_snapshot(struct drop_task *t, struct env_fs *fs)
 {
-    struct bytes content = {0};
+    LOCAL_BYTES(content);
     bool replayed = false;
     enum err e = ERR_NONE;
     if (snapshot_read_or_replay(fs, t->task.path, t->bases, t->base_count, t->replay_start,
                                 t->next_base, t->next_base, &content, &replayed,
                                 NULL) == ERR_NONE &&
         replayed) {
-        char *path = segment_path(t->task.path, t->next_base, ".snapshot");
+        AUTO_FREE char *path = segment_path(t->task.path, t->next_base, ".snapshot");
         e = env_fs_replace(fs, path, content.data, content.size, &t->task.text);
-        mem_free(path);
     }
-    bytes_free(&content);
     return e == ERR_NO_SPACE ? ERR_NONE : e;
 }
 
@@ -91,9 +88,7 @@ static void drop_run(struct task *task, struct env_fs *fs)
         e = segment_open_file(fs, t->task.path, t->next_base, ".log",
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &task->text);
         env_file_unref(file);
-        if (e == ERR_NONE) {
-            e = env_fs_sync_dir(fs, t->task.path, &task->text);
-        }
+        ERR_CHAIN(e, env_fs_sync_dir(fs, t->task.path, &task->text));
     }
     e = e == ERR_NONE && t->tiered ? save_first_snapshot(t, fs) : e;
     if (e == ERR_NONE && t->saved_start >= 0) {
@@ -121,16 +116,13 @@ static void drop_finished(struct task *task)
     for (size_t i = 0; i < t->base_count; i++) {
         struct segment *first = log->segments[i];
         ASSERT(first->base_offset == t->bases[i]);
-        char *path = segment_path(t->task.path, first->base_offset, "");
+        AUTO_FREE char *path = segment_path(t->task.path, first->base_offset, "");
         dir_remove_segment_later(log->dir, path,
                                  log->dir->space.full ? 0 : log->config->file_delete_delay_ms);
-        mem_free(path);
         log_resize(log, -first->size);
         segment_free(first);
     }
-    log->segment_count -= t->base_count;
-    memmove(log->segments, log->segments + t->base_count,
-            log->segment_count * sizeof *log->segments);
+    ARRAY_REMOVE(log->segments, log->segment_count, 0, t->base_count);
     txns_keep(&log_edit_producers(log)->aborted, log->segments[0]->base_offset, INT64_MAX);
     producer_memory_recount(log);
     /* If the job deleted every segment, it also created the file of a new, empty active segment.

@@ -51,7 +51,7 @@ static enum err continue_copy(struct env_fs *fs, const char *from_path, int64_t 
     AUTO_FREE uint8_t *block = mem_alloc(COPY_BYTES);
     struct env_iov iov = {.data = block, .size = COPY_BYTES};
     e = env_fs_open(fs, to_path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &to, text);
-    e = e == ERR_NONE ? env_fs_size(fs, to, &at, text) : e;
+    ERR_CHAIN(e, env_fs_size(fs, to, &at, text));
     while (e == ERR_NONE && iov.size == COPY_BYTES && *budget_bytes > 0) {
         size_t wanted = *budget_bytes < COPY_BYTES ? (size_t)*budget_bytes : COPY_BYTES;
         if (env_fs_read(fs, from, block, wanted, position + at, &iov.size, text) != ERR_NONE) {
@@ -75,35 +75,30 @@ enum err set_aside_segment(struct env_fs *fs, const char *log_path, int64_t base
     char suffix[80];
     snprintf(suffix, sizeof suffix, "-%" PRId64 "-%" PRId64 "-%" PRId64 DISCARDED_SUFFIX,
              file->removed_from, file->created_ms, file->largest_timestamp_ms);
-    char *from = segment_path(log_path, base_offset, ".log");
-    char *to = segment_path(log_path, file->first_offset, suffix);
+    AUTO_FREE char *from = segment_path(log_path, base_offset, ".log");
+    AUTO_FREE char *to = segment_path(log_path, file->first_offset, suffix);
     enum err e = renames ? env_fs_rename(fs, from, to, text)
                          : continue_copy(fs, from, position, to, &(int64_t){INT64_MAX}, text);
     if (e == ERR_NO_SPACE) {
         (void)file_remove(fs, to, NULL); /* The logs need the space. */
     }
-    mem_free(from);
-    mem_free(to);
     return e == ERR_NONE || e == ERR_NOT_FOUND ? env_fs_sync_dir(fs, log_path, text) : e;
 }
 
 enum err set_aside_copy(struct env_fs *fs, const char *from_dir, const char *to_dir, int64_t *bytes,
                         struct err_text *text)
 {
-    struct bytes names = {0};
+    LOCAL_BYTES(names);
     int64_t budget_bytes = *bytes;
     enum err e =
         env_fs_list(fs, from_dir, add_name, &names, text) == ERR_NONE ? ERR_NONE : ERR_CORRUPT;
     for (size_t at = 0; e == ERR_NONE && at < names.size && budget_bytes > 0;) {
         const char *name = (const char *)names.data + at;
-        char *from = path_join(from_dir, name);
-        char *to = path_join(to_dir, name);
+        AUTO_FREE char *from = path_join(from_dir, name);
+        AUTO_FREE char *to = path_join(to_dir, name);
         e = continue_copy(fs, from, 0, to, &budget_bytes, text);
-        mem_free(from);
-        mem_free(to);
         at += strlen(name) + 1;
     }
-    bytes_free(&names);
     *bytes -= budget_bytes;
     return e;
 }
@@ -127,7 +122,7 @@ static enum err expire_file(struct expire_task *t, struct env_fs *fs, const char
     if (file.created_ms < 0) {
         struct env_file *opened = NULL;
         e = env_fs_open(fs, path, ENV_OPEN_READ, &opened, &t->task.text);
-        e = e == ERR_NONE ? env_fs_modified(fs, opened, &file.created_ms, &t->task.text) : e;
+        ERR_CHAIN(e, env_fs_modified(fs, opened, &file.created_ms, &t->task.text));
         env_file_unref(opened);
         file.largest_timestamp_ms = file.created_ms;
     } else if (t->is_purged && file.created_ms < t->now_ms) {
@@ -148,14 +143,13 @@ static enum err expire_file(struct expire_task *t, struct env_fs *fs, const char
 static void expire_run(struct task *task, struct env_fs *fs)
 {
     struct expire_task *t = CONTAINER_OF(task, struct expire_task, task);
-    struct bytes names = {0};
+    LOCAL_BYTES(names);
     enum err e = env_fs_list(fs, task->path, add_name, &names, &task->text);
     for (size_t at = 0; e == ERR_NONE && at < names.size;) {
         const char *name = (const char *)names.data + at;
         e = expire_file(t, fs, name);
         at += strlen(name) + 1;
     }
-    bytes_free(&names);
     task->error =
         e == ERR_NONE && t->removed > 0 ? env_fs_sync_dir(fs, task->path, &task->text) : e;
 }

@@ -161,7 +161,7 @@ static void export_run(struct task *task, struct env_fs *fs)
         e = producers_restore(&t->producers, t->base_snapshot.data, t->base_snapshot.size,
                               &result->text);
     }
-    e = e == ERR_NONE ? build_indexes(t, fs) : e;
+    ERR_CHAIN(e, build_indexes(t, fs));
     if (e == ERR_NONE && t->base_snapshot.size > 0) {
         result->txn_index.size = 0;
         txns_encode(&t->producers.aborted, result->base_offset, result->end_offset,
@@ -334,7 +334,7 @@ enum err log_remote_state_parse(struct log_remote_state *state,
                 (long long)state->end_offset - 1);
         e = ERR_CORRUPT;
     }
-    e = e == ERR_NONE ? check_snapshot(state, text) : e;
+    ERR_CHAIN(e, check_snapshot(state, text));
     return e == ERR_NONE ? e : ERR_CORRUPT;
 }
 

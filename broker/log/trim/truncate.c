@@ -11,7 +11,6 @@
  * truncation creates the new segment last, after the leader epochs and the producer snapshot that
  * belong to it. */
 #include "broker/log/format/checked_file.h"
-#include "broker/log/format/local_start_file.h"
 #include "broker/log/repair/segment_reader.h"
 
 struct truncate_task {
@@ -97,8 +96,7 @@ static enum err remove_segment(struct truncate_task *t, struct env_fs *fs, size_
     bool stays_active = base_offset == t->summary.base_offset && t->snapshot == NULL;
     enum err e = segment_remove_files(fs, t->task.path, base_offset,
                                       SEGMENT_SNAPSHOT | SEGMENT_RECORDS, &t->task.text);
-    e = e == ERR_NONE ? keep_records(t, fs, t->kept_count + index, base_offset, 0, !stays_active)
-                      : e;
+    ERR_CHAIN(e, keep_records(t, fs, t->kept_count + index, base_offset, 0, !stays_active));
     if (e == ERR_NONE && !stays_active) {
         e = segment_remove_file(fs, t->task.path, base_offset, ".log", &t->task.text);
     }
@@ -151,13 +149,9 @@ static enum err truncate_segment(struct truncate_task *t, struct env_fs *fs)
     if (e == ERR_NONE && t->summary.size < size) {
         e = env_fs_truncate(fs, t->file, t->summary.size, &t->task.text);
     }
-    if (e == ERR_NONE) {
-        e = segment_sync(fs, t->file, &t->task.text);
-    }
-    if (e == ERR_NONE) {
-        e = gap_index_truncate(fs, t->task.path, t->summary.base_offset, t->summary.end_offset,
-                               &t->task.text);
-    }
+    ERR_CHAIN(e, segment_sync(fs, t->file, &t->task.text));
+    ERR_CHAIN(e, gap_index_truncate(fs, t->task.path, t->summary.base_offset, t->summary.end_offset,
+                                    &t->task.text));
     return e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
 }
 
@@ -225,14 +219,14 @@ static enum err restore_file_sizes(struct truncate_task *t, struct env_fs *fs)
         }
         e = segment_open_file(fs, t->task.path, t->kept_bases[i], ".log",
                               ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file, &t->task.text);
-        e = e == ERR_NONE ? env_fs_size(fs, file, &size, &t->task.text) : e;
+        ERR_CHAIN(e, env_fs_size(fs, file, &size, &t->task.text));
         if (e == ERR_NONE && size == 0) { /* Its .txnindex may be gone too. */
             e = remove_snapshots(t, fs, t->kept_bases[i]);
         }
         if (e == ERR_NONE && size < expected) {
             e = env_fs_write(fs, file, &(struct env_iov){(const uint8_t *)"", 1}, 1, expected - 1,
                              &t->task.text);
-            e = e == ERR_NONE ? env_fs_sync_dir(fs, t->task.path, &t->task.text) : e;
+            ERR_CHAIN(e, env_fs_sync_dir(fs, t->task.path, &t->task.text));
         }
         env_file_unref(file);
     }
@@ -268,9 +262,8 @@ static enum err write_initial_state(struct truncate_task *t, struct env_fs *fs)
 {
     enum err e = remove_snapshots(t, fs, -1);
     if (e == ERR_NONE && t->snapshot != NULL) {
-        char *path = segment_path(t->task.path, t->offset, ".snapshot");
+        AUTO_FREE char *path = segment_path(t->task.path, t->offset, ".snapshot");
         e = env_fs_replace(fs, path, t->snapshot->data, t->snapshot->size, &t->task.text);
-        mem_free(path);
         t->best_snapshot = t->offset;
     }
     return e == ERR_NONE ? checked_file_replace(fs, t->task.path, EPOCH_CHECKPOINT_FILE, &t->epochs,
@@ -291,12 +284,12 @@ static enum err replace_marker(struct truncate_task *t, struct env_fs *fs)
     if (t->point.marker != 0) {
         struct env_file *file = task->dir->commits.file;
         e = journal_create_marker(fs, task->path, &t->point.marker, &task->text);
-        e = e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
-        e = e == ERR_NONE ? commit_point_write(&t->point, fs, file, &task->text) : e;
-        e = e == ERR_NONE ? env_fs_sync_data(fs, file, &task->text) : e;
+        ERR_CHAIN(e, env_fs_sync_dir(fs, task->path, &task->text));
+        ERR_CHAIN(e, commit_point_write(&t->point, fs, file, &task->text));
+        ERR_CHAIN(e, env_fs_sync_data(fs, file, &task->text));
         e = e == ERR_NO_SPACE ? ERR_NONE : e;
     }
-    e = e == ERR_NONE ? journal_remove_marker(fs, task->path, t->journal_marker, &task->text) : e;
+    ERR_CHAIN(e, journal_remove_marker(fs, task->path, t->journal_marker, &task->text));
     t->has_replaced_marker = e == ERR_NONE && (t->journal_marker != 0 || t->point.marker != 0);
     return e == ERR_NONE ? env_fs_sync_dir(fs, task->path, &task->text) : e;
 }
@@ -308,7 +301,7 @@ static void truncate_run(struct task *task, struct env_fs *fs)
     if (e == ERR_NONE && t->fully) {
         e = file_remove_in(fs, task->path, LOCAL_START_FILE, &task->text);
     }
-    e = e == ERR_NONE ? replace_marker(t, fs) : e;
+    ERR_CHAIN(e, replace_marker(t, fs));
     /* Remove the producer snapshots before the segments. Otherwise a crash could leave a snapshot
      * that lists truncated batches, and a producer that resent them would have them dropped as
      * duplicates. The first segment keeps its snapshot for as long as it exists. */
@@ -330,7 +323,7 @@ static void truncate_run(struct task *task, struct env_fs *fs)
     }
     if (e == ERR_NONE && t->rebuild_producers) {
         e = restore_file_sizes(t, fs);
-        e = e == ERR_NONE ? rebuild_producers(t, fs) : e;
+        ERR_CHAIN(e, rebuild_producers(t, fs));
     }
     task->error = e;
 }

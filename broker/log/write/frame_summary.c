@@ -29,9 +29,7 @@ void frame_summary_set_cpu_us(struct buf *frame, int64_t cpu_us)
 
 static int compare_offset(const void *key, const void *item)
 {
-    size_t offset = *(const size_t *)key;
-    const struct verified_range *range = item;
-    return (offset > range->offset) - (offset < range->offset);
+    return COMPARE(*(const size_t *)key, ((const struct verified_range *)item)->offset);
 }
 
 const struct verified_range *frame_summary_find(const struct buf *frame, size_t offset)

@@ -27,26 +27,18 @@ static void roll_run(struct task *task, struct env_fs *fs)
         task->error = segment_open_file(fs, task->path, t->base_offset, ".log",
                                         ENV_OPEN_WRITE | ENV_OPEN_CREATE, &t->file, &task->text);
     }
-    if (task->error == ERR_NONE) {
-        task->error = segment_sync(fs, t->file, &task->text);
-    }
+    ERR_CHAIN(task->error, segment_sync(fs, t->file, &task->text));
     if (task->error == ERR_NONE) { /* A gap index without gaps has not been synced yet. */
         task->error = gap_index_sync(fs, task->path, t->base_offset, &task->text);
     }
-    if (task->error == ERR_NONE) {
-        task->error = txns_write(fs, t->task.path, t->base_offset, &t->txns, &task->text);
-    }
+    ERR_CHAIN(task->error, txns_write(fs, t->task.path, t->base_offset, &t->txns, &task->text));
     if (task->error == ERR_NONE && t->producers != NULL) {
         task->error =
             producer_table_write(t->producers, fs, task->path, t->end_offset, true, &task->text);
     }
-    if (task->error == ERR_NONE) {
-        task->error =
-            segment_write_indexes(fs, t->task.path, t->base_offset, &t->index, true, &task->text);
-    }
-    if (task->error == ERR_NONE) {
-        task->error = env_fs_sync_dir(fs, t->task.path, &task->text);
-    }
+    ERR_CHAIN(task->error, segment_write_indexes(fs, t->task.path, t->base_offset, &t->index, true,
+                                                 &task->text));
+    ERR_CHAIN(task->error, env_fs_sync_dir(fs, t->task.path, &task->text));
 }
 
 static void roll_finished(struct task *task)
@@ -57,8 +49,7 @@ static void roll_finished(struct task *task)
     ASSERT(at < log->segment_count);
     struct segment *segment = log->segments[at];
     ASSERT(segment->base_offset == t->base_offset);
-    env_file_unref(t->file);
-    t->file = NULL;
+    RELEASE_AND_NULL(env_file_unref, t->file);
     if (segment->file == NULL) {
         sendfile_tracker_sweep(log->dir); /* Close the file if it was evicted during this job. */
     }

@@ -2,7 +2,6 @@
 #include "broker/log/dir/dir_statistics.h"
 #include "broker/log/read/batch_cache.h"
 #include "broker/memory/budget.h"
-#include "broker/server/hung_disks.h"
 #include "broker/server/scrape/scrape_internal.h"
 #include "broker/server/status.h"
 #include "broker/share/share.h"

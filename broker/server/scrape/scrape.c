@@ -16,7 +16,7 @@ static const struct {
     {scrape_telemetry, true},
 };
 
-enum { STAGES = sizeof stages / sizeof stages[0] };
+enum { STAGES = ARRAY_LENGTH(stages) };
 
 static void keep_longest(int64_t *longest_us, int64_t duration_us)
 {

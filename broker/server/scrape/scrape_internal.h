@@ -4,7 +4,6 @@
 #pragma once
 
 #include "broker/coordinator/group/group_scan.h"
-#include "broker/coordinator/transaction/txn_scan.h"
 #include "broker/log/repair/damage.h"
 #include "broker/metrics/counters.h"
 #include "broker/server/scrape/scrape.h"

@@ -40,12 +40,10 @@ bool scrape_telemetry(struct scrape *scrape)
         return values != NULL;
     }
     struct samples *out = scrape->samples;
-    char id[UUID_TEXT_BYTES];
     const struct labels *labels = samples_label(out, NULL, "user", values->user);
     labels = samples_label(out, labels, "host", values->host);
     labels = samples_label(out, labels, "client_id", values->client_id);
-    labels =
-        samples_label(out, labels, "client_instance_id", uuid_format(&values->instance_id, id));
+    labels = samples_label(out, labels, "client_instance_id", UUID_TEXT(&values->instance_id));
     for (size_t i = 0; i < values->count; i++) {
         add_point(scrape, labels, &values->points[i]);
     }

@@ -113,10 +113,10 @@ static void on_response(struct rpc_call *call, const struct client_result *resul
     bool responded = result->error == ERR_NONE;
     int16_t error = responded ? store_offsets(all, result->response) : KAFKA_NETWORK_EXCEPTION;
     if (error != KAFKA_NONE) {
-        logger_line(env_logger(broker->env),
-                    warning_limit_level(broker->env, &broker->group_lag_warning, KAFKA_NONE),
-                    "metrics: group lag is incomplete, because ListOffsets to broker %d failed: %s",
-                    call->broker_id, responded ? kafka_error_name(error) : result->error_message);
+        env_log(broker->env,
+                warning_limit_level(broker->env, &broker->group_lag_warning, KAFKA_NONE),
+                "metrics: group lag is incomplete, because ListOffsets to broker %d failed: %s",
+                call->broker_id, responded ? kafka_error_name(error) : result->error_message);
     }
     if (responded && query->unsent != NULL && env_now_ms(broker->env) < all->deadline_ms) {
         send_request(query);

@@ -78,9 +78,7 @@ static enum err check_segment(struct chain_check *check, const struct remote_loc
     e = remote_objects_read_manifest(call, location, size_bytes, &manifest, &check->text);
     for (enum remote_object i = 0; e == ERR_NONE && i < REMOTE_OBJECT_MANIFEST; i++) {
         e = remote_objects_key(call->config, location, i, check->key, &check->text);
-        e = e == ERR_NONE
-                ? remote_manifest_check_size(manifest, i, check->key, sizes[i], &check->text)
-                : e;
+        ERR_CHAIN(e, remote_manifest_check_size(manifest, i, check->key, sizes[i], &check->text));
     }
     remote_manifest_free(manifest);
     return e;
@@ -121,8 +119,7 @@ enum err backup_check_segments(const struct remote_call *call,
         {call->objects, &config}, location->partition, extent, problems, .arena = arena};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, arena);
     const char *topic = wire_str_dup(arena, description->topic);
-    char topic_id[UUID_TEXT_BYTES];
-    uuid_format(&location->topic_id, topic_id);
+    const char *topic_id = UUID_TEXT(&location->topic_id);
     int64_t next = description->log_start_offset;
     *extent = (struct backup_extent){.prefix_end = description->end_offset, .suffix_start = next};
     enum err e = ERR_NONE;

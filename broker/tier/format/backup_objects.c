@@ -27,7 +27,6 @@ char *backup_folder(const struct backup_location *location, enum backup_level le
                     struct arena *arena)
 {
     LOCAL_BYTES(key);
-    char id[UUID_TEXT_BYTES];
     bool is_cluster = uuid_is_zero(&location->topic_id);
     bytes_printf(&key, "%s" BACKUP_FOLDER, location->key_prefix);
     if (level >= BACKUP_OF_CLUSTER) {
@@ -38,7 +37,7 @@ char *backup_folder(const struct backup_location *location, enum backup_level le
         bytes_printf(&key, "/");
     }
     if (level >= BACKUP_OF_TOPIC) {
-        bytes_printf(&key, "%s/", is_cluster ? "cluster" : uuid_format(&location->topic_id, id));
+        bytes_printf(&key, "%s/", is_cluster ? "cluster" : UUID_TEXT(&location->topic_id));
     }
     if (level >= BACKUP_OF_DESCRIPTION && !is_cluster) {
         bytes_printf(&key, "%" PRId32 "/", location->partition);
@@ -241,7 +240,7 @@ static enum err skip_used_pairs(const char *folder, const struct object_listing 
 enum err backup_write(const struct object_call *call, const struct backup_location *location,
                       struct backup_cursor *cursor, const void *description, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct object_listing listing = {0};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
     enum err listed =
@@ -265,7 +264,6 @@ enum err backup_write(const struct object_call *call, const struct backup_locati
                              delete_versions(call, folder, &listing, cursor, NULL) == ERR_NONE;
     }
     object_listing_free(&listing);
-    arena_free(&arena);
     return e;
 }
 
@@ -277,7 +275,7 @@ enum err backup_delete(const struct object_call *call, const struct backup_locat
     struct backup_cursor end = {.epoch = max_epoch, .slot = INT32_MAX};
     const char *folder = backup_folder(location, BACKUP_OF_DESCRIPTION, &arena);
     enum err e = object_store_list(call, folder, &listing, text);
-    e = e == ERR_NONE ? delete_versions(call, folder, &listing, &end, text) : e;
+    ERR_CHAIN(e, delete_versions(call, folder, &listing, &end, text));
     object_listing_free(&listing);
     return e;
 }

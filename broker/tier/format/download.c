@@ -45,16 +45,11 @@ enum err remote_objects_read_manifest(const struct remote_call *call,
                                       struct remote_manifest **out, struct err_text *text)
 {
     char key[OBJECT_KEY_MAX_BYTES + 1];
-    struct bytes json = {0};
+    LOCAL_BYTES(json);
     *out = NULL;
     enum err e = remote_objects_key(call->config, location, REMOTE_OBJECT_MANIFEST, key, text);
-    if (e == ERR_NONE) {
-        e = object_store_get(&call->objects, key, 0, MANIFEST_MAX_BYTES + 1, &json, text);
-    }
-    if (e != ERR_NONE) {
-        bytes_free(&json);
-        return e;
-    }
+    ERR_CHAIN(e, object_store_get(&call->objects, key, 0, MANIFEST_MAX_BYTES + 1, &json, text));
+    RETURN_IF_ERROR(e);
     struct manifest_wrapped_key wrapped = {0};
     struct remote_manifest *manifest;
     e = remote_manifest_parse(json.data, json.size, &manifest, &wrapped, text);
@@ -73,7 +68,6 @@ enum err remote_objects_read_manifest(const struct remote_call *call,
         remote_manifest_free(manifest);
     }
     bytes_free(&wrapped.secret);
-    bytes_free(&json);
     return name_object(e, key, text);
 }
 
@@ -113,9 +107,8 @@ static enum err decode_chunk(const struct remote_manifest *manifest, uint8_t *st
         stored = scratch->data;
     }
     if (size != original_size) {
-        err_set(text, "the bytes do not decompress: %s",
-                ZSTD_isError(size) ? ZSTD_getErrorName(size) : "the result is too short");
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT, "the bytes do not decompress: %s",
+                        ZSTD_isError(size) ? ZSTD_getErrorName(size) : "the result is too short");
     }
     *original = stored;
     return ERR_NONE;
@@ -175,8 +168,7 @@ static enum err decode_index(const struct remote_manifest *manifest,
 {
     size_t size = out->size - at;
     if (manifest->has_checksums && (size > 0 ? crc32c(out->data + at, size) : 0) != index->crc) {
-        err_set(text, "the bytes do not match the checksum in the manifest");
-        return ERR_CORRUPT;
+        return ERR_FAIL(text, ERR_CORRUPT, "the bytes do not match the checksum in the manifest");
     }
     if (!manifest->encrypted || size == 0) {
         return ERR_NONE;
@@ -211,9 +203,7 @@ enum err remote_objects_read_index(const struct remote_call *call,
     if (e == ERR_NONE && stored->size > 0) {
         e = get_exactly(call, key, stored->position, (size_t)stored->size, out, text);
     }
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     e = decode_index(manifest, stored, out, old_size, text);
     if (e != ERR_NONE) {
         out->size = old_size;
@@ -258,11 +248,9 @@ enum err remote_objects_check(const struct remote_call *call,
         char key[OBJECT_KEY_MAX_BYTES + 1];
         struct object_stat stat;
         enum err e = remote_objects_key(call->config, location, i, key, text);
-        e = e == ERR_NONE ? object_store_stat(&call->objects, key, &stat, text) : e;
-        e = e == ERR_NONE ? remote_manifest_check_size(manifest, i, key, stat.size, text) : e;
-        if (e != ERR_NONE) {
-            return e;
-        }
+        ERR_CHAIN(e, object_store_stat(&call->objects, key, &stat, text));
+        ERR_CHAIN(e, remote_manifest_check_size(manifest, i, key, stat.size, text));
+        RETURN_IF_ERROR(e);
         uint32_t expected = manifest->store_checksums[i];
         *was_rewritten |= expected != 0 && stat.checksum != 0 && stat.checksum != expected;
         *lacks_checksum |= expected == 0 || stat.checksum == 0;

@@ -25,7 +25,7 @@ static enum err openssl_failed(const char *operation, struct err_text *text)
 static enum err load_private_key(struct env_fs *fs, const struct remote_key_pair *pair,
                                  EVP_PKEY **out, struct err_text *text)
 {
-    struct bytes pem = {0};
+    LOCAL_BYTES(pem);
     *out = NULL;
     if (env_fs_read_file(fs, pair->private_key_file, KEY_FILE_MAX_BYTES, &pem, text) == ERR_NONE) {
         char no_password[] = ""; /* Without one, OpenSSL would prompt on the terminal. */
@@ -43,7 +43,6 @@ static enum err load_private_key(struct env_fs *fs, const struct remote_key_pair
     if (pem.size > 0) {
         OPENSSL_cleanse(pem.data, pem.size);
     }
-    bytes_free(&pem);
     if (*out == NULL) {
         err_wrap(text, "rsm.config.encryption.key.pairs.%s.private.key.file", pair->id);
         return ERR_ACCESS;
@@ -62,11 +61,10 @@ static enum err start_rsa(const struct remote_call *call, const char *key_pair_i
         i++;
     }
     if (i == config->key_pair_count) {
-        err_set(text,
-                "the encryption key pair '%s' is not configured; add it to "
-                "rsm.config.encryption.key.pairs",
-                key_pair_id);
-        return ERR_ACCESS;
+        return ERR_FAIL(text, ERR_ACCESS,
+                        "the encryption key pair '%s' is not configured; add it to "
+                        "rsm.config.encryption.key.pairs",
+                        key_pair_id);
     }
     EVP_PKEY *private_key;
     RETURN_IF_ERROR(load_private_key(call->objects.fs, &config->key_pairs[i], &private_key, text));

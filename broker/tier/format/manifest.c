@@ -77,8 +77,7 @@ int32_t remote_manifest_index_bytes(const struct remote_manifest *manifest, enum
 
 static enum err invalid_field(const char *name, struct err_text *text)
 {
-    err_set(text, "the field '%s' is missing or invalid", name);
-    return ERR_CORRUPT;
+    return ERR_FAIL(text, ERR_CORRUPT, "the field '%s' is missing or invalid", name);
 }
 
 /* Returns a field that is an integer from 0 to `max`, or else -1. `object` may be NULL. */
@@ -124,13 +123,12 @@ static enum err parse_encryption(const json_t *encryption, struct remote_manifes
     }
     snprintf(wrapped->key_pair_id, id_size + 1, "%s", data_key);
     printable_replace(wrapped->key_pair_id);
-    struct bytes aad = {0};
+    LOCAL_BYTES(aad);
     bool valid =
         decode_base64(get_string(encryption, "aad"), &aad) && aad.size == sizeof manifest->key.aad;
     if (valid) {
         memcpy(manifest->key.aad, aad.data, aad.size);
     }
-    bytes_free(&aad);
     return valid ? ERR_NONE : invalid_field("aad", text);
 }
 
@@ -189,14 +187,12 @@ static bool decode_chunk_sizes(struct wire_in in, struct remote_manifest *manife
 static enum err parse_variable_chunks(const json_t *chunks, struct remote_manifest *manifest,
                                       struct err_text *text)
 {
-    struct bytes frame = {0};
+    LOCAL_BYTES(frame);
     size_t capacity = 9 + 4 * (size_t)manifest_chunk_count(manifest);
-    uint8_t *sizes = mem_alloc(capacity);
+    AUTO_FREE uint8_t *sizes = mem_alloc(capacity);
     bool valid = decode_base64(get_string(chunks, "transformedChunks"), &frame);
     size_t size = valid ? ZSTD_decompress(sizes, capacity, frame.data, frame.size) : 0;
     valid = valid && !ZSTD_isError(size) && decode_chunk_sizes(wire_in_of(sizes, size), manifest);
-    mem_free(sizes);
-    bytes_free(&frame);
     return valid ? ERR_NONE : invalid_field("transformedChunks", text);
 }
 
@@ -232,12 +228,11 @@ static enum err parse_layout(const json_t *root, const json_t *chunks,
     }
     if (remote_manifest_alignment(layout) > REMOTE_CHUNK_MAX_BYTES ||
         (layout->compressed && manifest_chunk_count(layout) > MANIFEST_CHUNKS_MAX)) {
-        err_set(text,
-                "the segment has %" PRId32 " chunks of %" PRId32
-                " bytes, but the limits are %d chunks and %d bytes",
-                manifest_chunk_count(layout), layout->chunk_bytes, MANIFEST_CHUNKS_MAX,
-                REMOTE_CHUNK_MAX_BYTES);
-        return ERR_UNSUPPORTED;
+        return ERR_FAIL(text, ERR_UNSUPPORTED,
+                        "the segment has %" PRId32 " chunks of %" PRId32
+                        " bytes, but the limits are %d chunks and %d bytes",
+                        manifest_chunk_count(layout), layout->chunk_bytes, MANIFEST_CHUNKS_MAX,
+                        REMOTE_CHUNK_MAX_BYTES);
     }
     return ERR_NONE;
 }
@@ -245,11 +240,7 @@ static enum err parse_layout(const json_t *root, const json_t *chunks,
 /* Returns an upper bound on the number of values in a JSON document. */
 static size_t count_values(const char *json, size_t size)
 {
-    size_t count = 1;
-    for (size_t i = 0; i < size; i++) {
-        count += json[i] == ',' || json[i] == '[' || json[i] == '{';
-    }
-    return count;
+    return 1 + ARRAY_SUM(size_t, c, json, size, *c == ',' || *c == '[' || *c == '{');
 }
 
 enum err remote_manifest_parse(const void *data, size_t size, struct remote_manifest **out,
@@ -319,12 +310,11 @@ static json_t *format_metadata(const struct remote_upload *upload, const struct 
                                 json_integer(start > at->start_offset ? start : at->start_offset));
         }
     }
-    char topic_id[UUID_TEXT_BYTES];
     char segment_id[UUID_TEXT_BYTES];
     json_t *id =
         json_pack("{s:{s:s, s:{s:s, s:i}}, s:s}", "topicIdPartition", "topicId",
-                  uuid_format(&at->topic_id, topic_id), "topicPartition", "topic", at->topic,
-                  "partition", at->partition, "id", uuid_format(&at->segment_id, segment_id));
+                  UUID_TEXT(&at->topic_id), "topicPartition", "topic", at->topic, "partition",
+                  at->partition, "id", uuid_format(&at->segment_id, segment_id));
     return json_pack("{s:o, s:I, s:I, s:I, s:i, s:I, s:o}", "remoteLogSegmentId", id, "startOffset",
                      (json_int_t)at->start_offset, "endOffset", (json_int_t)upload->end_offset,
                      "maxTimestampMs", (json_int_t)upload->max_timestamp_ms, "brokerId",

@@ -106,13 +106,13 @@ enum err remote_objects_delete(const struct remote_call *call,
         return ERR_NONE;
     }
     enum err e = ERR_NONE;
-    for (size_t i = 0; e == ERR_NONE && i < sizeof ORDER / sizeof ORDER[0]; i++) {
+    for (size_t i = 0; e == ERR_NONE && i < ARRAY_LENGTH(ORDER); i++) {
         char key[OBJECT_KEY_MAX_BYTES + 1];
         e = remote_objects_key(call->config, location, ORDER[i], key, text);
         if (e == ERR_NONE && unfinished) {
             e = object_store_abort_uploads(&call->objects, key, text);
         }
-        e = e == ERR_NONE ? object_store_delete(&call->objects, key, text) : e;
+        ERR_CHAIN(e, object_store_delete(&call->objects, key, text));
     }
     return e;
 }

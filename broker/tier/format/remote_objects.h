@@ -14,7 +14,6 @@
 #pragma once
 
 #include "broker/config/remote_storage_config.h"
-#include "broker/env/object_store.h"
 
 enum {
     REMOTE_CHUNK_MAX_BYTES = 64 << 20, /* for compressed or encrypted segments only */

@@ -34,10 +34,7 @@ static enum err read_pieces(void *ctx, uint8_t *to, size_t size, struct err_text
 {
     struct piece_stream *stream = ctx;
     while (size > 0) {
-        enum err e = stream->rest.size == 0 ? stream->next(stream, text) : ERR_NONE;
-        if (e != ERR_NONE) {
-            return e;
-        }
+        RETURN_IF_ERROR(stream->rest.size == 0 ? stream->next(stream, text) : ERR_NONE);
         size_t taken = size < stream->rest.size ? size : stream->rest.size;
         to = mempcpy(to, stream->rest.data, taken);
         size -= taken;
@@ -75,9 +72,9 @@ static enum err next_encrypted_chunk(struct piece_stream *pieces, struct err_tex
     stream->block.size = 0;
     uint8_t *block = bytes_extend(&stream->block, size);
     pieces->rest = (struct slice){.data = block, .size = size};
-    enum err e = read_pieces(stream->plaintext, block + ENCRYPTION_IV_BYTES,
-                             size - ENCRYPTION_OVERHEAD_BYTES, text);
-    return e == ERR_NONE ? encryption_encrypt(&stream->manifest->key, block, size, text) : e;
+    RETURN_IF_ERROR(read_pieces(stream->plaintext, block + ENCRYPTION_IV_BYTES,
+                                size - ENCRYPTION_OVERHEAD_BYTES, text));
+    return encryption_encrypt(&stream->manifest->key, block, size, text);
 }
 
 static enum err put_log(const struct remote_call *call, const char *key,
@@ -163,25 +160,19 @@ enum err remote_objects_copy(const struct remote_call *call, const struct remote
         e = encryption_generate_key(call, wrapped.key_pair_id, &manifest.key, &wrapped.secret,
                                     text);
     }
-    e = e == ERR_NONE ? encode_indexes(upload, &manifest, &indexes, text) : e;
-    if (e == ERR_NONE) {
-        e = put_log(call, keys[REMOTE_OBJECT_LOG], upload, &manifest, &epochs, file_failed, text);
-    }
-    if (e == ERR_NONE) {
-        e = object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_INDEXES], indexes.data,
-                                   indexes.size, text);
-    }
+    ERR_CHAIN(e, encode_indexes(upload, &manifest, &indexes, text));
+    ERR_CHAIN(
+        e, put_log(call, keys[REMOTE_OBJECT_LOG], upload, &manifest, &epochs, file_failed, text));
+    ERR_CHAIN(e, object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_INDEXES], indexes.data,
+                                        indexes.size, text));
     for (enum remote_object i = 0; e == ERR_NONE && i < REMOTE_OBJECT_MANIFEST; i++) {
         struct object_stat stat = {0};
         e = object_store_stat(&call->objects, keys[i], &stat, text);
         manifest.store_checksums[i] = stat.checksum;
     }
-    e = e == ERR_NONE ? remote_manifest_format(&manifest, &wrapped, upload, &epochs, &json, text)
-                      : e;
-    if (e == ERR_NONE) {
-        e = object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_MANIFEST], json.data,
-                                   json.size, text);
-    }
+    ERR_CHAIN(e, remote_manifest_format(&manifest, &wrapped, upload, &epochs, &json, text));
+    ERR_CHAIN(e, object_store_put_bytes(&call->objects, keys[REMOTE_OBJECT_MANIFEST], json.data,
+                                        json.size, text));
     encryption_erase_key(&manifest.key);
     bytes_free(&wrapped.secret);
     epochs_free(&epochs);

@@ -3,11 +3,8 @@
 
 #include "broker/env/scheduler.h"
 #include "broker/env/warning_limit.h"
-#include "broker/memory/account.h"
 #include "broker/rpc/batch.h"
 #include "broker/tier/metadata/record.h"
-#include "common/base/hash.h"
-#include "common/wire/batch.h"
 
 /* A partition that cannot be read is reported only after this time. */
 enum { FAILURE_GRACE_MS = 5000 };

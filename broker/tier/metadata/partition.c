@@ -13,7 +13,6 @@
 #include "broker/metadata/held_topics.h"
 #include "broker/tier/metadata/internal.h"
 #include "common/wire/kafka_error.h"
-#include "common/wire/messages.h"
 
 enum { POLL_INTERVAL_MS = 1000, BACKOFF_MS = 10, BACKOFF_DOUBLINGS_MAX = 7 };
 enum { PARTITION_FETCH_BYTES = 256 << 10, FETCH_BYTES = 4 << 20, BATCH_MAX_BYTES = 8 << 20 };
@@ -32,11 +31,6 @@ struct read_entry {
 static const struct read_entry *read_of(const struct rpc_entry *entry)
 {
     return (const struct read_entry *)(const void *)entry;
-}
-
-static const struct logger *logger_of(const struct metadata_partition *p)
-{
-    return env_logger(p->metadata->env);
 }
 
 static void back_off(struct metadata_partition *p)
@@ -59,8 +53,8 @@ static void note_failure(struct metadata_partition *p, int16_t error)
                     env_now_ms(metadata->env) - p->failing_since_ms >= FAILURE_GRACE_MS;
     bool is_denied = error == KAFKA_TOPIC_AUTHORIZATION_FAILED;
     if (persists || is_denied) {
-        logger_line(logger_of(p), warning_limit_level(metadata->env, &metadata->read_warning, 0),
-                    "%s", p->failure.text);
+        env_log(p->metadata->env, warning_limit_level(metadata->env, &metadata->read_warning, 0),
+                "%s", p->failure.text);
     }
 }
 
@@ -80,13 +74,13 @@ static void lose_records(struct metadata_partition *p, int64_t offset, const cha
         p->differs_from_snapshot = true;
     }
     if (count > 0) {
-        logger_error(logger_of(p),
-                     REMOTE_LOG_METADATA_TOPIC
-                     "-%" PRId32 " %s, and may have lost the records of %" PRId64
-                     " remote segments. This broker can still read them, and their leaders write "
-                     "the records again. Do not delete or truncate this topic, and keep its "
-                     "retention above that of every tiered topic",
-                     p->index, cause, count);
+        env_error(p->metadata->env,
+                  REMOTE_LOG_METADATA_TOPIC
+                  "-%" PRId32 " %s, and may have lost the records of %" PRId64
+                  " remote segments. This broker can still read them, and their leaders write "
+                  "the records again. Do not delete or truncate this topic, and keep its "
+                  "retention above that of every tiered topic",
+                  p->index, cause, count);
     }
 }
 
@@ -116,10 +110,10 @@ static void skip_record(struct metadata_partition *p, int64_t offset, const char
 {
     struct remote_metadata *metadata = p->metadata;
     metadata->status.invalid_records++;
-    logger_line(logger_of(p), warning_limit_level(metadata->env, &metadata->record_warning, 0),
-                "skipping the record at offset %" PRId64 " of " REMOTE_LOG_METADATA_TOPIC
-                "-%" PRId32 ": %s. Only brokers should be allowed to write to this topic",
-                offset, p->index, fault);
+    env_log(p->metadata->env, warning_limit_level(metadata->env, &metadata->record_warning, 0),
+            "skipping the record at offset %" PRId64 " of " REMOTE_LOG_METADATA_TOPIC "-%" PRId32
+            ": %s. Only brokers should be allowed to write to this topic",
+            offset, p->index, fault);
 }
 
 /* Only this module's memory counts, so that clients' other state cannot stop the replay. */
@@ -377,11 +371,11 @@ static void on_looked_up(struct rpc_entry *entry, const struct client_result *re
     } else {
         p->position = offset;
         if (offset > 0) {
-            logger_warn(logger_of(p),
-                        REMOTE_LOG_METADATA_TOPIC
-                        "-%" PRId32 " starts at offset %" PRId64 ", so this broker cannot learn "
-                        "of the remote segments that earlier records described",
-                        p->index, offset);
+            env_warn(p->metadata->env,
+                     REMOTE_LOG_METADATA_TOPIC
+                     "-%" PRId32 " starts at offset %" PRId64 ", so this broker cannot learn "
+                     "of the remote segments that earlier records described",
+                     p->index, offset);
         }
     }
 }

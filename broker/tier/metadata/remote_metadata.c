@@ -80,12 +80,12 @@ static void follow_partitions(struct remote_metadata *metadata, int32_t count)
     metadata->home_partitions = configured < count ? configured : count;
     if (count > 0 && count != configured) {
         metadata->is_scattered = true;
-        logger_warn(env_logger(metadata->env),
-                    REMOTE_LOG_METADATA_TOPIC
-                    " has %" PRId32 " partitions, but %s is %" PRId32
-                    ". Tiered storage now depends on all of them being available, and a Kafka "
-                    "broker with this setting does not start. Do not add partitions to this topic",
-                    count, setting, configured);
+        env_warn(metadata->env,
+                 REMOTE_LOG_METADATA_TOPIC
+                 " has %" PRId32 " partitions, but %s is %" PRId32
+                 ". Tiered storage now depends on all of them being available, and a Kafka "
+                 "broker with this setting does not start. Do not add partitions to this topic",
+                 count, setting, configured);
     }
     if (count > metadata->partition_count) {
         metadata->partitions = mem_realloc(metadata->partitions, (size_t)count * sizeof(void *));

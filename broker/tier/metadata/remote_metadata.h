@@ -24,9 +24,7 @@
  * Source: Kafka's TopicBasedRemoteLogMetadataManager. */
 #pragma once
 
-#include "broker/env/env.h"
 #include "broker/log/format/format.h"
-#include "common/wire/wire.h"
 
 /* The values are Kafka's. The valid transitions are to the same state, to the next one, and from
  * COPY_STARTED to DELETE_STARTED. */

@@ -87,8 +87,7 @@ void remote_request_cancel(struct remote_request *request)
 {
     if (request->wait != NULL) {
         detach(request->wait);
-        free_wait(request->wait);
-        request->wait = NULL;
+        RELEASE_AND_NULL(free_wait, request->wait);
     }
 }
 
@@ -114,12 +113,11 @@ bool remote_requests_finish_one(struct remote_metadata *metadata)
     }
     struct remote_wait *wait = wait_of(list_pop(&metadata->ended_waits));
     if (wait->error == ERR_NONE && is_write(wait) && !has_taken_effect(wait)) {
-        char id[UUID_TEXT_BYTES];
         wait->error = ERR_STALE;
         err_set(&wait->why,
                 "the change to remote segment %s had no effect, because another broker is deleting "
                 "the segment or " REMOTE_LOG_METADATA_TOPIC " has lost its first record",
-                uuid_format(&wait->segment_id, id));
+                UUID_TEXT(&wait->segment_id));
     }
     struct remote_request *request = wait->request;
     request->wait = NULL;
@@ -423,10 +421,9 @@ void remote_log_write(struct remote_log *log, const struct remote_segment *segme
     wait->segment_id = segment->id;
     wait->state = state;
     /* One invalid record stops the replay of every Kafka broker for good. */
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct wire_in in = wire_in_of(wait->value.bytes.data, wait->value.bytes.size);
     const char *fault = remote_record_decode(&in, &arena, &record);
-    arena_free(&arena);
     if (fault != NULL) {
         err_set(&wait->why, "cannot record the remote segment at offset %" PRId64 ": %s",
                 segment->start_offset, fault);

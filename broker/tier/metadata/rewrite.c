@@ -53,9 +53,9 @@ static void on_written(struct remote_request *request, enum err error, const cha
     const struct stored_segment *entry = remote_segments_find(log, &rewrite->segment_id);
     if (error != ERR_NONE) {
         struct env *env = log->metadata->env;
-        logger_line(env_logger(env), warning_limit_level(env, &log->metadata->rewrite_warning, 0),
-                    "cannot restore the lost metadata of the remote segments of %s-%d: %s",
-                    log->log.topic, log->log.partition, why);
+        env_log(env, warning_limit_level(env, &log->metadata->rewrite_warning, 0),
+                "cannot restore the lost metadata of the remote segments of %s-%d: %s",
+                log->log.topic, log->log.partition, why);
         end_rewrite(rewrite);
     } else if (rewrite->state == REMOTE_COPY_STARTED && entry != NULL &&
                entry->segment.state == REMOTE_COPY_FINISHED) {
@@ -88,10 +88,9 @@ static void on_reported(struct remote_request *request, enum err error, const ch
     struct rewrite *report = CONTAINER_OF(request, struct rewrite, request);
     struct remote_metadata *metadata = stored_log_of(report->log)->metadata;
     if (error != ERR_NONE && error != ERR_STALE) {
-        logger_line(env_logger(metadata->env),
-                    warning_limit_level(metadata->env, &metadata->rewrite_warning, 0),
-                    "cannot tell the other brokers of a corrupt remote segment of %s-%d: %s",
-                    report->log->topic, report->log->partition, why);
+        env_log(metadata->env, warning_limit_level(metadata->env, &metadata->rewrite_warning, 0),
+                "cannot tell the other brokers of a corrupt remote segment of %s-%d: %s",
+                report->log->topic, report->log->partition, why);
         remote_log_report_corruption(report->log, &report->segment_id);
     }
     end_rewrite(report);

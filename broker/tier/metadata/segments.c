@@ -174,17 +174,7 @@ static void set_custom_metadata(struct stored_segment *entry, struct wire_bytes 
 
 size_t remote_log_count_up_to(const struct remote_log *log, int64_t offset)
 {
-    size_t low = 0;
-    size_t high = log->segment_count;
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        if (log->segments[middle]->start_offset <= offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    return BISECT(i, log->segment_count, log->segments[i]->start_offset <= offset);
 }
 
 /* Searches from both ends, because copies finish at the end and deletions begin at the start. */
@@ -284,8 +274,7 @@ static void forget_last_deleted(struct stored_log *log)
 {
     if (log->last_deleted != NULL) {
         count_segment(log->last_deleted, -1);
-        free_entry(log->last_deleted);
-        log->last_deleted = NULL;
+        RELEASE_AND_NULL(free_entry, log->last_deleted);
     }
 }
 
@@ -413,10 +402,7 @@ int64_t remote_segments_lose_records(struct metadata_partition *source, int64_t 
 
 void remote_segments_free(struct remote_metadata *metadata)
 {
-    struct stored_log *log;
-    struct stored_log *next;
-    HASH_ITER(hh, metadata->logs, log, next)
-    {
+    HASH_FOREACH(log, metadata->logs) {
         ASSERT(log->references == 0);
         forget_last_deleted(log);
         while (log->log.segment_count > 0) {
@@ -452,9 +438,7 @@ static int64_t higher(int64_t a, int64_t b)
 
 static int compare_epoch(const void *key, const void *entry)
 {
-    int32_t epoch = *(const int32_t *)key;
-    int32_t other = ((const struct epoch_entry *)entry)->epoch;
-    return (epoch > other) - (epoch < other);
+    return COMPARE(*(const int32_t *)key, ((const struct epoch_entry *)entry)->epoch);
 }
 
 /* Two logs that have the same leader epoch at an offset are equal up to that offset (KIP-101), so

@@ -108,10 +108,10 @@ static void on_read(void *arg)
     struct metadata_partition *p = task->partition;
     enum err error = task->error == ERR_NONE ? begin_restore(p, task) : task->error;
     if (error != ERR_NONE && error != ERR_NOT_FOUND) {
-        logger_warn(env_logger(p->metadata->env),
-                    "replaying " REMOTE_LOG_METADATA_TOPIC "-%" PRId32
-                    " from its start, because its snapshot cannot be used: %s",
-                    p->index, task->text.text);
+        env_warn(p->metadata->env,
+                 "replaying " REMOTE_LOG_METADATA_TOPIC "-%" PRId32
+                 " from its start, because its snapshot cannot be used: %s",
+                 p->index, task->text.text);
     }
     p->is_reading_snapshot = false;
     remote_metadata_wake(p->metadata, p);
@@ -126,7 +126,7 @@ void remote_snapshot_read(struct metadata_partition *p)
 
 static bool restore_segment(struct metadata_partition *p, struct wire_in *in)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct remote_record record;
     int64_t record_offset = wire_get_i64(in);
     bool is_recorded = wire_get_i8(in) != 0;
@@ -137,7 +137,6 @@ static bool restore_segment(struct metadata_partition *p, struct wire_in *in)
             is_recorded && record_offset >= 0 && record.segment.state == REMOTE_COPY_FINISHED;
         remote_segments_add(p, &record, record_offset);
     }
-    arena_free(&arena);
     return is_valid;
 }
 
@@ -146,10 +145,10 @@ bool remote_snapshot_continue_restore(struct metadata_partition *p)
     struct wire_in in = wire_in_of(p->input.data + p->input_at, p->input.size - p->input_at);
     while (wire_in_left(&in) > 0) {
         if (!restore_segment(p, &in)) {
-            logger_warn(env_logger(p->metadata->env),
-                        "replaying " REMOTE_LOG_METADATA_TOPIC "-%" PRId32
-                        " from its start, because its snapshot has a malformed entry",
-                        p->index);
+            env_warn(p->metadata->env,
+                     "replaying " REMOTE_LOG_METADATA_TOPIC "-%" PRId32
+                     " from its start, because its snapshot has a malformed entry",
+                     p->index);
             (void)remote_segments_lose_records(p, INT64_MAX);
             p->position = -1;
             p->last_epoch = -1;
@@ -180,10 +179,10 @@ static void on_written(void *arg)
     struct env *env = p->metadata->env;
     if (task->error != ERR_NONE) {
         p->differs_from_snapshot = true;
-        logger_line(env_logger(env), warning_limit_level(env, &p->metadata->snapshot_warning, 0),
-                    "cannot write the snapshot of " REMOTE_LOG_METADATA_TOPIC "-%" PRId32
-                    ", so the next start will replay more of it: %s",
-                    p->index, task->text.text);
+        env_log(env, warning_limit_level(env, &p->metadata->snapshot_warning, 0),
+                "cannot write the snapshot of " REMOTE_LOG_METADATA_TOPIC "-%" PRId32
+                ", so the next start will replay more of it: %s",
+                p->index, task->text.text);
     }
     p->is_writing_snapshot = false;
     remote_metadata_wake(p->metadata, p);

@@ -9,9 +9,8 @@ struct scan_cursor scan_cursor_at_start(const struct remote_segment *segment, in
 static enum err report_damage(const struct batch_scan *scan, const char *cause,
                               struct err_text *text)
 {
-    err_set(text, "the batch for offset %lld, at byte %d, is damaged: %s",
-            (long long)scan->cursor.offset, scan->cursor.position, cause);
-    return ERR_CORRUPT;
+    return ERR_FAIL(text, ERR_CORRUPT, "the batch for offset %lld, at byte %d, is damaged: %s",
+                    (long long)scan->cursor.offset, scan->cursor.position, cause);
 }
 
 /* Parses the header of the next batch. Returns ERR_TRUNCATED if more bytes are needed. */
@@ -103,9 +102,7 @@ static enum err scan_batch(struct batch_scan *scan, uint8_t *data, size_t size, 
     struct scan_cursor *cursor = &scan->cursor;
     struct batch batch;
     enum err error = read_header(scan, data, size, &batch, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     cursor->batch_bytes = (int32_t)batch.size;
     if (batch.size > size) {
         return ERR_TRUNCATED;
@@ -114,9 +111,7 @@ static enum err scan_batch(struct batch_scan *scan, uint8_t *data, size_t size, 
     if (batch_next_offset(&batch) > cursor->offset) {
         error = is_intact ? confirm_offsets(scan, data, size, &batch, text)
                           : report_damage(scan, "it does not match its CRC", text);
-        if (error != ERR_NONE) {
-            return error;
-        }
+        RETURN_IF_ERROR(error);
         restore_leader_epoch(scan->segment, data, &batch);
         if (scan->timestamp_ms != -1) {
             search_records(scan, data, &batch);

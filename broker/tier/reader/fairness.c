@@ -159,8 +159,7 @@ void fairness_note_miss(struct stream *stream)
         return;
     }
     client->is_stalled = true;
-    LIST_FOREACH(node, &reader->active_streams) {
-        struct stream *other = CONTAINER_OF(node, struct stream, node);
+    LIST_FOREACH_ENTRY(other, &reader->active_streams, struct stream, node) {
         if (other->asked_ms >= client->first_miss_ms) {
             break;
         }

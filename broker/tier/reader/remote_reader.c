@@ -28,15 +28,10 @@ static void notify(struct remote_reader *reader, struct waiting_partition *waiti
     mem_free(waiting);
 }
 
-static struct waiting_partition *find_waiting(const struct remote_reader *reader,
-                                              const struct partition_key *key)
-{
-    return HASH_GET(reader->waiting, key, sizeof *key);
-}
-
 void reader_notify(const struct cached_segment *segment)
 {
-    struct waiting_partition *waiting = find_waiting(segment->reader, &segment->key.partition);
+    struct waiting_partition *waiting =
+        HASH_GET(segment->reader->waiting, &segment->key.partition, sizeof segment->key.partition);
     if (waiting != NULL) {
         notify(segment->reader, waiting);
     }
@@ -96,7 +91,7 @@ static enum err end_call(struct remote_reader *reader, const struct remote_range
                          enum err error)
 {
     struct partition_key key = {range->log->topic_id, range->log->partition};
-    if (error == ERR_BUSY && find_waiting(reader, &key) == NULL) {
+    if (error == ERR_BUSY && HASH_GET(reader->waiting, &key, sizeof key) == NULL) {
         struct waiting_partition *waiting = mem_zalloc(sizeof *waiting);
         waiting->key = key;
         HASH_ADD(hh, reader->waiting, key, sizeof key, waiting);
@@ -111,8 +106,7 @@ static enum err check_available(const struct remote_reader *reader,
                                 const struct remote_range *range, struct err_text *text)
 {
     if (reader->is_stopped) {
-        err_set(text, "the broker is shutting down");
-        return ERR_CANCELLED;
+        return ERR_FAIL(text, ERR_CANCELLED, "the broker is shutting down");
     }
     err_set(text, "the read from remote storage has not finished");
     return remote_log_is_loaded(range->log) ? ERR_NONE : ERR_BUSY;
@@ -143,12 +137,8 @@ static int64_t expired_end(const struct remote_range *range)
 {
     const struct remote_log *log = range->log;
     int64_t deleted_end = remote_log_deleted_end(log, range->lineage);
-    for (size_t i = 0; i < log->segment_count; i++) {
-        if (log->segments[i]->state == REMOTE_COPY_FINISHED) {
-            return smaller_of(log->segments[i]->start_offset, deleted_end);
-        }
-    }
-    return deleted_end;
+    int at = FIND_INDEX(i, log->segment_count, log->segments[i]->state == REMOTE_COPY_FINISHED);
+    return at >= 0 ? smaller_of(log->segments[at]->start_offset, deleted_end) : deleted_end;
 }
 
 /* A client has at most one stream in a segment. */
@@ -330,8 +320,7 @@ static enum err find_block(struct cached_segment *segment, const struct remote_r
     struct stream *stream = find_stream(segment, requester, false);
     *block = stream != NULL ? stream_find_block(stream, read->offset) : NULL;
     if (stream != NULL && *block == NULL && stream->cursor.offset != read->offset) {
-        stream_free(stream);
-        stream = NULL;
+        RELEASE_AND_NULL(stream_free, stream);
     }
     if (stream == NULL) {
         *block = find_any_block(segment, read->offset);
@@ -359,9 +348,7 @@ static enum err read_segment(struct cached_segment *segment,
     struct stream *own = NULL;
     struct block *block = NULL;
     enum err error = find_block(segment, requester, range, read, &own, &block, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     ASSERT(block != NULL);
     if (select_batches(block, smaller_of(read->limit_offset, valid_end), read) >= valid_end) {
         return ERR_NOT_FOUND;
@@ -371,9 +358,7 @@ static enum err read_segment(struct cached_segment *segment,
     }
     if (read->needs_aborted && block->has_transactions) {
         error = find_aborted(block->stream, range, valid_end, read->next_offset, text);
-        if (error != ERR_NONE) {
-            return error;
-        }
+        RETURN_IF_ERROR(error);
         read->aborted = &segment->aborted;
         read->aborted_end_offset = segment->aborted_end_offset;
     }
@@ -459,8 +444,7 @@ static enum err search_segment(struct cached_segment *segment,
     struct stream *stream = find_stream(segment, requester, true);
     if (stream != NULL &&
         (stream->timestamp_ms != search->timestamp_ms || stream->offset != search->from_offset)) {
-        stream_free(stream);
-        stream = NULL;
+        RELEASE_AND_NULL(stream_free, stream);
     }
     if (stream == NULL) {
         stream = stream_new(segment, requester, range, search->from_offset, search->timestamp_ms);

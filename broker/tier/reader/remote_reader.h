@@ -13,7 +13,6 @@
 #pragma once
 
 #include "broker/env/scheduler.h"
-#include "broker/memory/account.h"
 #include "broker/tier/metadata/remote_metadata.h"
 
 struct object_store;

@@ -114,12 +114,8 @@ static bool has_batches_to_serve(const struct stream *stream)
 
 static bool needs_aborted(const struct cached_segment *segment)
 {
-    LIST_FOREACH(node, &segment->streams) {
-        if (has_batches_to_serve(CONTAINER_OF(node, struct stream, segment_node))) {
-            return true;
-        }
-    }
-    return false;
+    return LIST_FIND(stream, &segment->streams, struct stream, segment_node,
+                     has_batches_to_serve(stream)) != NULL;
 }
 
 bool segment_cache_may_load_aborted(const struct stream *stream)
@@ -371,9 +367,7 @@ static void run_aborted_download(void *task, struct env_fs *fs)
             remote_objects_read_index(&call, &location, other != NULL ? other : segment->manifest,
                                       REMOTE_INDEX_TRANSACTION, &index, &download->text);
     }
-    if (download->error == ERR_NONE) {
-        download->error = select_aborted(job, &index);
-    }
+    ERR_CHAIN(download->error, select_aborted(job, &index));
     download->downloaded_bytes = (int64_t)index.size;
     remote_manifest_free(other);
 }

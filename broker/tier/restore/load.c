@@ -22,10 +22,8 @@ static bool has_pending_writes(const struct log *log)
 static void append_restored(struct partition_restore *r, const uint8_t *data, size_t size)
 {
     struct buf *buf = buf_copy(data, size);
-    if (r->attempt.error == ERR_NONE) {
-        r->attempt.error =
-            log_append_as_follower(r->target.log, buf, 0, size, &(int64_t){0}, &r->attempt.text);
-    }
+    ERR_CHAIN(r->attempt.error,
+              log_append_as_follower(r->target.log, buf, 0, size, &(int64_t){0}, &r->attempt.text));
     buf_unref(buf);
     r->target.log_changed(r->target.replica, false);
 }
@@ -76,25 +74,23 @@ static void finish_loading(struct partition_restore *r)
     ITEMS_RESERVE(&r->arena, status->aborted, RESTORE_LISTED_TRANSACTIONS);
     (void)log_each_aborted_txn(log, status->end_offset, INT64_MAX, list_aborted, r);
     bool is_whole = status->aborted_count == 0 && status->omission.size == 0;
-    logger_line(env_logger(r->tier->env), is_whole ? LOGGER_INFO : LOGGER_WARN,
-                "%.*s-%d: restored the log from offset %lld up to %lld, and aborted %d "
-                "transaction(s) without an outcome%s%s",
-                r->topic.name.size, r->topic.name.data, status->partition,
-                (long long)status->start_offset, (long long)status->end_offset,
-                status->aborted_count, status->omission.size > 0 ? "; " : "",
-                status->omission.data);
+    env_log(r->tier->env, is_whole ? LOGGER_INFO : LOGGER_WARN,
+            "%.*s-%d: restored the log from offset %lld up to %lld, and aborted %d "
+            "transaction(s) without an outcome%s%s",
+            r->topic.name.size, r->topic.name.data, status->partition,
+            (long long)status->start_offset, (long long)status->end_offset, status->aborted_count,
+            status->omission.size > 0 ? "; " : "", status->omission.data);
     restore_finish_attempt(r);
 }
 
 static void append_end_marker(struct partition_restore *r, struct txn_marker marker)
 {
-    struct bytes batch = {0};
+    LOCAL_BYTES(batch);
     marker.timestamp_ms = env_wall_ms(r->tier->env);
     txn_marker_build(&marker, &batch);
     batch_set_base_offset(batch.data, MAX(log_assigned_end(r->target.log), r->status.end_offset));
     batch_set_leader_epoch(batch.data, r->target.leader_epoch);
     append_restored(r, batch.data, batch.size);
-    bytes_free(&batch);
 }
 
 static void end_transactions(struct partition_restore *r)
@@ -245,9 +241,9 @@ static void download_segments(struct partition_restore *r)
     }
 }
 
-static void on_borrow_finished(struct remote_request *request, enum err error, const char *why)
+static void on_borrow_finished(struct remote_request *request, enum err error UNUSED,
+                               const char *why)
 {
-    (void)error;
     restore_end_operation(CONTAINER_OF(request, struct borrowed_write, request)->restore, why);
 }
 
@@ -316,8 +312,8 @@ static void apply_plan(struct partition_restore *r)
         r->status.total_bytes += segment->size_bytes;
     }
     if (a->text.text[0] != '\0') {
-        logger_line(env_logger(r->tier->env), LOGGER_WARN, "%.*s-%d: %s; downloading the segment",
-                    r->topic.name.size, r->topic.name.data, r->target.partition, a->text.text);
+        env_log(r->tier->env, LOGGER_WARN, "%.*s-%d: %s; downloading the segment",
+                r->topic.name.size, r->topic.name.data, r->target.partition, a->text.text);
     }
     r->status.borrowed_segment_count = a->borrowed_count;
     log_truncate(log, log_assigned_end(log)); /* Drops the leader epochs without records. */

@@ -100,9 +100,8 @@ void restore_run_job(struct partition_restore *restore, restore_job *job, restor
     tier_submit(restore->tier, ENV_WORKER_REMOTE_READ, &task->task);
 }
 
-static void on_reported(void *ctx, const void *response)
+static void on_reported(void *ctx UNUSED, const void *response)
 {
-    (void)ctx;
     (void)response; /* Only the metadata shows whether the report has to be repeated. */
 }
 
@@ -148,13 +147,12 @@ static void count_borrowed(struct partition_restore *r)
     if (!log_configuration(r->target.log)->tiered) {
         r->status.borrowed_segment_count = 0;
     } else if (tiered != NULL && tiered_partition_leads(tiered)) {
-        struct arena arena = {0};
+        LOCAL_ARENA(arena);
         const restored_topic *row =
             restores_get_topic(r->tier->config.image, &r->target.topic_id, &arena);
         const char *failure = take_over_update(tiered, row != NULL && row->is_taking_over,
                                                &r->status.borrowed_segment_count);
         r->backoff.message = failure != NULL ? mem_strdup(failure) : NULL;
-        arena_free(&arena);
     }
 }
 
@@ -198,9 +196,9 @@ static void run_restore_step(struct env_timer *timer)
     if (r->pending_count == 0 && r->attempt.error != ERR_NONE) {
         bool warns =
             logger_limit_is_first(&tier->failure_warning, now_ms, TIER_WARNING_INTERVAL_MS);
-        logger_line(env_logger(tier->env), warns ? LOGGER_WARN : LOGGER_DEBUG,
-                    "cannot restore %.*s-%d: %s; retrying", r->topic.name.size, r->topic.name.data,
-                    r->target.partition, r->attempt.text.text);
+        env_log(tier->env, warns ? LOGGER_WARN : LOGGER_DEBUG,
+                "cannot restore %.*s-%d: %s; retrying", r->topic.name.size, r->topic.name.data,
+                r->target.partition, r->attempt.text.text);
         tier_back_off(tier, &r->backoff, r->attempt.text.text);
         free_attempt(r);
         r->step = r->retry_step;

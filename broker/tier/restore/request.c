@@ -87,9 +87,7 @@ enum err restore_plan_partition(const struct remote_call *call, const restored_t
         text->text[0] = '\0';
         e = ERR_NONE;
     }
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     problem = problems.count > 0 ? problems.items[0].message.data : problem;
     if (problem != NULL && topic->on_gap == RESTORE_GAP_FAIL) {
         return ERR_FAIL(text, ERR_CORRUPT, "partition %d: %s; put the object back, or use --on-gap",
@@ -203,12 +201,11 @@ static void check_source_partitions(void *task, struct env_fs *fs)
     int32_t count = r->topic.state == RESTORE_RECORDS ? r->topic.partition_count : 0;
     for (int32_t i = job->first_partition; job->error == ERR_NONE && i < count;
          i += RESTORE_CHECK_JOBS) {
-        struct arena arena = {0};
+        LOCAL_ARENA(arena);
         struct restore_plan plan = {0};
         job->error = restore_plan_partition(&call, &r->topic, i, &plan, &arena, &job->text);
         job->max_leader_epoch = MAX(job->max_leader_epoch, plan.description.leader_epoch);
         job->next_producer_id = MAX(job->next_producer_id, plan.next_producer_id);
-        arena_free(&arena);
     }
 }
 
@@ -341,8 +338,8 @@ struct restore_request *restore_request_start(struct tier *tier,
         return NULL;
     }
     tier->restore_counts.requests++;
-    struct restore_request *r = mem_alloc(sizeof *r);
-    *r = (struct restore_request){.tier = tier, .done = done, .ctx = ctx};
+    struct restore_request *r =
+        MEM_NEW(struct restore_request, .tier = tier, .done = done, .ctx = ctx);
     if (body != NULL) {
         wire_value_copy(wire_value_of(&wire_restore_topic_request, 0, &r->body),
                         wire_value_view(&wire_restore_topic_request, 0, body), &r->arena);

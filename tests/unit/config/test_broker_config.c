@@ -1,4 +1,3 @@
-#include "broker/config/cordoned_dirs.h"
 #include "broker/config/broker_config.h"
 
 #include <setjmp.h>

@@ -64,8 +64,7 @@ static void assign_by_quota(struct uniform *u)
     int32_t next = 0;
     set_quotas(u);
     for (size_t t = 0; t < u->topic_count; t++) {
-        for (int32_t p = 0; p < u->topics[t]->partition_count; p++) {
-            int32_t *owner = &u->topics[t]->owners[p];
+        FOR_EACH_MUTABLE(owner, u->topics[t]->owners, u->topics[t]->partition_count) {
             if (*owner == NO_OWNER) {
                 queue[next++] = owner;
             } else if (u->members[*owner].quota > 0) {
@@ -84,12 +83,7 @@ static void assign_by_quota(struct uniform *u)
     mem_free((void *)queue);
 }
 
-static int compare_loads(const void *left, const void *right)
-{
-    const struct member *a = *(struct member *const *)left;
-    const struct member *b = *(struct member *const *)right;
-    return a->load != b->load ? a->load - b->load : (a > b) - (a < b);
-}
+DEFINE_ORDER(compare_loads, struct member *, COMPARE((*a)->load, (*b)->load), COMPARE(*a, *b))
 
 static void rank_subscribers(struct uniform *u, const struct assignor_topic *topic)
 {
@@ -176,15 +170,10 @@ static bool balance(struct uniform *u, struct assignor_topic *topic)
 
 /* The topics with the most partitions per subscriber come first, then those with few subscribers.
  */
-static int compare_topics(const void *left, const void *right)
-{
-    const struct assignor_topic *a = *(struct assignor_topic *const *)left;
-    const struct assignor_topic *b = *(struct assignor_topic *const *)right;
-    int64_t order = (int64_t)b->partition_count * a->subscriber_count -
-                    (int64_t)a->partition_count * b->subscriber_count;
-    order = order != 0 ? order : a->subscriber_count - b->subscriber_count;
-    return order != 0 ? (order > 0) - (order < 0) : (a > b) - (a < b);
-}
+DEFINE_ORDER(compare_topics, struct assignor_topic *,
+             COMPARE((int64_t)(*b)->partition_count *(*a)->subscriber_count,
+                     (int64_t)(*a)->partition_count *(*b)->subscriber_count),
+             COMPARE((*a)->subscriber_count, (*b)->subscriber_count), COMPARE(*a, *b))
 
 static void assign_by_load(struct uniform *u)
 {

@@ -76,17 +76,13 @@ static int16_t join(struct modern_group *group, struct coordinator_call *call,
     }
     int16_t error = consumer_member_store(group->base->shard, request->group_id, call->account, id,
                                           &metadata, &member);
-    if (error == KAFKA_NONE) {
-        error = modern_group_update_target(group, call->client);
-    }
+    ERR_CHAIN(error, modern_group_update_target(group, call->client));
     if (error == KAFKA_NONE) {
         bool changed;
         error = modern_member_reconcile(member, &owned, &changed);
     }
     partition_set_free(&owned);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     modern_member_start_rebalance_timer(member);
     struct join_group_response *response = call->response;
     wire_defaults(&wire_join_group_response, response);
@@ -171,9 +167,7 @@ void consumer_group_classic_sync(struct modern_group *group, struct coordinator_
     struct modern_member *member;
     int16_t error = check_member(group, request->member_id, request->group_instance_id,
                                  request->generation_id, &member);
-    if (error == KAFKA_NONE) {
-        error = sync_member(member, call);
-    }
+    ERR_CHAIN(error, sync_member(member, call));
     if (error != KAFKA_NONE) {
         group_fill_sync_error(call, error);
     }
@@ -188,9 +182,7 @@ static int16_t heartbeat(struct modern_member *member, struct coordinator_call *
         /* No ConsumerGroupHeartbeat is going to compute the next assignment. */
         int16_t error = modern_group_check_topics(group, false);
         error = error != KAFKA_NONE ? error : modern_group_update_target(group, call->client);
-        if (error != KAFKA_NONE) {
-            return error;
-        }
+        RETURN_IF_ERROR(error);
     }
     enum reconciliation_state state = member->current.state;
     bool can_progress = member->current.epoch < group->assignment_epoch ||
@@ -240,10 +232,8 @@ void consumer_group_classic_leave(struct modern_group *group, struct coordinator
         out->group_instance_id = request->members.items[i].group_instance_id;
         out->error_code = select_leaving(group, out->member_id, out->group_instance_id, &leaving);
     }
-    if (response->error_code == KAFKA_NONE) {
-        response->error_code =
-            modern_group_remove_members(group, &leaving, "was named in a LeaveGroup request");
-    }
+    ERR_CHAIN(response->error_code,
+              modern_group_remove_members(group, &leaving, "was named in a LeaveGroup request"));
     modern_member_set_free(&leaving);
     coordinator_call_await(call, shard, &response->error_code);
     coordinator_call_done(call);

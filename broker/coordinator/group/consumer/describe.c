@@ -17,8 +17,7 @@ static void begin_group(struct coordinator_call *call, int32_t index,
     out->group_epoch = group->epoch;
     out->assignment_epoch = group->assignment_epoch;
     out->assignor_name = wire_str(consumer_group_assignor(group, WIRE_STR_NULL, WIRE_STR_NULL));
-    out->members.items =
-        arena_array(call->arena, HASH_COUNT(group->members), sizeof *out->members.items);
+    ITEMS_RESERVE_EXACT(call->arena, out->members, HASH_COUNT(group->members));
 }
 
 static bool describe_partitions(struct coordinator_call *call, const struct image *image,

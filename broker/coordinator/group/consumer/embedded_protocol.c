@@ -71,8 +71,7 @@ struct wire_bytes embedded_assignment_encode(const struct modern_member *member,
     struct consumer_protocol_assignment value = {.user_data.size = -1};
     struct topic_slice *slices;
     int32_t count = partition_set_by_topic(&member->current.assigned, arena, &slices);
-    value.assigned_partitions.items =
-        arena_array(arena, (size_t)count, sizeof *value.assigned_partitions.items);
+    ITEMS_RESERVE_EXACT(arena, value.assigned_partitions, count);
     for (int32_t i = 0; i < count; i++) {
         const struct image_topic *topic =
             image_topic_by_id(member->group->service->image, &slices[i].topic_id);

@@ -47,9 +47,9 @@ static int16_t check_request(struct heartbeat *h)
         struct env *env = h->service->env;
         if (logger_limit_is_first(&h->service->disabled_warning, env_now_ms(env),
                                   DISABLED_WARNING_INTERVAL_MS)) {
-            logger_warn(env_logger(env), "group %.*s: rejected a consumer at %s because %s",
-                        h->request->group_id.size, h->request->group_id.data,
-                        h->base.call->client_host, h->base.message);
+            env_warn(env, "group %.*s: rejected a consumer at %s because %s",
+                     h->request->group_id.size, h->request->group_id.data,
+                     h->base.call->client_host, h->base.message);
         }
         return KAFKA_UNSUPPORTED_VERSION;
     }
@@ -119,17 +119,11 @@ static int16_t advance(struct heartbeat *h)
     if (member->target.count > 0 && member->subscription_changed) {
         error = consumer_regex_store(member, h->base.call);
     }
-    if (error == KAFKA_NONE) {
-        error = modern_group_update_target(member->group, h->base.call->client);
-    }
-    if (error == KAFKA_NONE) {
-        error = modern_member_reconcile(member, h->base.owned, &changed);
-    }
-    if (error == KAFKA_NONE) {
-        fill_response(h, changed);
-        error = consumer_regex_store(member, h->base.call);
-    }
-    return error;
+    RETURN_IF_ERROR(error);
+    RETURN_IF_ERROR(modern_group_update_target(member->group, h->base.call->client));
+    RETURN_IF_ERROR(modern_member_reconcile(member, h->base.owned, &changed));
+    fill_response(h, changed);
+    return consumer_regex_store(member, h->base.call);
 }
 
 static int16_t prepare_regex(struct heartbeat *h)
@@ -164,13 +158,9 @@ static int16_t execute(struct heartbeat *h)
     if (error == KAFKA_NONE && is_new) {
         error = consumer_group_upgrade(h->base.shard, r->group_id, h->base.call->account,
                                        &h->base.message);
-        if (error == KAFKA_NONE) {
-            error = modern_heartbeat_identify(&h->base);
-        }
+        ERR_CHAIN(error, modern_heartbeat_identify(&h->base));
     }
-    if (error == KAFKA_NONE) {
-        error = store_member(h);
-    }
+    ERR_CHAIN(error, store_member(h));
     group_unpin(pinned);
     return error == KAFKA_NONE ? advance(h) : error;
 }

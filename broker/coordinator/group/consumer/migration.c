@@ -77,10 +77,9 @@ static void reserve_reported(struct upgrade *u, struct converted_member *member)
 static int64_t converted_bytes(struct upgrade *u, const struct converted_member *member)
 {
     int64_t bytes = modern_member_bytes(&consumer_protocol, member->id, &member->metadata);
-    for (int32_t i = 0; i < member->metadata.subscribed_topic_names.count; i++) {
-        struct wire_str name = member->metadata.subscribed_topic_names.items[i];
-        if (multiset_adjust(&u->topics, name.data, (size_t)name.size, 1)) {
-            bytes += multiset_entry_bytes((size_t)name.size);
+    FOR_EACH_ITEM(name, member->metadata.subscribed_topic_names) {
+        if (multiset_adjust(&u->topics, name->data, (size_t)name->size, 1)) {
+            bytes += multiset_entry_bytes((size_t)name->size);
         }
     }
     return bytes;
@@ -144,12 +143,8 @@ static const char *write_upgrade(const struct classic_group *group, struct moder
  * has the member from add_departed_member(), which has no assignment. */
 static bool has_complete_assignment(const struct classic_group *group)
 {
-    LIST_FOREACH(node, &group->members) {
-        if (CONTAINER_OF(node, struct member, node)->assignment_size <= 0) {
-            return false;
-        }
-    }
-    return group->state == GROUP_STABLE;
+    return group->state == GROUP_STABLE && LIST_FIND(member, &group->members, const struct member,
+                                                     node, member->assignment_size <= 0) == NULL;
 }
 
 int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_id,
@@ -180,9 +175,8 @@ int16_t consumer_group_upgrade(struct group_shard *shard, struct wire_str group_
     if (group == NULL) {
         return error;
     }
-    logger_info(env_logger(shard->service->env),
-                "group %s: upgraded to the consumer protocol at epoch %d", group->base->id,
-                group->epoch);
+    env_info(shard->service->env, "group %s: upgraded to the consumer protocol at epoch %d",
+             group->base->id, group->epoch);
     modern_group_start_timers(group->base);
     /* A stable group's assignment is complete, so a static member can take its place unnoticed. */
     return was_stable ? modern_group_check_topics(group, true) : KAFKA_NONE;
@@ -256,9 +250,9 @@ static void add_departed_member(struct group_metadata_value *value, const char *
 
 static void start_classic_group(struct classic_group *group, const char *departed_id)
 {
-    logger_info(env_logger(group->shard->service->env),
-                "group %s: downgraded to the classic protocol at generation %d", group->id,
-                group->generation);
+    env_info(group->shard->service->env,
+             "group %s: downgraded to the classic protocol at generation %d", group->id,
+             group->generation);
     LIST_FOREACH(node, &group->members) {
         CONTAINER_OF(node, struct member, node)->unconfirmed = false;
     }
@@ -273,7 +267,7 @@ bool consumer_group_try_downgrade(struct modern_group *group,
                                   const struct modern_member_set *leaving, const char *departed_id)
 {
     struct group_shard *shard = group->base->shard;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct group_metadata_value value = {.protocol_type = wire_str("consumer"),
                                          .generation = group->epoch,
                                          .current_state_timestamp =
@@ -296,6 +290,5 @@ bool consumer_group_try_downgrade(struct modern_group *group,
             start_classic_group(classic, departed_id);
         }
     }
-    arena_free(&arena);
     return converted;
 }

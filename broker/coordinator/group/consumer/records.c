@@ -132,8 +132,7 @@ void consumer_apply_regex(struct modern_group *group, struct wire_str pattern, v
 
 void consumer_write_own_tombstones(const struct modern_group *group, struct modern_batch *batch)
 {
-    for (const struct resolved_regex *r = consumer_group_of(group)->regexes; r != NULL;
-         r = r->hh.next) {
+    HASH_FOREACH(r, consumer_group_of(group)->regexes) {
         modern_write_record(batch, consumer_protocol.own_record, r->pattern, NULL);
     }
     modern_write_record(batch, (struct modern_record){.type = RECORD_CONSUMER_PARTITION_METADATA},

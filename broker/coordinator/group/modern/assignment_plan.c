@@ -56,29 +56,16 @@ void assignment_plan_free(struct assignment_plan *plan)
     arena_free(&plan->arena);
 }
 
-static int compare_members(const void *left, const void *right)
-{
-    const struct planned_member *a = *(struct planned_member *const *)left;
-    const struct planned_member *b = *(struct planned_member *const *)right;
-    int order = (a->instance_id.size < 0) - (b->instance_id.size < 0);
-    order = order != 0 ? order : topic_names_compare(&a->instance_id, &b->instance_id);
-    return order != 0 ? order : strcmp(a->id, b->id);
-}
+DEFINE_ORDER(compare_members, struct planned_member *,
+             ((*a)->instance_id.size < 0) - ((*b)->instance_id.size < 0),
+             wire_str_order((*a)->instance_id, (*b)->instance_id), strcmp((*a)->id, (*b)->id))
 
 static int compare_topics(const struct subscribed_topic *a, const struct subscribed_topic *b)
 {
     return strcmp(a->topic->name, b->topic->name);
 }
 
-static int compare_numbers(const void *left, const void *right)
-{
-    return *(const int32_t *)left - *(const int32_t *)right;
-}
-
-static struct subscribed_topic *find_topic(const struct subscriptions *s, struct wire_str name)
-{
-    return HASH_GET(s->topics, name.data, name.size);
-}
+DEFINE_ORDER(compare_numbers, int32_t, COMPARE(*a, *b))
 
 /* Returns NULL if the topic does not exist. */
 static struct subscribed_topic *find_or_add_topic(struct subscriptions *s, struct wire_str name)
@@ -86,7 +73,7 @@ static struct subscribed_topic *find_or_add_topic(struct subscriptions *s, struc
     if (name.size <= 0) {
         return NULL;
     }
-    struct subscribed_topic *found = find_topic(s, name);
+    struct subscribed_topic *found = HASH_GET(s->topics, name.data, name.size);
     const struct image_topic *topic =
         found == NULL ? image_topic_by_text(s->plan->image, name.data, (size_t)name.size) : NULL;
     if (topic != NULL) {
@@ -175,7 +162,7 @@ const struct subscribed_topic *subscriptions_find(const struct subscriptions *su
 {
     const struct image_topic *known = image_topic_by_id(subscriptions->plan->image, topic_id);
     const struct subscribed_topic *t =
-        known != NULL ? find_topic(subscriptions, wire_str(known->name)) : NULL;
+        known != NULL ? HASH_GET(subscriptions->topics, known->name, strlen(known->name)) : NULL;
     return t != NULL && bsearch(&member, t->subscribers, t->subscriber_count, sizeof member,
                                 compare_numbers) != NULL
                ? t

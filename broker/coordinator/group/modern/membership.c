@@ -60,10 +60,7 @@ int16_t modern_member_store(struct modern_batch *batch, const struct member_upda
         modern_write_epoch(batch, (group != NULL ? group->epoch : EPOCH_INITIAL) + 1,
                            group != NULL ? group->metadata_hash : 0);
     }
-    int16_t error = modern_append(batch);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(modern_append(batch));
     group = modern_group_find(protocol, shard, batch->group_id);
     *member = modern_member_find(group, wire_str(update->member_id));
     if (*member == NULL) {
@@ -72,8 +69,8 @@ int16_t modern_member_store(struct modern_batch *batch, const struct member_upda
     /* A replacement does not raise the epoch, so a job in progress must assign to the successor. */
     (*member)->plan_slot = plan_slot;
     if (is_new) {
-        logger_info(env_logger(shard->service->env), "group %s: member %s joined at group epoch %d",
-                    group->base->id, update->member_id, group->epoch);
+        env_info(shard->service->env, "group %s: member %s joined at group epoch %d",
+                 group->base->id, update->member_id, group->epoch);
     }
     coordinator_charge_adopt(&group->base->membership_charge, &shard->base, account);
     modern_member_renew_session(*member);
@@ -120,7 +117,7 @@ int16_t modern_group_remove_members(struct modern_group *group,
                                     const struct modern_member_set *leaving, const char *reason)
 {
     const struct logger *logger = env_logger(group->service->env);
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *group_id = arena_strdup(&arena, group->base->id);
     const char **removed = arena_array(&arena, leaving->count, sizeof *removed);
     for (size_t i = 0; i < leaving->count; i++) {
@@ -134,7 +131,6 @@ int16_t modern_group_remove_members(struct modern_group *group,
     for (size_t i = 0; error == KAFKA_NONE && i < leaving->count; i++) {
         logger_info(logger, "group %s: removed member %s, which %s", group_id, removed[i], reason);
     }
-    arena_free(&arena);
     return error;
 }
 

@@ -58,11 +58,7 @@ static uint64_t hash_topic(const struct image *image, const struct image_topic *
     return XXH3_64bits(out.bytes.data, out.bytes.size);
 }
 
-static int compare_topics(const void *left, const void *right)
-{
-    return strcmp((*(const struct image_topic *const *)left)->name,
-                  (*(const struct image_topic *const *)right)->name);
-}
+DEFINE_ORDER(compare_topics, const struct image_topic *, strcmp((*a)->name, (*b)->name))
 
 int64_t metadata_hash_of(const struct image *image, const struct image_topic **topics, size_t count)
 {

@@ -4,17 +4,15 @@
 
 int32_t multiset_count(const struct multiset *set, const void *key, size_t size)
 {
-    const struct multiset *entry = NULL;
     key = size > 0 ? key : "";
-    HASH_FIND(hh, set, key, (unsigned)size, entry);
+    const struct multiset *entry = HASH_GET(set, key, size);
     return entry != NULL ? entry->count : 0;
 }
 
 bool multiset_adjust(struct multiset **set, const void *key, size_t size, int delta)
 {
-    struct multiset *entry = NULL;
     key = size > 0 ? key : "";
-    HASH_FIND(hh, *set, key, (unsigned)size, entry);
+    struct multiset *entry = HASH_GET(*set, key, size);
     if (entry == NULL) {
         ASSERT(delta == 1);
         entry = mem_zalloc(sizeof *entry + size + 1);

@@ -39,16 +39,7 @@ const struct partition_entry *partition_set_find(const struct partition_set *set
 static size_t count_below(const struct partition_entry *entries, size_t count,
                           const struct uuid *topic_id, int bound)
 {
-    size_t low = 0;
-    while (low < count) {
-        size_t middle = low + (count - low) / 2;
-        if (memcmp(&entries[middle].id.topic_id, topic_id, sizeof *topic_id) < bound) {
-            low = middle + 1;
-        } else {
-            count = middle;
-        }
-    }
-    return low;
+    return BISECT(i, count, memcmp(&entries[i].id.topic_id, topic_id, sizeof *topic_id) < bound);
 }
 
 size_t partition_entries_of_topic(const struct partition_entry *entries, size_t count,

@@ -33,10 +33,10 @@ int16_t modern_append(struct modern_batch *batch)
     }
     if (logger_limit_is_first(&service->size_warnings, env_now_ms(service->env),
                               WARNING_INTERVAL_MS)) {
-        logger_warn(env_logger(service->env),
-                    "group %.*s: a subscription or assignment is too large to store; raise "
-                    "max.message.bytes of __consumer_offsets",
-                    batch->group_id.size, batch->group_id.data);
+        env_warn(service->env,
+                 "group %.*s: a subscription or assignment is too large to store; raise "
+                 "max.message.bytes of __consumer_offsets",
+                 batch->group_id.size, batch->group_id.data);
     }
     return KAFKA_UNKNOWN_SERVER_ERROR;
 }

@@ -253,7 +253,7 @@ bool modern_record_replay(const struct group_type *type, struct group_shard *sha
         {protocol->target_record, true},
         {protocol->current_record, true},
     };
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    for (size_t i = 0; i < ARRAY_LENGTH(kinds); i++) {
         if (kinds[i].record.type == record->type) {
             return replay_record(protocol, shard, *record, kinds[i].record.schema,
                                  kinds[i].is_named);

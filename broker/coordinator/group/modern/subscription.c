@@ -3,11 +3,7 @@
 
 int topic_names_compare(const void *left, const void *right)
 {
-    const struct wire_str *a = left;
-    const struct wire_str *b = right;
-    int32_t common = a->size < b->size ? a->size : b->size;
-    int order = common > 0 ? memcmp(a->data, b->data, (size_t)common) : 0;
-    return order != 0 ? order : a->size - b->size;
+    return wire_str_order(*(const struct wire_str *)left, *(const struct wire_str *)right);
 }
 
 int32_t topic_names_sort(struct wire_str *names, int32_t count)

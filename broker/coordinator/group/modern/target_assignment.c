@@ -136,11 +136,11 @@ static int16_t install(struct modern_group *group, struct assignment_plan *plan,
     group->metadata_hash = plan->metadata_hash;
     group->assignment_epoch = snapshot_epoch + raise;
     group->assignment_timestamp_ms = now_ms;
-    logger_info(env_logger(group->service->env),
-                "group %s: computed the assignment for epoch %d (members: %d, topics: %d, "
-                "assignor: %s)",
-                group->base->id, group->assignment_epoch, plan->member_count, plan->topic_count,
-                plan->assignor);
+    env_info(group->service->env,
+             "group %s: computed the assignment for epoch %d (members: %d, topics: %d, "
+             "assignor: %s)",
+             group->base->id, group->assignment_epoch, plan->member_count, plan->topic_count,
+             plan->assignor);
     return KAFKA_NONE;
 }
 
@@ -172,10 +172,10 @@ static void finish_job(void *self)
     bool superseded = group->assignment_epoch != job->assignment_epoch;
     int16_t error = KAFKA_NONE;
     if (job->plan.too_large) {
-        logger_warn(env_logger(env),
-                    "group %s: cannot compute an assignment, because its members have more than %d "
-                    "subscriptions; give all members the same subscription, or split the group",
-                    group->base->id, PLAN_SUBSCRIPTIONS_MAX);
+        env_warn(env,
+                 "group %s: cannot compute an assignment, because its members have more than %d "
+                 "subscriptions; give all members the same subscription, or split the group",
+                 group->base->id, PLAN_SUBSCRIPTIONS_MAX);
         error = KAFKA_UNKNOWN_SERVER_ERROR;
     } else if (job->plan.assigned && !superseded) {
         error = install(group, &job->plan, job->epoch);

@@ -1,7 +1,6 @@
 /* AlterShareGroupOffsets and DeleteShareGroupOffsets (KIP-932). Both need an empty group, and
  * respond once the share coordinator has committed the change (state_change.c). */
 #include "broker/coordinator/group/share/share_group.h"
-#include "broker/coordinator/runtime/coordinator_audit.h"
 
 #define UNKNOWN_PARTITION_MESSAGE "the topic or partition does not exist"
 #define FAILURE_MESSAGE           "the share coordinator did not confirm the change; retry"
@@ -117,7 +116,7 @@ static const int64_t *collect_offsets(struct coordinator_call *call,
     return offsets;
 }
 
-static void plan_reset(struct offsets_change *c, const struct modern_group *group,
+static void plan_reset(struct offsets_change *c, const struct modern_group *group UNUSED,
                        struct share_change_request *change)
 {
     struct coordinator_call *call = c->wait.call;
@@ -126,7 +125,6 @@ static void plan_reset(struct offsets_change *c, const struct modern_group *grou
     const char *subject =
         arena_printf(call->arena, "%s requested for share group %.*s a reset of",
                      coordinator_requester(call), c->group_id.size, c->group_id.data);
-    (void)group;
     ALLOC_ITEMS(call->arena, response->responses, request->topics.count);
     for (int32_t t = 0; t < request->topics.count; t++) {
         const struct alter_share_group_offsets_request_topic *in = &request->topics.items[t];

@@ -67,7 +67,7 @@ static const void *build_request(struct rpc_entry *const *entries, int32_t count
     struct list_offsets_request_partition *partitions =
         arena_array(arena, (size_t)count, sizeof *partitions);
     request->replica_id = -1;
-    request->topics.items = arena_array(arena, (size_t)count, sizeof *request->topics.items);
+    ITEMS_RESERVE_EXACT(arena, request->topics, count);
     struct list_offsets_request_topic *topic = NULL;
     for (int32_t i = 0; i < count; i++) {
         if (topic == NULL || !wire_str_is(topic->name, entries[i]->topic)) {
@@ -229,7 +229,7 @@ static void list_initialized(struct offset_description *d, const struct modern_g
     struct topic_slice *slices;
     int32_t count = share_list_partitions(&share_group_of(group)->partitions, SHARE_INITIALIZED,
                                           call->arena, &slices);
-    out->topics.items = arena_array(call->arena, (size_t)count, sizeof *out->topics.items);
+    ITEMS_RESERVE_EXACT(call->arena, out->topics, count);
     for (int32_t t = 0; t < count; t++) {
         const struct image_topic *topic =
             image_topic_by_id(group->service->image, &slices[t].topic_id);

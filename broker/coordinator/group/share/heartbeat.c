@@ -90,16 +90,9 @@ static int16_t advance(struct modern_heartbeat *h)
     struct share_group_heartbeat_response *response = h->call->response;
     struct modern_group *group = h->member->group;
     bool changed = false;
-    int16_t error = share_group_check_targets(group);
-    if (error == KAFKA_NONE) {
-        error = modern_group_update_target(group, h->call->client);
-    }
-    if (error == KAFKA_NONE) {
-        error = take_target(h->member, &changed);
-    }
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(share_group_check_targets(group));
+    RETURN_IF_ERROR(modern_group_update_target(group, h->call->client));
+    RETURN_IF_ERROR(take_target(h->member, &changed));
     /* The member must still get its assignment. Failures that retrying cannot cure are logged. */
     (void)share_group_initialize_partitions(group, h->call->account);
     response->member_epoch = h->member->current.epoch;
@@ -117,12 +110,8 @@ static int16_t execute(struct modern_heartbeat *h)
 {
     struct share_group_heartbeat_response *response = h->call->response;
     int16_t error = h->member_epoch == EPOCH_JOIN ? check_join(h) : KAFKA_NONE;
-    if (error == KAFKA_NONE) {
-        error = modern_heartbeat_identify(h);
-    }
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    ERR_CHAIN(error, modern_heartbeat_identify(h));
+    RETURN_IF_ERROR(error);
     response->member_id = h->member_id;
     if (h->member_epoch == EPOCH_LEAVE) {
         response->member_epoch = EPOCH_LEAVE;

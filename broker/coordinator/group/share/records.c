@@ -4,11 +4,10 @@
 
 typedef struct share_group_state_partition_metadata_value_topic_partitions_info topic_info;
 
-const void *share_current_value(const struct modern_group *group,
+const void *share_current_value(const struct modern_group *group UNUSED,
                                 const struct current_assignment *current, struct arena *arena)
 {
     struct share_group_current_member_assignment_value *value = arena_alloc(arena, sizeof *value);
-    (void)group;
     value->member_epoch = current->epoch;
     value->previous_member_epoch = current->previous_epoch;
     value->state = MEMBER_STABLE;
@@ -16,12 +15,11 @@ const void *share_current_value(const struct modern_group *group,
     return value;
 }
 
-struct current_assignment share_read_current(struct modern_group *group, const void *value)
+struct current_assignment share_read_current(struct modern_group *group UNUSED, const void *value)
 {
     const struct share_group_current_member_assignment_value *record = value;
     struct current_assignment current = {.epoch = record->member_epoch,
                                          .previous_epoch = record->previous_member_epoch};
-    (void)group;
     PARTITION_SET_READ(&current.assigned, record->assigned_partitions);
     return current;
 }
@@ -73,7 +71,7 @@ static int32_t list_topics(const struct image *image, const struct partition_set
 void share_write_partitions(struct modern_batch *batch, const struct partition_set *partitions)
 {
     const struct image *image = group_shard_of(batch->records.shard)->service->image;
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct share_group_state_partition_metadata_value value;
     value.initializing_topics.count = list_topics(image, partitions, SHARE_INITIALIZING, &arena,
                                                   &value.initializing_topics.items);
@@ -87,7 +85,6 @@ void share_write_partitions(struct modern_batch *batch, const struct partition_s
         value.deleting_topics.items[i].topic_name = deleting[i].topic_name;
     }
     modern_write_record(batch, share_protocol.own_record, WIRE_STR_NULL, &value);
-    arena_free(&arena);
 }
 
 /* Apache Kafka lists a partition as both initializing and initialized while its offset is reset. */
@@ -114,13 +111,11 @@ read_partitions(const struct share_group_state_partition_metadata_value *record)
     return all;
 }
 
-void share_apply_partitions(struct modern_group *group, struct wire_str name, void *value,
-                            struct arena *arena)
+void share_apply_partitions(struct modern_group *group, struct wire_str name UNUSED, void *value,
+                            struct arena *arena UNUSED)
 {
     struct share_group *share = share_group_of(group);
     struct wire_str id = wire_str(group->base->id);
-    (void)name;
-    (void)arena;
     group->stored_bytes -= share_partitions_bytes(id, share->partitions.count);
     partition_set_free(&share->partitions);
     if (value != NULL) {

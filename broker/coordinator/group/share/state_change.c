@@ -10,7 +10,6 @@
  *
  * Source: KIP-932; Kafka's ShareGroupStatePartitionMetadata. */
 #include "broker/coordinator/group/share/share_group.h"
-#include "broker/coordinator/runtime/coordinator_audit.h"
 #include "broker/coordinator/share/persister.h"
 #include "broker/metadata/held_topics.h"
 
@@ -161,8 +160,7 @@ static void on_result_committed(struct coordinator_wait *wait, int16_t error)
 static void check_results(struct share_change *change)
 {
     struct groups *service = change->group->base.service;
-    for (int32_t i = 0; i < change->call.partition_count; i++) {
-        struct share_state *state = &change->call.partitions[i];
+    FOR_EACH_MUTABLE(state, change->call.partitions, change->call.partition_count) {
         const struct image_topic *topic =
             state->error != KAFKA_NONE ? image_topic_by_id(service->image, &state->topic_id) : NULL;
         if (topic == NULL && is_deletion(change->call.api_key)) {
@@ -170,8 +168,8 @@ static void check_results(struct share_change *change)
         } else if (topic != NULL &&
                    logger_limit_is_first(&service->share_state_warnings, env_now_ms(service->env),
                                          WARNING_INTERVAL_MS)) {
-            logger_warn(
-                env_logger(service->env),
+            env_warn(
+                service->env,
                 "group %s: cannot %s the share state of %s-%d: %s (%s); check __share_group_state",
                 change->call.group_id, is_deletion(change->call.api_key) ? "delete" : "initialize",
                 topic->name, state->partition, kafka_error_name(state->error),

@@ -71,8 +71,7 @@ static void begin_group(struct coordinator_call *call, int32_t index,
     out->group_epoch = modern->epoch;
     out->assignment_epoch = modern->assignment_epoch;
     out->assignor_name = wire_str("sticky");
-    out->members.items =
-        arena_array(call->arena, HASH_COUNT(modern->members), sizeof *out->members.items);
+    ITEMS_RESERVE_EXACT(call->arena, out->members, HASH_COUNT(modern->members));
     if (group->topology != NULL) {
         streams_topology_refresh(group->topology, modern->service);
         describe_topology(call, index, group->topology);

@@ -76,12 +76,11 @@ static int16_t read_request(struct heartbeat *h)
     if (r->topology == NULL) {
         return KAFKA_NONE;
     }
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     struct streams_group_topology_value record = {0};
     wire_value_copy(wire_value_of(&wire_streams_group_topology_value, 0, &record),
                     wire_value_field(request_value(h), "topology"), &scratch);
     h->sent_topology = topology_new(&record);
-    arena_free(&scratch);
     problem = h->sent_topology != NULL ? h->sent_topology->defect
                                        : "the topology has a string that is too long to store";
     return problem != NULL
@@ -203,14 +202,13 @@ static struct assignment_inputs present_inputs(const struct heartbeat *h)
     const struct topology *topology = topology_of(h);
     struct assignment_inputs inputs = {topology_is_ready(topology) ? topology->record.epoch : -1,
                                        h->settings.num_standby_replicas, NULL};
-    struct bytes tags = {0};
+    LOCAL_BYTES(tags);
     for (size_t i = 0; i < h->settings.rack_aware_tags.count; i++) {
         const char *tag = h->settings.rack_aware_tags.items[i];
         bytes_append(&tags, tag, strlen(tag));
         bytes_append(&tags, i + 1 < h->settings.rack_aware_tags.count ? "," : "", 1);
     }
     inputs.rack_tags = tags.size > 0 ? arena_dup(h->arena, tags.data, tags.size) : NULL;
-    bytes_free(&tags);
     return inputs;
 }
 
@@ -239,10 +237,7 @@ static int16_t store_member(struct heartbeat *h, bool *endpoint_changed)
                                                                             : MEMBER_UNCHANGED};
     struct modern_batch batch = modern_batch_for(&streams_protocol, h->base.shard,
                                                  h->request->group_id, h->base.call->account);
-    int16_t error = claim_group_id(h, &batch);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(claim_group_id(h, &batch));
     if (topology == h->sent_topology) {
         modern_write_record(&batch, streams_protocol.own_record, WIRE_STR_NULL, &topology->record);
         update.extra_bytes = topology_bytes(topology);
@@ -256,7 +251,7 @@ static int16_t store_member(struct heartbeat *h, bool *endpoint_changed)
             streams_epoch_value(h->group, epoch, topology->metadata_hash, &inputs, h->arena));
     }
     struct group *pinned = group_pin(group_find(h->base.shard, h->request->group_id));
-    error = modern_member_store(&batch, &update, &h->base.member);
+    int16_t error = modern_member_store(&batch, &update, &h->base.member);
     group_unpin(pinned);
     if (error == KAFKA_NONE) {
         h->group = streams_group_of(h->base.member->group);
@@ -301,9 +296,8 @@ static void note_shutdown_request(struct heartbeat *h)
         const char *id = h->request->member_id.size <= 255
                              ? wire_str_dup(h->arena, h->request->member_id)
                              : "with a long id";
-        logger_info(env_logger(h->service->env),
-                    "group %s: member %s requested the shutdown of the application",
-                    group->modern.base->id, id);
+        env_info(h->service->env, "group %s: member %s requested the shutdown of the application",
+                 group->modern.base->id, id);
         streams_group_set_string(group, &group->shutdown_requester, id);
         modern_group_recharge(&group->modern);
     }
@@ -411,9 +405,7 @@ static int16_t advance(struct heartbeat *h)
                                 !wire_str_is(r->member_id, h->base.member->id);
     bool endpoint_changed = false;
     int16_t error = store_member(h, &endpoint_changed);
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     struct modern_member *member = h->base.member;
     if (was_empty) {
         start_group(h);
@@ -429,9 +421,7 @@ static int16_t advance(struct heartbeat *h)
         error = modern_group_update_target(member->group, h->base.call->client);
     }
     bool tasks_changed = false;
-    if (error == KAFKA_NONE) {
-        error = streams_member_reconcile(member, h->base.owned, &tasks_changed);
-    }
+    ERR_CHAIN(error, streams_member_reconcile(member, h->base.owned, &tasks_changed));
     bool has_endpoint = ((const streams_metadata *)member->metadata)->user_endpoint != NULL;
     if (!is_new && (endpoint_changed || (tasks_changed && has_endpoint))) {
         streams_endpoints_changed(h->group);
@@ -457,10 +447,8 @@ static int16_t execute(struct heartbeat *h)
         note_shutdown_request(h); /* The session of a failing member may already have expired. */
         return error == KAFKA_NONE ? modern_heartbeat_leave(&h->base) : error;
     }
-    error = error == KAFKA_NONE ? check_topology(h) : error;
-    if (error != KAFKA_NONE) {
-        return error;
-    }
+    ERR_CHAIN(error, check_topology(h));
+    RETURN_IF_ERROR(error);
     if (!task_offsets_read(r->task_offsets.items, r->task_offsets.count, h->arena,
                            &h->offsets[OFFSETS_REACHED]) ||
         !task_offsets_read(r->task_end_offsets.items, r->task_end_offsets.count, h->arena,

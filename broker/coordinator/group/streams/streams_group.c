@@ -36,7 +36,7 @@ void streams_topology_refresh(struct topology *topology, const struct groups *se
     if (topology->topics_version == service->topics_version || topology->defect != NULL) {
         return;
     }
-    const struct image_topic **existing =
+    AUTO_FREE const struct image_topic **existing =
         mem_array((size_t)topology->topic_count, sizeof(const struct image_topic *));
     size_t count = 0;
     bool changed = topology->topics_version == 0;
@@ -56,7 +56,6 @@ void streams_topology_refresh(struct topology *topology, const struct groups *se
         topology->metadata_hash = metadata_hash_of(service->image, existing, count);
     }
     topology->topics_version = service->topics_version;
-    mem_free(existing);
 }
 
 int32_t groups_missing_internal_topics(struct groups *service, struct wire_str group_id,
@@ -137,13 +136,12 @@ static void read_epoch(struct modern_group *modern, const void *record)
     streams_group_set_string(group, &group->inputs.rack_tags, NULL);
     for (int32_t i = 0; i < value->last_assignment_configs.count; i++) {
         struct wire_str key = value->last_assignment_configs.items[i].key;
-        char *text = coordinator_strdup(value->last_assignment_configs.items[i].value);
+        AUTO_FREE char *text = coordinator_strdup(value->last_assignment_configs.items[i].value);
         if (wire_str_is(key, STANDBY_SETTING)) {
             group->inputs.standby_count = (int32_t)strtol(text, NULL, 10);
         } else if (wire_str_is(key, RACK_TAGS_SETTING)) {
             streams_group_set_string(group, &group->inputs.rack_tags, text);
         }
-        mem_free(text);
     }
 }
 
@@ -156,9 +154,8 @@ static const void *target_value(const struct modern_group *group,
     return value;
 }
 
-static struct partition_set read_target(struct modern_group *group, const void *value)
+static struct partition_set read_target(struct modern_group *group UNUSED, const void *value)
 {
-    (void)group;
     return tasks_read(wire_value_view(TARGET_SCHEMA, 0, value), "", 0);
 }
 
@@ -179,12 +176,11 @@ static const void *current_value(const struct modern_group *group,
 
 /* Records from before Kafka 4.2 have no assignment epochs, so the member epoch stands in. A member
  * in an unknown state is reconciled again. */
-static struct current_assignment read_current(struct modern_group *group, const void *record)
+static struct current_assignment read_current(struct modern_group *group UNUSED, const void *record)
 {
     const struct streams_group_current_member_assignment_value *value = record;
     struct wire_value tasks = wire_value_view(CURRENT_SCHEMA, 0, record);
     int32_t default_epoch = value->member_epoch > 0 ? value->member_epoch : 0;
-    (void)group;
     return (struct current_assignment){
         .epoch = value->member_epoch,
         .previous_epoch = value->previous_member_epoch,
@@ -195,12 +191,10 @@ static struct current_assignment read_current(struct modern_group *group, const 
         .revoking = tasks_read(tasks, "_pending_revocation", default_epoch)};
 }
 
-static void apply_topology(struct modern_group *modern, struct wire_str name, void *value,
-                           struct arena *arena)
+static void apply_topology(struct modern_group *modern, struct wire_str name UNUSED, void *value,
+                           struct arena *arena UNUSED)
 {
     struct streams_group *group = streams_group_of(modern);
-    (void)name;
-    (void)arena;
     modern->stored_bytes -= group->topology != NULL ? topology_bytes(group->topology) : 0;
     topology_free(group->topology);
     streams_description_free(group);
@@ -256,9 +250,8 @@ static void index_member(struct modern_member *member, int delta)
     }
 }
 
-static void on_removal(struct modern_batch *batch, const struct modern_member_set *leaving)
+static void on_removal(struct modern_batch *batch UNUSED, const struct modern_member_set *leaving)
 {
-    (void)batch;
     for (size_t i = 0; i < leaving->count; i++) {
         if (((const streams_metadata *)leaving->members[i]->metadata)->user_endpoint != NULL) {
             streams_endpoints_changed(streams_group_of(leaving->members[i]->group));

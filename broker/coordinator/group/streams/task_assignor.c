@@ -119,13 +119,12 @@ static void place_copies(struct assignor *a, int32_t first_copy, int32_t end_cop
     a->first_copy = first_copy;
     a->end_copy = end_copy;
     follow_history(a, total);
-    int32_t *skipped = mem_array((size_t)a->assignment->process_count, sizeof *skipped);
+    AUTO_FREE int32_t *skipped = mem_array((size_t)a->assignment->process_count, sizeof *skipped);
     for (int32_t task = 0; task < a->assignment->task_count; task++) {
         for (int32_t *vacancy; (vacancy = find_vacancy(a, task)) != NULL;) {
             give_task(a, vacancy, find_least_loaded(a, task, skipped));
         }
     }
-    mem_free(skipped);
 }
 
 /* A member that must give up tasks keeps its low partitions, and so a part of each subtopology. */

@@ -2,13 +2,9 @@
  * has restored the most of a task's state, and StreamsGroupDescribe shows the offsets. */
 #include "broker/coordinator/group/streams/streams_group.h"
 
-static int compare_tasks(const void *left, const void *right)
-{
-    const struct partition_id *a = &((const struct task_offset *)left)->task;
-    const struct partition_id *b = &((const struct task_offset *)right)->task;
-    int order = memcmp(&a->topic_id, &b->topic_id, sizeof a->topic_id);
-    return order != 0 ? order : COMPARE(a->partition, b->partition);
-}
+DEFINE_ORDER(compare_tasks, struct task_offset,
+             memcmp(&a->task.topic_id, &b->task.topic_id, sizeof(struct uuid)),
+             COMPARE(a->task.partition, b->task.partition))
 
 bool task_offsets_read(const struct streams_group_heartbeat_request_task_offset *items,
                        int32_t count, struct arena *arena, struct task_offsets *offsets)

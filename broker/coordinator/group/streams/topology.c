@@ -2,6 +2,8 @@
 
 #include <xxhash.h>
 
+#include "broker/coordinator/runtime/coordinator.h"
+
 enum {
     /* A pass resolves every repartition topic whose writer follows its inputs' writers. */
     REPARTITION_PASSES_MAX = 64,
@@ -24,19 +26,9 @@ struct uuid subtopology_key(struct wire_str id)
 }
 
 /* Both structs begin with their key. */
-static int compare_keys(const void *left, const void *right)
-{
-    return memcmp(left, right, sizeof(struct uuid));
-}
+DEFINE_ORDER(compare_keys, struct uuid, memcmp(a, b, sizeof *a))
 
-static int compare_names(const void *left, const void *right)
-{
-    const struct wire_str *a = left;
-    const struct wire_str *b = right;
-    int32_t common = a->size < b->size ? a->size : b->size;
-    int order = common > 0 ? memcmp(a->data, b->data, (size_t)common) : 0;
-    return order != 0 ? order : a->size - b->size;
-}
+DEFINE_ORDER(compare_names, struct wire_str, wire_str_order(*a, *b))
 
 const struct subtopology *topology_find_subtopology(const struct topology *topology,
                                                     const struct uuid *key)
@@ -87,7 +79,7 @@ static bool store_record(struct topology *t, struct streams_group_topology_value
 
 static void list_topics(struct topology *t)
 {
-    struct wire_str *names = NULL;
+    AUTO_FREE struct wire_str *names = NULL;
     size_t count = 0;
     size_t capacity = 0;
     for (int32_t s = 0; s < t->subtopology_count; s++) {
@@ -105,16 +97,13 @@ static void list_topics(struct topology *t)
             *MEM_PUSH(names, count, capacity) = spec->state_changelog_topics.items[i].name;
         }
     }
-    if (count > 1) {
-        qsort(names, count, sizeof *names, compare_names);
-    }
+    ARRAY_SORT(names, count, compare_names);
     t->topics = arena_array(&t->arena, count, sizeof *t->topics);
     for (size_t i = 0; i < count; i++) {
         if (i == 0 || !wire_str_equal(names[i - 1], names[i])) {
             t->topics[t->topic_count++] = (struct topology_topic){.name = names[i], .reader = -1};
         }
     }
-    mem_free(names);
 }
 
 /* A table can use its source topic as its changelog. That topic stays the user's. */
@@ -135,8 +124,7 @@ static void link_topics(struct topology *t, int32_t index)
         topic->is_repartition = !topic->is_source;
         topic->internal = topic->is_source ? NULL : internal;
     }
-    for (int32_t i = 0; i < spec->state_changelog_topics.count; i++) {
-        const internal_topic_spec *changelog = &spec->state_changelog_topics.items[i];
+    FOR_EACH_ITEM(changelog, spec->state_changelog_topics) {
         struct topology_topic *topic = topology_find_topic(t, changelog->name);
         topic->internal = topic->reader < 0 ? changelog : topic->internal;
     }
@@ -144,12 +132,7 @@ static void link_topics(struct topology *t, int32_t index)
 
 static bool are_indexes_below(const int16_t *indexes, int32_t count, int32_t limit)
 {
-    for (int32_t i = 0; i < count; i++) {
-        if (indexes[i] < 0 || indexes[i] >= limit) {
-            return false;
-        }
-    }
-    return true;
+    return ARRAY_ALL(index, indexes, count, *index >= 0 && *index < limit);
 }
 
 static const char *find_subtopology_defect(const struct subtopology *sub)
@@ -171,9 +154,7 @@ static const char *find_subtopology_defect(const struct subtopology *sub)
             return "has a repartition topic with a negative partition count";
         }
     }
-    for (int32_t i = 0; i < spec->copartition_groups.count; i++) {
-        const struct streams_group_topology_value_copartition_group *group =
-            &spec->copartition_groups.items[i];
+    FOR_EACH_ITEM(group, spec->copartition_groups) {
         if (!are_indexes_below(group->source_topics.items, group->source_topics.count,
                                spec->source_topics.count) ||
             !are_indexes_below(group->repartition_source_topics.items,
@@ -195,8 +176,7 @@ static const struct topology_topic *size_repartition_topics(struct topology *t)
     bool progressed = true;
     for (int pass = 0; progressed && pass < REPARTITION_PASSES_MAX; pass++) {
         progressed = false;
-        for (int32_t s = 0; s < t->subtopology_count; s++) {
-            struct subtopology *sub = &t->subtopologies[s];
+        FOR_EACH_MUTABLE(sub, t->subtopologies, t->subtopology_count) {
             sub->task_count = pass > 0 ? sub->task_count : 0;
             bool was_sized = sub->task_count > 0;
             for (int32_t i = 0; !was_sized && i < sub->input_count; i++) {
@@ -217,12 +197,8 @@ static const struct topology_topic *size_repartition_topics(struct topology *t)
             }
         }
     }
-    for (struct topology_topic *topic = t->topics; topic < t->topics + t->topic_count; topic++) {
-        if (topic->is_repartition && topic->required_partitions == 0) {
-            return topic;
-        }
-    }
-    return NULL;
+    return ARRAY_FIND(topic, t->topics, t->topic_count,
+                      topic->is_repartition && topic->required_partitions == 0);
 }
 
 static const char *find_defect(struct topology *t)
@@ -391,8 +367,7 @@ static bool count_tasks(struct topology *t, struct arena *arena)
 {
     int64_t total = 0;
     t->task_count = 0;
-    for (int32_t s = 0; s < t->subtopology_count; s++) {
-        struct subtopology *sub = &t->subtopologies[s];
+    FOR_EACH_MUTABLE(sub, t->subtopologies, t->subtopology_count) {
         sub->task_count = 0;
         for (int32_t i = 0; i < sub->input_count; i++) {
             int32_t count = partitions_of(sub->inputs[i]);
@@ -448,8 +423,7 @@ static bool configure(struct topology *t, struct arena *arena)
     }
     const struct topology_topic *unsized = size_repartition_topics(t);
     ASSERT(unsized == NULL);
-    for (int32_t s = 0; s < t->subtopology_count; s++) {
-        const struct subtopology *sub = &t->subtopologies[s];
+    FOR_EACH(sub, t->subtopologies, t->subtopology_count) {
         for (int32_t i = 0; i < sub->spec->copartition_groups.count; i++) {
             if (!copartition(t, sub, &sub->spec->copartition_groups.items[i], arena)) {
                 return false;
@@ -462,11 +436,9 @@ static bool configure(struct topology *t, struct arena *arena)
 void topology_configure(struct topology *t)
 {
     ASSERT(t->defect == NULL);
-    struct arena arena = {0};
-    mem_free(t->status_detail);
-    t->status_detail = NULL;
+    LOCAL_ARENA(arena);
+    MEM_FREE_AND_NULL(t->status_detail);
     if (configure(t, &arena)) {
         t->status = STREAMS_NO_STATUS;
     }
-    arena_free(&arena);
 }
