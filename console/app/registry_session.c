@@ -35,6 +35,8 @@ struct registry_session {
     int in_flight;
     uint64_t stale_ms; /* Responses up to this time of the loop are requested again. */
     bool needs_redraw;
+    bool needs_load; /* The view's last load() used a response that is missing or stale. */
+    struct registry_reader loaded; /* The reader as that load() left it. */
 };
 
 static const struct rest_response *get_cached(struct registry_reader *r, const char *path,
@@ -62,6 +64,7 @@ static const struct rest_response *get_cached(struct registry_reader *r, const c
         list_empty(&c->link)) {
         list_push(&s->queue, &c->link);
     }
+    s->needs_load |= c != NULL && !r->is_passive && c->read_ms <= s->stale_ms;
     return c != NULL && c->read_ms != 0 ? &c->response : NULL;
 }
 
@@ -159,20 +162,28 @@ bool registry_session_is_idle(const struct registry_session *s)
     return s == NULL || (s->in_flight == 0 && !uv_is_active((const uv_handle_t *)&s->timer));
 }
 
-/* Loads the view from the cache, and queues only what it still needs for the visible rows. */
+/* Updates the view from the cache, and queues only what it still needs for the visible rows. */
 static void reload_from_cache(struct registry_session *s, struct view *v)
 {
     const struct table *t = &v->table;
     while (list_pop(&s->queue) != NULL) {
     }
-    s->reader = (struct registry_reader){.get = get_cached};
-    v->registry = &s->reader;
-    view_reload(v);
+    if (s->needs_load || v->registry == NULL) {
+        s->needs_load = false;
+        s->reader = (struct registry_reader){.get = get_cached};
+        v->registry = &s->reader;
+        view_reload(v);
+        s->loaded = s->reader;
+    }
+    s->reader = s->loaded;
+    s->reader.arena = &v->arena;
+    bool needs_load = s->needs_load; /* The details of rows are updated without a load. */
     size_t end =
         s->screen != NULL ? MIN(t->top + (size_t)t->page_rows, t->shown_count) : t->shown_count;
     for (size_t i = t->top; v->ops->request_row != NULL && i < end; i++) {
         v->ops->request_row(v, &t->rows[t->shown[i]]);
     }
+    s->needs_load = needs_load;
 }
 
 static void on_registry_timer(uv_timer_t *timer)
@@ -207,6 +218,7 @@ void registry_session_update(struct record_session *screen)
         now_ms - s->stale_ms >= (uint64_t)MAX(screen->ui->interval_ms, REGISTRY_REFRESH_MS);
     if (screen->ui->refresh || (is_due && s->in_flight == 0 && !s->needs_redraw)) {
         s->stale_ms = now_ms;
+        s->needs_load = true;
         if (s->cached_bytes > REGISTRY_CACHE_BYTES / 2) {
             clear_cache(s);
         }

@@ -13,14 +13,14 @@ static void read_details(struct view *v, struct registry_version *item)
                                   is_version ? item->version : REGISTRY_LATEST, is_version);
     if (is_version) {
         registry_read_referrers(v->registry, item);
-    } else {
+    } else if (item->type != NULL || !v->registry->is_passive) {
         registry_read_level(v->registry, item);
     }
 }
 
 static void request_row(struct view *v, const struct row *row)
 {
-    read_details(v, &(struct registry_version){row->id.name, .version = row->id.number});
+    read_details(v, (struct registry_version *)v->extra + (row - v->table.rows));
 }
 
 /* Accepts the names that Confluent's TopicNameStrategy and TopicRecordNameStrategy give. */
@@ -47,10 +47,11 @@ static void load_list(struct view *v)
     }
     ARRAY_SORT(ids, count, compare_ids);
     v->registry->is_passive = true;
+    struct registry_version *item = v->extra = mem_array(count + 1, sizeof *item);
     FOR_EACH(id, ids, count) {
-        struct registry_version item = {id->name, .version = id->number};
-        read_details(v, &item);
-        table_add(&v->table, (struct row){*id, arena_dup(&v->arena, &item, sizeof item), NULL});
+        *item = (struct registry_version){id->name, .version = id->number};
+        read_details(v, item);
+        table_add(&v->table, (struct row){*id, item++, NULL});
     }
     v->registry->is_passive = false;
     if (list != NULL && count == 0 && v->scope.topic != NULL) {
