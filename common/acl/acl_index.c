@@ -218,9 +218,8 @@ void acl_index_each(const struct acl_index *index, const struct acl *filter,
     }
 }
 
-static void count_match(void *ctx, const struct acl *acl)
+static void count_match(void *ctx, UNUSED const struct acl *acl)
 {
-    (void)acl;
     ++*(size_t *)ctx;
 }
 

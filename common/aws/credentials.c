@@ -141,15 +141,13 @@ static enum err search_settings(struct search *search)
     return ERR_NONE;
 }
 
-static enum err on_property(void *ctx, int line, const char *key, const char *value,
-                            struct err_text *text)
+static enum err on_property(void *ctx, UNUSED int line, const char *key, const char *value,
+                            UNUSED struct err_text *text)
 {
-    (void)line;
-    (void)text;
     static const char PREFIX[] = "rsm.config.storage.";
     static const char *const NAMES[] = {"aws.access.key.id", "aws.secret.access.key",
                                         "aws.session.token"};
-    bool has_prefix = strncmp(key, PREFIX, strlen(PREFIX)) == 0;
+    bool has_prefix = starts_with(key, PREFIX);
     struct search *search = ctx;
     const char **fields[] = {&search->access_key_id, &search->secret_access_key,
                              &search->session_token};
@@ -438,8 +436,7 @@ static enum err search_instance(struct search *search)
     struct arena *arena = &search->arena;
     if (strcasecmp(get_option(search, "aws.disableEc2Metadata", "AWS_EC2_METADATA_DISABLED", ""),
                    "true") == 0) {
-        err_set(search->text, "AWS_EC2_METADATA_DISABLED is true");
-        return ERR_NOT_FOUND;
+        return ERR_FAIL(search->text, ERR_NOT_FOUND, "AWS_EC2_METADATA_DISABLED is true");
     }
     if (read_profiles(search) != ERR_NONE) {
         return ERR_ACCESS;
@@ -467,9 +464,7 @@ static enum err search_instance(struct search *search)
         e = ask_local_service(search, "GET", roles_url, header, &role);
     }
     search->is_configured = e == ERR_NONE;
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     role = signature_encode(role, "+=,@", arena);
     return download_json(search, arena_printf(arena, "%s%s", roles_url, role), header);
 }

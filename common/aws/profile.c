@@ -23,7 +23,7 @@ static char *remove_comment(char *line)
 static const char *find_in_section(const char *file, const char *prefix, const char *profile,
                                    const char *key, const char *found, struct arena *arena)
 {
-    char *copy = mem_strdup(file);
+    AUTO_FREE char *copy = mem_strdup(file);
     bool is_in_section = false;
     size_t key_indent = SIZE_MAX; /* A line that is indented further continues the property. */
     for (char *rest = copy, *line; (line = strsep(&rest, "\n")) != NULL;) {
@@ -44,7 +44,6 @@ static const char *find_in_section(const char *file, const char *prefix, const c
                         : found;
         }
     }
-    mem_free(copy);
     return found;
 }
 

@@ -213,10 +213,9 @@ static void continue_value(struct ini_reader *r)
 }
 
 /* The key-value callback for inih. Returning 0 marks the line as an error. */
-static int on_pair(void *ctx, const char *section, const char *key, const char *value)
+static int on_pair(void *ctx, const char *section, const char *key, UNUSED const char *value)
 {
     struct ini_reader *r = ctx;
-    (void)value;
     if (r->error != ERR_NONE) {
         return 0;
     }

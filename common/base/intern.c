@@ -10,9 +10,8 @@ struct interned {
 
 const void *intern(struct intern_table *table, const void *data, size_t size)
 {
-    struct interned *entry = NULL;
     data = size > 0 ? data : "";
-    HASH_FIND(hh, table->values, data, (unsigned)size, entry);
+    struct interned *entry = HASH_GET(table->values, data, size);
     if (entry == NULL) {
         entry = mem_zalloc(sizeof *entry + size);
         memcpy(entry->data, data, size);

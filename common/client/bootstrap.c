@@ -123,7 +123,7 @@ bool client_address_lists_overlap(const char *first, const char *second)
 enum err bootstrap_parse(struct cluster *c, const char *bootstrap, struct err_text *text)
 {
     ASSERT(bootstrap != NULL);
-    char *list = mem_strdup(bootstrap);
+    AUTO_FREE char *list = mem_strdup(bootstrap);
     char *left = list;
     char *item;
     enum err e = ERR_NONE;
@@ -132,6 +132,5 @@ enum err bootstrap_parse(struct cluster *c, const char *bootstrap, struct err_te
         item[strcspn(item, " \t")] = '\0';
         e = add_server(c, item, text);
     }
-    mem_free(list);
     return e;
 }

@@ -35,11 +35,10 @@ static enum err read_config(tls_config_lookup lookup, const void *ctx, struct ar
 enum err client_tls_open(tls_config_lookup lookup, const void *ctx, struct net_tls **out,
                          struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct tls_config config;
     enum err e = read_config(lookup, ctx, &arena, &config, text);
     e = e != ERR_NONE ? e : net_tls_open(&config, read_store, &config, out, text);
-    arena_free(&arena);
     return e;
 }
 
@@ -52,10 +51,10 @@ static void set_blob(CURL *request, CURLoption option, const struct bytes *pem)
 enum err client_tls_apply(tls_config_lookup lookup, const void *ctx, CURL *request,
                           struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     struct tls_config config;
     struct net_tls *tls = NULL;
-    struct bytes trusted = {0};
+    LOCAL_BYTES(trusted);
     struct bytes identity = {0};
     enum err e = read_config(lookup, ctx, &arena, &config, text);
     bool has_truststore = config.truststore.path != NULL || config.truststore.pem != NULL;
@@ -78,8 +77,6 @@ enum err client_tls_apply(tls_config_lookup lookup, const void *ctx, CURL *reque
         request, CURLOPT_SSLVERSION,
         (long)(config.enable_tls12 ? CURL_SSLVERSION_TLSv1_2 : CURL_SSLVERSION_TLSv1_3));
     file_wipe((char *)identity.data, identity.size);
-    bytes_free(&trusted);
     net_tls_free(tls);
-    arena_free(&arena);
     return e;
 }

@@ -329,7 +329,7 @@ enum { DECODED_MAX_BYTES = 512 << 20 };
 static enum err handle_response(struct client_conn *c, struct call *call, struct buf *frame,
                                 struct wire_in *in, struct err_text *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const struct wire_message *message = call->api->response;
     void *response = arena_alloc(&arena, wire_message_size(message));
     enum err e =
@@ -338,10 +338,8 @@ static enum err handle_response(struct client_conn *c, struct call *call, struct
         .error_message = "", .version = call->version, .response = response, .frame = frame};
     if (e == ERR_NONE && wire_in_left(in) == 0) {
         complete_call(call, &result);
-        arena_free(&arena);
         return ERR_NONE;
     }
-    arena_free(&arena);
     struct err_text why;
     err_set(&why, "%s: malformed response to %s version %d", c->peer, call->api->name,
             call->version);

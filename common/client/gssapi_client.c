@@ -111,8 +111,7 @@ static enum client_sasl_step take_result(struct gssapi *g, struct bytes *reply,
         return CLIENT_SASL_DONE;
     }
     if (g->result != KERBEROS_SEND) {
-        err_set(why, "%s", g->why.text);
-        return CLIENT_SASL_FAILED;
+        return ERR_FAIL(why, CLIENT_SASL_FAILED, "%s", g->why.text);
     }
     bytes_append(reply, g->reply.data, g->reply.size);
     g->reply.size = 0;
@@ -127,8 +126,7 @@ static enum client_sasl_step gssapi_step(struct client_sasl *sasl, struct slice 
         return take_result(g, reply, why);
     }
     if (challenge.size > CHALLENGE_MAX_BYTES) {
-        err_set(why, "Kerberos: the broker's challenge is too long");
-        return CLIENT_SASL_FAILED;
+        return ERR_FAIL(why, CLIENT_SASL_FAILED, "Kerberos: the broker's challenge is too long");
     }
     if (g->stage == IDLE) {
         g->challenge.size = 0;

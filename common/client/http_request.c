@@ -85,7 +85,7 @@ static const char *find_jvm_proxy(struct arena *arena, const char *url, bool is_
 
 void http_request_set_url(CURL *request, const char *url, const char *socks5, bool is_aws)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *proxy = socks5 != NULL ? arena_printf(&arena, "socks5h://%s", socks5)
                                        : find_jvm_proxy(&arena, url, is_aws);
     curl_easy_setopt(request, CURLOPT_URL, url);
@@ -93,7 +93,6 @@ void http_request_set_url(CURL *request, const char *url, const char *socks5, bo
     curl_easy_setopt(request, CURLOPT_NOPROXY, proxy != NULL ? "" : NULL);
     curl_easy_setopt(request, CURLOPT_IPRESOLVE,
                      (long)(jvm_is_ipv4_only() ? CURL_IPRESOLVE_V4 : CURL_IPRESOLVE_WHATEVER));
-    arena_free(&arena);
 }
 
 static size_t on_data(char *data, size_t size, size_t count, void *ctx)

@@ -206,10 +206,9 @@ char *jwt_source_next(struct jwt_source *source, struct err_text *text)
     }
     if (source->has_id) {
         struct uuid id;
-        char id_text[UUID_TEXT_BYTES];
         int done = RAND_bytes(id.bytes, sizeof id.bytes);
         ASSERT(done == 1);
-        json_object_set_new(source->claims, "jti", json_string(uuid_format(&id, id_text)));
+        json_object_set_new(source->claims, "jti", json_string(UUID_TEXT(&id)));
     }
     json_t *jws = json_pack("{s:o}", "payload", jose_b64_enc_dump(source->claims));
     json_t *signer = json_pack("{s:o}", "protected", jose_b64_enc_dump(source->header));

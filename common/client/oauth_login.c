@@ -255,8 +255,7 @@ static bool configure(struct oauth_login *l, const struct oauth_settings *s,
     const char *url = OAUTH_SETTING(settings_string, s, URL_SETTING);
     bool is_unsecured = false;
     bytes_printf(&l->extensions, "%s", "");
-    for (size_t i = 0; i < jaas->count; i++) {
-        const struct jaas_option *o = &jaas->options[i];
+    FOR_EACH(o, jaas->options, jaas->count) {
         is_unsecured = is_unsecured || has_prefix(o->name, "unsecuredLogin");
         if (has_prefix(o->name, "extension_")) {
             bytes_printf(&l->extensions, "\1%s=%s", o->name + strlen("extension_"), o->value);
@@ -291,8 +290,7 @@ static bool obtain_first_token(struct oauth_login *l, struct err_text *text)
 {
     refresh(l);
     if (l->token == NULL) {
-        err_set(text, "%s", l->error.text);
-        return false;
+        return ERR_FAIL(text, false, "%s", l->error.text);
     }
     json_t *claims = claims_of(l->token);
     const char *subject = json_string_value(json_object_get(claims, "sub"));
@@ -377,10 +375,9 @@ struct failed_session {
     struct err_text error;
 };
 
-static enum client_sasl_step fail_step(struct client_sasl *s, struct slice challenge,
-                                       struct bytes *reply, struct err_text *why)
+static enum client_sasl_step fail_step(struct client_sasl *s, UNUSED struct slice challenge,
+                                       UNUSED struct bytes *reply, struct err_text *why)
 {
-    (void)challenge, (void)reply;
     *why = CONTAINER_OF(s, struct failed_session, sasl)->error;
     return CLIENT_SASL_FAILED;
 }

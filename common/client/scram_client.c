@@ -27,8 +27,7 @@ struct scram {
 
 static enum client_sasl_step fail(struct err_text *why, const char *problem)
 {
-    err_set(why, "SCRAM: %s", problem);
-    return CLIENT_SASL_FAILED;
+    return ERR_FAIL(why, CLIENT_SASL_FAILED, "SCRAM: %s", problem);
 }
 
 /* Parses up to nine decimal digits. Returns 0 for any other input. */
@@ -170,10 +169,9 @@ static void scram_free(struct client_sasl *sasl)
     mem_free(s);
 }
 
-struct client_sasl *client_scram_start(struct client_credentials *l, const char *host)
+struct client_sasl *client_scram_start(struct client_credentials *l, UNUSED const char *host)
 {
     struct scram *s = mem_zalloc(sizeof *s);
-    (void)host;
     s->sasl =
         (struct client_sasl){sasl_mechanism_name(l->mechanism), l->user, scram_step, scram_free};
     s->login = l;

@@ -71,9 +71,8 @@ char *jvm_options_from(struct arena *arena, const char *(*get)(void *ctx, const 
     return options;
 }
 
-static const char *get_own_variable(void *ctx, const char *name)
+static const char *get_own_variable(UNUSED void *ctx, const char *name)
 {
-    (void)ctx;
     return getenv(name);
 }
 
@@ -101,21 +100,18 @@ const char *jvm_find_property(struct arena *arena, const char *options, const ch
 
 bool jvm_is_ipv4_only(void)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     const char *value = jvm_find_property(&arena, jvm_options(&arena), "java.net.preferIPv4Stack");
-    bool is_true = value != NULL && strcasecmp(value, "true") == 0;
-    arena_free(&arena);
-    return is_true;
+    return value != NULL && strcasecmp(value, "true") == 0;
 }
 
 static bool matches_any(const char *patterns, const char *text)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     bool matches = false;
     for (char *rest = arena_strdup(&arena, patterns); rest != NULL && !matches;) {
         matches = fnmatch(strsep(&rest, " "), text, 0) == 0;
     }
-    arena_free(&arena);
     return matches;
 }
 

@@ -111,8 +111,7 @@ static enum kerberos_step fail(struct kerberos_session *session, OM_uint32 major
 
 static enum kerberos_step reject(struct err_text *why, const char *problem)
 {
-    err_set(why, "Kerberos: %s", problem);
-    return KERBEROS_FAILED;
+    return ERR_FAIL(why, KERBEROS_FAILED, "Kerberos: %s", problem);
 }
 
 static gss_buffer_desc buffer_of(const void *data, size_t size)

@@ -97,8 +97,7 @@ void net_conn_destroy(struct net_conn *c)
     bytes_free(&c->leftover);
     net_layers_free(c);
     if (c->socket != NULL) {
-        net_socket_close(c->socket);
-        c->socket = NULL;
+        RELEASE_AND_NULL(net_socket_close, c->socket);
     }
 }
 
@@ -460,8 +459,7 @@ static void detach(struct net_conn *c)
     list_remove(&c->node);
     c->detached_fd = c->socket->fd;
     c->socket->fd = -1;
-    net_socket_close(c->socket);
-    c->socket = NULL;
+    RELEASE_AND_NULL(net_socket_close, c->socket);
 }
 
 bool net_conn_try_detach(struct net_conn *c)

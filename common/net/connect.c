@@ -85,8 +85,7 @@ static void stop_attempt(struct attempt *a)
 {
     net_deadline_clear(a->conn->net, &a->timeout);
     if (a->socket != NULL) {
-        net_socket_close(a->socket);
-        a->socket = NULL;
+        RELEASE_AND_NULL(net_socket_close, a->socket);
     }
 }
 

@@ -248,8 +248,7 @@ static void stop_listener(struct net_listener *l)
 {
     net_deadline_clear(l->net, &l->retry);
     if (l->socket != NULL) {
-        net_socket_close(l->socket);
-        l->socket = NULL;
+        RELEASE_AND_NULL(net_socket_close, l->socket);
     }
 }
 

@@ -61,8 +61,7 @@ static enum net_step fail(enum err error, const char *problem, enum err *reason,
                           struct err_text *why)
 {
     *reason = error;
-    err_set(why, "SOCKS proxy: %s", problem);
-    return NET_STEP_FAILED;
+    return ERR_FAIL(why, NET_STEP_FAILED, "SOCKS proxy: %s", problem);
 }
 
 /* Processes a complete reply. Returns false if the handshake has failed. */

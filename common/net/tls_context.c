@@ -51,15 +51,13 @@ static enum err set_versions_and_ciphers(SSL_CTX *ctx, const struct tls_config *
     bool use_tls13 = o->enable_tls13;
     enum err e = ERR_NONE;
     if (o->cipher_suites != NULL) {
-        struct bytes tls12 = {0};
-        struct bytes tls13 = {0};
+        LOCAL_BYTES(tls12);
+        LOCAL_BYTES(tls13);
         e = translate_cipher_suites(o->cipher_suites, &tls12, &tls13, text);
         use_tls12 = use_tls12 && tls12.size > 0 &&
                     SSL_CTX_set_cipher_list(ctx, (const char *)tls12.data) == 1;
         use_tls13 = use_tls13 && tls13.size > 0 &&
                     SSL_CTX_set_ciphersuites(ctx, (const char *)tls13.data) == 1;
-        bytes_free(&tls12);
-        bytes_free(&tls13);
     } else {
         SSL_CTX_set_cipher_list(ctx, DEFAULT_CIPHERS);
     }
@@ -111,7 +109,7 @@ static enum err load_store(const struct net_tls *tls, const struct tls_config *c
                               .is_keystore = is_keystore};
     const char *name = is_keystore ? "ssl.keystore.key and ssl.keystore.certificate.chain"
                                    : "ssl.truststore.certificates";
-    struct bytes contents = {0};
+    LOCAL_BYTES(contents);
     enum err e = ERR_NONE;
     if (source->pem != NULL) {
         bytes_append(&contents, source->pem, strlen(source->pem));
@@ -139,7 +137,6 @@ static enum err load_store(const struct net_tls *tls, const struct tls_config *c
     if (contents.data != NULL) {
         explicit_bzero(contents.data, contents.size);
     }
-    bytes_free(&contents);
     return e;
 }
 

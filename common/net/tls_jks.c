@@ -233,7 +233,7 @@ static const char *read_key(struct span der, const char *password, EVP_PKEY **ke
     PBEPARAM *parameters =
         ASN1_TYPE_unpack_sequence(ASN1_ITEM_rptr(PBEPARAM), algorithm->parameter);
     size_t capacity = sealed.size + EVP_MAX_BLOCK_LENGTH;
-    uint8_t *plain = mem_alloc(capacity);
+    AUTO_FREE uint8_t *plain = mem_alloc(capacity);
     size_t size = parameters != NULL ? decrypt_jceks_key(parameters, sealed, password, plain)
                                      : decrypt_jks_key(sealed, password, plain);
     const uint8_t *at = plain;
@@ -242,7 +242,6 @@ static const char *read_key(struct span der, const char *password, EVP_PKEY **ke
     const char *problem = info != NULL ? TLS_UNKNOWN_KEY_TYPE : TLS_WRONG_KEY_PASSWORD;
     PKCS8_PRIV_KEY_INFO_free(info);
     OPENSSL_cleanse(plain, capacity);
-    mem_free(plain);
     PBEPARAM_free(parameters);
     X509_SIG_free(encrypted);
     return *key != NULL ? NULL : problem;

@@ -14,11 +14,10 @@ struct keys {
 
 static int keys_index;
 
-static void free_keys(void *ctx, void *pointer, CRYPTO_EX_DATA *data, int index, long number,
-                      void *argument)
+static void free_keys(UNUSED void *ctx, void *pointer, UNUSED CRYPTO_EX_DATA *data,
+                      UNUSED int index, UNUSED long number, UNUSED void *argument)
 {
     struct keys *keys = pointer;
-    (void)ctx, (void)data, (void)index, (void)number, (void)argument;
     for (size_t i = 0; keys != NULL && i < keys->count; i++) {
         tls_key_free(&keys->items[i]);
     }
@@ -76,8 +75,7 @@ static struct keys *take_keys(struct tls_store *store, bool allow_weak, struct e
     struct keys *keys = mem_zalloc(sizeof *keys + store->key_count * sizeof keys->items[0]);
     bool has_current =
         ARRAY_ANY(item, store->keys, store->key_count, is_current(item->certificate));
-    for (size_t i = 0; i < store->key_count; i++) {
-        struct tls_key *key = &store->keys[i];
+    FOR_EACH_MUTABLE(key, store->keys, store->key_count) {
         if (is_current(key->certificate) != has_current || !is_usable(key, allow_weak, why)) {
             continue;
         }

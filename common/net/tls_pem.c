@@ -14,11 +14,10 @@
 enum { LINE_LENGTH = 64 };
 
 /* A pem_password_cb that never prompts on the terminal, even if no password is configured. */
-static int password_callback(char *to, int size, int writing, void *ctx)
+static int password_callback(char *to, int size, UNUSED int writing, void *ctx)
 {
     const char *password = ctx;
     size_t length = password != NULL ? strlen(password) : 0;
-    (void)writing;
     if (password == NULL || length > (size_t)size) {
         return -1;
     }

@@ -33,7 +33,7 @@ static bool parse_crls(struct net_tls *tls, const struct bytes *file)
 enum err net_tls_load_crls(struct net_tls *tls, const char *path, net_tls_read_file read_file,
                            void *ctx, struct err_text *text)
 {
-    struct bytes file = {0};
+    LOCAL_BYTES(file);
     enum err e = file_refuse_pipe(path, text);
     e = e != ERR_NONE ? e : read_file(ctx, path, &file, text);
     tls->crls = sk_X509_CRL_new_null();
@@ -46,7 +46,6 @@ enum err net_tls_load_crls(struct net_tls *tls, const char *path, net_tls_read_f
     if (e != ERR_NONE) {
         err_wrap(text, "ssl.crl.location");
     }
-    bytes_free(&file);
     return e;
 }
 

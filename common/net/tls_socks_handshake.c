@@ -96,10 +96,9 @@ void net_layers_open(struct net_conn *c)
         net_conn_opened(c);
         return;
     }
-    struct net_handshake_step *step = mem_zalloc(sizeof *step);
-    step->conn = c;
-    step->layer = c->layers.items[c->layers.open_count];
-    step->fd = c->socket->fd;
+    struct net_handshake_step *step =
+        MEM_NEW(struct net_handshake_step, .conn = c,
+                .layer = c->layers.items[c->layers.open_count], .fd = c->socket->fd);
     c->layers.step = step;
     if (c->layers.submit == NULL) {
         net_handshake_step_run(step);

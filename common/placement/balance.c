@@ -376,8 +376,7 @@ void planner_balance_leaders(struct planner *p)
     static const struct rule rules[] = {
         {2, true, 0.5}, {1, true, 0.5}, {1, true, 0}, {INT_MIN, true, 0}, {2, false, 0}};
     p->order_count = 0;
-    for (int i = 0; i < p->item_count; i++) {
-        struct item *it = &p->items[i];
+    FOR_EACH_MUTABLE(it, p->items, p->item_count) {
         if (it->count == 0) {
             continue;
         }

@@ -115,9 +115,8 @@ static int most_urgent_first(const void *a, const void *b)
     return x->live_copies != y->live_copies ? x->live_copies - y->live_copies : (x > y) - (x < y);
 }
 
-static bool is_blocked(const struct planner *p, const struct item *it)
+static bool is_blocked(UNUSED const struct planner *p, const struct item *it)
 {
-    (void)p;
     return it->cause != PLACEMENT_CAUSE_NONE;
 }
 

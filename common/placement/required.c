@@ -78,9 +78,8 @@ static void remove_least_needed(struct planner *p, struct item *it)
     memmove(it->brokers + at, it->brokers + at + 1, (size_t)(it->count - at) * sizeof *it->brokers);
 }
 
-static bool is_selected(const struct planner *p, const struct item *it)
+static bool is_selected(UNUSED const struct planner *p, const struct item *it)
 {
-    (void)p;
     return it->partition->selected;
 }
 

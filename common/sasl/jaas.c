@@ -278,7 +278,7 @@ const char *jaas_find_file(struct arena *arena, const char *java_options)
 /* Copies the quoted string at `at` with its properties replaced, and returns its end. */
 static const char *expand_string(const char *at, const char *options, struct bytes *out)
 {
-    struct arena arena = {0};
+    LOCAL_ARENA(arena);
     char quote = *at;
     bytes_append(out, at++, 1);
     while (*at != '\0' && !ends_string(*at, quote)) {
@@ -301,7 +301,6 @@ static const char *expand_string(const char *at, const char *options, struct byt
         }
         at += size + 3;
     }
-    arena_free(&arena);
     bytes_append(out, at, *at == quote);
     return at + (*at == quote);
 }
@@ -350,12 +349,11 @@ static enum err select_entry(const char *start, const char *end, enum jaas_modul
                              struct jaas *out, struct err_text *text)
 {
     size_t size = (size_t)(end - start);
-    char *config = memcpy(mem_zalloc(size + 1), start, size);
+    AUTO_FREE char *config = memcpy(mem_zalloc(size + 1), start, size);
     struct jaas entry = {0};
     enum err error = check_expanded(config, text);
     error = error != ERR_NONE ? error : jaas_read(config, &entry, text);
     explicit_bzero(config, size);
-    mem_free(config);
     if (error == ERR_NONE && entry.module == module) {
         merge_entry(out, &entry);
     }

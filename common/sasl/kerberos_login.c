@@ -9,8 +9,7 @@ static const char *unless_empty(const char *value)
 static const char *path_option(const struct jaas *jaas, const char *name)
 {
     const char *path = unless_empty(jaas_option(jaas, name));
-    return path != NULL && strncmp(path, "file:", strlen("file:")) == 0 ? path + strlen("file:")
-                                                                        : path;
+    return path != NULL && starts_with(path, "file:") ? path + strlen("file:") : path;
 }
 
 enum err kerberos_login_read(const struct jaas *jaas, const char *service, bool needs_service,

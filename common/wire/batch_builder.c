@@ -83,21 +83,16 @@ enum err batch_build(struct batch_builder *b, struct bytes *out, struct err_text
 {
     ASSERT(b->count > 0 && b->base_offset >= 0);
     ASSERT((b->flags & ~(BATCH_TRANSACTIONAL | BATCH_CONTROL)) == 0);
-    struct bytes compressed = {0};
+    LOCAL_BYTES(compressed);
     const struct bytes *records = &b->records.bytes;
     if (b->codec != BATCH_NONE) {
-        enum err error = batch_compress(b->codec, records->data, records->size, &compressed, text);
-        if (error != ERR_NONE) {
-            bytes_free(&compressed);
-            return error;
-        }
+        RETURN_IF_ERROR(batch_compress(b->codec, records->data, records->size, &compressed, text));
         records = &compressed;
     }
     if (records->size > BATCH_RECORDS_MAX_BYTES) {
-        err_set(text, "record batch with %zu bytes of records exceeds the 2 GiB limit",
-                records->size);
-        bytes_free(&compressed);
-        return ERR_TOO_LARGE;
+        return ERR_FAIL(text, ERR_TOO_LARGE,
+                        "record batch with %zu bytes of records exceeds the 2 GiB limit",
+                        records->size);
     }
     size_t start = out->size;
     struct batch header = {.base_offset = b->base_offset,
@@ -114,7 +109,6 @@ enum err batch_build(struct batch_builder *b, struct bytes *out, struct err_text
     bytes_extend(out, BATCH_HEADER_BYTES);
     bytes_append(out, records->data, records->size);
     batch_write_header(out->data + start, &header);
-    bytes_free(&compressed);
     b->records.bytes.size = 0;
     b->count = 0;
     return ERR_NONE;

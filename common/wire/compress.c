@@ -135,9 +135,7 @@ struct compressor *compressor_new(enum batch_codec codec, int level, size_t size
                                   struct bytes *out)
 {
     ASSERT(codec <= BATCH_ZSTD);
-    struct compressor *c = mem_zalloc(sizeof *c);
-    c->codec = codec;
-    c->out = out;
+    struct compressor *c = MEM_NEW(struct compressor, .codec = codec, .out = out);
     if (codec == BATCH_GZIP) {
         level = level == COMPRESSION_DEFAULT_LEVEL ? Z_DEFAULT_COMPRESSION : level;
         int code =

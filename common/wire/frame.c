@@ -8,8 +8,7 @@ void framer_init(struct framer *f, uint32_t max_frame_bytes)
 
 void framer_free(struct framer *f)
 {
-    buf_unref(f->frame);
-    f->frame = NULL;
+    RELEASE_AND_NULL(buf_unref, f->frame);
     f->length_received = 0;
 }
 

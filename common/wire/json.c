@@ -78,7 +78,6 @@ static void append_struct(const struct writer *w, const struct wire_struct *type
 
 static void append_element(const struct writer *w, const struct wire_field *f, const void *at)
 {
-    char id[UUID_TEXT_BYTES];
     if (at == NULL || (f->kind == WIRE_KIND_STR && ((const struct wire_str *)at)->size < 0) ||
         (f->kind == WIRE_KIND_BYTES && ((const struct wire_bytes *)at)->size < 0)) {
         bytes_printf(w->out, "null");
@@ -87,7 +86,7 @@ static void append_element(const struct writer *w, const struct wire_field *f, c
     } else if (f->kind == WIRE_KIND_F64) {
         append_double(w->out, *(const double *)at);
     } else if (f->kind == WIRE_KIND_UUID) {
-        bytes_printf(w->out, "\"%s\"", uuid_format(at, id));
+        bytes_printf(w->out, "\"%s\"", UUID_TEXT(at));
     } else if (f->kind == WIRE_KIND_STR) {
         append_string(w->out, *(const struct wire_str *)at);
     } else if (f->kind == WIRE_KIND_BYTES) {

@@ -159,9 +159,7 @@ enum err record_iterator_init(struct record_iterator *w, const void *data, size_
 {
     *w = (struct record_iterator){0};
     enum err error = batch_parse(data, size, &w->batch, text);
-    if (error != ERR_NONE) {
-        return error;
-    }
+    RETURN_IF_ERROR(error);
     w->left = w->batch.records_count;
     w->in =
         wire_in_of((const uint8_t *)data + BATCH_HEADER_BYTES, w->batch.size - BATCH_HEADER_BYTES);
@@ -354,8 +352,7 @@ bool record_next_header(struct record *r, struct record_header *out)
 
 void record_iterator_free(struct record_iterator *w)
 {
-    decompressor_free(w->stream);
-    w->stream = NULL;
+    RELEASE_AND_NULL(decompressor_free, w->stream);
     bytes_free(&w->window);
     bytes_free(&w->key);
 }

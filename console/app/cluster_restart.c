@@ -50,19 +50,15 @@ static void print_restart_plan(const struct restart_run *run, const char *title)
 
 static json_t *json_nodes(const struct restart_plan *plan)
 {
-    json_t *list = json_array();
-    FOR_EACH(node, plan->nodes, plan->node_count) {
-        json_array_append_new(
-            list, json_pack("{si ss so so ss so so so si}", "node", (int)node->id, "role",
-                            restart_node_role(node), "rack", json_text_encode(node->rack), "host",
-                            json_text_encode(node->host), "state", restart_step_name(node->step),
-                            "old_version", json_text_encode(node->old_version), "new_version",
-                            json_text_encode(node->new_version), "verified",
-                            node->step < RESTART_REJOINING ? json_null()
-                                                           : json_boolean(!node->is_unverified),
-                            "unrestored_partitions", node->unrestored));
-    }
-    return list;
+    return JSON_ARRAY_OF(
+        node, plan->nodes, plan->node_count,
+        json_pack("{si ss so so ss so so so si}", "node", (int)node->id, "role",
+                  restart_node_role(node), "rack", json_text_encode(node->rack), "host",
+                  json_text_encode(node->host), "state", restart_step_name(node->step),
+                  "old_version", json_text_encode(node->old_version), "new_version",
+                  json_text_encode(node->new_version), "verified",
+                  node->step < RESTART_REJOINING ? json_null() : json_boolean(!node->is_unverified),
+                  "unrestored_partitions", node->unrestored));
 }
 
 /* Names the broker whose leaders the restart `id` has left on other brokers, if there is one.

@@ -93,8 +93,7 @@ void export_run_pending(struct ui *ui, struct screen *screen)
         if (!screen_copy(screen, ui->copy)) {
             UI_WARN(ui, "this terminal has no clipboard; press w to export to a file");
         }
-        mem_free(ui->copy);
-        ui->copy = NULL;
+        MEM_FREE_AND_NULL(ui->copy);
     }
     if (ui->write_to[0] != '\0') {
         write_rows(ui, ui->write_to);

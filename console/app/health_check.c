@@ -218,11 +218,10 @@ enum err health_check_prepare_broker(struct options *o, struct err_text *text)
     return command_parse_broker(o->words[0], &o->check_broker, text) ? ERR_NONE : ERR_INVALID;
 }
 
-enum err health_check_prepare_group(struct options *o, struct err_text *text)
+enum err health_check_prepare_group(struct options *o, UNUSED struct err_text *text)
 {
     /* The check must outlast the time after which any group is stalled by default. */
     enum { GROUP_SAMPLE_MS = GROUP_DEFAULT_STALL_MS + 5000 };
-    (void)text;
     o->check_group = o->words[0];
     o->sample_ms = o->sample_ms < 0 ? GROUP_SAMPLE_MS : o->sample_ms;
     return ERR_NONE;

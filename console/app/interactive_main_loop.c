@@ -201,10 +201,9 @@ static void on_poll_ended(void *ctx, const char *why)
     process_ui_output(app);
 }
 
-static void on_keys(uv_poll_t *handle, int status, int events)
+static void on_keys(uv_poll_t *handle, int status, UNUSED int events)
 {
     struct app *app = handle->data;
-    (void)events;
     if (status < 0) {
         begin_shutdown(app, 1);
         return;

@@ -161,8 +161,7 @@ void multi_cluster_monitor_stop(struct multi_cluster_monitor *c)
 {
     for (int i = 0; c != NULL && i < c->count; i++) {
         if (c->clusters[i].poll != NULL) {
-            poll_free(c->clusters[i].poll);
-            c->clusters[i].poll = NULL;
+            RELEASE_AND_NULL(poll_free, c->clusters[i].poll);
         }
     }
     if (c != NULL) {

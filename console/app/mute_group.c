@@ -77,6 +77,5 @@ void mute_group_run_pending(struct ui *ui)
     bool saved = set_muted(ui->model, ui->mute_group, ui->mutes, message) == SAVED;
     ui_set_message(ui, saved ? STYLE_NORMAL : STYLE_WARNING, "%s", TEXT_SAFE(message));
     ui->refresh = ui->refresh || saved;
-    mem_free(ui->mute_group);
-    ui->mute_group = NULL;
+    MEM_FREE_AND_NULL(ui->mute_group);
 }

@@ -83,9 +83,8 @@ static const char *parse_theme(struct options *o, const char *value)
     return theme_by_name(value, &o->display.theme) ? NULL : THEME_NAMES;
 }
 
-static const char *parse_no_mouse(struct options *o, const char *value)
+static const char *parse_no_mouse(struct options *o, UNUSED const char *value)
 {
-    (void)value;
     o->mouse_is_set = true;
     o->display.no_mouse = true;
     return NULL;
@@ -628,9 +627,8 @@ enum err options_merge_prune(struct options *o, struct err_text *text)
     return o->prefix != NULL && !o->prune ? ERR_INVALID : ERR_NONE;
 }
 
-enum err options_take_replay_argument(struct options *o, struct err_text *text)
+enum err options_take_replay_argument(struct options *o, UNUSED struct err_text *text)
 {
-    (void)text;
     o->replay = o->words[0];
     return ERR_NONE;
 }

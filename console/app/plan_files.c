@@ -32,13 +32,12 @@ bool plan_files_save(const struct action *a, bool rollback, const char *path, st
     if (path == NULL) {
         return true;
     }
-    char *contents = action_kafka_file(a, rollback);
+    AUTO_FREE char *contents = action_kafka_file(a, rollback);
     const char *problem = contents == NULL ? "Kafka's tools have no file for this change"
                           : rollback && has_other_contents(path, contents)
                               ? "it may hold an earlier rollback; remove it or choose another name"
                           : !write_file(path, contents) ? strerror(errno)
                                                         : NULL;
-    mem_free(contents);
     if (problem != NULL) {
         err_set(text, "nothing was changed: cannot write %.300s: %s", path, problem);
     }

@@ -57,9 +57,8 @@ void print_plan(const struct action *a, const struct target *t, FILE *to)
         print_advice(a->plan.notice, t, to);
     }
     if (a->plan.possible) {
-        char *command = action_kafka_command(a);
+        AUTO_FREE char *command = action_kafka_command(a);
         fprintf(to, "%-11s%s\n", "Kafka CLI", command);
-        mem_free(command);
     }
 }
 

@@ -392,7 +392,7 @@ static int load_last_snapshot(const struct options *options, const struct model 
 {
     struct err_text text;
     struct recording *recording = NULL;
-    char *folder = playback_folder();
+    AUTO_FREE char *folder = playback_folder();
     AUTO_FREE char *path = playback_path(folder, options->replay);
     err_set(&text, "no recording found");
     if (path != NULL && recording_open(path, &recording, &text) == ERR_NONE) {
@@ -402,7 +402,6 @@ static int load_last_snapshot(const struct options *options, const struct model 
         PRINT_ERROR("%s", text.text);
     }
     recording_close(recording);
-    mem_free(folder);
     return *m == NULL ? 2 : 0;
 }
 

@@ -98,10 +98,8 @@ static void on_produced(void *ctx)
     ui_set_message(s->ui, produced ? STYLE_GOOD : STYLE_CRITICAL, "%s",
                    record_producer_describe(s->producer, TEXT_BUFFER));
     s->ui->bell = s->ui->bell || !produced;
-    record_producer_free(s->producer);
-    s->producer = NULL;
-    mem_free(s->ui->outgoing);
-    s->ui->outgoing = NULL;
+    RELEASE_AND_NULL(record_producer_free, s->producer);
+    MEM_FREE_AND_NULL(s->ui->outgoing);
     s->changed(s->ctx);
 }
 

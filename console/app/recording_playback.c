@@ -65,9 +65,7 @@ enum err playback_replay(struct playback *r, const char *source, struct ui *ui,
     }
     enum err e = recording_open(path, &r->recording, text);
     mem_free(path);
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     r->replay = true;
     if (!show_snapshot(r, ui, 0)) {
         return ERR_FAIL(text, ERR_CORRUPT, "%s", ui->message);
@@ -77,8 +75,7 @@ enum err playback_replay(struct playback *r, const char *source, struct ui *ui,
 
 static void return_to_live(struct playback *r, struct ui *ui)
 {
-    recording_close(r->recording);
-    r->recording = NULL;
+    RELEASE_AND_NULL(recording_close, r->recording);
     if (ui->recorded != NULL) {
         ui_show_recorded(ui, NULL, 0, 0);
         UI_INFORM(ui, "showing live data");

@@ -37,14 +37,13 @@ int run_action_fail(const struct options *o, int status, const char *message)
 
 static void print_csv(const struct action *a)
 {
-    char *csv = action_kafka_file(a, false);
+    AUTO_FREE char *csv = action_kafka_file(a, false);
     /* A file needs the exact group ids, but a terminal must not get their control characters. */
     bool is_terminal = isatty(STDOUT_FILENO);
     for (char *rest = csv; rest != NULL && *rest != '\0';) {
         const char *line = strsep(&rest, "\n");
         puts(is_terminal ? TEXT_SAFE(line) : line);
     }
-    mem_free(csv);
     for (int i = a->plan.row_count; i < action_listed_count(a); i++) {
         PRINT_ERROR("%s", action_row_text(a, i, TEXT_BUFFER));
     }

@@ -6,8 +6,7 @@
 static void cancel(struct schema_session *session)
 {
     uv_timer_stop(&session->timer);
-    record_decoder_free(session->decoder);
-    session->decoder = NULL;
+    RELEASE_AND_NULL(record_decoder_free, session->decoder);
 }
 
 static void on_timer(uv_timer_t *timer)

@@ -99,9 +99,8 @@ static const struct model *poll_names(void *ctx)
     return line->model;
 }
 
-static void print_word(void *ctx, const char *word)
+static void print_word(UNUSED void *ctx, const char *word)
 {
-    (void)ctx;
     puts(word);
 }
 

@@ -256,9 +256,8 @@ static int scan(struct consume *c)
     return print_statement(c);
 }
 
-enum err topic_tail_prepare(struct options *o, struct err_text *text)
+enum err topic_tail_prepare(struct options *o, UNUSED struct err_text *text)
 {
-    (void)text;
     o->records.tail = true;
     return ERR_NONE;
 }

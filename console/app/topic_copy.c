@@ -196,7 +196,7 @@ static void write_chunk(struct copy *c)
     struct copy_checkpoint *k = &c->checkpoint;
     struct err_text error;
     size_t count = c->chunk.count;
-    struct message *outgoing = mem_alloc((count + 1) * sizeof *outgoing);
+    AUTO_FREE struct message *outgoing = mem_alloc((count + 1) * sizeof *outgoing);
     for (size_t i = 0; i < count; i++) {
         outgoing[i] = outgoing_record(c, *c->chunk.records[i]);
     }
@@ -215,7 +215,6 @@ static void write_chunk(struct copy *c)
             *MEM_PUSH(k->copied, k->copied_count, k->copied_capacity) = p;
         }
     }
-    mem_free(outgoing);
     if (!copy_checkpoint_save(k, &c->source, &error)) {
         err_set(&c->error, "%s; continuing may repeat %zu records", error.text, count);
     }

@@ -312,21 +312,19 @@ static int check_options(const struct options *o, int32_t partition, struct err_
         return RUN_ACTION_USAGE;
     }
     if (reads_json(r) && (o->word_count > 1 || r->value != NULL || has_key_or_headers(r))) {
-        err_set(error, "--input-format json and --keep-partitions take keys, values and headers "
-                       "only from standard input, as in < FILE");
-        return RUN_ACTION_USAGE;
+        return ERR_FAIL(error, RUN_ACTION_USAGE,
+                        "--input-format json and --keep-partitions take keys, values and headers "
+                        "only from standard input, as in < FILE");
     }
     if (r->keep_partitions && (!reads_json(r) || partition != ANY_PARTITION)) {
         err_set(error, "--keep-partitions requires --input-format json and no partition");
         return RUN_ACTION_USAGE;
     }
     if (r->key != NULL && r->key_separator != NULL) {
-        err_set(error, "--key cannot be combined with --key-separator");
-        return RUN_ACTION_USAGE;
+        return ERR_FAIL(error, RUN_ACTION_USAGE, "--key cannot be combined with --key-separator");
     }
     if (r->tombstone && (r->key == NULL || r->value != NULL || o->word_count > 1)) {
-        err_set(error, "--tombstone requires --key and no value");
-        return RUN_ACTION_USAGE;
+        return ERR_FAIL(error, RUN_ACTION_USAGE, "--tombstone requires --key and no value");
     }
     if (!topic_produce_is_allowed(o, NULL, error)) {
         err_wrap(error, "nothing was produced");

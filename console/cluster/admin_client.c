@@ -82,30 +82,27 @@ static void on_timer(uv_timer_t *timer)
     arm_timer(a);
 }
 
-static void on_connected(void *ctx, struct net_conn *conn)
+static void on_connected(void *ctx, UNUSED struct net_conn *conn)
 {
     struct cluster_link *link = ctx;
     struct admin_client *a = cluster_link_ctx(link);
-    (void)conn;
     cluster_link_connected(link, now_ms(a));
     arm_timer(a);
 }
 
-static void on_frame(void *ctx, struct net_conn *conn, struct buf *frame)
+static void on_frame(void *ctx, UNUSED struct net_conn *conn, struct buf *frame)
 {
     struct cluster_link *link = ctx;
     struct admin_client *a = cluster_link_ctx(link);
-    (void)conn;
     a->has_received_frame = true;
     cluster_link_frame(link, frame, now_ms(a));
     arm_timer(a);
 }
 
-static void on_closed(void *ctx, struct net_conn *conn, enum err reason, const char *why)
+static void on_closed(void *ctx, UNUSED struct net_conn *conn, enum err reason, const char *why)
 {
     struct cluster_link *link = ctx;
     struct admin_client *a = cluster_link_ctx(link);
-    (void)conn;
     a->has_lost_connection = true;
     /* A TLS listener of Barnabas closes a plaintext connection without sending an alert. */
     struct err_text hint;
@@ -134,17 +131,15 @@ static void *open_link(void *ctx, const char *host, uint16_t port, struct cluste
                                       &net_events, link);
 }
 
-static void send_frame(void *ctx, void *handle, struct buf *frame)
+static void send_frame(UNUSED void *ctx, void *handle, struct buf *frame)
 {
     struct net_piece piece = {.bytes = {frame, frame->data, frame->size}};
-    (void)ctx;
     net_send(handle, &piece, 1);
 }
 
 /* Closes a connection from the client side, usually because a request timed out. */
-static void close_link(void *ctx, void *handle)
+static void close_link(UNUSED void *ctx, void *handle)
 {
-    (void)ctx;
     net_close(handle, false);
 }
 
@@ -446,8 +441,7 @@ void admin_client_send(struct admin_client *a, struct cluster_target target,
     ASSERT(request->timeout_ms > 0);
     if (forbids_request(a, request) || request->api_key == WIRE_DESCRIBE_BACKUP ||
         request->api_key == WIRE_RESTORE_TOPIC || request->api_key == WIRE_CLAIM_PREFIX) {
-        struct queued_request *q = mem_alloc(sizeof *q);
-        *q = (struct queued_request){.client = a, target, *request};
+        struct queued_request *q = MEM_NEW(struct queued_request, .client = a, target, *request);
         list_push(&a->queue, &q->link);
         uv_timer_start(&a->queue_timer, on_queue_timer, 0, 0);
         return;
@@ -504,9 +498,8 @@ static void close_probe(void *ctx, struct net_conn *conn)
     on_probe_closed(ctx, NULL, ERR_NONE, "");
 }
 
-static void on_probe_frame(void *ctx, struct net_conn *conn, struct buf *frame)
+static void on_probe_frame(UNUSED void *ctx, UNUSED struct net_conn *conn, UNUSED struct buf *frame)
 {
-    (void)ctx, (void)conn, (void)frame;
     UNREACHABLE("a probe is closed as soon as it is connected");
 }
 

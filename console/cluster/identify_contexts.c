@@ -57,7 +57,7 @@ void identify_contexts_remember(const struct target *t, const char *cluster_id)
         return;
     }
     LOCAL_ARENA(arena);
-    char *known = recall_id(t);
+    AUTO_FREE char *known = recall_id(t);
     char *path = id_path(t, &arena);
     if (path != NULL && (known == NULL || strcmp(known, cluster_id) != 0)) {
         state_directory_create(
@@ -70,7 +70,6 @@ void identify_contexts_remember(const struct target *t, const char *cluster_id)
             unlink(path);
         }
     }
-    mem_free(known);
 }
 
 static void on_metadata(void *ctx, const struct client_result *result)

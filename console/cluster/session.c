@@ -11,9 +11,8 @@ void session_open(struct session *s, const struct session_events *events, void *
     s->deadline.data = s;
 }
 
-static void close_handle(uv_handle_t *handle, void *unused)
+static void close_handle(uv_handle_t *handle, UNUSED void *unused)
 {
-    (void)unused;
     if (!uv_is_closing(handle)) {
         uv_close(handle, NULL);
     }

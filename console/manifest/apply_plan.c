@@ -352,12 +352,11 @@ static int count_possible_rows(const struct planner *pl)
 }
 
 bool apply_plan(struct action_plan *plan, const struct action_spec *spec, const struct model *m,
-                struct err_text *text)
+                UNUSED struct err_text *text)
 {
     const struct apply_spec *s = spec->data;
     struct planner pl = {
         plan, spec, &s->wanted, s->prune_prefix, .model = m, .queried = spec->queried};
-    (void)text;
     text_add(plan->title, "Apply %s", spec->undo ? "" : TEXT_SAFE(s->wanted.path));
     action_resource_begin(plan, count_possible_rows(&pl));
     for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {

@@ -97,14 +97,13 @@ static void load_document(struct yaml_reader *r, const uint8_t *data, size_t siz
 
 const yaml_node_t *yaml_reader_open(struct yaml_reader *r)
 {
-    char *data = NULL;
+    AUTO_FREE char *data = NULL;
     size_t size = 0;
     r->failed = file_read(r->path, &data, &size, r->text) != ERR_NONE;
     if (!r->failed) {
         check_tokens(r, (const uint8_t *)data, size);
         load_document(r, (const uint8_t *)data, size);
     }
-    mem_free(data);
     return r->failed ? NULL : yaml_document_get_root_node(&r->document);
 }
 

@@ -364,7 +364,7 @@ void migration_check_configs(struct migration_report *report, const char *object
                              const struct describe_configs_response_result *configs)
 {
     bool of_node = configs->resource_type == MIGRATION_NODE;
-    struct arena scratch = {0};
+    LOCAL_ARENA(scratch);
     FOR_EACH_ITEM(config, configs->configs) {
         int8_t source = config->config_source;
         if (of_node ? source == SOURCE_DEFAULT : source != SOURCE_TOPIC && source != SOURCE_GROUP) {
@@ -377,7 +377,6 @@ void migration_check_configs(struct migration_report *report, const char *object
                                  "%s is set, but %s.", name, found->cause);
         }
     }
-    arena_free(&scratch);
     if (of_node) {
         const struct node_check node = {report, object, configs};
         check_listeners(&node);

@@ -423,7 +423,7 @@ static enum model_progress evaluate_uncommitted(struct model *draft, const struc
 /* A slow member works through one partition's backlog while its other partitions wait. */
 static void excuse_busy_members(struct model_group *g)
 {
-    bool *is_busy = mem_array((size_t)g->member_count + 1, sizeof *is_busy);
+    AUTO_FREE bool *is_busy = mem_array((size_t)g->member_count + 1, sizeof *is_busy);
     FOR_EACH(o, g->offsets, g->offset_count) {
         if (o->member >= 0 && o->member < g->member_count && o->history != NULL &&
             o->progress != MODEL_STALLED &&
@@ -437,7 +437,6 @@ static void excuse_busy_members(struct model_group *g)
             o->progress = MODEL_FALLS_BEHIND;
         }
     }
-    mem_free(is_busy);
 }
 
 static void sum_offsets(struct model_group *g)

@@ -216,13 +216,12 @@ struct model_partition *model_share_state_partition(const struct model *m,
                                                     const struct model_group *g,
                                                     const struct model_partition *p)
 {
-    char id[UUID_TEXT_BYTES];
     LOCAL_ARENA(scratch);
     if (p == NULL || !group_type_of(g)->has_share_state) {
         return NULL;
     }
-    const char *key = arena_printf(&scratch, "%s:%s:%d", g->group, uuid_format(&p->topic->id, id),
-                                   (int)p->partition);
+    const char *key =
+        arena_printf(&scratch, "%s:%s:%d", g->group, UUID_TEXT(&p->topic->id), (int)p->partition);
     return model_coordinator_partition(m, "__share_group_state", key);
 }
 

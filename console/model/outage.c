@@ -105,7 +105,7 @@ struct model_impact outage_impact(const struct outage *o)
 
 void outage_derive(struct model *draft)
 {
-    struct outage *outages = mem_array((size_t)draft->broker_count + 1, sizeof *outages);
+    AUTO_FREE struct outage *outages = mem_array((size_t)draft->broker_count + 1, sizeof *outages);
     for (int i = 0; i < draft->broker_count; i++) {
         outages[i] = outage_of(draft, &draft->brokers[i].id, 1);
         draft->brokers[i].stop = (struct model_impact){.loses_quorum = outages[i].loses_quorum};
@@ -119,7 +119,6 @@ void outage_derive(struct model *draft)
             }
         }
     }
-    mem_free(outages);
 }
 
 static void explain(struct outage_verdict *v, const char *brief, const char *why)

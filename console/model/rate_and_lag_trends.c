@@ -428,8 +428,7 @@ static void update_topics(struct trends *h, struct model *draft)
         int count = name_fits_key(t->name) ? t->partition_count : 0;
         t->is_idle = count > 0;
         t->idle_not_preferred = 0;
-        for (int j = 0; j < count; j++) {
-            struct model_partition *p = &t->partitions[j];
+        FOR_EACH_MUTABLE(p, t->partitions, count) {
             const struct model_partition *before =
                 was == NULL ? NULL : model_partition_of(was, p->partition);
             update_partition(h, draft, p, before);

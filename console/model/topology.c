@@ -109,14 +109,13 @@ static void derive_subtopology(const struct model *m, struct subtopology *s, con
 
 void topology_derive(const struct model *m, struct model_topology *t)
 {
-    int32_t *writers = mem_zalloc(((size_t)m->topic_count + 1) * sizeof *writers);
+    AUTO_FREE int32_t *writers = mem_zalloc(((size_t)m->topic_count + 1) * sizeof *writers);
     for (int i = 0; i < t->subtopology_count; i++) {
         count_writers(m, &t->subtopologies[i], writers);
     }
     for (int i = 0; i < t->subtopology_count; i++) {
         derive_subtopology(m, &t->subtopologies[i], writers);
     }
-    mem_free(writers);
 }
 
 struct field_value topology_task_lag(const struct model_group *g, const struct model_task *task)

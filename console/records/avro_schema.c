@@ -140,9 +140,8 @@ static bool parse_named(struct parser *p, struct avro_type *type, const json_t *
     json_auto_t *full =
         name == NULL ? NULL : full_name_of(name, own_space != NULL ? own_space : space);
     if (full == NULL || json_string_length(full) > MAX_NAME_BYTES) {
-        err_set(p->error, "each %s needs a name of at most %d bytes", kind_names[type->kind],
-                MAX_NAME_BYTES);
-        return false;
+        return ERR_FAIL(p->error, false, "each %s needs a name of at most %d bytes",
+                        kind_names[type->kind], MAX_NAME_BYTES);
     }
     const char *full_name = json_string_value(full);
     const char *dot = strrchr(full_name, '.');

@@ -32,12 +32,11 @@ struct jq_filter *jq_filter_new(const char *expression, const char *topic,
 {
     struct settings *defaults = settings == NULL ? client_config_new() : NULL;
     settings = settings == NULL ? defaults : settings;
-    struct jq_filter *f = mem_alloc(sizeof *f);
-    *f = (struct jq_filter){.expression = expression,
-                            .topic = topic,
-                            .limits = {.cpu_ms = settings_int(settings, "jq.cpu.ms"),
-                                       .memory_mib = settings_int(settings, "jq.memory.mib"),
-                                       .output_mib = settings_int(settings, "jq.output.mib")}};
+    struct jq_filter *f =
+        MEM_NEW(struct jq_filter, .expression = expression, .topic = topic,
+                .limits = {.cpu_ms = settings_int(settings, "jq.cpu.ms"),
+                           .memory_mib = settings_int(settings, "jq.memory.mib"),
+                           .output_mib = settings_int(settings, "jq.output.mib")});
     client_config_free(defaults);
     return f;
 }

@@ -205,7 +205,7 @@ static void merge_equal_numbers(struct jq_numbers *n, bool *is_fixed)
 const struct jq_number *jq_numbers_assign(struct jq_numbers *n)
 {
     struct jq_number *items = n->items;
-    bool *is_fixed = mem_alloc(n->count);
+    AUTO_FREE bool *is_fixed = mem_alloc(n->count);
     qsort(items, n->count, sizeof *items, compare_numbers);
     merge_equal_numbers(n, is_fixed);
     for (size_t i = 1; i < n->count; i++) {
@@ -225,7 +225,6 @@ const struct jq_number *jq_numbers_assign(struct jq_numbers *n)
             ambiguous = items[i].is_literal ? &items[i + 1] : &items[i];
         }
     }
-    mem_free(is_fixed);
     return ambiguous;
 }
 

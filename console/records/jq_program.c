@@ -205,10 +205,9 @@ static jv part_value(const struct jq_program *p, const struct record_parts *r, i
     if (p->numbers.wide_count == 0 || !r->is_json[part]) {
         return jv_copy(r->values[part]);
     }
-    struct bytes text = {0};
+    LOCAL_BYTES(text);
     jq_numbers_rewrite(&p->numbers, r->texts[part], as_strings, &text);
     jv value = parse_json((struct wire_bytes){text.data, (int32_t)text.size});
-    bytes_free(&text);
     return with_doubles(value);
 }
 

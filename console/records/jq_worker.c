@@ -21,9 +21,8 @@ static long peak_resident_kib(void)
 
 /* Runs after each TICK_MS of CPU time. RLIMIT_CPU cannot be renewed for each record, and RLIMIT_AS
  * would count the address space that was inherited from the console. */
-static void on_tick(int signal_number)
+static void on_tick(UNUSED int signal_number)
 {
-    (void)signal_number;
     if (peak_resident_kib() > max_resident_kib) {
         _exit(JQ_EXIT_MEMORY);
     }

@@ -64,11 +64,8 @@ static enum err finish(struct compiled *c, bool keeps_descriptors, int64_t now_m
         enum err e = protoc_poll(c->protoc, now_ms, &output, error);
         c->descriptors.size = e == ERR_NONE && !keeps_descriptors ? 0 : c->descriptors.size;
         bytes_append(&c->descriptors, output.data, output.size);
-        if (e != ERR_NONE) {
-            return e;
-        }
-        protoc_free(c->protoc);
-        c->protoc = NULL;
+        RETURN_IF_ERROR(e);
+        RELEASE_AND_NULL(protoc_free, c->protoc);
     }
     c->pool = protobuf_pool_new();
     bool valid = protobuf_pool_add_set(c->pool, contents(&c->descriptors), error) &&

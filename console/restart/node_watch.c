@@ -106,8 +106,7 @@ static void on_timer(uv_timer_t *timer)
     if (w->client != NULL && (w->has_failed || admin_client_has_lost_connection(w->client))) {
         w->seen.was_closed |= !w->has_failed;
         w->seen.responds = false;
-        admin_client_free(w->client);
-        w->client = NULL;
+        RELEASE_AND_NULL(admin_client_free, w->client);
     }
     if (w->client == NULL) {
         connect_to_node(w);

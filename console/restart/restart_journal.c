@@ -15,9 +15,7 @@ enum err restart_journal_lock(const char *cluster_id, enum restart_lock lock, in
     char path[JOURNAL_PATH_BYTES];
     enum err e = journal_root(root, text);
     e = e == ERR_NONE ? journal_create_dirs(root, text) : e;
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     /* The cluster chooses its id, so the id itself must not become a path. */
     snprintf(path, sizeof path, "%.4000s/restart-%08x%s.lock", root,
              (unsigned)utf8_java_hash_abs(cluster_id, strlen(cluster_id)),

@@ -25,9 +25,8 @@ static struct mark *find(const struct marks *m, const char *name, int64_t number
     struct mark *found = NULL;
     if (m->set != NULL) {
         size_t size;
-        struct mark *wanted = mark_new(name, number, &size);
+        AUTO_FREE struct mark *wanted = mark_new(name, number, &size);
         HASH_FIND(hh, m->set, wanted->key, size, found);
-        mem_free(wanted);
     }
     return found;
 }

@@ -118,7 +118,7 @@ static void sort_shown(struct table *t)
     if (t->sort_column < 0 || t->shown_count < 2) {
         return;
     }
-    struct sort_item *items = mem_array(t->shown_count, sizeof *items);
+    AUTO_FREE struct sort_item *items = mem_array(t->shown_count, sizeof *items);
     struct cell cell;
     for (size_t i = 0; i < t->shown_count; i++) {
         table_get_cell(t, t->sort_column, &t->rows[t->shown[i]], &cell);
@@ -131,7 +131,6 @@ static void sort_shown(struct table *t)
         t->shown[i] = items[i].row;
         mem_free(items[i].text);
     }
-    mem_free(items);
 }
 
 static void remember_selected(struct table *t)

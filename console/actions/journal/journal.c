@@ -154,11 +154,10 @@ static json_t *head_of(const struct journal *l, const struct action *a)
 static json_t *row_of(const struct action *a, int i)
 {
     const struct action_row *row = &a->plan.rows[i];
-    char id[UUID_TEXT_BYTES];
     json_t *o = json_object();
     journal_set(o, "row", json_integer(i));
     journal_set(o, "topic", json_text_encode(row->topic));
-    journal_set(o, "topic_id", json_text_encode(uuid_format(&row->topic_id, id)));
+    journal_set(o, "topic_id", json_text_encode(UUID_TEXT(&row->topic_id)));
     journal_set(o, "partition", json_integer(row->partition));
     journal_set_group_and_dirs(o, row);
     journal_set(o, "before", journal_number(row->before));
@@ -214,9 +213,7 @@ static enum err open_plan_file(struct journal *l, struct action *a, struct err_t
     if (e == ERR_NONE) {
         e = journal_create_dirs(l->root, text);
     }
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     l->undoes[0] = '\0';
     if (undone_id(a) != NULL && journal_is_locked(l->root, undone_id(a))) {
         err_set(text, "action %s is running in another barnabas process", undone_id(a));
@@ -403,9 +400,7 @@ enum err journal_begin_procedure(struct journal *l, const char *kind, const char
     enum err e = journal_root(l->root, text);
     e = e == ERR_NONE ? journal_create_dirs(l->root, text) : e;
     e = e == ERR_NONE ? journal_create(l->root, l->procedure_id, &l->procedure_fd, text) : e;
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(e);
     l->procedure = describe_change(kind, cluster_id, bootstrap);
     json_t *head = new_event_line("plan", l->procedure_id);
     json_object_update(head, l->procedure);

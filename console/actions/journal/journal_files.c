@@ -479,7 +479,7 @@ json_t *journal_read_notes(const char *id)
         return notes;
     }
     plan_path(root, id, path);
-    char *data = read_file(path, &size, NULL);
+    AUTO_FREE char *data = read_file(path, &size, NULL);
     for (char *line = data, *next; line != NULL && (next = strchr(line, '\n')) != NULL;
          line = next + 1) {
         json_auto_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);
@@ -487,6 +487,5 @@ json_t *journal_read_notes(const char *id)
             json_array_append(notes, json_object_get(o, "note"));
         }
     }
-    mem_free(data);
     return notes;
 }

@@ -256,9 +256,8 @@ static void send_step(void *ctx)
 
 /* Sends the steps in order, and stops at the first failure. A marker is therefore never written
  * unless the fence before it has succeeded. */
-static void send_steps(struct admin_request *r, const struct action *a)
+static void send_steps(struct admin_request *r, UNUSED const struct action *a)
 {
-    (void)a;
     r->data = arena_alloc(&r->arena, sizeof(int));
     r->result.failed = r->failed;
     send_step(r);

@@ -98,9 +98,8 @@ static bool verify(const struct action *a, const struct model *m, char now[TEXT_
 }
 
 /* The operations are numbered in pairs of opposites. */
-static enum err undo(struct action_spec *spec, struct err_text *text)
+static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 {
-    (void)text;
     action_spec_set_kind(spec, kinds[request_of(spec).operation ^ 1]);
     return ERR_NONE;
 }

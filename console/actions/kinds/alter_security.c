@@ -57,9 +57,8 @@ static enum err parse(struct action_spec *spec, enum security_kind kind, const c
     return valid ? ERR_NONE : ERR_INVALID;
 }
 
-static enum err undo(struct action_spec *spec, struct err_text *text)
+static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 {
-    (void)text;
     for (int kind = 0; spec->entry->row_count > 0 && kind < SECURITY_KINDS; kind++) {
         const char *command = security_kinds[kind].command;
         if (starts_with(spec->entry->rows[0].topic, command)) {
@@ -278,9 +277,8 @@ static void review_acls(struct action_plan *plan, const struct model *m)
     }
 }
 
-static void review_quotas(struct action_plan *plan, const struct model *m)
+static void review_quotas(struct action_plan *plan, UNUSED const struct model *m)
 {
-    (void)m;
     for (int i = 0; i < QUOTA_ENTITIES; i++) {
         if (str_equal(entry_of(&plan->rows[0])->entity[i], "*")) {
             warn(plan, "A default applies to every client that has no more specific quota.");

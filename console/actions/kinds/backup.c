@@ -467,11 +467,10 @@ static void read_owner(struct action_query *q, const void *response, void *item)
     }
 }
 
-static void query_owner(struct action_query *q, const struct action_spec *spec,
-                        const struct model *m)
+static void query_owner(struct action_query *q, UNUSED const struct action_spec *spec,
+                        UNUSED const struct model *m)
 {
     struct describe_backup_request *body = arena_alloc(&q->arena, sizeof *body);
-    (void)spec, (void)m;
     body->key_prefix = WIRE_STR_NULL;
     action_query_send(q, cluster_any(), WIRE_DESCRIBE_BACKUP, 0, body, read_owner, body);
 }

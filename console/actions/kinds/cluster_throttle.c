@@ -56,10 +56,9 @@ static void add_intents(struct action_plan *plan, const struct model *m, int64_t
 }
 
 static bool plan_throttle(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, struct err_text *text)
+                          const struct model *m, UNUSED struct err_text *text)
 {
     bool off = rate_of(spec) == 0;
-    (void)text;
     action_resource_begin(plan, m->broker_count + m->topic_count + 1);
     plan->volatile_rows = true; /* The partitions that are moving change from poll to poll. */
     text_add(plan->title, "%s",
@@ -162,9 +161,8 @@ static const char *error_advice(int16_t code)
     return action_resource_advice(code);
 }
 
-static void kafka_command(const struct action *a, struct bytes *out)
+static void kafka_command(UNUSED const struct action *a, struct bytes *out)
 {
-    (void)a;
     bytes_printf(out, "kafka-reassign-partitions.sh (--throttle sets a throttle, --verify removes "
                       "it), or kafka-configs.sh for each broker and topic");
 }

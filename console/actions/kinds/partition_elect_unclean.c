@@ -55,11 +55,10 @@ static bool is_selected(const struct action_spec *spec, const struct model_parti
            (spec->topic[0] == '\0' || strcmp(spec->topic, p->topic->name) == 0);
 }
 
-static void read_config(struct action_query *q, const void *body, void *item)
+static void read_config(struct action_query *q, const void *body, UNUSED void *item)
 {
     const struct describe_configs_response *r = body;
     struct survey *survey = q->data;
-    (void)item;
     survey->plain_brokers -= r->results.count == 1 && r->results.items[0].configs.count == 1 &&
                              r->results.items[0].configs.items[0].value.size > 0;
 }

@@ -326,9 +326,8 @@ static void send_request(struct admin_request *r, const struct action *a)
                        body);
 }
 
-static void kafka_command(const struct action *a, struct bytes *out)
+static void kafka_command(UNUSED const struct action *a, struct bytes *out)
 {
-    (void)a;
     bytes_printf(out, "kafka-reassign-partitions.sh --execute --reassignment-json-file FILE, with "
                       "\"log_dirs\" for each partition");
 }

@@ -90,8 +90,7 @@ static const struct model_voter *find_node(const struct model *m, int32_t id, bo
 
 static const char *directory_of(struct action_plan *plan, const struct model_voter *v)
 {
-    char id[UUID_TEXT_BYTES];
-    return v == NULL ? NULL : arena_strdup(&plan->arena, uuid_format(&v->directory_id, id));
+    return v == NULL ? NULL : arena_strdup(&plan->arena, UUID_TEXT(&v->directory_id));
 }
 
 static void plan_addition(struct action_plan *plan, const struct action_spec *spec,

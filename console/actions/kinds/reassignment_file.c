@@ -147,11 +147,10 @@ static bool plan_generation(struct action_plan *plan, const struct action_spec *
     FOR_EACH(id, request->brokers.ids, request->brokers.count) {
         const struct model_broker *b = model_find_broker(m, *id);
         if (b == NULL || !b->alive || model_broker_is_cordoned(b)) {
-            err_set(text, "broker %d %s", (int)*id,
-                    b == NULL  ? "does not exist"
-                    : b->alive ? "is cordoned"
-                               : "is down");
-            return false;
+            return ERR_FAIL(text, false, "broker %d %s", (int)*id,
+                            b == NULL  ? "does not exist"
+                            : b->alive ? "is cordoned"
+                                       : "is down");
         }
     }
     FOR_EACH(e, f->entries, f->count) {

@@ -53,12 +53,11 @@ static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
 }
 
 static bool is_fresh(const struct action_spec *spec, const struct model *m, int64_t since_ms,
-                     char why[TEXT_MAX])
+                     UNUSED char why[TEXT_MAX])
 {
     const struct reset *reset = spec->data;
     struct action_spec one = {0};
     bool fresh = true;
-    (void)why;
     for (int i = 0; i < reset->group_count && fresh; i++) {
         char error[TEXT_MAX] = ""; /* The plan leaves out a group that cannot be read. */
         fresh = action_spec_set_group(&one, reset->groups[i], NULL) != ERR_NONE ||

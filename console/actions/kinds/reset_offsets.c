@@ -146,10 +146,9 @@ static enum err resolve(struct action_spec *spec, const struct model *m, struct 
     return reset_offsets_check_scope(spec, m, text);
 }
 
-static enum err undo(struct action_spec *spec, struct err_text *text)
+static enum err undo(struct action_spec *spec, UNUSED struct err_text *text)
 {
     struct reset *reset = spec->data;
-    (void)text;
     reset->target = TO_LIST;
     reset->is_share = spec->entry->row_count > 0 && spec->entry->rows->detail != NULL;
     spec->topic[0] = '\0'; /* The journal's rows say what to restore. */

@@ -24,9 +24,8 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
     return action_spec_set_topic(spec, spec->args[0], text);
 }
 
-static void poll_scope(const struct action_spec *spec, struct poll_scope *scope)
+static void poll_scope(UNUSED const struct action_spec *spec, struct poll_scope *scope)
 {
-    (void)spec;
     scope->parts |= 1u << MODEL_LOG_DIRS;
     scope->current_damage = true;
 }

@@ -47,11 +47,10 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
 }
 
 static bool plan_creation(struct action_plan *plan, const struct action_spec *spec,
-                          const struct model *m, struct err_text *text)
+                          UNUSED const struct model *m, UNUSED struct err_text *text)
 {
     const struct creation *c = spec->data;
     const char *owner = c->owner != NULL ? c->owner : "this user";
-    (void)m, (void)text;
     action_resource_begin(plan, 1);
     action_resource_row(plan, arena_printf(&plan->arena, "token of %s", owner), NULL, "created");
     text_add(plan->title, "Create a delegation token for %s", TEXT_SAFE(owner));
@@ -116,9 +115,8 @@ static void read_response(struct admin_request *r, const void *body)
     admin_request_set_result(r, response->error_code, WIRE_STR_NULL);
 }
 
-static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
 {
-    (void)m;
     return token_lookup_describe(a, now) != NULL;
 }
 

@@ -57,10 +57,9 @@ static void read_response(struct admin_request *r, const void *body)
     admin_request_set_result(r, response->error_code, WIRE_STR_NULL);
 }
 
-static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
 {
     const struct model_token *token = token_lookup_describe(a, now);
-    (void)m;
     return token != NULL && token->expires_ms == ((const struct renewal *)a->spec.data)->expires_ms;
 }
 

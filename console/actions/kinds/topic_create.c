@@ -44,10 +44,9 @@ static bool is_legal(const char *topic)
 }
 
 static bool plan_create(struct action_plan *plan, const struct action_spec *spec,
-                        const struct model *m, struct err_text *text)
+                        const struct model *m, UNUSED struct err_text *text)
 {
     const struct resource_change *t = spec->data;
-    (void)text;
     action_resource_begin(plan, 1);
     text_add(plan->title, "Create topic %s", TEXT_SAFE(spec->topic));
     text_add(action_add_detail(plan, "partitions"), "%s",

@@ -219,10 +219,9 @@ static void format_row(const struct action_row *row, char out[TEXT_MAX])
     }
 }
 
-static void kafka_file(const struct action_plan *plan, bool rollback, struct bytes *json)
+static void kafka_file(const struct action_plan *plan, UNUSED bool rollback, struct bytes *json)
 {
     int count = 0;
-    (void)rollback;
     bytes_printf(json, "{\"version\":1,\"partitions\":[");
     FOR_EACH(row, plan->rows, plan->row_count) {
         if (row->after != row->before) {

@@ -7,18 +7,16 @@ enum { CONFIRMATION_TIMEOUT_MS = 5000 };
 
 extern const struct action_ops action_user_block, action_user_unblock;
 
-static enum err parse(struct action_spec *spec, struct err_text *text)
+static enum err parse(struct action_spec *spec, UNUSED struct err_text *text)
 {
-    (void)text;
     *(const char **)spec->data =
         arena_printf(&spec->arena, SECURITY_USER_PREFIX "%s",
                      security_unescape(&spec->arena, security_user_name(spec->args[0])));
     return ERR_NONE;
 }
 
-static void read_blocks(struct action_query *q, const void *response, void *item)
+static void read_blocks(struct action_query *q, const void *response, UNUSED void *item)
 {
-    (void)item;
     q->data = recovery_copy_response(WIRE_LIST_BLOCKED_PRINCIPALS, response, &q->arena, &q->error);
 }
 
@@ -58,12 +56,11 @@ static void warn_if_user_unknown(struct action_plan *plan, const struct model *m
 }
 
 static bool plan_block(struct action_plan *plan, const struct action_spec *spec,
-                       const struct model *m, struct err_text *text)
+                       const struct model *m, UNUSED struct err_text *text)
 {
     const char *principal = *(const char **)spec->data;
     bool blocks = spec->ops == &action_user_block;
     const char *wanted = blocks ? "blocked" : "not blocked";
-    (void)text;
     action_resource_begin(plan, 1);
     action_resource_row(plan, principal, block_state_of(spec), wanted);
     text_add(plan->title, "%s %s", blocks ? "Block" : "Unblock", TEXT_SAFE(principal));
@@ -92,11 +89,10 @@ static void send_request(struct admin_request *r, const struct action *a)
                        arena_dup(&r->arena, &body, sizeof body));
 }
 
-static bool verify(const struct action *a, const struct model *m, char now[TEXT_MAX])
+static bool verify(const struct action *a, UNUSED const struct model *m, char now[TEXT_MAX])
 {
     const struct list_blocked_principals_response *list = a->spec.queried;
     int count = list->unconfirmed_nodes.count;
-    (void)m;
     text_add(now, "the user is %s%s", block_state_of(&a->spec),
              count > 0 ? ", but these nodes have not confirmed it: "
              : str_equal(block_state_of(&a->spec), "blocked") ? " on every node"

@@ -254,10 +254,7 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
 {
     struct reader r = {.found = c};
     *c = (struct context){.settings = client_config_new()};
-    enum err e = t->context != NULL || t->bootstrap == NULL ? read_file(t, &r, text) : ERR_NONE;
-    if (e != ERR_NONE) {
-        return e;
-    }
+    RETURN_IF_ERROR(t->context != NULL || t->bootstrap == NULL ? read_file(t, &r, text) : ERR_NONE);
     if (r.any) {
         t->context = c->name;
         t->is_protected = settings_bool(c->settings, "protected");
@@ -265,7 +262,7 @@ enum err context_apply(struct target *t, struct context *c, struct err_text *tex
     }
     t->context_is_inferred = !r.any;
     t->address_from_context = r.any && t->bootstrap == NULL;
-    e = merge_sources(t, c, r.any, text);
+    enum err e = merge_sources(t, c, r.any, text);
     t->standard_apis = t->standard_apis || settings_bool(c->settings, "standard.apis");
     if (e == ERR_NONE && !t->address_from_context) {
         inherit_all_restrictions(t, c);

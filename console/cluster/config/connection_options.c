@@ -68,11 +68,10 @@ static enum err read_tls(struct connection_options *c, const struct settings *s,
                          struct err_text *text)
 {
     enum err e = client_tls_open(tls_config_find_setting, s, &c->tls, text);
-    struct bytes subject = {0};
+    LOCAL_BYTES(subject);
     if (e == ERR_NONE && net_tls_describe_own(c->tls, &c->own_expiry, &subject)) {
         c->user = arena_strdup(&c->arena, (const char *)subject.data);
     }
-    bytes_free(&subject);
     c->warning_days = settings_int(s, "certificate.warning.days");
     return e;
 }
@@ -144,16 +143,15 @@ static enum err read_password_login(struct connection_options *c, const struct s
                                            .random = random_bytes,
                                            .is_token = jaas_option_is_true(jaas, "tokenauth")};
     if (jaas->strings == NULL) {
-        err_set(text, "security.protocol %s needs sasl.jaas.config with a username",
-                settings_string(s, "security.protocol"));
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "security.protocol %s needs sasl.jaas.config with a username",
+                        settings_string(s, "security.protocol"));
     }
     if (o.user == NULL) {
-        err_set(text,
-                "%s: sasl.jaas.config: username is missing: use PlainLoginModule or "
-                "ScramLoginModule with username=\"NAME\"",
-                settings_origin(s, "sasl.jaas.config"));
-        return ERR_INVALID;
+        return ERR_FAIL(text, ERR_INVALID,
+                        "%s: sasl.jaas.config: username is missing: use PlainLoginModule or "
+                        "ScramLoginModule with username=\"NAME\"",
+                        settings_origin(s, "sasl.jaas.config"));
     }
     char *entered = NULL;
     enum err e = ERR_NONE;
@@ -284,8 +282,7 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
     }
     if (e != ERR_NONE || (!c->use_proxy && c->mapping_count == 0 && c->tls == NULL &&
                           !client_config_uses(s, "SASL"))) {
-        connection_options_free(c);
-        c = NULL;
+        RELEASE_AND_NULL(connection_options_free, c);
     }
     *out = c;
     return e;

@@ -14,9 +14,8 @@ static const char *use_type(struct printer *p, const struct protobuf_field *fiel
     if (field->type == NULL) {
         return protobuf_kind_name(field->kind);
     }
-    bool is_known =
-        strncmp(field->type->name, "google.protobuf.", strlen("google.protobuf.")) == 0 ||
-        ARRAY_CONTAINS(p->types, p->type_count, field->type);
+    bool is_known = starts_with(field->type->name, "google.protobuf.") ||
+                    ARRAY_CONTAINS(p->types, p->type_count, field->type);
     if (!is_known && p->type_count < MAX_TYPES) {
         p->types[p->type_count++] = field->type;
     }

@@ -384,9 +384,8 @@ static bool open_partition(const struct view *v, const struct row *row, struct v
     return row->id.number != UNLISTED;
 }
 
-static struct view_quota detail_quota(const struct view *v, const struct row *row)
+static struct view_quota detail_quota(const struct view *v, UNUSED const struct row *row)
 {
-    (void)row;
     return v->summary == NULL ? (struct view_quota){0} : quota_of(v->model, v->summary);
 }
 

@@ -80,10 +80,9 @@ static bool has_problem(const struct row *row)
             g->in_outage || (g->progress == MODEL_PROGRESS_UNKNOWN && model_group_lag(g) > 0));
 }
 
-static const struct model_offset *group_offset(const struct view *v, const struct row *row)
+static const struct model_offset *group_offset(UNUSED const struct view *v, const struct row *row)
 {
     int count;
-    (void)v;
     return model_worst_offset(row->item, &count);
 }
 

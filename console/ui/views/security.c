@@ -201,9 +201,8 @@ static void limit_value(const struct row *row, struct cell *c)
     c->style = STYLE_EMPHASIS;
 }
 
-static void dim_cell(const struct row *row, struct cell *c)
+static void dim_cell(UNUSED const struct row *row, struct cell *c)
 {
-    (void)row;
     c->style = STYLE_DIM;
 }
 

@@ -8,9 +8,8 @@ static void renewers_value(const struct row *row, struct cell *c)
     c->style = renewers[0] != '\0' ? STYLE_NORMAL : STYLE_DIM;
 }
 
-static void mark_expired(const struct row *row, struct cell *c)
+static void mark_expired(UNUSED const struct row *row, struct cell *c)
 {
-    (void)row;
     if (c->number <= 0) {
         snprintf(c->text, sizeof c->text, "expired");
         c->style = STYLE_DIM;

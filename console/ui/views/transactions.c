@@ -179,10 +179,9 @@ static void load_partitions(struct view *v)
     }
 }
 
-static bool open_records(const struct view *v, const struct row *row, struct view_target *to)
+static bool open_records(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
     const struct transaction_partition *p = row->item;
-    (void)v;
     to->id = VIEW_MESSAGES;
     to->topic = p->topic;
     to->partition = p->partition;

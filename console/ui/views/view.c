@@ -188,8 +188,7 @@ struct view *view_new(const struct view_target *to)
 
 static void free_row_data(struct view *v)
 {
-    mem_free(v->extra);
-    v->extra = NULL;
+    MEM_FREE_AND_NULL(v->extra);
     v->summary = NULL;
     arena_free(&v->arena);
 }
@@ -355,15 +354,13 @@ bool view_add_age(struct cell *c, int64_t read_ms, const struct model *m)
     return stale;
 }
 
-void view_warn_if_positive(const struct row *row, struct cell *c)
+void view_warn_if_positive(UNUSED const struct row *row, struct cell *c)
 {
-    (void)row;
     c->style = c->number > 0 ? STYLE_WARNING : c->style;
 }
 
-void view_dim_zero(const struct row *row, struct cell *c)
+void view_dim_zero(UNUSED const struct row *row, struct cell *c)
 {
-    (void)row;
     c->style = c->number == 0 ? STYLE_DIM : c->style;
 }
 

@@ -131,9 +131,8 @@ static void head(const struct view *v, struct view_head *h)
     view_head_text(h, r->is_complete ? STYLE_NORMAL : STYLE_WARNING, notes);
 }
 
-static bool open_row(const struct view *v, const struct row *row, struct view_target *to)
+static bool open_row(UNUSED const struct view *v, const struct row *row, struct view_target *to)
 {
-    (void)v;
     if (row->id.number == GROUP_ROW) {
         to->id = VIEW_GROUP;
         to->group = row->id.name;
