@@ -116,12 +116,11 @@ static const char *copy_member(struct search *search, const json_t *object, cons
 
 static void read_json(struct search *search, const char *document, const char *token_name)
 {
-    json_t *object = json_loads(document, 0, NULL);
+    json_auto_t *object = json_loads(document, 0, NULL);
     search->access_key_id = copy_member(search, object, "AccessKeyId");
     search->secret_access_key = copy_member(search, object, "SecretAccessKey");
     search->session_token = copy_member(search, object, token_name);
     search->expiration = copy_member(search, object, "Expiration");
-    json_decref(object);
 }
 
 static enum err download_json(struct search *search, const char *url, const char *header)
@@ -263,10 +262,9 @@ static enum err assume_role(struct search *search, struct credentials_role role,
     enum err e = search->config->send(search->config->ctx, &request, &status, &body, search->text);
     struct xml_document xml = xml_parse(body.data, body.size, arena);
     if (e == ERR_NONE && status != 200) {
-        err_set(search->text,
-                "STS responded with HTTP %d %.40s; check the role %.100s and its trust policy",
-                status, xml_find(&xml, "Code"), role.arn);
-        e = ERR_ACCESS;
+        e = ERR_FAIL(search->text, ERR_ACCESS,
+                     "STS responded with HTTP %d %.40s; check the role %.100s and its trust policy",
+                     status, xml_find(&xml, "Code"), role.arn);
     }
     search->access_key_id = xml_find(&xml, "AccessKeyId");
     search->secret_access_key = xml_find(&xml, "SecretAccessKey");

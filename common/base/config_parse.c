@@ -186,19 +186,14 @@ static enum err parse_list(const struct setting_def *def, const char *input,
     char *rest = memcpy(items + max_items, input, size);
     size_t count = 0;
     while (*input != '\0' && rest != NULL) {
-        char *comma = strchr(rest, ',');
-        if (comma != NULL) {
-            *comma = '\0';
-        }
         ASSERT(count < max_items);
-        items[count] = trim(rest);
+        items[count] = trim(strsep(&rest, ","));
         if (def->choices != NULL && !match_choice(def, items[count])) {
             enum err error = reject_value(def, items[count], "is not a valid item", text);
             mem_free(items);
             return error;
         }
         count++;
-        rest = comma != NULL ? comma + 1 : NULL;
     }
     out->list = (struct setting_list){.items = (const char *const *)items, .count = count};
     out->memory = items;

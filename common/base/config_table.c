@@ -8,12 +8,7 @@ struct settings_table {
     const char *scope; /* the prefix of per-listener settings ("listener.name."), or NULL */
 };
 
-static int compare_names(const void *a, const void *b)
-{
-    const struct setting_def *const *x = a;
-    const struct setting_def *const *y = b;
-    return strcmp((*x)->name, (*y)->name);
-}
+DEFINE_ORDER(compare_names, const struct setting_def *, strcmp((*a)->name, (*b)->name))
 
 struct settings_table *settings_table_new(const struct setting_def *const *parts, size_t part_count)
 {

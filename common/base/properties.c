@@ -50,17 +50,9 @@ static void put_utf8(struct bytes *to, uint32_t c)
 /* Returns the value of the next four hexadecimal digits, or -1 if they are invalid. */
 static int32_t hex4(const struct reader *r)
 {
-    int32_t value = 0;
-    for (int i = 0; i < 4; i++) {
-        const char *digits = "0123456789abcdef";
-        char c = r->end - r->at > i ? r->at[i] : '\0';
-        const char *found = c != '\0' ? strchr(digits, c >= 'A' && c <= 'F' ? c + 32 : c) : NULL;
-        if (found == NULL) {
-            return -1;
-        }
-        value = value * 16 + (int32_t)(found - digits);
-    }
-    return value;
+    char digits[5] = "";
+    memcpy(digits, r->at, (size_t)MIN(r->end - r->at, 4));
+    return strspn(digits, "0123456789abcdefABCDEF") == 4 ? (int32_t)strtol(digits, NULL, 16) : -1;
 }
 
 /* Decodes a Unicode escape, combining a surrogate pair into one character. */

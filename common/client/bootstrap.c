@@ -24,8 +24,7 @@ static const char *split_host(char *s, const char **host, char *rest, size_t res
         *end++ = '\0';
         s++;
     } else {
-        end = strchr(s, ':');
-        end = end != NULL ? end : s + strlen(s);
+        end = s + strcspn(s, ":");
         if (strchr(end, ':') != strrchr(end, ':')) {
             return NULL; /* reject an IPv6 address that lacks brackets */
         }
@@ -91,11 +90,10 @@ static bool next_address(const char **list, struct client_address *out)
 {
     while (*(*list += strspn(*list, ", \t")) != '\0') {
         char item[CLIENT_HOST_BYTES + 16];
-        struct err_text text;
         size_t size = strcspn(*list, ", \t");
         snprintf(item, sizeof item, "%.*s", (int)size, *list);
         *list += size;
-        if (client_address_parse(item, out, &text) == ERR_NONE) {
+        if (client_address_parse(item, out, NULL) == ERR_NONE) {
             out->port = out->port != 0 ? out->port : DEFAULT_PORT;
             if (strcmp(out->host, "127.0.0.1") == 0 || strcmp(out->host, "::1") == 0) {
                 snprintf(out->host, sizeof out->host, "localhost");

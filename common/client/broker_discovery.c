@@ -21,10 +21,8 @@ static void clear_broker_table(struct cluster *c)
         c->node_links[i]->known = false;
         mem_free((void *)(uintptr_t)c->nodes[i].rack);
     }
-    mem_free(c->nodes);
-    mem_free(c->node_links);
-    c->nodes = NULL;
-    c->node_links = NULL;
+    MEM_FREE_AND_NULL(c->nodes);
+    MEM_FREE_AND_NULL(c->node_links);
     c->node_count = 0;
 }
 

@@ -59,7 +59,7 @@ static struct jwt_source *keep_if(bool is_valid, struct jwt_source *source)
 static bool read_template(struct jwt_source *source, const char *path, struct err_text *text)
 {
     json_error_t error;
-    json_t *template = json_load_file(path, 0, &error);
+    json_auto_t *template = json_load_file(path, 0, &error);
     json_t *header = json_object_get(template, "header");
     json_t *claims = json_object_get(template, "payload");
     bool is_valid = json_is_object(template) &&
@@ -67,7 +67,6 @@ static bool read_template(struct jwt_source *source, const char *path, struct er
                     (claims == NULL || json_object_update(source->claims, claims) == 0);
     err_set(text, ASSERTION "template.file: %.200s: %s", path,
             template == NULL ? error.text : "expected {\"header\": {...}, \"payload\": {...}}");
-    json_decref(template);
     return is_valid;
 }
 
@@ -210,8 +209,8 @@ char *jwt_source_next(struct jwt_source *source, struct err_text *text)
         ASSERT(done == 1);
         json_object_set_new(source->claims, "jti", json_string(UUID_TEXT(&id)));
     }
-    json_t *jws = json_pack("{s:o}", "payload", jose_b64_enc_dump(source->claims));
-    json_t *signer = json_pack("{s:o}", "protected", jose_b64_enc_dump(source->header));
+    json_auto_t *jws = json_pack("{s:o}", "payload", jose_b64_enc_dump(source->claims));
+    json_auto_t *signer = json_pack("{s:o}", "protected", jose_b64_enc_dump(source->header));
     struct bytes token = {0};
     if (source->key == NULL || jose_jws_sig(NULL, jws, signer, source->key)) {
         const char *signature = json_string_value(json_object_get(jws, "signature"));
@@ -221,7 +220,5 @@ char *jwt_source_next(struct jwt_source *source, struct err_text *text)
     }
     err_set(text, "cannot sign the assertion: " ASSERTION "algorithm must be RS256 for an RSA key "
                   "of at least 2048 bits, or ES256 for a P-256 key");
-    json_decref(signer);
-    json_decref(jws);
     return (char *)token.data;
 }

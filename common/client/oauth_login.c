@@ -44,20 +44,17 @@ static json_t *claims_of(const char *token)
 {
     const char *payload = token + strcspn(token, ".");
     payload += *payload == '.';
-    json_t *encoded = json_stringn(payload, strcspn(payload, ".="));
-    json_t *claims = jose_b64_dec_load(encoded);
-    json_decref(encoded);
-    return claims;
+    json_auto_t *encoded = json_stringn(payload, strcspn(payload, ".="));
+    return jose_b64_dec_load(encoded);
 }
 
 static time_t lifetime_of(const json_t *response, const char *token)
 {
-    json_t *claims = claims_of(token);
+    json_auto_t *claims = claims_of(token);
     double seconds = json_number_value(json_object_get(response, "expires_in"));
     if (seconds < 1) {
         seconds = json_number_value(json_object_get(claims, "exp")) - (double)time(NULL);
     }
-    json_decref(claims);
     return seconds < 1 ? ASSUMED_LIFETIME_S : (time_t)MIN(seconds, MAX_LIFETIME_S);
 }
 
@@ -91,7 +88,7 @@ static char *request_token(struct oauth_login *l, time_t *lifetime, struct err_t
     struct bytes body = {0};
     int status = 0;
     CURLcode result = http_request_perform(l->request, &l->stopping, &status, &body);
-    json_t *response = json_loadb((const char *)body.data, body.size, 0, NULL);
+    json_auto_t *response = json_loadb((const char *)body.data, body.size, 0, NULL);
     const char *value = json_string_value(json_object_get(response, "access_token"));
     value = value != NULL ? value : json_string_value(json_object_get(response, "id_token"));
     const char *code = json_string_value(json_object_get(response, "error"));
@@ -109,7 +106,6 @@ static char *request_token(struct oauth_login *l, time_t *lifetime, struct err_t
         err_set(text, "the endpoint returned HTTP %d (%.*s); check the client id, secret and scope",
                 status, (int)strspn(code, "abcdefghijklmnopqrstuvwxyz_ "), code);
     }
-    json_decref(response);
     file_wipe((char *)body.data, body.size);
     return token;
 }
@@ -244,11 +240,6 @@ static bool prepare_request(struct oauth_login *l, const struct oauth_settings *
     return prepare_grant(l, s, jaas, text);
 }
 
-static bool has_prefix(const char *text, const char *prefix)
-{
-    return text != NULL && strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static bool configure(struct oauth_login *l, const struct oauth_settings *s,
                       const struct jaas *jaas, struct err_text *text)
 {
@@ -256,17 +247,17 @@ static bool configure(struct oauth_login *l, const struct oauth_settings *s,
     bool is_unsecured = false;
     bytes_printf(&l->extensions, "%s", "");
     FOR_EACH(o, jaas->options, jaas->count) {
-        is_unsecured = is_unsecured || has_prefix(o->name, "unsecuredLogin");
-        if (has_prefix(o->name, "extension_")) {
+        is_unsecured = is_unsecured || starts_with(o->name, "unsecuredLogin");
+        if (starts_with(o->name, "extension_")) {
             bytes_printf(&l->extensions, "\1%s=%s", o->name + strlen("extension_"), o->value);
         }
     }
-    if (has_prefix(url, "https://") || has_prefix(url, "http://")) {
+    if (url != NULL && (starts_with(url, "https://") || starts_with(url, "http://"))) {
         return prepare_request(l, s, jaas, text);
     }
-    if (has_prefix(url, "file:")) {
+    if (url != NULL && starts_with(url, "file:")) {
         char *path = curl_easy_unescape(NULL, url + strlen("file:"), 0, NULL);
-        l->source = jwt_source_of_file(path + (has_prefix(path, "///") ? 2 : 0));
+        l->source = jwt_source_of_file(path + (starts_with(path, "///") ? 2 : 0));
         curl_free(path);
     } else if (url == NULL && is_unsecured) {
         l->source = jwt_source_of_unsecured(jaas, text);
@@ -292,10 +283,9 @@ static bool obtain_first_token(struct oauth_login *l, struct err_text *text)
     if (l->token == NULL) {
         return ERR_FAIL(text, false, "%s", l->error.text);
     }
-    json_t *claims = claims_of(l->token);
+    json_auto_t *claims = claims_of(l->token);
     const char *subject = json_string_value(json_object_get(claims, "sub"));
     l->subject = subject == NULL || subject[0] == '\0' ? NULL : mem_strdup(subject);
-    json_decref(claims);
     struct client_credentials_options o = {.mechanism = "OAUTHBEARER",
                                            .user = l->subject != NULL ? l->subject : "(unknown)",
                                            .password = l->token};
@@ -392,11 +382,9 @@ enum err oauth_login_token(struct oauth_login *l, char **out, struct err_text *t
     enum err error = ERR_NONE;
     pthread_mutex_lock(&l->lock);
     if (l->error.text[0] != '\0' && time(NULL) >= l->expires) {
-        err_set(text, "%s", l->error.text);
-        error = ERR_ACCESS;
+        error = ERR_FAIL(text, ERR_ACCESS, "%s", l->error.text);
     } else if (l->token == NULL) {
-        err_set(text, "the first OAuth token has not arrived yet");
-        error = ERR_IN_USE;
+        error = ERR_FAIL(text, ERR_IN_USE, "the first OAuth token has not arrived yet");
     } else {
         struct bytes message = {0};
         bytes_printf(&message, "%s%s", l->token, (const char *)l->extensions.data);

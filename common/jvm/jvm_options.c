@@ -119,11 +119,9 @@ bool jvm_next_ignored_option(char **options, struct jvm_ignored_option *out)
 {
     for (char *name; (name = strsep(options, SPACES)) != NULL;) {
         name[strcspn(name, starts_with(name, "-XX:") ? "=" : "=:")] = '\0';
-        size_t row = 0;
-        while (row < ARRAY_LENGTH(OPTION_KINDS) && !matches_any(OPTION_KINDS[row].patterns, name)) {
-            row++;
-        }
-        if (row < ARRAY_LENGTH(OPTION_KINDS) && OPTION_KINDS[row].remedy != NULL) {
+        int row =
+            FIND_INDEX(i, ARRAY_LENGTH(OPTION_KINDS), matches_any(OPTION_KINDS[i].patterns, name));
+        if (row >= 0 && OPTION_KINDS[row].remedy != NULL) {
             *out = (struct jvm_ignored_option){name, OPTION_KINDS[row].remedy,
                                                OPTION_KINDS[row].affects_clients};
             return true;

@@ -123,8 +123,7 @@ static enum err load_store(const struct net_tls *tls, const struct tls_config *c
         store.size = contents.size;
         const char *problem = tls_store_read(&store);
         if (problem != NULL) {
-            err_set(text, "%s", problem);
-            e = ERR_INVALID;
+            e = ERR_FAIL(text, ERR_INVALID, "%s", problem);
         } else {
             e = is_keystore ? net_tls_use_keys(tls, &store, text)
                             : use_trusted(tls->ctx, &store, config->truststore_may_be_empty, text);

@@ -65,12 +65,8 @@ bool net_tls_is_revoked(const struct net_tls *tls, X509 *certificate, struct err
 bool net_tls_chain_is_revoked(const struct net_tls *tls, const net_tls_chain *chain,
                               struct err_text *why)
 {
-    for (int i = 0; i < sk_X509_num(chain); i++) {
-        if (net_tls_is_revoked(tls, sk_X509_value(chain, i), why)) {
-            return true;
-        }
-    }
-    return false;
+    return FIND_INDEX(i, sk_X509_num(chain),
+                      net_tls_is_revoked(tls, sk_X509_value(chain, i), why)) >= 0;
 }
 
 void net_tls_chain_free(net_tls_chain *chain)

@@ -108,12 +108,8 @@ static bool needs_change(const struct planner *p, const struct item *it)
                            p->nodes[it->leader].broker->id != it->partition->leader));
 }
 
-static int most_urgent_first(const void *a, const void *b)
-{
-    const struct item *x = *(struct item *const *)a;
-    const struct item *y = *(struct item *const *)b;
-    return x->live_copies != y->live_copies ? x->live_copies - y->live_copies : (x > y) - (x < y);
-}
+DEFINE_ORDER(most_urgent_first, struct item *, (*a)->live_copies - (*b)->live_copies,
+             COMPARE(*a, *b))
 
 static bool is_blocked(UNUSED const struct planner *p, const struct item *it)
 {

@@ -65,12 +65,8 @@ static bool count_movable(const struct planner *p, const struct item *it)
     return found;
 }
 
-static int most_space_first(const void *a, const void *b)
-{
-    double x = (*(struct item *const *)a)->space_bytes;
-    double y = (*(struct item *const *)b)->space_bytes;
-    return x > y ? -1 : x < y ? 1 : planner_largest_first(a, b);
-}
+DEFINE_ORDER(most_space_first, struct item *, COMPARE((*b)->space_bytes, (*a)->space_bytes),
+             planner_largest_first(a, b))
 
 static void relieve_disk(struct planner *p, struct item *it, int at, struct disk *disk)
 {

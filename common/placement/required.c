@@ -15,10 +15,7 @@ static void revert_if_blocked(struct planner *p, struct item *it)
 
 static bool has_leaving_replica(const struct planner *p, const struct item *it)
 {
-    bool leaves = false;
-    for (int i = 0; i < it->count; i++) {
-        leaves |= planner_must_leave(p, it, i);
-    }
+    bool leaves = FIND_INDEX(i, it->count, planner_must_leave(p, it, i)) >= 0;
     return leaves && (p->goal.kind != PLACEMENT_TOPICS || it->partition->selected);
 }
 

@@ -131,20 +131,17 @@ static const char *read_module(struct parser *p, struct jaas *out)
 {
     const char *name = read_token(p);
     name = name != NULL && strchr(name, '.') != NULL ? strrchr(name, '.') + 1 : "";
-    if (strcmp(name, "PlainLoginModule") == 0) {
-        out->module = JAAS_PLAIN;
-    } else if (strcmp(name, "ScramLoginModule") == 0) {
-        out->module = JAAS_SCRAM;
-    } else if (strcmp(name, "OAuthBearerLoginModule") == 0) {
-        out->module = JAAS_OAUTHBEARER;
-    } else if (strcmp(name, "Krb5LoginModule") == 0) {
-        out->module = JAAS_KERBEROS;
-    } else if (strcmp(name, "IAMLoginModule") == 0) {
-        out->module = JAAS_IAM;
-    } else {
+    static const char *const classes[JAAS_MODULES] = {[JAAS_PLAIN] = "PlainLoginModule",
+                                                      [JAAS_SCRAM] = "ScramLoginModule",
+                                                      [JAAS_OAUTHBEARER] = "OAuthBearerLoginModule",
+                                                      [JAAS_KERBEROS] = "Krb5LoginModule",
+                                                      [JAAS_IAM] = "IAMLoginModule"};
+    int module = FIND_INDEX(i, JAAS_MODULES, strcmp(name, classes[i]) == 0);
+    if (module < 0) {
         return "the login module must be Kafka's PlainLoginModule, ScramLoginModule or "
                "OAuthBearerLoginModule, or Java's Krb5LoginModule, with its package name";
     }
+    out->module = (enum jaas_module)module;
     /* With a single module, all control flags have the same effect. */
     static const char *const flags[] = {"required", "requisite", "sufficient", "optional"};
     const char *flag = read_token(p);

@@ -20,12 +20,8 @@ const struct sasl_mechanism_info sasl_mechanisms[SASL_MECHANISMS] = {
 
 enum sasl_mechanism sasl_mechanism_of(const char *name)
 {
-    for (enum sasl_mechanism mechanism = 0; mechanism < SASL_MECHANISMS; mechanism++) {
-        if (strcmp(name, sasl_mechanisms[mechanism].name) == 0) {
-            return mechanism;
-        }
-    }
-    return SASL_UNSUPPORTED;
+    int at = FIND_INDEX(i, SASL_MECHANISMS, strcmp(name, sasl_mechanisms[i].name) == 0);
+    return at >= 0 ? (enum sasl_mechanism)at : SASL_UNSUPPORTED;
 }
 
 const char *sasl_mechanism_name(enum sasl_mechanism mechanism)

@@ -35,12 +35,8 @@ static struct wire_value field_at(struct wire_value parent, int index)
 
 struct wire_value wire_value_field(struct wire_value parent, const char *name)
 {
-    for (int i = 0; i < field_count(parent); i++) {
-        if (strcmp(parent.type->fields[i].name, name) == 0) {
-            return field_at(parent, i);
-        }
-    }
-    return (struct wire_value){0};
+    int at = FIND_INDEX(i, field_count(parent), strcmp(parent.type->fields[i].name, name) == 0);
+    return at >= 0 ? field_at(parent, at) : (struct wire_value){0};
 }
 
 struct wire_str wire_value_name(struct wire_value value)

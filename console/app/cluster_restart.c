@@ -132,12 +132,8 @@ static bool restart_node(struct restart_run *run, struct restart_node *node,
 
 static int finish_complete_run(const struct restart_run *run, const struct options *o)
 {
-    int unverified = 0;
-    int unrestored = 0;
-    for (int i = 0; i < run->plan.node_count; i++) {
-        unverified += run->plan.nodes[i].is_unverified;
-        unrestored += run->plan.nodes[i].unrestored;
-    }
+    int unverified = ARRAY_SUM(int, n, run->plan.nodes, run->plan.node_count, n->is_unverified);
+    int unrestored = ARRAY_SUM(int, n, run->plan.nodes, run->plan.node_count, n->unrestored);
     char *message = TEXT_FORMAT("Restarted %d node%s.", run->plan.node_count,
                                 text_plural(run->plan.node_count));
     if (unverified > 0) {
@@ -356,11 +352,10 @@ static int resume(struct restart_run *run, const struct options *o,
 void cluster_restart_report_forgotten(const struct options *o, const char *id)
 {
     struct restart_run run = new_run(o);
-    struct err_text text;
     struct journal_entry *entry = NULL;
     if (journal_load(run.journal, id, &entry, NULL) == ERR_NONE &&
         strcmp(entry->kind, RESTART_JOURNAL_KIND) == 0 &&
-        restart_journal_read(entry, &run.plan, &text) == ERR_NONE) {
+        restart_journal_read(entry, &run.plan, NULL) == ERR_NONE) {
         report_evacuations(&run, entry->id, o, false);
     }
     journal_entry_free(entry);

@@ -4,6 +4,7 @@
 
 #include "console/actions/journal/journal_files.h"
 #include "console/model/clock.h"
+#include "console/model/json_strings.h"
 
 #define SUFFIX ".json"
 enum { MAX_FILES = 1000 };
@@ -18,12 +19,9 @@ bool copy_checkpoint_contains(const struct copy_checkpoint *c, struct record_pos
 
 static json_t *encode(const struct copy_checkpoint *c, const struct query *q)
 {
-    json_t *ranges = json_array();
+    json_t *ranges = JSON_ARRAY_OF(r, c->ranges, c->range_count,
+                                   json_pack("[II]", (json_int_t)r->next, (json_int_t)r->end));
     json_t *copied = json_array();
-    for (int i = 0; i < c->range_count; i++) {
-        json_array_append_new(
-            ranges, json_pack("[II]", (json_int_t)c->ranges[i].next, (json_int_t)c->ranges[i].end));
-    }
     for (size_t i = 0; i < c->copied_count; i++) {
         struct record_position p = c->copied[i];
         if (p.offset >= c->ranges[p.index].next) {

@@ -8,6 +8,7 @@
 #include "console/app/listing_gaps.h"
 #include "console/app/record_output.h"
 #include "console/app/registry_session.h"
+#include "console/model/json_strings.h"
 
 static bool ends_in(const char *path, const char *ending)
 {
@@ -40,7 +41,7 @@ static void print_rows(struct ui *ui, const char *path, FILE *to)
     } else if (v->registry != NULL) {
         registry_session_print(v, format_of_path(path), to);
     } else if (v->id == VIEW_CONTEXTS && ends_in(path, ".json")) {
-        json_print_contexts(v->contexts, to);
+        json_text_print_new(json_of_contexts(v->contexts), to);
     } else if (v->history != NULL && ends_in(path, ".json")) {
         change_commands_print_json(v, to);
     } else if (ends_in(path, ".csv")) {

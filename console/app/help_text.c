@@ -5,18 +5,13 @@
 #include "console/app/command_table.h"
 #include "console/cluster/config/client_config.h"
 
-static const struct setting_def *setting_of(const struct option_row *row)
-{
-    const struct setting_def *def = client_config_defs;
-    while (strcmp(def->name, row->setting) != 0) {
-        def++;
-    }
-    return def;
-}
-
 static const char *help_of(const struct option_row *row)
 {
-    return row->setting != NULL ? setting_of(row)->doc : row->help;
+    const struct setting_def *def = client_config_defs;
+    while (row->setting != NULL && strcmp(def->name, row->setting) != 0) {
+        def++;
+    }
+    return row->setting != NULL ? def->doc : row->help;
 }
 
 static const struct status_row {
@@ -126,7 +121,6 @@ static void print_noun_help(FILE *to, const struct command_noun *noun)
 {
     fprintf(to, "Usage: barnabas %s VERB [ARGUMENTS] [OPTIONS]\n\n", noun->name);
     for (const struct command *c = command_table.commands; c->name != NULL; c++) {
-        char usage[TEXT_MAX];
         if (command_verb(c, noun->name) != NULL && command_is_available(c, COMMAND_IN_SHELL)) {
             /* Only the first clause. A full stop without a space is part of a name. */
             const char *stop = strstr(c->help, ". ");
@@ -134,7 +128,7 @@ static void print_noun_help(FILE *to, const struct command_noun *noun)
             size = stop != NULL && stop < c->help + size ? (size_t)(stop - c->help) : size;
             char *help = TEXT_FORMAT("%.*s", (int)size, c->help);
             command_append_aliases(&command_table, c, help);
-            print_help_entry(to, command_usage(c, usage) + strlen(noun->name) + 1, help);
+            print_help_entry(to, command_usage(c, TEXT_BUFFER) + strlen(noun->name) + 1, help);
         }
     }
     fprintf(to, "\nFor options and an example, see barnabas %s VERB --help.\n", noun->name);
@@ -212,7 +206,6 @@ static void man_screens(struct bytes *to)
             }
         }
         if (needs.size > 0) {
-            bytes_append(&needs, "", 1);
             man_term(to, ops->name, (const char *)needs.data);
         }
     }
@@ -234,17 +227,13 @@ static void man_settings(struct bytes *to)
 
 static void man_keys_and_mouse(struct bytes *to)
 {
-    char left[80];
     int keys = 0;
     const struct key_binding *table = keys_table(&keys);
     man_heading(to, "KEYS");
     for (int i = 0; i < keys; i++) {
-        char name[16];
-        left[0] = '\0';
+        char left[TEXT_MAX] = "";
         for (int k = 0; k < 4 && table[i].keys[k] != 0; k++) {
-            size_t used = strlen(left);
-            snprintf(left + used, sizeof left - used, "%s%s", k == 0 ? "" : ", ",
-                     keys_name(table[i].keys[k], name));
+            text_add(left, "%s%s", k == 0 ? "" : ", ", keys_name(table[i].keys[k], TEXT_BUFFER));
         }
         man_term(to, left, table[i].help);
     }
@@ -257,7 +246,6 @@ static void man_keys_and_mouse(struct bytes *to)
 static void man_commands(struct bytes *to, bool in_shell)
 {
     for (const struct command *c = command_table.commands; c->name != NULL; c++) {
-        char usage[TEXT_MAX];
         char help[TEXT_MAX];
         const char *separator = ". Options: ";
         if (command_is_available(c, COMMAND_IN_SHELL) != in_shell) {
@@ -270,7 +258,7 @@ static void man_commands(struct bytes *to, bool in_shell)
                 separator = ", ";
             }
         }
-        man_term(to, command_usage(c, usage), help);
+        man_term(to, command_usage(c, TEXT_BUFFER), help);
         if (c->file_help != NULL) {
             man_term(to, TEXT_FORMAT("%s %s", c->name, c->file_synopsis), c->file_help);
         }

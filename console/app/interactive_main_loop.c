@@ -501,11 +501,9 @@ int app_run_with_driver(struct options *o, const struct app_driver *driver,
                         char next[APP_NEXT_BYTES])
 {
     static const struct session_events events = {on_snapshot, on_poll_ended, .signal = on_signal};
-    struct app app;
+    struct app app = {.driver = driver};
     struct err_text notice;
     struct err_text text;
-    memset(&app, 0, sizeof app);
-    app.driver = driver;
     session_open(&app.session, &events, &app);
     char *folder = playback_folder();
     playback_init(&app.playback, folder);

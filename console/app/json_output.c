@@ -140,11 +140,9 @@ static json_t *client_list_of(const struct model *m, const struct view_target *t
             json_array_append_new(list, json_of_struct(&client_fields, m, all, c));
         }
     }
-    json_t *o = json_object();
-    journal_set(o, "clients", list);
-    journal_set(o, "omitted_per_second", json_of_struct(&rate_fields, m, all, &all->omitted));
-    journal_set(o, "incomplete", json_text_encode(clients_describe_gap(m, gap) ? gap : NULL));
-    return o;
+    return json_pack("{so so so}", "clients", list, "omitted_per_second",
+                     json_of_struct(&rate_fields, m, all, &all->omitted), "incomplete",
+                     json_text_encode(clients_describe_gap(m, gap) ? gap : NULL));
 }
 
 static json_t *explanation_of(const struct view *v, json_t *acls)
@@ -261,11 +259,6 @@ json_t *json_of_contexts(const struct view_contexts *c)
     return list;
 }
 
-void json_print_contexts(const struct view_contexts *c, FILE *to)
-{
-    json_text_print_new(json_of_contexts(c), to);
-}
-
 void json_print_check(const struct model *m, enum model_health health, const char *summary,
                       FILE *to)
 {
@@ -284,12 +277,9 @@ void json_print_check(const struct model *m, enum model_health health, const cha
 /* Returns the JSON for a planned change to a config, topic, group or broker. */
 static json_t *object_of(const struct action_row *row)
 {
-    json_t *o = json_object();
-    journal_set(o, "name", json_text_encode(row->topic));
-    journal_set(o, "old", json_text_encode(row->from_text));
-    journal_set(o, "new", json_text_encode(row->to_text));
-    journal_set(o, "skip_reason", json_text_encode(row->skip_reason));
-    return o;
+    return json_pack("{so so so so}", "name", json_text_encode(row->topic), "old",
+                     json_text_encode(row->from_text), "new", json_text_encode(row->to_text),
+                     "skip_reason", json_text_encode(row->skip_reason));
 }
 
 /* Returns the partition's leader after the planned change. Returns MODEL_UNKNOWN if the change

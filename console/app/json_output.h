@@ -23,7 +23,6 @@ void json_print(const struct model *m, const struct view_target *target, const s
 /* Also releases `document`, whose rows have `fields` unless that is NULL. */
 void json_print_listing(struct json_t *document, const struct field_table *fields,
                         const struct gaps *gaps, FILE *to);
-void json_print_contexts(const struct view_contexts *c, FILE *to);
 /* Prints the result of cluster check. */
 void json_print_check(const struct model *m, enum model_health health, const char *summary,
                       FILE *to);

@@ -66,8 +66,7 @@ static void start_monitoring(struct monitored_cluster *w, uv_loop_t *loop)
     w->target.context = w->name;
     enum err e = context_apply(&w->target, &w->context, &text);
     if (e == ERR_NONE && connection_options_need_prompt(w->context.settings)) {
-        err_set(&text, "password required; press Enter to connect");
-        e = ERR_ACCESS;
+        e = ERR_FAIL(&text, ERR_ACCESS, "password required; press Enter to connect");
     }
     if (e == ERR_NONE) {
         e = connection_options_new(w->context.settings, &w->way, &text);

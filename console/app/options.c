@@ -10,11 +10,8 @@ enum { DEFAULT_SAMPLE_MS = 15000, MAX_GIVEN_OPTIONS = 128 };
 
 static const char *parse_confirm(struct options *o, const char *value)
 {
-    int i = 0;
-    while (i < OPTIONS_MAX_CONFIRM && o->confirm[i] != NULL) {
-        i++;
-    }
-    if (i == OPTIONS_MAX_CONFIRM) {
+    int i = FIND_INDEX(k, OPTIONS_MAX_CONFIRM, o->confirm[k] == NULL);
+    if (i < 0) {
         return "at most two --confirm options";
     }
     o->confirm[i] = value;
@@ -544,14 +541,10 @@ static const struct option_row *row_for(const struct given_option *g, const stru
 static bool replaces_value(const struct arguments *a, const struct given_option *g,
                            const struct option_row *row)
 {
-    for (const struct given_option *earlier = a->options;
-         !row->is_general && row->parse == NULL && earlier < g; earlier++) {
-        if (strcmp(earlier->row->name, g->row->name) == 0 &&
-            strcmp(earlier->value, g->value) != 0) {
-            return true;
-        }
-    }
-    return false;
+    return !row->is_general && row->parse == NULL &&
+           ARRAY_ANY(earlier, a->options, g - a->options,
+                     strcmp(earlier->row->name, g->row->name) == 0 &&
+                         strcmp(earlier->value, g->value) != 0);
 }
 
 /* Stores the options that `c` accepts, and reports the first that it would have to ignore. */

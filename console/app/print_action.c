@@ -117,8 +117,7 @@ static const char *add_option(struct arena *arena, const char *options, const ch
 {
     LOCAL_BYTES(word);
     kafka_command_option(&word, "", value);
-    options = arena_printf(arena, "%s %s%s%s", options, dashes, name, (const char *)word.data);
-    return options;
+    return arena_printf(arena, "%s %s%s%s", options, dashes, name, (const char *)word.data);
 }
 
 const char *print_connection_options(const struct target *t, struct arena *arena)

@@ -13,6 +13,7 @@
 #include "console/model/freshness.h"
 #include "console/model/group_obstacle.h"
 #include "console/model/group_progress.h"
+#include "console/model/json_strings.h"
 #include "console/ui/views/command_target.h"
 #include "console/ui/views/security.h"
 #include "console/model/transactions.h"
@@ -474,7 +475,7 @@ int print_contexts_run(const struct options *o)
     r.contexts = multi_cluster_monitor_new(&r.session.loop, on_contexts, &r);
     session_run(&r.session);
     if (o->format == FORMAT_JSON) {
-        json_print_contexts(multi_cluster_monitor_rows(r.contexts), stdout);
+        json_text_print_new(json_of_contexts(multi_cluster_monitor_rows(r.contexts)), stdout);
     } else {
         struct view *v = view_new(&(struct view_target){.id = VIEW_CONTEXTS});
         v->contexts = multi_cluster_monitor_rows(r.contexts);

@@ -109,8 +109,7 @@ static void add_json_record(struct produce *p, struct wire_bytes line)
     if (!p->options->records.keep_partitions) {
         m.partition = p->destination.partition;
     } else if (e == ERR_NONE && m.partition == ANY_PARTITION) {
-        err_set(&error, "--keep-partitions requires the field \"partition\"");
-        e = ERR_INVALID;
+        e = ERR_FAIL(&error, ERR_INVALID, "--keep-partitions requires the field \"partition\"");
     }
     if (e == ERR_INVALID ||
         (e == ERR_NONE && p->spool != NULL && !destination_accepts(&p->topic, &m, &error))) {

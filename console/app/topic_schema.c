@@ -2,6 +2,7 @@
 
 #include "console/app/commands.h"
 #include "console/cluster/session.h"
+#include "console/model/json_strings.h"
 #include "console/records/record_decoder.h"
 
 /* The end of a partition can hold tombstones, which have no schema. */
@@ -61,11 +62,8 @@ static json_t *schema_json(const struct record_schema *schema, const char *probl
     if (schema->format == NULL && problem == NULL) {
         return json_null();
     }
-    json_t *references = json_array();
-    for (int i = 0; i < schema->file_count - 1; i++) {
-        json_array_append_new(references, json_pack("{ss ss}", "name", schema->files[i].name,
-                                                    "schema", schema->files[i].text));
-    }
+    json_t *references = JSON_ARRAY_OF(f, schema->files, schema->file_count - 1,
+                                       json_pack("{ss ss}", "name", f->name, "schema", f->text));
     return json_pack(
         "{so ss? ss? ss? ss? so so?}", "id",
         schema->id > 0 ? json_integer(schema->id) : json_null(), "guid",

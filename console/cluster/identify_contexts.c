@@ -35,12 +35,11 @@ static char *id_path(const struct target *t, struct arena *arena)
 static char *recall_id(const struct target *t)
 {
     LOCAL_ARENA(arena);
-    struct err_text unused;
     const char *path = t->bootstrap == NULL ? NULL : id_path(t, &arena);
     AUTO_FREE char *data = NULL;
     char *id = NULL;
     size_t size = 0;
-    if (path != NULL && file_read(path, &data, &size, &unused) == ERR_NONE) {
+    if (path != NULL && file_read(path, &data, &size, NULL) == ERR_NONE) {
         const char *addresses = arena_printf(&arena, "%s\n", t->bootstrap);
         size_t skipped = strlen(addresses);
         id = size > skipped && memcmp(data, addresses, skipped) == 0 ? mem_strdup(data + skipped)

@@ -35,12 +35,8 @@ static bool open_session(const struct survey *s, const char *object, const char 
 
 static bool offers(const struct api_versions_response *versions, int16_t api_key, int16_t version)
 {
-    FOR_EACH_ITEM(api, versions->api_keys) {
-        if (api->api_key == api_key) {
-            return api->max_version >= version;
-        }
-    }
-    return false;
+    return ARRAY_ANY(api, versions->api_keys.items, versions->api_keys.count,
+                     api->api_key == api_key && api->max_version >= version);
 }
 
 static void check_features(const struct survey *s, const struct api_versions_response *versions)

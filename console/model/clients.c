@@ -242,16 +242,10 @@ const struct client_flood *clients_flooding(const struct model *m, int32_t broke
 const struct client_flood *client_flood_of(const struct model *m, const struct model_client *client)
 {
     const struct model_clients *all = clients_of(m);
-    for (int i = 0; client->kind != CLIENT_NODE && client->user != NULL && i < all->flood_count;
-         i++) {
-        const struct client_flood *f = &all->floods[i];
-        if (strcmp(f->user, client->user) == 0 && strcmp(f->host, client->host) == 0 &&
-            (f->client_id == NULL ||
-             (client->client_id != NULL && strcmp(f->client_id, client->client_id) == 0))) {
-            return f;
-        }
-    }
-    return NULL;
+    int count = client->kind != CLIENT_NODE && client->user != NULL ? all->flood_count : 0;
+    return ARRAY_FIND(f, all->floods, count,
+                      strcmp(f->user, client->user) == 0 && strcmp(f->host, client->host) == 0 &&
+                          (f->client_id == NULL || str_equal(f->client_id, client->client_id)));
 }
 
 bool client_is_flooding(const struct model *m, const struct model_client *client)
@@ -289,8 +283,7 @@ int64_t clients_count_floods(const struct model *m)
 static bool same_source(const struct client_flood *a, const struct client_flood *b)
 {
     return strcmp(a->user, b->user) == 0 && strcmp(a->host, b->host) == 0 &&
-           (a->client_id == NULL || b->client_id == NULL ? a->client_id == b->client_id
-                                                         : strcmp(a->client_id, b->client_id) == 0);
+           str_equal(a->client_id, b->client_id);
 }
 
 /* A client chooses its own id, so a shell must not interpret any of the command's characters. The

@@ -19,10 +19,6 @@ const struct group_type group_types[GROUP_TYPE_COUNT] = {
 
 const struct group_type *group_type_of(const struct model_group *g)
 {
-    for (int i = 0; g->type != NULL && i < GROUP_TYPE_COUNT; i++) {
-        if (strcmp(g->type, group_types[i].name) == 0) {
-            return &group_types[i];
-        }
-    }
-    return &group_types[GROUP_CLASSIC];
+    int at = FIND_INDEX(i, GROUP_TYPE_COUNT, str_equal(g->type, group_types[i].name));
+    return &group_types[at >= 0 ? at : GROUP_CLASSIC];
 }

@@ -32,12 +32,9 @@ const struct model_transaction *transaction_find(const struct model *m, const ch
 const struct model_transaction *transaction_blocking(const struct model *m,
                                                      const struct model_offset *o)
 {
-    for (int i = 0; model_at_open_transaction(o) && i < m->transactions.count; i++) {
-        if (m->transactions.items[i].producer_id == model_backlog_of(o)->producer_id) {
-            return &m->transactions.items[i];
-        }
-    }
-    return NULL;
+    int count = model_at_open_transaction(o) ? m->transactions.count : 0;
+    return ARRAY_FIND(t, m->transactions.items, count,
+                      t->producer_id == model_backlog_of(o)->producer_id);
 }
 
 bool transaction_blocks_group(const struct transaction_partition *p, const struct model_group *g)

@@ -310,8 +310,7 @@ static enum err look_up(struct record_decoder *d, const struct message *m, enum 
         l->data.message = d->local_messages[part];
         l->schema = &d->local;
     } else if (l->data.has_id) {
-        err_set(error, "no registry is configured; use --schema-registry URL");
-        e = ERR_NOT_FOUND;
+        e = ERR_FAIL(error, ERR_NOT_FOUND, "no registry is configured; use --schema-registry URL");
     }
     e = l->schema != NULL ? load(d, l->schema, now_ms, error) : e;
     if (e != ERR_NONE && e != ERR_BUSY) {

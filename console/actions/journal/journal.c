@@ -64,15 +64,11 @@ void journal_free(struct journal *l)
     }
 }
 
-static const char *user_name(char out[NAME_BYTES])
+static const char *user_name(char out[TEXT_MAX])
 {
     const struct passwd *entry = getpwuid(getuid());
-    if (entry != NULL) {
-        snprintf(out, NAME_BYTES, "%s", entry->pw_name);
-    } else {
-        snprintf(out, NAME_BYTES, "uid %u", (unsigned)getuid());
-    }
-    return out;
+    return entry != NULL ? text_format(out, "%s", entry->pw_name)
+                         : text_format(out, "uid %u", (unsigned)getuid());
 }
 
 /* Creates a journal line with the current time and user. */
@@ -88,7 +84,7 @@ static json_t *new_event_line(const char *what, const char *id)
     journal_set(o, what, json_text_encode(id));
     journal_set(o, "time", json_text_encode(text));
     journal_set(o, "time_ms", json_integer(ms));
-    journal_set(o, "user", json_text_encode(user_name(text)));
+    journal_set(o, "user", json_text_encode(user_name(TEXT_BUFFER)));
     journal_set(o, "sudo_user", json_text_encode(getenv("SUDO_USER")));
     journal_set(o, "ssh_connection", json_text_encode(getenv("SSH_CONNECTION")));
     return o;
@@ -151,11 +147,10 @@ static json_t *head_of(const struct journal *l, const struct action *a)
     return o;
 }
 
-static json_t *row_of(const struct action *a, int i)
+static json_t *row_of(const struct action *a, const struct action_row *row)
 {
-    const struct action_row *row = &a->plan.rows[i];
     json_t *o = json_object();
-    journal_set(o, "row", json_integer(i));
+    journal_set(o, "row", json_integer(row - a->plan.rows));
     journal_set(o, "topic", json_text_encode(row->topic));
     journal_set(o, "topic_id", json_text_encode(UUID_TEXT(&row->topic_id)));
     journal_set(o, "partition", json_integer(row->partition));
@@ -181,44 +176,33 @@ static json_t *row_of(const struct action *a, int i)
 
 static enum err write_plan(struct journal *l, const struct action *a, struct err_text *text)
 {
-    enum err e = journal_create(l->root, l->id, &l->plan_fd, text);
-    if (e == ERR_NONE) {
-        e = journal_append_unsynced(l->plan_fd, head_of(l, a), l->id, text);
+    RETURN_IF_ERROR(journal_create(l->root, l->id, &l->plan_fd, text));
+    RETURN_IF_ERROR(journal_append_unsynced(l->plan_fd, head_of(l, a), l->id, text));
+    FOR_EACH(row, a->plan.rows, a->plan.row_count) {
+        RETURN_IF_ERROR(journal_append_unsynced(l->plan_fd, row_of(a, row), l->id, text));
     }
-    for (int i = 0; e == ERR_NONE && i < a->plan.row_count; i++) {
-        e = journal_append_unsynced(l->plan_fd, row_of(a, i), l->id, text);
-    }
-    if (e == ERR_NONE) {
-        e = journal_append(l->plan_fd, json_pack("{si}", "planned", a->plan.row_count), l->id,
-                           text);
-    }
-    return e;
+    return journal_append(l->plan_fd, json_pack("{si}", "planned", a->plan.row_count), l->id, text);
 }
 
 static enum err reopen_plan(struct journal *l, const char *id, struct err_text *text)
 {
-    enum err e = journal_reopen(l->root, id, &l->plan_fd, text);
-    if (e == ERR_NONE) {
-        snprintf(l->id, sizeof l->id, "%s", id);
-        json_t *o = new_event_line("resumed", id);
-        journal_set(o, "resumed_ms", json_integer(clock_ms()));
-        e = journal_append(l->plan_fd, o, id, text);
-    }
-    return e;
+    RETURN_IF_ERROR(journal_reopen(l->root, id, &l->plan_fd, text));
+    snprintf(l->id, sizeof l->id, "%s", id);
+    json_t *o = new_event_line("resumed", id);
+    journal_set(o, "resumed_ms", json_integer(clock_ms()));
+    return journal_append(l->plan_fd, o, id, text);
 }
 
 static enum err open_plan_file(struct journal *l, struct action *a, struct err_text *text)
 {
-    enum err e = journal_root(l->root, text);
-    if (e == ERR_NONE) {
-        e = journal_create_dirs(l->root, text);
-    }
-    RETURN_IF_ERROR(e);
+    RETURN_IF_ERROR(journal_root(l->root, text));
+    RETURN_IF_ERROR(journal_create_dirs(l->root, text));
     l->undoes[0] = '\0';
     if (undone_id(a) != NULL && journal_is_locked(l->root, undone_id(a))) {
         err_set(text, "action %s is running in another barnabas process", undone_id(a));
         return ERR_BUSY;
     }
+    enum err e;
     if (is_resume(a)) {
         e = reopen_plan(l, a->spec.entry->id, text);
     } else {
@@ -302,8 +286,7 @@ static json_t *changes_of(const struct action *a, const bool *failed)
 static json_t *audit_line(const struct journal *l, const struct action *a, const char *event,
                           const bool *failed)
 {
-    char inverse[NAME_BYTES];
-    snprintf(inverse, sizeof inverse, "barnabas change undo %s", l->id);
+    char *inverse = TEXT_FORMAT("barnabas change undo %s", l->id);
     json_t *o = new_event_line("id", l->id);
     journal_set(o, "event", json_text_encode(event));
     describe_action(o, a);
@@ -334,11 +317,10 @@ static enum err append_audit(const struct journal *l, json_t *line, struct err_t
 static void write_syslog(const struct journal *l, const struct action *a, int level,
                          const char *event)
 {
-    char name[NAME_BYTES];
     const char *ssh = getenv("SSH_CONNECTION");
     syslog(level, "%s: %s (%s, rows %d to %d of %d) on cluster %s by %s%s%s: %s", l->id,
            a->plan.title, request_name(a), a->batch.from + 1, a->batch.to, a->plan.row_count,
-           TEXT_SAFE(a->cluster_id), user_name(name), ssh == NULL ? "" : " from ",
+           TEXT_SAFE(a->cluster_id), user_name(TEXT_BUFFER), ssh == NULL ? "" : " from ",
            ssh == NULL ? "" : ssh, event);
 }
 
@@ -349,30 +331,24 @@ enum err journal_write_request(struct journal *l, struct action *a, struct err_t
         close_plan_file(l);
         RETURN_IF_ERROR(open_plan_file(l, a, text));
     }
-    enum err e = append_audit(l, audit_line(l, a, "request", NULL), text);
-    if (e == ERR_NONE) {
-        write_syslog(l, a, LOG_NOTICE, "sending");
-    }
-    return e;
+    RETURN_IF_ERROR(append_audit(l, audit_line(l, a, "request", NULL), text));
+    write_syslog(l, a, LOG_NOTICE, "sending");
+    return ERR_NONE;
 }
 
 static enum err audit_without_plan(const struct journal *l, json_t *change, const char *title,
                                    const char *result, struct err_text *text)
 {
-    char name[NAME_BYTES];
-    char safe[2][TEXT_MAX];
     const char *cluster_id = json_string_value(json_object_get(change, "cluster_id"));
     json_t *o = new_event_line("event", result == NULL ? "request" : "response");
     json_object_update(o, change);
     journal_set(o, "title", json_text_encode(title));
     journal_set(o, "result", json_text_encode(result));
-    enum err e = append_audit(l, o, text);
-    if (e == ERR_NONE) {
-        syslog(LOG_NOTICE, "%s on cluster %s by %s: %s", text_sanitize(title, safe[0]),
-               text_sanitize(cluster_id == NULL ? "" : cluster_id, safe[1]), user_name(name),
-               result == NULL ? "sending" : result);
-    }
-    return e;
+    RETURN_IF_ERROR(append_audit(l, o, text));
+    syslog(LOG_NOTICE, "%s on cluster %s by %s: %s", TEXT_SAFE(title),
+           TEXT_SAFE(cluster_id == NULL ? "" : cluster_id), user_name(TEXT_BUFFER),
+           result == NULL ? "sending" : result);
+    return ERR_NONE;
 }
 
 enum err journal_audit_produce(const char *cluster_id, const char *bootstrap, const char *what,
@@ -416,14 +392,12 @@ enum err journal_resume_procedure(struct journal *l, const struct journal_entry 
                                   const char *bootstrap, struct err_text *text)
 {
     ASSERT(l->procedure_fd < 0 && entry->is_procedure);
-    enum err e = journal_root(l->root, text);
-    e = e == ERR_NONE ? journal_reopen(l->root, entry->id, &l->procedure_fd, text) : e;
-    if (e == ERR_NONE) {
-        snprintf(l->procedure_id, sizeof l->procedure_id, "%s", entry->id);
-        l->procedure = describe_change(entry->kind, entry->cluster_id, bootstrap);
-        journal_set(l->procedure, "id", json_string(l->procedure_id));
-    }
-    return e;
+    RETURN_IF_ERROR(journal_root(l->root, text));
+    RETURN_IF_ERROR(journal_reopen(l->root, entry->id, &l->procedure_fd, text));
+    snprintf(l->procedure_id, sizeof l->procedure_id, "%s", entry->id);
+    l->procedure = describe_change(entry->kind, entry->cluster_id, bootstrap);
+    journal_set(l->procedure, "id", json_string(l->procedure_id));
+    return ERR_NONE;
 }
 
 enum err journal_write_note(struct journal *l, json_t *note, struct err_text *text)
@@ -546,10 +520,7 @@ static void end_earlier(struct journal *l, const struct action *a, const char *i
 /* Records the moves that the controller has made. One line replaces all rows, or none. */
 static void write_moves(const struct journal *l, const struct action *a)
 {
-    json_t *moves = json_array();
-    for (int i = 0; i < a->plan.row_count; i++) {
-        json_array_append_new(moves, row_of(a, i));
-    }
+    json_t *moves = JSON_ARRAY_OF(row, a->plan.rows, a->plan.row_count, row_of(a, row));
     append_or_log(l, a, json_pack("{so}", "moves", moves));
 }
 
@@ -753,11 +724,10 @@ enum err journal_forget(struct journal *l, const char *id, struct err_text *text
         journal_set(o, "end", json_text_encode("forgotten"));
         e = journal_append(fd, o, r->id, text);
     } else if (e == ERR_NONE && strcmp(r->status, "forgotten") != 0) {
-        err_set(
-            text,
+        e = ERR_FAIL(
+            text, ERR_UNSUPPORTED,
             "action %s is not interrupted, so there is nothing to forget; its status is: %.100s",
             r->id, r->status);
-        e = ERR_UNSUPPORTED;
     }
     if (fd >= 0) {
         close(fd);

@@ -147,8 +147,8 @@ static time_t next_time(const char *newest)
 static void prune(const char *root, char **ids, int count)
 {
     char path[JOURNAL_PATH_BYTES];
-    for (int i = 0; i < count; i++) {
-        if (i >= JOURNAL_MAX_PLANS && !journal_is_locked(root, ids[i])) {
+    for (int i = JOURNAL_MAX_PLANS; i < count; i++) {
+        if (!journal_is_locked(root, ids[i])) {
             plan_path(root, ids[i], path);
             unlink(path);
         }
@@ -262,20 +262,18 @@ int journal_list(const char *root, struct arena *arena, char ***ids)
     return count;
 }
 
-static char *read_file(const char *path, size_t *size, struct err_text *text)
+static char *read_file(const char *path)
 {
     FILE *in = fopen(path, "re");
     struct stat st;
     if (in == NULL || fstat(fileno(in), &st) != 0 || st.st_size > MAX_FILE_BYTES) {
-        err_set(text, "read %.300s: %s", path, in == NULL ? strerror(errno) : "too large");
         if (in != NULL) {
             fclose(in);
         }
         return NULL;
     }
     char *data = mem_alloc((size_t)st.st_size + 1);
-    *size = fread(data, 1, (size_t)st.st_size, in);
-    data[*size] = '\0';
+    data[fread(data, 1, (size_t)st.st_size, in)] = '\0';
     fclose(in);
     return data;
 }
@@ -436,13 +434,11 @@ enum err journal_read(const char *root, const char *id, struct journal_entry **o
                       struct err_text *text)
 {
     char path[JOURNAL_PATH_BYTES];
-    size_t size = 0;
     int64_t expected_rows = 0;
     bool planned = false;
     plan_path(root, id, path);
-    char *data = strchr(id, '/') != NULL || strlen(id) >= ACTION_ENTRY_ID_BYTES
-                     ? NULL
-                     : read_file(path, &size, text);
+    char *data =
+        strchr(id, '/') != NULL || strlen(id) >= ACTION_ENTRY_ID_BYTES ? NULL : read_file(path);
     if (data == NULL) {
         return ERR_FAIL(
             text, ERR_NOT_FOUND,
@@ -473,13 +469,12 @@ json_t *journal_read_notes(const char *id)
 {
     char root[JOURNAL_PATH_BYTES];
     char path[JOURNAL_PATH_BYTES];
-    size_t size = 0;
     json_t *notes = json_array();
     if (journal_root(root, NULL) != ERR_NONE) {
         return notes;
     }
     plan_path(root, id, path);
-    AUTO_FREE char *data = read_file(path, &size, NULL);
+    AUTO_FREE char *data = read_file(path);
     for (char *line = data, *next; line != NULL && (next = strchr(line, '\n')) != NULL;
          line = next + 1) {
         json_auto_t *o = json_loadb(line, (size_t)(next - line), JSON_ALLOW_NUL, NULL);

@@ -32,10 +32,8 @@ enum err config_list_parse(struct config_list *list, struct arena *arena, const 
         if (c->key[0] == '\0' || strchr(args[i], '\n') != NULL || (rest == NULL && !may_delete)) {
             return ERR_FAIL(text, ERR_INVALID, "%.100s: expected a config as KEY=VALUE", args[i]);
         }
-        for (int k = 0; k < i; k++) {
-            if (strcmp(list->items[k].key, c->key) == 0) {
-                return ERR_FAIL(text, ERR_INVALID, "config %.100s is given twice", c->key);
-            }
+        if (ARRAY_ANY(earlier, list->items, i, strcmp(earlier->key, c->key) == 0)) {
+            return ERR_FAIL(text, ERR_INVALID, "config %.100s is given twice", c->key);
         }
         if (rest != NULL && !config_list_convert_unit(c, arena, text)) {
             return ERR_INVALID;

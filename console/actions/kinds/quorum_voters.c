@@ -20,12 +20,10 @@ static int parse_listeners(const char *list, struct arena *arena,
     int count = 0;
     for (char *rest = arena_strdup(arena, list); rest != NULL; count++) {
         struct client_address address;
-        struct err_text ignored;
         char *name = strsep(&rest, ",");
         char *separator = strstr(name, "://");
         if (count == MAX_LISTENERS || separator == NULL || separator == name ||
-            client_address_parse(separator + 3, &address, &ignored) != ERR_NONE ||
-            address.port == 0) {
+            client_address_parse(separator + 3, &address, NULL) != ERR_NONE || address.port == 0) {
             return 0;
         }
         *separator = '\0';

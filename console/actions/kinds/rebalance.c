@@ -220,11 +220,9 @@ bool rebalance_reuse(struct action_plan *plan, const struct model *m)
     if (previewed == NULL || previewed->row_count == 0 || previewed->pending) {
         return false;
     }
-    for (int i = 0; i < previewed->row_count; i++) {
-        if (action_row_changes(previewed, &previewed->rows[i]) &&
-            !is_applicable(previewed, &previewed->rows[i], m)) {
-            return false;
-        }
+    if (ARRAY_ANY(row, previewed->rows, previewed->row_count,
+                  action_row_changes(previewed, row) && !is_applicable(previewed, row, m))) {
+        return false;
     }
     struct arena own = plan->arena;
     struct action_detail cluster = plan->details[0];

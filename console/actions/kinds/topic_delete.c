@@ -48,14 +48,13 @@ static void query(struct action_query *q, const struct action_spec *spec,
 static bool plan_deletion(struct action_plan *plan, const struct action_spec *spec,
                           const struct model *m, struct err_text *text)
 {
-    char before[64];
     const struct model_topic *t = action_find_topic(plan, spec, m, text);
     if (t == NULL) {
         return false;
     }
     action_resource_begin(plan, 1);
-    snprintf(before, sizeof before, "%d partition%s", t->partition_count,
-             text_plural(t->partition_count));
+    char *before =
+        TEXT_FORMAT("%d partition%s", t->partition_count, text_plural(t->partition_count));
     action_resource_row(plan, t->name, before, NULL)->topic_id = t->id;
     text_add(plan->title, "Delete topic %s", TEXT_SAFE(spec->topic));
     text_add(action_add_detail(plan, "with"), "%s and all records%s", before,

@@ -95,9 +95,8 @@ static enum err load_section(const struct target *t, struct reader *r, const cha
         e = parse_ini(r, path, data, size, text);
     }
     if (e == ERR_NONE && t->context != NULL && !r->any) {
-        err_set(text, "no context %.60s in %.200s; available contexts: %s", t->context, path,
-                r->sections == 0 ? "none" : r->names);
-        e = ERR_NOT_FOUND;
+        e = ERR_FAIL(text, ERR_NOT_FOUND, "no context %.60s in %.200s; available contexts: %s",
+                     t->context, path, r->sections == 0 ? "none" : r->names);
     }
     return e;
 }

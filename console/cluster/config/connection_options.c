@@ -291,10 +291,9 @@ enum err connection_options_new(const struct settings *s, struct connection_opti
 bool connection_options_need_prompt(const struct settings *s)
 {
     struct jaas jaas = {0};
-    struct err_text text;
     bool lacks_password =
         client_config_uses(s, "SASL") && jaas_module_has_password(get_login_module(s)) &&
-        read_login(s, &jaas, &text) == ERR_NONE && jaas_option(&jaas, "username") != NULL &&
+        read_login(s, &jaas, NULL) == ERR_NONE && jaas_option(&jaas, "username") != NULL &&
         jaas_option(&jaas, "password") == NULL;
     jaas_free(&jaas);
     return lacks_password && settings_string(s, "password.file") == NULL &&

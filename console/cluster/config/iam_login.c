@@ -204,7 +204,7 @@ void iam_login_sign(const struct credentials *credentials, const char *region, c
         bytes_printf(out, "n,,\1auth=Bearer %s\1\1", (const char *)token.data);
         return;
     }
-    json_t *message = json_pack("{ss ss}", "version", "2020_10_22", "host", host);
+    json_auto_t *message = json_pack("{ss ss}", "version", "2020_10_22", "host", host);
     while (query != NULL) {
         char *name = strsep(&query, "=");
         char *value = curl_easy_unescape(NULL, strsep(&query, "&"), 0, NULL);
@@ -217,7 +217,6 @@ void iam_login_sign(const struct credentials *credentials, const char *region, c
     size_t size = json_dumpb(message, NULL, 0, JSON_COMPACT);
     char *json = arena_alloc(&arena, size + 1);
     bytes_append(out, json, json_dumpb(message, json, size, JSON_COMPACT));
-    json_decref(message);
 }
 
 static enum client_sasl_step iam_step(struct client_sasl *sasl, struct slice challenge,

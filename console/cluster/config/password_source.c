@@ -23,13 +23,10 @@ static enum err reject_placeholder(const char *source, char **password, struct e
 static enum err from_file(const char *path, char **out, struct err_text *text)
 {
     size_t size = 0;
-    enum err e = file_read(path, out, &size, text);
-    if (e == ERR_NONE) {
-        size_t line = strcspn(*out, "\r\n");
-        explicit_bzero(*out + line, size - line);
-        e = reject_placeholder(path, out, text);
-    }
-    return e;
+    RETURN_IF_ERROR(file_read(path, out, &size, text));
+    size_t line = strcspn(*out, "\r\n");
+    explicit_bzero(*out + line, size - line);
+    return reject_placeholder(path, out, text);
 }
 
 /* Reads a line in raw mode. Ctrl-C is handled here, because SIGINT would leave terminal echo
@@ -140,8 +137,7 @@ enum err password_get_new(const char *file, char **out, struct err_text *text)
     enum err e = from_terminal("New password", out, text);
     e = e == ERR_NONE ? from_terminal("Repeat the new password", &again, text) : e;
     if (e == ERR_NONE && strcmp(*out, again) != 0) {
-        err_set(text, "the passwords do not match");
-        e = ERR_INVALID;
+        e = ERR_FAIL(text, ERR_INVALID, "the passwords do not match");
     }
     if (e != ERR_NONE) {
         password_free(*out);

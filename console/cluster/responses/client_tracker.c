@@ -324,17 +324,10 @@ static int64_t unix_ms_of(const struct tracked_broker *b, int64_t ms)
 }
 
 /* Orders clients so that those of one user and host are neighbours. */
-static int by_identity(const void *a, const void *b)
-{
-    const struct model_client *x = a;
-    const struct model_client *y = b;
-    int order = strcmp(x->user, y->user);
-    order = order != 0 ? order : strcmp(x->host, y->host);
-    if (order != 0 || x->client_id == NULL || y->client_id == NULL) {
-        return order != 0 ? order : (x->client_id == NULL) - (y->client_id == NULL);
-    }
-    return strcmp(x->client_id, y->client_id);
-}
+DEFINE_ORDER(by_identity, struct model_client, strcmp(a->user, b->user), strcmp(a->host, b->host),
+             a->client_id == NULL || b->client_id == NULL
+                 ? (a->client_id == NULL) - (b->client_id == NULL)
+                 : strcmp(a->client_id, b->client_id))
 
 static int compare_loads(const struct client_rates *x, const struct client_rates *y)
 {

@@ -162,10 +162,7 @@ bool transaction_scan_is_complete(const struct transaction_scan *s, const struct
     const struct model_topic *t = model_find_topic(m, TRANSACTION_STATE_TOPIC);
     bool complete = t != NULL && t->partition_count > 0;
     for (int i = 0; complete && i < t->partition_count; i++) {
-        complete = false;
-        for (size_t j = 0; j < s->listed_count; j++) {
-            complete = complete || s->listed[j] == t->partitions[i].leader;
-        }
+        complete = ARRAY_CONTAINS(s->listed, s->listed_count, t->partitions[i].leader);
     }
     return complete;
 }

@@ -93,10 +93,7 @@ struct protobuf_pool {
     struct err_text *error;
 };
 
-static int compare_fields(const void *a, const void *b)
-{
-    return ((const struct protobuf_field *)a)->number - ((const struct protobuf_field *)b)->number;
-}
+DEFINE_ORDER(compare_fields, struct protobuf_field, a->number - b->number)
 
 struct protobuf_pool *protobuf_pool_new(void)
 {

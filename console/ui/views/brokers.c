@@ -146,12 +146,8 @@ static void load(struct view *v)
 static bool has_problem(const struct row *row)
 {
     const struct model_broker *b = row->item;
-    for (enum broker_slowness kind = 0; kind < SLOWNESS_KINDS; kind++) {
-        if (broker_is_slow(b, kind)) {
-            return true;
-        }
-    }
-    return !b->alive || b->unresponsive_since_ms != 0 || b->out_of_sync > 0 || b->idle ||
+    bool is_slow = FIND_INDEX(i, SLOWNESS_KINDS, broker_is_slow(b, (enum broker_slowness)i)) >= 0;
+    return is_slow || !b->alive || b->unresponsive_since_ms != 0 || b->out_of_sync > 0 || b->idle ||
            broker_full_dir(b) != NULL || broker_status_of(b)->hung_dir != NULL ||
            broker_status_of(b)->restart_count > 0;
 }
