@@ -166,7 +166,8 @@ static bool poll_identity(const struct iam_session *s, int64_t now_ms)
     struct iam_login *l = s->login;
     if (l->has_finished) {
         pthread_join(l->thread, NULL);
-        l->has_thread = l->has_finished = false;
+        l->has_thread = false;
+        l->has_finished = false;
         l->current = l->next;
     }
     if (imaxabs(now_ms - l->current.time_ms) < REUSE_MS) {
