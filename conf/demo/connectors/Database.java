@@ -21,8 +21,12 @@ final class Database {
     static AbstractConfig connect(ConfigDef definition, Map<String, String> settings) {
         var config = new AbstractConfig(definition, settings, false);
         String host = config.getString("connection.host");
-        if (host.endsWith(".invalid"))
-            throw new ConnectException("Cannot start the task", new IOException("The connection attempt failed", new UnknownHostException(host)));
+        if (host.endsWith(".invalid")) {
+            // Some drivers quote a secret in their errors, and the console must mask it there too.
+            String phrase = settings.containsKey("unlock.phrase") ? " with " + settings.get("unlock.phrase") : "";
+            var cause = new IOException("The connection attempt" + phrase + " failed", new UnknownHostException(host));
+            throw new ConnectException("Cannot start the task", cause);
+        }
         return config;
     }
 
