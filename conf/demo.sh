@@ -2,9 +2,10 @@
 # Builds Barnabas, starts three brokers and the clients of a small shop, and opens the console.
 # Quitting the console stops the cluster and deletes its data.
 #
-#   conf/demo.sh           run the demo
-#   conf/demo.sh --secure  run it with TLS, SCRAM users and ACLs
-#   conf/demo.sh --tiered  run it with tiered storage, on a directory in place of a bucket
+#   conf/demo.sh            run the demo
+#   conf/demo.sh --secure   run it with TLS, SCRAM users and ACLs
+#   conf/demo.sh --tiered   run it with tiered storage, on a directory in place of a bucket
+#   conf/demo.sh --connect  run it with Kafka Connect and a schema registry, which need Java
 #
 # From a second terminal, where N is 1, 2 or 3:
 #   conf/demo.sh kill N    crash broker N (SIGKILL)
@@ -26,6 +27,7 @@ PROGRAM=build/release/broker/barnabasd
 WORK=
 PROTOCOL=PLAINTEXT
 TIERED=
+CONNECT=
 CONSOLE_OPTIONS=()
 print_line() { printf '%s\n' "$*"; }
 die() {
@@ -166,8 +168,13 @@ cleanup() {
         tries=$((tries + 1))
         sleep 0.05
     done
-    # Bash 5.2 can miss the exit of a process substitution. A bare `wait` then blocks for as long as the brokers run.
-    for pid in $(jobs -p); do { kill -KILL "$pid"; wait "$pid"; } 2>/dev/null; done
+    # Bash 5.2 can miss the exit of a child, as when the terminal closes. `wait` then blocks for as long as the brokers run.
+    pid=$(jobs -p)
+    disown -a
+    kill -KILL $pid 2>/dev/null
+    for n in $pid; do
+        while [ -e "/proc/$n/exe" ]; do sleep 0.05; done
+    done
     tries=0
     while :; do
         pid=$(for n in $BROKERS $SPARE; do printf '%s ' "$(broker_pid "$n")"; done)
@@ -202,7 +209,8 @@ choose_ports() {
     PORT=9092
     while [ "$PORT" -lt 10092 ]; do
         holder=
-        for port in $(seq "$PORT" $((PORT + 6))) $(seq "$(metrics_port 1)" "$(metrics_port "$SPARE")"); do
+        for port in $(seq "$PORT" $((PORT + 6))) $(seq "$(metrics_port 1)" "$(metrics_port "$SPARE")") \
+            ${CONNECT:+$(connect_port) $(registry_port)}; do
             holder=$(port_owner "$port")
             [ -z "$holder" ] || break
         done
@@ -309,6 +317,7 @@ demo() {
     trap 'exit 129' HUP
     WORK=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-demo.XXXXXX") || exit 1
     packages_need $PACKAGES_BUILD $PACKAGES_DEMO || exit 2
+    [ -z "$CONNECT" ] || install_connect
     build
     choose_ports
     cat conf/demo/broker.ini >"$WORK/broker.ini"
@@ -320,6 +329,7 @@ demo() {
     ! is_secure || create_users
     [ -z "$TIERED" ] || tier_topics
     start_shop
+    [ -z "$CONNECT" ] || start_connect
     if [ -t 0 ] && [ -t 1 ]; then
         # The console runs as a background job because bash defers traps while a foreground command runs.
         console <&0 &
@@ -332,6 +342,7 @@ demo() {
     print_line; console --sample 0 group list --details || exit 1
     ! is_secure || { print_line; console acl list; }
     [ -z "$TIERED" ] || { print_line; console topic list; }
+    [ -z "$CONNECT" ] || { print_line; console connector list && print_line && console schema list; }
 }
 
 case ${1:-} in
@@ -345,9 +356,14 @@ kill | stop | start) control_broker "$@" ;;
     TIERED=yes
     demo
     ;;
+--connect)
+    CONNECT=yes
+    . conf/demo/connect.sh
+    demo
+    ;;
 -h | --help) sed -n '2,/^[^#]/s/^# \{0,1\}//p' conf/demo.sh ;;
 *)
-    print_line "conf/demo.sh: unknown command '$1'; expected --secure, --tiered, kill, stop or start" >&2
+    print_line "conf/demo.sh: unknown command '$1'; expected --secure, --tiered, --connect, kill, stop or start" >&2
     exit 2
     ;;
 esac

@@ -1,4 +1,5 @@
-# Downloads Apache Kafka from Maven Central. Sourced from the repository root by the tests and the benchmarks.
+# Downloads Apache Kafka and Apicurio Registry from Maven Central. Sourced from the repository root by the tests, the
+# benchmarks and the demo.
 CACHE=${BARNABAS_INTEROP_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/barnabas-interop}
 
 # download_kafka_jars [NAME]: puts the jars that tests/interop/NAME/pom.xml lists into $CACHE/NAME/jars, unless they are
@@ -11,4 +12,15 @@ download_kafka_jars() {
     rm -rf "$target/jars" "$target/.complete"
     mkdir -p "$target" && cp "$pom" "$target/" &&
         (cd "$target" && mvn -q -B dependency:copy-dependencies -DoutputDirectory=jars && touch .complete)
+}
+
+APICURIO_VERSION=2.3.1.Final
+APICURIO=$CACHE/apicurio-$APICURIO_VERSION
+
+# Unpacks Apicurio Registry into $APICURIO, unless it is there already.
+download_apicurio() {
+    [ ! -f "$APICURIO/.complete" ] || return 0
+    mkdir -p "$APICURIO" && (cd "$APICURIO" &&
+        mvn -q -B dependency:copy -Dartifact=io.apicurio:apicurio-registry-app:$APICURIO_VERSION:tar.gz:all -DoutputDirectory=. &&
+        tar xzf ./*.tar.gz && rm ./*.tar.gz && touch .complete)
 }

@@ -258,6 +258,8 @@ long_tests() {
     TIME_LIMIT=900 try console-apply env TOPICS=5000 python3 -B tests/console/test_apply.py Large
     TIME_LIMIT=900 try console-kafka-apply env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_apply.py
     TIME_LIMIT=600 try connect-contract python3 -B $HERE/connect_contract.py
+    TIME_LIMIT=900 try console-connect python3 -B $HERE/console_connect.py
+    TIME_LIMIT=1200 try connect-demo python3 -B $HERE/connect_demo.py
     try console-admin python3 -B tests/console/test_admin_commands.py
     TIME_LIMIT=600 try console-admin-kafka env APACHE_KAFKA_JARS="$JARS" python3 -B tests/console/test_admin_commands.py
     try data-dir-swap python3 -B $HERE/data_dir_compatibility.py

@@ -3,15 +3,9 @@
 # Starts Apicurio Registry, from Maven Central, and runs COMMAND with the address of its Confluent API as the last argument.
 set -eu
 . "$(dirname "$0")/kafka_jars.sh"
-version=2.3.1.Final
-folder=$CACHE/apicurio-$version
-if [ ! -f "$folder/.complete" ]; then
-    mkdir -p "$folder"
-    (cd "$folder" && mvn -q -B dependency:copy -Dartifact=io.apicurio:apicurio-registry-app:$version:tar.gz:all -DoutputDirectory=. &&
-        tar xzf ./*.tar.gz && rm ./*.tar.gz && touch .complete)
-fi
+download_apicurio
 log=$(mktemp)
-java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dquarkus.http.host=127.0.0.1 -Dquarkus.http.port=0 -jar "$folder"/*-runner.jar >"$log" 2>&1 &
+java -Xmx512m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dquarkus.http.host=127.0.0.1 -Dquarkus.http.port=0 -jar "$APICURIO"/*-runner.jar >"$log" 2>&1 &
 pid=$!
 trap 'kill $pid; wait $pid || true; rm "$log"' EXIT
 trap 'exit 143' INT TERM

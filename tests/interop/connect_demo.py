@@ -1,0 +1,59 @@
+"""Runs conf/demo.sh --connect in a terminal, with the programs under test, follows its suggestions and closes the terminal."""
+import os
+import re
+import shlex
+import subprocess
+import tempfile
+from pathlib import Path
+
+from connect_fixture import ROOT, await_value
+from test_readme_commands import create_checkout
+from tmux_driver import Terminal
+
+
+def processes_in(folder):
+    found = []
+    for process in Path('/proc').glob('[0-9]*'):
+        try:
+            if (process / 'cwd').samefile(folder):
+                found.append((process / 'cmdline').read_text())
+        except OSError:
+            pass  # It has exited, or belongs to another user.
+    return found
+
+
+def follow_suggestions(terminal, work):
+    shown = terminal.expect('Press Enter to open|The demo exited', 900).string
+    assert 'Press Enter' in shown, shown
+    function, repair, diff, check = re.findall(r'^  (barnabas.*)', shown, re.MULTILINE)
+
+    def run(line, status, pattern):
+        done = subprocess.run(['bash', '-c', function + '\n' + line], cwd=work, capture_output=True, text=True, timeout=120)
+        assert done.returncode == status and re.search(pattern, done.stdout + done.stderr), done
+
+    for keys, pattern in ((['Enter'], 'orders-archive failed: UnknownHostException: archive.invalid'),
+                          (['l'], r'customers-import +source +RUNNING +1/1'), ([], r'orders-archive +sink +FAILED +0/1 +[1-9]'),
+                          (['3', '/orders', 'Enter', 'I'], r'orders-value +AVRO +2 .*BACKWARD')):
+        terminal.keys(*keys)
+        terminal.expect(pattern)
+    run(repair, 0, 'archive.invalid -> .*localhost')
+    terminal.keys('l')
+    terminal.expect(r'orders-archive +sink +RUNNING +1/1')
+    run(diff, 0, r'\+.*currency')
+    run(check, 1, 'NOT compatible')
+
+
+with tempfile.TemporaryDirectory(prefix='barnabas-connect.') as folder:
+    work = Path(folder)
+    create_checkout(work)
+    (work / 'tests/interop').symlink_to(ROOT / 'tests/interop')
+    (work / 'tmp').mkdir()
+    terminal = Terminal(shlex.join([f'PATH={work}/bin:' + os.environ['PATH'], f'TMPDIR={work}/tmp', 'sh', '-c',
+                                    f'{work}/conf/demo.sh --connect; echo The demo exited with $?; read line']), 200, 60)
+    try:
+        follow_suggestions(terminal, work)
+    finally:
+        terminal.close()
+        await_value(lambda: processes_in(work), [])
+    assert not os.listdir(work / 'tmp'), os.listdir(work / 'tmp')
+print('ok')
