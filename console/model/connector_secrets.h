@@ -5,9 +5,7 @@
  * provider's placeholder, such as ${file:/etc/db:password}, is not a secret (KIP-297). */
 #pragma once
 
-#include <jansson.h>
-
-#include "common/base/prelude.h"
+#include "console/model/json_strings.h"
 
 #define CONNECTOR_SECRET_MASK "[hidden]"
 

@@ -29,3 +29,14 @@ void json_text_print_new(json_t *document, FILE *to); /* Also releases the docum
         }                                                                                          \
         item##_array;                                                                              \
     })
+
+/* Returns a member of an object if it is a string, and otherwise NULL. `object` may be NULL. */
+#define JSON_TEXT(object, key) json_string_value(json_object_get(object, key))
+/* These declare each element or key in turn. NULL, and a value of another type, count as empty.
+ * `break` does not end JSON_FOR_EACH. */
+#define JSON_FOR_EACH(item, array)                                                                 \
+    for (size_t item##_index = 0; item##_index < json_array_size(array); item##_index++)           \
+        for (json_t *item = json_array_get(array, item##_index); item != NULL; item = NULL)
+#define JSON_FOR_EACH_KEY(key, object)                                                             \
+    for (const char *key = json_object_iter_key(json_object_iter(object)); key != NULL;            \
+         key = json_object_iter_key(json_object_iter_next(object, json_object_key_to_iter(key))))

@@ -25,11 +25,6 @@ struct connector_request {
     bool had_failure;
 };
 
-const char *connector_text(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key));
-}
-
 bool connector_is_masked(const char *key, const char *value)
 {
     LOCAL_ARENA(arena);
@@ -60,7 +55,7 @@ const char *connector_scrub(struct arena *arena, const struct connector *c, cons
 
 const char *connector_error(const struct rest_response *response)
 {
-    const char *message = connector_text(response->body, "message");
+    const char *message = JSON_TEXT(response->body, "message");
     return message != NULL && response->error != ERR_ACCESS ? message : response->message;
 }
 
@@ -145,8 +140,8 @@ static void read_types(struct action_query *q, const struct rest_response *r, vo
     struct connector *c = q->data;
     for (size_t i = 0; i < json_array_size(r->body); i++) {
         const json_t *definition = json_array_get(r->body, i);
-        const char *name = connector_text(definition, "name");
-        if (name != NULL && str_equal(connector_text(definition, "type"), "PASSWORD")) {
+        const char *name = JSON_TEXT(definition, "name");
+        if (name != NULL && str_equal(JSON_TEXT(definition, "type"), "PASSWORD")) {
             json_object_set(c->passwords, TEXT_FORMAT("%s%s", (char *)prefix, name), json_true());
         }
     }
@@ -202,7 +197,7 @@ static void read_status(struct action_query *q, const struct rest_response *r, U
 {
     struct connector *c = q->data;
     c->status = check_response(q, r, "connector") ? r->body : NULL;
-    const char *state = connector_text(json_object_get(c->status, "connector"), "state");
+    const char *state = JSON_TEXT(json_object_get(c->status, "connector"), "state");
     c->state = state != NULL ? state : c->state;
 }
 
@@ -219,7 +214,7 @@ static void read_config(struct action_query *q, const struct rest_response *r, U
         return;
     }
     c->config = c->values = json_object_get(r->body, "config");
-    c->is_sink = str_equal(connector_text(r->body, "type"), "sink");
+    c->is_sink = str_equal(JSON_TEXT(r->body, "type"), "sink");
     action_rest_query(q, "GET", arena_printf(&q->arena, "%s/status", c->path), NULL, read_status,
                       NULL);
     if (c->read_more != NULL) {
@@ -280,8 +275,7 @@ static int count_tasks(const struct connector *c, const char *state)
     const json_t *tasks = json_object_get(c->status, "tasks");
     int count = 0;
     for (size_t i = 0; i < json_array_size(tasks); i++) {
-        count +=
-            state == NULL || str_equal(connector_text(json_array_get(tasks, i), "state"), state);
+        count += state == NULL || str_equal(JSON_TEXT(json_array_get(tasks, i), "state"), state);
     }
     return count;
 }
@@ -404,7 +398,7 @@ static enum connector_progress check_status(const struct connector *c,
             i == 0 ? json_object_get(c->status, "connector") : json_array_get(tasks, i - 1);
         json_int_t id = json_integer_value(json_object_get(part, "id"));
         const char *name = i == 0 ? "the connector" : TEXT_FORMAT("task %lld", id);
-        const char *now = connector_text(part, "state");
+        const char *now = JSON_TEXT(part, "state");
         bool has_failed = str_equal(now, "FAILED");
         /* Pausing leaves a failed task as it is. */
         if ((args->has_task && id != args->task) ||
@@ -412,7 +406,7 @@ static enum connector_progress check_status(const struct connector *c,
             continue;
         }
         if (has_failed) {
-            const char *trace = connector_scrub(&arena, c, connector_text(part, "trace"));
+            const char *trace = connector_scrub(&arena, c, JSON_TEXT(part, "trace"));
             text_format(why, "%s has failed: %s", name,
                         trace == NULL ? "the worker gives no cause"
                                       : connect_root_cause(trace, TEXT_BUFFER));
@@ -438,7 +432,7 @@ static enum connector_progress check_change(const struct action *a, char why[TEX
     }
     FOR_EACH(row, a->plan.rows, a->plan.row_count) {
         const struct connector_value *expected = row->data;
-        const char *now = connector_text(c->values, expected->key);
+        const char *now = JSON_TEXT(c->values, expected->key);
         if (!str_equal(now, expected->value) && !connector_is_masked(expected->key, now)) {
             text_format(why, "the worker does not report the new value of %s", row->topic);
             return CONNECTOR_PENDING;

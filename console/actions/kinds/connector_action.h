@@ -53,8 +53,6 @@ struct connector {
     void (*read_more)(struct action_query *q);
 };
 
-/* Returns a member of an object if it is a string, and otherwise NULL. */
-const char *connector_text(const json_t *object, const char *key);
 /* Tests for this console's mask, and for the asterisks that some servers return for a password. */
 bool connector_is_masked(const char *key, const char *value);
 /* Masks a message from the worker. */

@@ -26,11 +26,9 @@ static enum err parse_settings(struct action_spec *spec, int first, json_t *conf
 static enum err store_settings(struct action_spec *spec, json_t *config, struct err_text *text)
 {
     struct connector_args *args = spec->data;
-    const char *key = NULL;
-    json_t *value = NULL;
     args->values = arena_array(&spec->arena, json_object_size(config) + 1, sizeof *args->values);
-    json_object_foreach(config, key, value)
-    {
+    JSON_FOR_EACH_KEY(key, config) {
+        const json_t *value = json_object_get(config, key);
         if (json_is_array(value) || json_is_object(value)) {
             return ERR_FAIL(text, ERR_INVALID, "%s: expected a string; write a list as \"a,b\"",
                             key);
@@ -62,10 +60,9 @@ static enum err parse(struct action_spec *spec, struct err_text *text)
         json_object_set(config, "initial_state", json_object_get(file, "initial_state"));
     }
     RETURN_IF_ERROR(parse_settings(spec, is_named && args->has_file, config, text));
-    RETURN_IF_ERROR(
-        connector_set_id(spec, is_named ? args->id : connector_text(config, "name"), text));
+    RETURN_IF_ERROR(connector_set_id(spec, is_named ? args->id : JSON_TEXT(config, "name"), text));
     if (spec->ops == &action_connector_create) {
-        const char *state = connector_text(config, "initial_state");
+        const char *state = JSON_TEXT(config, "initial_state");
         args->state = state == NULL ? "RUNNING" : arena_strdup(&spec->arena, state);
         if (!connector_is_target_state(args->state)) {
             return ERR_FAIL(text, ERR_INVALID,
@@ -102,7 +99,7 @@ static bool merge_settings(struct action_query *q, struct connector *c,
     json_object_update(c->wanted, args->has_file ? NULL : c->config);
     set_value(c->wanted, "name", c->name);
     FOR_EACH(v, args->values, args->value_count) {
-        const char *now = connector_text(c->config, v->key);
+        const char *now = JSON_TEXT(c->config, v->key);
         bool is_masked = connector_is_masked(v->key, v->value);
         /* A value that was copied from this console's output stands for the current one. */
         if (is_masked && !str_equal(v->value, connector_secret_mask(
@@ -122,11 +119,11 @@ static bool merge_settings(struct action_query *q, struct connector *c,
     }
     for (int i = c->config == NULL; spec->undo && i < spec->entry->row_count; i++) {
         const struct action_row *row = &spec->entry->rows[i];
-        if (connector_restores(NULL, row, connector_text(c->config, row->topic))) {
+        if (connector_restores(NULL, row, JSON_TEXT(c->config, row->topic))) {
             set_value(c->wanted, row->topic, row->from_text);
         }
     }
-    return str_equal(connector_text(c->wanted, "name"), c->name) ||
+    return str_equal(JSON_TEXT(c->wanted, "name"), c->name) ||
            ERR_FAIL(&q->error, false, "the setting name must be %s; a connector cannot be renamed",
                     c->name);
 }
@@ -140,10 +137,10 @@ static void read_validation(struct action_query *q, const struct rest_response *
         c->error = r->error == ERR_NONE ? "its response lists no settings"
                                         : arena_strdup(&q->arena, connector_error(r));
     }
-    for (size_t i = 0; i < json_array_size(c->validation); i++) {
-        const json_t *definition = json_object_get(json_array_get(c->validation, i), "definition");
-        if (str_equal(connector_text(definition, "type"), "PASSWORD")) {
-            json_object_set(c->passwords, connector_text(definition, "name"), json_true());
+    JSON_FOR_EACH(entry, c->validation) {
+        const json_t *definition = json_object_get(entry, "definition");
+        if (str_equal(JSON_TEXT(definition, "type"), "PASSWORD")) {
+            json_object_set(c->passwords, JSON_TEXT(definition, "name"), json_true());
         }
     }
 }
@@ -157,7 +154,7 @@ static void validate(struct action_query *q)
         !merge_settings(q, c, spec)) {
         return;
     }
-    const char *plugin = connector_text(c->wanted, "connector.class");
+    const char *plugin = JSON_TEXT(c->wanted, "connector.class");
     if (plugin == NULL || plugin[0] == '\0') {
         err_set(&q->error,
                 "connector.class is not set; `barnabas connector plugins` lists the classes");
@@ -186,11 +183,11 @@ static bool list_errors(struct action_plan *plan, const struct connector *c)
         return CONNECTOR_REFUSE(plan, "The worker cannot validate the config: %s",
                                 connector_scrub(&plan->arena, c, c->error));
     }
-    for (size_t i = 0; i < json_array_size(c->validation); i++) {
+    JSON_FOR_EACH(entry, c->validation) {
         LOCAL_ARENA(scratch);
-        const json_t *result = json_object_get(json_array_get(c->validation, i), "value");
+        const json_t *result = json_object_get(entry, "value");
         const char *error = json_string_value(json_array_get(json_object_get(result, "errors"), 0));
-        const char *name = connector_text(result, "name");
+        const char *name = JSON_TEXT(result, "name");
         if (error != NULL) {
             action_resource_row(plan, name == NULL ? "" : name, NULL, NULL)->skip_reason =
                 arena_strdup(&plan->arena, connector_scrub(&scratch, c, error));
@@ -205,7 +202,7 @@ static bool list_errors(struct action_plan *plan, const struct connector *c)
 static const char *masked_value(struct action_plan *plan, const struct connector *c,
                                 const json_t *config, const char *key)
 {
-    return connector_secret_mask(&plan->arena, key, connector_text(config, key),
+    return connector_secret_mask(&plan->arena, key, JSON_TEXT(config, key),
                                  json_object_get(c->passwords, key) != NULL);
 }
 
@@ -214,18 +211,15 @@ DEFINE_ORDER(compare_rows, struct action_row, strcmp(a->topic, b->topic))
 /* Adds a row for each setting that differs, and returns the number of those with secrets. */
 static int list_changes(struct action_plan *plan, const struct connector *c)
 {
-    const char *key = NULL;
-    json_t *value = NULL;
     int first = plan->row_count;
     json_auto_t *all = json_object();
     json_object_update(all, c->config);
     json_object_update(all, c->wanted);
-    json_object_foreach(all, key, value)
-    {
+    JSON_FOR_EACH_KEY(key, all) {
         if (!json_equal(json_object_get(c->config, key), json_object_get(c->wanted, key))) {
             connector_plan_row(plan, c, key, masked_value(plan, c, c->config, key),
                                masked_value(plan, c, c->wanted, key),
-                               (struct connector_value){key, connector_text(c->wanted, key)});
+                               (struct connector_value){key, JSON_TEXT(c->wanted, key)});
         }
     }
     ARRAY_SORT(plan->rows + first, plan->row_count - first, compare_rows);
@@ -261,7 +255,7 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
 /* PATCH (KIP-477) came with Kafka 3.8, which is Confluent Platform 7.8. */
 static bool supports_patch(const struct connector *c)
 {
-    const char *version = connector_text(c->worker, "version");
+    const char *version = JSON_TEXT(c->worker, "version");
     return version == NULL ||
            strverscmp(version, strstr(version, "-c") != NULL ? "7.8" : "3.8") >= 0;
 }
@@ -276,7 +270,7 @@ static bool plan_alter(struct action_plan *plan, const struct action_spec *spec,
     }
     for (int i = 0; spec->undo && i < spec->entry->row_count; i++) {
         const struct action_row *row = &spec->entry->rows[i];
-        connector_restores(plan, row, connector_text(c->config, row->topic));
+        connector_restores(plan, row, JSON_TEXT(c->config, row->topic));
     }
     int secret_count = list_changes(plan, c);
     if (plan->row_count == 0) {
@@ -289,10 +283,8 @@ static bool plan_alter(struct action_plan *plan, const struct action_spec *spec,
         json_object_set(patch, row->topic, wanted != NULL ? wanted : json_null());
     }
     json_t *body = supports_patch(c) ? patch : c->wanted;
-    const char *key = NULL;
-    json_t *value = NULL;
-    json_object_foreach(body, key, value)
-    {
+    JSON_FOR_EACH_KEY(key, body) {
+        const json_t *value = json_object_get(body, key);
         const char *type = json_object_get(c->passwords, key) != NULL ? "password" : key;
         if (connector_is_masked(type, json_string_value(value)) ||
             (body != patch && json_is_null(value))) {

@@ -146,7 +146,7 @@ static void query(struct action_query *q, UNUSED const struct action_spec *spec,
 static bool reads_topic(const struct connector *c, const char *topic)
 {
     LOCAL_ARENA(arena);
-    char *rest = arena_strdup_or_null(&arena, connector_text(c->config, "topics"));
+    char *rest = arena_strdup_or_null(&arena, JSON_TEXT(c->config, "topics"));
     /* Only the worker can evaluate topics.regex or a placeholder. */
     bool found = rest == NULL || rest[0] == '\0' || strchr(rest, '$') != NULL;
     while (rest != NULL && !found) {
@@ -172,8 +172,8 @@ static bool refuse_sink_offset(struct action_plan *plan, const struct connector 
     if (!reads_topic(c, topic)) {
         return CONNECTOR_REFUSE(plan, "The connector does not read topic %s.", topic);
     }
-    if (!str_equal(connector_text(c->worker, "kafka_cluster_id"), m->cluster_id) ||
-        connector_text(c->config, "consumer.override.bootstrap.servers") != NULL) {
+    if (!str_equal(JSON_TEXT(c->worker, "kafka_cluster_id"), m->cluster_id) ||
+        JSON_TEXT(c->config, "consumer.override.bootstrap.servers") != NULL) {
         text_format(plan->notice,
                     "The connector may read another Kafka cluster, so the offsets %s.",
                     is_number ? "were not checked" : "must be numbers");
@@ -216,8 +216,8 @@ static void add_change(struct action_plan *plan, const struct connector *c, cons
 {
     char topic[ACTION_TOPIC_BYTES];
     int32_t number = 0;
-    const char *listed = connector_text(c->partitions, v.key);
-    const char *now = connector_text(c->values, v.key);
+    const char *listed = JSON_TEXT(c->partitions, v.key);
+    const char *now = JSON_TEXT(c->values, v.key);
     const char *name = c->is_sink ? v.key : listed != NULL ? listed : given;
     if (!c->is_sink && listed != NULL && now == NULL) {
         /* The task wrote the keys in another order. GET would even show the ineffective change. */
@@ -297,15 +297,12 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
         if (v.key == NULL && !connector_row_is_masked(row)) {
             return CONNECTOR_REFUSE(plan, "The connector's type has changed since.");
         }
-        if (connector_restores(plan, row, connector_text(c->values, v.key))) {
+        if (connector_restores(plan, row, JSON_TEXT(c->values, v.key))) {
             add_change(plan, c, row->topic, v, list);
         }
     }
     if (resets) {
-        const char *key = NULL;
-        json_t *partition = NULL;
-        json_object_foreach(c->partitions, key, partition)
-        {
+        JSON_FOR_EACH_KEY(key, c->partitions) {
             add_change(plan, c, key, (struct connector_value){key, NULL}, list);
         }
         text_add(plan->notice, "When it is resumed, the connector starts as a new one would, and "

@@ -34,7 +34,7 @@ static bool plan_restart(struct action_plan *plan, const struct action_spec *spe
     }
     for (size_t i = 0; i < json_array_size(tasks); i++) {
         json_int_t id = json_integer_value(json_object_get(json_array_get(tasks, i), "id"));
-        const char *state = connector_text(json_array_get(tasks, i), "state");
+        const char *state = JSON_TEXT(json_array_get(tasks, i), "state");
         if (args->has_task ? id == args->task : !args->only_failed || str_equal(state, "FAILED")) {
             connector_plan_row(plan, c, TEXT_FORMAT("task %lld", id), state, "restarted",
                                (struct connector_value){0});

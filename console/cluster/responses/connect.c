@@ -21,11 +21,6 @@ struct connector_parser {
     int trace_count;
 };
 
-static const char *string_at(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key));
-}
-
 static const char *copy_shortened(struct arena *arena, const char *text, size_t max_bytes)
 {
     size_t size = text == NULL ? 0 : utf8_prefix_size(text, strlen(text), max_bytes);
@@ -36,7 +31,7 @@ static const char *copy_shortened(struct arena *arena, const char *text, size_t 
 
 static const char *copy_string_at(struct arena *arena, const json_t *object, const char *key)
 {
-    return copy_shortened(arena, string_at(object, key), TEXT_MAX);
+    return copy_shortened(arena, JSON_TEXT(object, key), TEXT_MAX);
 }
 
 json_t *connect_parse_passwords(const json_t *body)
@@ -45,7 +40,7 @@ json_t *connect_parse_passwords(const json_t *body)
     for (size_t i = 0; i < json_array_size(body) && json_array_size(names) < CONNECT_MAX_PASSWORDS;
          i++) {
         json_t *name = json_object_get(json_array_get(body, i), "name");
-        if (str_equal(string_at(json_array_get(body, i), "type"), "PASSWORD") &&
+        if (str_equal(JSON_TEXT(json_array_get(body, i), "type"), "PASSWORD") &&
             json_is_string(name) && json_string_length(name) < TEXT_MAX) {
             json_array_append(names, name);
         }
@@ -56,7 +51,7 @@ json_t *connect_parse_passwords(const json_t *body)
 bool connect_find_plugin(const json_t *config, const char *key, char plugin[TEXT_MAX],
                          char prefix[TEXT_MAX])
 {
-    const char *value = string_at(config, key);
+    const char *value = JSON_TEXT(config, key);
     bool is_step = (starts_with(key, "transforms.") || starts_with(key, "predicates.")) &&
                    ends_with(key, ".type");
     bool is_converter = ends_with(key, ".converter");
@@ -137,10 +132,10 @@ static struct connect_status parse_connect_status(struct connector_parser *p, co
                                                   int32_t task)
 {
     int state = FIND_INDEX(i, ARRAY_LENGTH(connect_state_names),
-                           str_equal(connect_state_names[i], string_at(status, "state")));
+                           str_equal(connect_state_names[i], JSON_TEXT(status, "state")));
     struct connect_status s = {task, state < 0 ? CONNECT_UNKNOWN : (enum connect_state)state,
                                .worker = copy_string_at(p->arena, status, "worker_id")};
-    const char *trace = string_at(status, "trace");
+    const char *trace = JSON_TEXT(status, "trace");
     if (trace != NULL && p->passwords == NULL) {
         s.cause = "the trace is hidden until the worker reports which settings are passwords";
     } else if (trace != NULL && p->trace_count++ < TRACES_PER_CONNECTOR) {
@@ -161,7 +156,7 @@ static void parse_connector_config(const struct connector_parser *p, struct mode
          at = json_object_iter_next(p->config, at)) {
         LOCAL_ARENA(scratch);
         const char *key = json_object_iter_key(at);
-        const char *value = connector_secret_mask(&scratch, key, string_at(p->config, key),
+        const char *value = connector_secret_mask(&scratch, key, JSON_TEXT(p->config, key),
                                                   json_object_get(p->passwords, key) != NULL);
         c->config[c->config_count++] =
             (struct connect_setting){copy_shortened(p->arena, key, TEXT_MAX),
@@ -210,15 +205,15 @@ static void parse_connector(struct arena *arena, const struct connect_listing *l
     const json_t *tasks = json_object_get(status, "tasks");
     struct connector_parser p = {arena, config_of_connector(listing, c->name),
                                  .is_described = str_equal(c->name, listing->described)};
-    if (p.is_described || string_at(own, "trace") != NULL ||
+    if (p.is_described || JSON_TEXT(own, "trace") != NULL ||
         FIND_INDEX(i, json_array_size(tasks),
-                   string_at(json_array_get(tasks, (size_t)i), "trace") != NULL) >= 0) {
+                   JSON_TEXT(json_array_get(tasks, (size_t)i), "trace") != NULL) >= 0) {
         p.passwords = find_password_keys(listing, p.config);
     }
     c->id = str_equal(c->cluster, "default") ? c->name
                                              : arena_printf(arena, "%s/%s", c->cluster, c->name);
     c->class_name = copy_string_at(arena, p.config, "connector.class");
-    c->type = str_equal(string_at(status, "type"), "source") ? "source" : "unknown";
+    c->type = str_equal(JSON_TEXT(status, "type"), "source") ? "source" : "unknown";
     c->status = parse_connect_status(&p, own, -1);
     c->tasks = arena_array(arena, json_array_size(tasks), sizeof *c->tasks);
     for (const json_t *task; (task = json_array_get(tasks, (size_t)c->task_count)) != NULL;) {
@@ -226,9 +221,9 @@ static void parse_connector(struct arena *arena, const struct connect_listing *l
             &p, task, (int32_t)json_integer_value(json_object_get(task, "id")));
     }
     ARRAY_SORT(c->tasks, c->task_count, order_connect_tasks);
-    if (str_equal(string_at(status, "type"), "sink")) {
+    if (str_equal(JSON_TEXT(status, "type"), "sink")) {
         const char *group = copy_string_at(arena, p.config, "consumer.override.group.id");
-        const char *topics = string_at(p.config, "topics");
+        const char *topics = JSON_TEXT(p.config, "topics");
         c->type = "sink";
         c->group = group != NULL ? group : arena_printf(arena, "connect-%s", c->name);
         /* Only the worker can resolve topics.regex or a placeholder. */
@@ -306,7 +301,7 @@ bool connect_parse_offsets(struct arena *arena, const json_t *body, struct model
         const json_t *partition = json_object_get(json_array_get(rows, i), "partition");
         const json_t *offset = json_object_get(json_array_get(rows, i), "offset");
         const json_t *number = json_object_get(offset, "kafka_offset");
-        const char *topic = number == NULL ? NULL : string_at(partition, "kafka_topic");
+        const char *topic = number == NULL ? NULL : JSON_TEXT(partition, "kafka_topic");
         out->offsets[i] = (struct connect_offset){
             topic == NULL
                 ? format_offset_part(arena, partition)
@@ -324,7 +319,7 @@ bool connect_parse_plugins(struct arena *arena, const char *cluster, const json_
 {
     size_t count = json_array_size(body);
     if (!json_is_array(body) || count > CONNECT_MAX_ROWS ||
-        FIND_INDEX(i, count, string_at(json_array_get(body, (size_t)i), "class") == NULL) >= 0) {
+        FIND_INDEX(i, count, JSON_TEXT(json_array_get(body, (size_t)i), "class") == NULL) >= 0) {
         return false;
     }
     out->plugin_count = (int)count;
