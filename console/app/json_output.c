@@ -175,6 +175,18 @@ static json_t *rows_of(const struct model *m, struct view_target to)
             json_array_append_new(list, json_of_struct(v->ops->fields, m, row->owner, row->item));
         }
     }
+    if (to.id == VIEW_PARTITIONS && to.topic != NULL && m->connect != NULL) {
+        json_auto_t *users = json_object();
+        FOR_EACH_CONNECTOR(c, m) {
+            if (connector_uses_topic(c, to.topic)) {
+                json_object_set_new(users, c->id, json_string(c->type));
+            }
+        }
+        JSON_FOR_EACH(row, list) {
+            json_object_set(row, "connectors",
+                            m->parts[MODEL_CONNECT].error == NULL ? users : json_null());
+        }
+    }
     json_t *document = to.id == VIEW_EXPLAIN ? explanation_of(v, list) : list;
     view_free(v);
     return document;

@@ -134,7 +134,7 @@ const char *print_connection_options(const struct target *t, struct arena *arena
             /* A URL may contain a password. */
             options = add_option(arena, options, "--", t->set[i].option,
                                  ends_with(t->set[i].name, ".url")
-                                     ? connector_secret_mask(arena, "", t->set[i].value, false)
+                                     ? connector_secret_mask(arena, "", t->set[i].value, NULL)
                                      : t->set[i].value);
         }
     }

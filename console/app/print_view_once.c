@@ -507,7 +507,7 @@ static bool add_connect_scope(const struct options *o, struct poll_scope *scope,
     bool shows_connect = (scope->parts >> MODEL_CONNECT & 1) != 0;
     if (o->view == VIEW_OVERVIEW || o->view == VIEW_GROUP) {
         scope->connect_detail = CONNECT_NO_DETAIL;
-    } else if (!shows_connect && !(describes_topic(o) && o->format == FORMAT_TABLE)) {
+    } else if (!shows_connect && !(describes_topic(o) && o->format != FORMAT_CSV)) {
         return true;
     }
     scope->connect = o->target.settings;

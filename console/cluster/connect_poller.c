@@ -2,7 +2,6 @@
 
 #include "console/cluster/config/connect_config.h"
 #include "console/cluster/responses/connect.h"
-#include "console/cluster/rest_client.h"
 #include "console/model/clock.h"
 
 enum {
@@ -35,7 +34,7 @@ struct connect_source {
     struct arena arena;        /* Holds parsed.connectors. */
     struct arena detail_arena; /* Holds the offsets or the plug-ins. */
     char error[TEXT_MAX];
-    char detail_error[TEXT_MAX];
+    const char *detail_error; /* Unmasked, in detail_arena; or NULL. */
     int64_t read_ms;
     uint64_t listed_ms; /* When the latest listing ended, by the loop's clock. */
     int turn;           /* The first connector whose topics this poll considers. */
@@ -44,7 +43,7 @@ struct connect_source {
     bool needs_detail;
     bool has_changed;
     bool has_retried;
-    bool has_new_passwords;
+    bool has_new_types;
 };
 
 struct connect_poller {
@@ -68,7 +67,7 @@ static void parse_source(struct connect_source *s)
     s->arena = error == NULL ? arena : s->arena;
     text_format(s->error, "%s", error != NULL ? error : "");
     s->has_changed = error == NULL;
-    s->has_new_passwords = false;
+    s->has_new_types = false;
 }
 
 static void on_connect_listing(struct connect_source *s, UNUSED const char *name,
@@ -80,12 +79,12 @@ static void on_connect_listing(struct connect_source *s, UNUSED const char *name
     s->listed_ms = uv_now(s->poller->loop);
     s->listing_bytes = r->error == ERR_TOO_LARGE ? 2 * CONNECT_MAX_BYTES : r->body_bytes;
     if (r->error != ERR_NONE) {
-        text_format(s->error, "%s", r->message);
+        LOCAL_ARENA(arena);
+        text_format(s->error, "%s", connector_secret_mask(&arena, "", r->message, NULL));
         return;
     }
     if (r->body != NULL) {
-        json_decref(s->listing.body);
-        s->listing.body = json_incref(r->body);
+        connect_update_listing(&s->listing, r->body);
         s->hash = r->hash;
     }
     if (r->body != NULL || !s->is_loaded || s->error[0] != '\0') {
@@ -97,9 +96,9 @@ static void on_connect_listing(struct connect_source *s, UNUSED const char *name
             json_object_del(s->topics, key);
         }
     }
-    json_object_foreach(s->listing.passwords, key, value)
-    {
-        json_object_set(s->listing.passwords, key, json_is_array(value) ? value : json_null());
+    JSON_FOR_EACH_KEY(plugin, s->listing.types) { /* Each poll repeats the failed requests. */
+        value = json_object_get(s->listing.types, plugin);
+        json_object_set(s->listing.types, plugin, json_is_object(value) ? value : json_null());
     }
     s->read_ms = s->error[0] == '\0' ? clock_ms() : s->read_ms;
     s->turn =
@@ -109,25 +108,20 @@ static void on_connect_listing(struct connect_source *s, UNUSED const char *name
                       (s->poller->detail == CONNECT_OFFSETS && s->listing.described != NULL);
 }
 
-static bool is_lasting_refusal(const struct rest_response *r)
+static void on_connect_types(struct connect_source *s, const char *name,
+                             const struct rest_response *r)
 {
-    return r->status == 400 || (r->status >= 403 && r->status <= 405);
-}
-
-/* A worker before Kafka 3.2, or without the plug-in, has no types; only names show secrets then. */
-static void on_connect_passwords(struct connect_source *s, const char *name,
-                                 const struct rest_response *r)
-{
-    if ((r->error == ERR_NONE && json_is_array(r->body)) || is_lasting_refusal(r)) {
-        json_object_set_new(s->listing.passwords, name, connect_parse_passwords(r->body));
-        s->has_new_passwords = true;
+    if (r->error == ERR_NONE) {
+        connect_parse_types(s->listing.types, name, r->body);
+        s->has_new_types = true;
     }
 }
 
 static void on_connect_topics(struct connect_source *s, const char *name,
                               const struct rest_response *r)
 {
-    json_t *topics = is_lasting_refusal(r) ? json_true() : connect_parse_topics(r->body, name);
+    bool is_refused = r->status == 400 || (r->status >= 403 && r->status <= 405);
+    json_t *topics = is_refused ? json_true() : connect_parse_topics(r->body, name);
     bool fits = r->body_bytes * (size_t)s->parsed.connector_count <= CONNECT_TOPIC_BYTES;
     if (topics != NULL || json_object_get(s->topics, name) == NULL) {
         json_object_set(s->topics, name, fits && topics != NULL ? topics : json_false());
@@ -139,7 +133,7 @@ static void clear_connect_detail(struct connect_source *s)
 {
     s->parsed = (struct model_connect){.connectors = s->parsed.connectors,
                                        .connector_count = s->parsed.connector_count};
-    s->detail_error[0] = '\0';
+    s->detail_error = NULL;
     arena_free(&s->detail_arena);
 }
 
@@ -148,14 +142,13 @@ static void on_connect_detail(struct connect_source *s, UNUSED const char *name,
 {
     clear_connect_detail(s);
     if (r->error != ERR_NONE) {
-        text_format(s->detail_error, "%s",
-                    connect_mask_error(&s->detail_arena, &s->listing, r->message));
+        s->detail_error = connect_parse_error(&s->detail_arena, r);
     } else if (s->poller->detail == CONNECT_PLUGINS
                    ? !connect_parse_plugins(&s->detail_arena, s->endpoint.name, r->body, &s->parsed)
                    : !connect_parse_offsets(&s->detail_arena, r->body, &s->parsed)) {
-        text_format(s->detail_error,
-                    "Connect cluster %s returned a malformed list, or more than %d rows",
-                    s->endpoint.name, CONNECT_MAX_ROWS);
+        s->detail_error = arena_printf(
+            &s->detail_arena, "Connect cluster %s returned a malformed list, or more than %d rows",
+            s->endpoint.name, CONNECT_MAX_ROWS);
     } else {
         s->parsed.offsets_of = s->poller->connector;
     }
@@ -172,8 +165,6 @@ static bool wants_topics_of(const struct connect_source *s, const struct model_c
 static const char *next_connect_request(struct connect_source *s, struct connect_call *call,
                                         struct arena *arena)
 {
-    const char *key = NULL;
-    json_t *value = NULL;
     if (s->needs_detail) {
         s->needs_detail = false;
         call->handle = on_connect_detail;
@@ -185,20 +176,18 @@ static const char *next_connect_request(struct connect_source *s, struct connect
     if (uv_now(s->poller->loop) - s->listed_ms >= (uint64_t)s->poller->request_ms) {
         return NULL; /* The rest waits, so that a slow worker's states stay current. */
     }
-    json_object_foreach(s->listing.passwords, key, value)
-    {
-        if (json_is_null(value)) {
-            json_object_set(s->listing.passwords, text_format(call->name, "%s", key), json_false());
-            call->handle = on_connect_passwords;
+    JSON_FOR_EACH_KEY(key, s->listing.types) {
+        if (json_is_null(json_object_get(s->listing.types, key))) {
+            json_object_set(s->listing.types, text_format(call->name, "%s", key), json_false());
+            call->handle = on_connect_types;
             return arena_printf(arena, "/connector-plugins/%s/config", rest_escape(arena, key));
         }
     }
     while (s->considered < s->parsed.connector_count) {
         const struct model_connector *c =
             &s->parsed.connectors[(s->turn + s->considered++) % s->parsed.connector_count];
-        value = json_object_get(s->topics, c->name);
         if (wants_topics_of(s, c) && strlen(c->name) < TEXT_MAX &&
-            (value == NULL || s->considered <= CONNECT_TOPIC_TURNS ||
+            (json_object_get(s->topics, c->name) == NULL || s->considered <= CONNECT_TOPIC_TURNS ||
              s->listing.described != NULL)) {
             text_format(call->name, "%s", c->name);
             call->handle = on_connect_topics;
@@ -250,8 +239,8 @@ static void on_connect_response(void *ctx, const struct rest_response *r)
                 &(struct rest_request){.path = path, .done = on_connect_response, .ctx = call});
         }
     }
-    if (s->has_new_passwords && s->error[0] == '\0' &&
-        ARRAY_ALL(call, s->calls, CONNECT_CALLS, call->handle != on_connect_passwords)) {
+    if (s->has_new_types && s->error[0] == '\0' &&
+        ARRAY_ALL(call, s->calls, CONNECT_CALLS, call->handle != on_connect_types)) {
         parse_source(s);
     }
     if (source_is_idle(s) && (!s->is_loaded || (s->has_changed && s->poller->is_shown))) {
@@ -323,14 +312,18 @@ static void report_connect_gap(struct model *draft, const char *error, bool is_r
 static void merge_source(const struct connect_source *s, struct model *draft,
                          struct model_connect *all, struct arena *arena)
 {
+    struct connector_secrets secrets = connect_find_secrets(&s->listing, s->listing.described);
     if (source_is_needed(s)) {
         draft->parts[MODEL_CONNECT].read_ms = MAX(draft->parts[MODEL_CONNECT].read_ms, s->read_ms);
         report_connect_gap(draft, s->error, false);
-        report_connect_gap(draft,
-                           s->is_loaded
-                               ? s->detail_error
-                               : TEXT_FORMAT("waiting for Connect cluster %s", s->endpoint.name),
-                           false);
+        const char *error = s->is_loaded
+                                ? connector_secret_scrub(arena, s->detail_error, &secrets)
+                                : TEXT_FORMAT("waiting for Connect cluster %s", s->endpoint.name);
+        report_connect_gap(draft, error != NULL ? TEXT_SAFE(error) : "", false);
+    }
+    if (s->poller->detail == CONNECT_CONFIG && connector_secret_lacks_types(&secrets)) {
+        report_connect_gap(draft, "settings are hidden if the worker does not report their type",
+                           true);
     }
     FOR_EACH(parsed, s->parsed.connectors, s->parsed.connector_count) {
         struct model_connector *c = &all->connectors[all->connector_count++];
@@ -347,12 +340,6 @@ static void merge_source(const struct connect_source *s, struct model *draft,
                     ? "Kafka Connect refuses to list some topics; check topic.tracking.enable"
                     : "the topics of some connectors have not been read",
                 json_is_true(topics));
-        }
-        if (s->poller->detail == CONNECT_CONFIG && c->config_count == 0 &&
-            str_equal(c->name, s->listing.described)) {
-            report_connect_gap(
-                draft, "the config is hidden until the worker reports which settings are passwords",
-                false);
         }
     }
     FOR_EACH(plugin, s->parsed.plugins, s->parsed.plugin_count) {
@@ -408,7 +395,7 @@ struct connect_poller *connect_poller_new(struct uv_loop_s *loop, const struct s
     FOR_EACH_MUTABLE(s, p->sources, p->count) {
         s->poller = p;
         s->endpoint = endpoints[s - p->sources];
-        s->listing = (struct connect_listing){s->endpoint.name, .passwords = json_object()};
+        s->listing = (struct connect_listing){s->endpoint.name, .types = json_object()};
         s->topics = json_object();
         s->client = rest_client_new(loop, &(struct rest_options){"Kafka Connect", settings,
                                                                  s->endpoint.prefix,
@@ -425,7 +412,7 @@ void connect_poller_free(struct connect_poller *p)
     FOR_EACH_MUTABLE(s, p->sources, p->count) {
         rest_client_free(s->client);
         json_decref(s->listing.body);
-        json_decref(s->listing.passwords);
+        json_decref(s->listing.types);
         json_decref(s->topics);
         arena_free(&s->arena);
         arena_free(&s->detail_arena);

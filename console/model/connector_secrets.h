@@ -1,6 +1,6 @@
 /* Hides the secrets in a connector's config, which Kafka Connect returns in clear text.
  *
- * A whole value is secret if the plug-in gives it the type PASSWORD, or if its key suggests that.
+ * A whole value is secret if its type is PASSWORD or cannot be read, or if its key suggests that.
  * Any other text may contain secrets, as in "//user:SECRET@host" or "password=SECRET". A config
  * provider's placeholder, such as ${file:/etc/db:password}, is not a secret (KIP-297). */
 #pragma once
@@ -9,11 +9,24 @@
 
 #define CONNECTOR_SECRET_MASK "[hidden]"
 
-/* Returns `value` itself if it is NULL or has no secret, and otherwise a masked copy. `is_password`
- * is false if the type is unknown. For free text, such as a command, `key` is "". */
+struct connector_secrets {
+    /* Maps a plug-in's class to an object whose keys are its passwords; those of "" apply to every
+     * class. The functions below add each class that they lack as null, for the caller to read. */
+    json_t *types;
+    json_t *configs[3]; /* Unmasked versions of one connector's config, or NULL. */
+};
+
+enum connector_secrecy { CONNECTOR_PLAIN, CONNECTOR_UNTYPED, CONNECTOR_PASSWORD };
+
+/* Returns the highest secrecy that the types give `key` in any of the configs. */
+enum connector_secrecy connector_secret_classify(const struct connector_secrets *s,
+                                                 const char *key);
+/* Returns true if some setting is masked only because its type is unknown. */
+bool connector_secret_lacks_types(const struct connector_secrets *s);
+/* Returns `value` itself if it is NULL or has no secret, and otherwise a masked copy. For free
+ * text, such as a URL, `key` is "". Without `s`, only names and patterns count. */
 const char *connector_secret_mask(struct arena *arena, const char *key, const char *value,
-                                  bool is_password);
-/* Masks an error or a stack trace, which may quote the unmasked `config`. The keys of `passwords`
- * are the settings of the type PASSWORD. Returns `text` or a copy. All three may be NULL. */
-const char *connector_secret_scrub(struct arena *arena, const char *text, json_t *config,
-                                   const json_t *passwords);
+                                  const struct connector_secrets *s);
+/* Masks an error or a stack trace, which may quote the configs. Returns `text` or a copy. */
+const char *connector_secret_scrub(struct arena *arena, const char *text,
+                                   const struct connector_secrets *s);

@@ -1,31 +1,49 @@
 /* Draws the prompt, and above it the command's usage and the choices for the current word. */
 
+#include "console/model/connect.h"
 #include "console/model/connector_secrets.h"
 #include "console/term/panel.h"
 #include "console/ui/ui_internal.h"
 
 enum { MAX_HELP_ROWS = 3 };
 
+/* Returns the input with asterisks for each value that has a secret or replaces a masked one. */
+static char *mask_input(struct arena *arena, const struct ui *ui, const struct command_words *w)
+{
+    const struct view *v = ui_view(ui);
+    const struct model_connector *c = v->model == NULL || v->scope.connector == NULL
+                                          ? NULL
+                                          : connector_find(v->model, v->scope.connector);
+    char *text = arena_strdup(arena, ui->prompt.text);
+    for (int i = 1; i < w->count && strstr(text, "connector") != NULL; i++) {
+        char *value = arena_strdup(arena, w->words[i]);
+        const char *key = strsep(&value, "=");
+        char *equals = strchr(text + (w->words[i] - w->copy), '=');
+        size_t end = i + 1 < w->count ? (size_t)(w->words[i + 1] - w->copy) - 1 : strlen(text);
+        if (value != NULL && equals != NULL &&
+            (w->is_truncated || connector_secret_mask(arena, key, value, NULL) != value ||
+             (c != NULL &&
+              ARRAY_ANY(s, c->config, c->config_count,
+                        str_equal(s->name, key) && str_equal(s->value, CONNECTOR_SECRET_MASK))))) {
+            memset(equals + 1, '*', end - MIN(end, (size_t)(equals + 1 - text)));
+        }
+    }
+    return text;
+}
+
 /* Draws the input, scrolled so that the cursor is visible. */
-static void draw_input(const struct prompt *p, struct screen *s, int row)
+static void draw_input(const struct ui *ui, const struct command_words *w, struct screen *s,
+                       int row)
 {
     LOCAL_ARENA(arena);
-    const char *before = arena_printf(&arena, "%.*s", (int)p->cursor, p->text);
-    const char *after = p->text + p->cursor;
-    if (strstr(p->text, "connector create ") != NULL ||
-        strstr(p->text, "connector alter-config ") != NULL) {
-        /* Both parts come from the masked line, because half of a secret may not be recognized. */
-        const char *whole = connector_secret_mask(&arena, "", p->text, false);
-        size_t cursor =
-            whole == p->text ? p->cursor : strlen(connector_secret_mask(&arena, "", before, false));
-        before = arena_printf(&arena, "%.*s", (int)cursor, whole);
-        after = whole + strlen(before);
-    }
+    const struct prompt *p = &ui->prompt;
+    const char *text = mask_input(&arena, ui, w);
+    const char *before = arena_printf(&arena, "%.*s", (int)p->cursor, text);
     const char *visible = text_suffix(before, screen_columns(s) - 4);
     int at = screen_put(s, row, 0, STYLE_KEY, (char[]){p->lead, '\0'});
     at = screen_put(s, row, at, STYLE_DIM, visible == before ? "" : glyph(GLYPH_ELLIPSIS));
     at = screen_put(s, row, at, STYLE_NORMAL, TEXT_SAFE(visible));
-    screen_put(s, row, at, STYLE_NORMAL, TEXT_SAFE(after));
+    screen_put(s, row, at, STYLE_NORMAL, TEXT_SAFE(text + p->cursor));
     screen_cursor(s, row, at);
 }
 
@@ -66,7 +84,7 @@ int prompt_draw(const struct ui *ui, struct screen *s, int row)
     const char *help = c == NULL ? "" : c->help;
     struct area area = {.rows = MAX_HELP_ROWS, .columns = screen_columns(s)};
     int help_rows = panel_draw_text(NULL, area, STYLE_NORMAL, help);
-    draw_input(p, s, row);
+    draw_input(ui, &w, s, row);
     if (p->lead != ':') {
         return row;
     }

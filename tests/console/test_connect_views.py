@@ -57,6 +57,8 @@ class Connect(unittest.TestCase):
                           ('search', 'RUNNING', ['orders'], 21, None)])
         self.assertEqual([c['name'] for c in self.read_json('connector list other')], ['archive'])
         self.assertIn('connectors: archive reads, numbers writes, search reads\n', self.run_command('topic describe orders'))
+        self.assertEqual(self.read_json('topic describe other')[0]['connectors'], {'archive': 'sink'})
+        self.assertIn('connector search', self.run_command('group describe own').splitlines()[0])
         self.connect.commit('archive', 'orders', 10, 3)
         self.connect.commit('archive', 'orders', 2, 42)
         for line, key, value in (('list', 'status.worker', self.connect.worker), ('describe search', 'group', 'own'), ('plugins', 'class', SINK),
@@ -84,8 +86,27 @@ class Connect(unittest.TestCase):
         self.assertIn('tried [hidden]', self.run_command('connector list'))
         self.connect.failures = [('/offsets', 500, LEAK)] * 99
         self.assertIn('HTTP 500', self.run_command('connector offsets archive', 3))
-        self.connect.failures = [('Sign/config', 500, 'busy')] * 99
-        self.assertIn('the config is hidden', self.run_command('connector describe archive', 3))
+        self.connect.connectors['archive'].config['api.token'] = 'hunter-one\nhunter-five'
+        self.connect.failures = [('/offsets', 403, 'x' * 190 + ' hunter-one\nhunter-five')] * 99
+        self.assertIn('HTTP 403', self.run_command('connector offsets archive', 3))
+
+    def test_unknown_types_are_hidden(self):
+        self.connect.fail('archive', trace=LEAK)
+        for plugin, status in ('Sign', 500), ('Sign', 404), ('Sink', 404), ('Sink', 403):
+            self.connect.failures = [(plugin + '/config', status, 'no')] * 99
+            self.assertRegex(self.run_command('connector describe archive'), '(?s)IOException: tried.*topics=orders.*report their type')
+
+    def test_replaced_secret_stays_hidden(self):
+        self.connect.fail('archive', trace=LEAK)
+        terminal = self.open_console()
+        terminal.keys('l')
+        terminal.expect('archive +sink')
+        terminal.keys('Enter')
+        terminal.expect('config +api.token')
+        self.connect.connectors['archive'].config.update({'unlock.phrase': 'new', 'x': 'changed'})
+        self.assertNotIn('hunter', terminal.expect('x=changed').string)
+        terminal.keys(':connector alter-config archive unlock.phrase=hunter "pwd=a;b hunter" y=1')
+        self.assertNotIn('hunter', terminal.expect('y=1').string)
 
     def test_faulty_workers(self):
         self.connect.topic_tracking = False
@@ -94,6 +115,7 @@ class Connect(unittest.TestCase):
         self.assertIsNone(self.read_json('connector list', 3)[1]['topics'])
         self.connect.failures = [('/connectors', 200, 'another service')] * 99
         self.assertIn('not a list of connectors', self.run_command('connector list', 3))
+        self.assertIsNone(self.read_json('topic describe other')[0]['connectors'])
         self.connect.html = 200
         self.assertIn('HTML instead of JSON', self.read_json('connector plugins', 3)[0]['incomplete'])
         self.connect.delay_s = 600

@@ -104,6 +104,25 @@ class Actions(unittest.TestCase):
         self.refuse('restart a failed', 'Nothing to do', 0)
         self.refuse(UNDO, 'cannot be undone')
 
+    def test_restart_on_a_dead_worker(self):
+        self.sink('RUNNING').orphaned = True
+        self.assertNotIn('Done', self.do('restart a', 0, 'does not confirm a restart'))
+
+    def test_uninstalled_plugin(self):
+        self.sink(**{'unlock.phrase': 'SECRET', 'transforms.removed.salt': 'SECRET2'})
+        self.connect.failures = [('/status', 400, 'SECRET')]
+        self.refuse('delete a', 'HTTP 400')
+        self.refuse('delete a', '--confirm a')
+        self.connect.failures = [('GET /connector-plugins', 404, 'Unknown plugin')] * 99
+        self.do('delete a --confirm a')
+        self.refuse(UNDO, 'has secrets')
+
+    def test_secret_in_an_offset(self):
+        self.source('a')
+        self.connect.offsets['a'] = {'{"password": "SECRET"}': {'row': 1}}
+        self.refuse('reset-offsets a', '--confirm a')
+        self.do('reset-offsets a --confirm a')
+
     def test_restart_does_not_help(self):
         self.sink('RUNNING', **BROKEN)
         self.refuse('resume a', 'restart a failed')
@@ -142,6 +161,8 @@ class Actions(unittest.TestCase):
         self.assertEqual(self.refuse('create a @file tasks.max=SECRET', 'Not a number').count('Invalid value'), 1)
         self.refuse('create a @file x=${file:/missing:k}', 'cannot validate')
         self.refuse('create a @file x=[hidden]', 'is masked')
+        self.refuse('create a @file unlock.phrase=****', 'to a mask')
+        self.refuse('create a @file unlock.phrase:SECRET==', 'expected KEY=VALUE', 2)
         self.refuse('create a topics=t', 'connector.class is not set')
         self.do('create a @file topic.creation.default.partitions=1', 1, 'the connector has failed: ConfigException')
         for content, error in ('{"a": SECRET}', 'file:1'), ({'topics': ['t']}, 'expected a string'):
@@ -221,7 +242,7 @@ class Actions(unittest.TestCase):
         self.addCleanup(terminal.close)
         for keys, pattern in (([], 'help'), (['l'], 'PAUSED'), (['C-x'], 'y: apply'), (['y'], 'Done: Stop'), (['Enter'], 'sink +STOPPED'),
                               (['Enter'], 'topics=t'), (['G', '='], ':connector alter-config a topics=t'),
-                              (['2 connection.password=SECRET x=1'], r'password=\[hidden\] x=1'), (['Enter'], 'y: apply'),
+                              (['2 connection.password=SECRET x=1'], r'password=\*+ x=1'), (['Enter'], 'y: apply'),
                               (['y'], 'Done: Alter'), (['Enter', ':', 'Up', 'zz'], '^:zz')):
             terminal.keys(*keys)
             self.assertNotIn('SECRET', terminal.expect(pattern).string)

@@ -8,7 +8,6 @@
 #include "common/base/properties.h"
 #include "common/secrets/read_file.h"
 #include "console/cluster/config/connect_config.h"
-#include "console/cluster/responses/connect.h"
 
 enum {
     SETTLE_MS = 3000,
@@ -30,33 +29,7 @@ bool connector_is_masked(const char *key, const char *value)
     LOCAL_ARENA(arena);
     return value != NULL && (strstr(value, CONNECTOR_SECRET_MASK) != NULL ||
                              (value[strspn(value, "*")] == '\0' &&
-                              connector_secret_mask(&arena, key, value, false) != value));
-}
-
-const char *connector_scrub(struct arena *arena, const struct connector *c, const char *text)
-{
-    /* One pass for all configs, because masking by pattern could split a later config's secret. */
-    json_t *configs[] = {c->wanted, c->config, c->former};
-    json_auto_t *all = json_object();
-    json_auto_t *passwords = json_object();
-    const char *key = NULL;
-    json_t *value = NULL;
-    for (size_t i = 0; i < ARRAY_LENGTH(configs); i++) {
-        json_object_foreach(configs[i], key, value)
-        {
-            const char *unique = arena_printf(
-                arena, "%*s%s", json_equal(value, json_object_get(all, key)) ? 0 : (int)i, "", key);
-            json_object_set(all, unique, value);
-            json_object_set(passwords, unique, json_object_get(c->passwords, key));
-        }
-    }
-    return connector_secret_scrub(arena, text, all, passwords);
-}
-
-const char *connector_error(const struct rest_response *response)
-{
-    const char *message = JSON_TEXT(response->body, "message");
-    return message != NULL && response->error != ERR_ACCESS ? message : response->message;
+                              connector_secret_mask(&arena, key, value, NULL) != value));
 }
 
 json_t *connector_new_object(struct action_query *q)
@@ -119,65 +92,32 @@ enum err connector_service(const struct action_spec *spec, struct rest_options *
                                                                                   : ERR_INVALID;
 }
 
-/* Masks every setting of a plug-in whose types exist but are not available. */
-static void hide_settings(struct connector *c, const char *prefix)
+static void read_types(struct action_query *q, const struct rest_response *r, void *plugin)
 {
-    const char *key = NULL;
-    json_t *value = NULL;
-    json_auto_t *all = json_object();
-    json_object_update(all, c->config);
-    json_object_update(all, c->wanted);
-    json_object_foreach(all, key, value)
-    {
-        if (starts_with(key, prefix) && strcmp(key, "name") != 0) {
-            json_object_set(c->passwords, key, json_true());
+    const struct connector *c = q->data;
+    connect_parse_types(c->types, plugin, r->error == ERR_NONE ? r->body : NULL);
+}
+
+/* Reads the types of the plug-ins that the configs name (KIP-769). */
+static void query_types(struct action_query *q, const struct connector *c)
+{
+    bool lacks_types = connector_secret_lacks_types(CONNECTOR_SECRETS(c));
+    JSON_FOR_EACH_KEY(plugin, c->types) {
+        if (lacks_types && json_is_null(json_object_get(c->types, plugin)) &&
+            q->pending < MAX_PLUGIN_LOOKUPS) {
+            action_rest_query(
+                q, "GET",
+                TEXT_FORMAT("/connector-plugins/%s/config", rest_escape(&q->arena, plugin)), NULL,
+                read_types, arena_strdup(&q->arena, plugin));
         }
     }
 }
 
-static void read_types(struct action_query *q, const struct rest_response *r, void *prefix)
-{
-    struct connector *c = q->data;
-    for (size_t i = 0; i < json_array_size(r->body); i++) {
-        const json_t *definition = json_array_get(r->body, i);
-        const char *name = JSON_TEXT(definition, "name");
-        if (name != NULL && str_equal(JSON_TEXT(definition, "type"), "PASSWORD")) {
-            json_object_set(c->passwords, TEXT_FORMAT("%s%s", (char *)prefix, name), json_true());
-        }
-    }
-    if (r->error != ERR_NONE && r->error != ERR_NOT_FOUND) {
-        hide_settings(c, prefix);
-    }
-}
-
-/* Reads the types of each plug-in that `config` names and `known` does not (KIP-769). */
-static void query_types(struct action_query *q, json_t *config, const json_t *known)
-{
-    const char *key = NULL;
-    json_t *value = NULL;
-    json_object_foreach(config, key, value)
-    {
-        char prefix[TEXT_MAX];
-        char plugin[TEXT_MAX];
-        if (!connect_find_plugin(config, key, plugin, prefix) ||
-            json_equal(value, json_object_get(known, key))) {
-            continue;
-        }
-        if (q->pending > MAX_PLUGIN_LOOKUPS) {
-            hide_settings(q->data, "");
-            return;
-        }
-        action_rest_query(
-            q, "GET", TEXT_FORMAT("/connector-plugins/%s/config", rest_escape(&q->arena, plugin)),
-            NULL, read_types, arena_strdup(&q->arena, prefix));
-    }
-}
-
-/* Returns false, and fails the query, unless the worker has sent `member` or knows no such object.
- */
+/* Fails the query unless the worker has sent `member` or knows no such object. */
 static bool check_response(struct action_query *q, const struct rest_response *r,
                            const char *member)
 {
+    const struct connector *c = q->data;
     struct connector_args *args = q->action->spec.data;
     if ((r->status == 409 || r->status == 500) && args->repeated_queries++ < MAX_REPEATED_QUERIES) {
         action_rest_repeat_query(q); /* The workers may be rebalancing. */
@@ -188,17 +128,18 @@ static bool check_response(struct action_query *q, const struct rest_response *r
                         "the response of %s has no \"%s\"; check that it is a Kafka Connect worker",
                         q->server, member);
     }
+    const char *error = CONNECTOR_SCRUB(&q->arena, c, connect_parse_error(&q->arena, r));
     return r->error == ERR_NONE || r->error_code == 404 ||
-           ERR_FAIL(&q->error, false, "%s%s", r->message,
+           ERR_FAIL(&q->error, false, "%s%s", error,
                     r->status == 409 ? "; try again in a few seconds" : "");
 }
 
 static void read_status(struct action_query *q, const struct rest_response *r, UNUSED void *item)
 {
     struct connector *c = q->data;
-    c->status = check_response(q, r, "connector") ? r->body : NULL;
-    const char *state = JSON_TEXT(json_object_get(c->status, "connector"), "state");
-    c->state = state != NULL ? state : c->state;
+    connect_parse_status(&q->arena, check_response(q, r, "connector") ? r->body : NULL,
+                         CONNECTOR_SECRETS(c), false, &c->live);
+    c->state = connect_state_names[c->live.status.state];
 }
 
 /* Without this optional response, the version and the Kafka cluster are unknown. */
@@ -223,8 +164,7 @@ static void read_config(struct action_query *q, const struct rest_response *r, U
     if (q->action->sent_count == 0) {
         c->former = c->config;
         action_rest_query(q, "GET", "/", NULL, read_worker, NULL);
-        query_types(q, c->config, NULL);
-        query_types(q, c->wanted, c->config);
+        query_types(q, c);
     }
 }
 
@@ -244,16 +184,15 @@ void connector_query_with(struct action_query *q, void (*read_more)(struct actio
                            "or only dots; for CLUSTER/NAME, set connect.CLUSTER.url");
         return;
     }
-    *c =
-        (struct connector){.id = name, .name = name, .state = "UNASSIGNED", .read_more = read_more};
+    *c = (struct connector){.id = name, .name = name, .state = "UNKNOWN", .read_more = read_more};
     if (strcmp(endpoint.name, CONNECT_DEFAULT_CLUSTER) != 0) {
         c->id = arena_printf(&q->arena, "%s/%s", endpoint.name, name);
     }
     c->path = arena_printf(&q->arena, "/connectors/%s", rest_escape(&q->arena, name));
     action_rest_query(q, "GET", c->path, NULL, read_config, NULL);
-    c->passwords = connector_new_object(q);
+    c->types = connector_new_object(q);
     if (previous != NULL) { /* Stack traces can quote the old secrets after the change. */
-        json_object_update(c->passwords, previous->passwords);
+        json_object_update(c->types, previous->types);
         json_array_append(q->bodies, c->former = previous->former);
         json_array_append(q->bodies, c->wanted = previous->wanted);
     }
@@ -270,21 +209,6 @@ bool connector_is_target_state(const char *state)
     return str_equal(state, "RUNNING") || str_equal(state, "PAUSED") || str_equal(state, "STOPPED");
 }
 
-static int count_tasks(const struct connector *c, const char *state)
-{
-    const json_t *tasks = json_object_get(c->status, "tasks");
-    int count = 0;
-    for (size_t i = 0; i < json_array_size(tasks); i++) {
-        count += state == NULL || str_equal(JSON_TEXT(json_array_get(tasks, i), "state"), state);
-    }
-    return count;
-}
-
-int connector_failure_count(const struct connector *c)
-{
-    return count_tasks(c, "FAILED") + str_equal(c->state, "FAILED");
-}
-
 bool connector_plan_begin(struct action_plan *plan, const struct connector *c, const char *verb,
                           size_t rows, struct err_text *text)
 {
@@ -295,25 +219,26 @@ bool connector_plan_begin(struct action_plan *plan, const struct connector *c, c
            ERR_FAIL(text, false, "connector %.*s does not exist", (int)strcspn(c->id, "="), c->id);
 }
 
-struct action_row *connector_plan_row(struct action_plan *plan, const struct connector *c,
-                                      const char *name, const char *from, const char *to,
-                                      struct connector_value expected)
+void connector_plan_row(struct action_plan *plan, const struct connector *c, const char *name,
+                        const char *from, const char *to, const struct connector_value *expected)
 {
     struct action_row *row = action_resource_row(plan, name, from, to);
-    expected.key = arena_strdup_or_null(&plan->arena, expected.key);
-    expected.value = arena_strdup_or_null(&plan->arena, expected.value);
-    row->data = arena_dup(&plan->arena, &expected, sizeof expected);
+    struct connector_value *copy = arena_alloc(&plan->arena, sizeof *copy);
+    if (expected != NULL) {
+        copy->key = arena_strdup(&plan->arena, expected->key);
+        copy->value = arena_strdup_or_null(&plan->arena, expected->value);
+    }
+    row->data = copy;
     row->detail = arena_strdup(&plan->arena, c->id);
-    return row;
 }
 
 void connector_plan_request(struct action_plan *plan, const struct connector *c, const char *method,
                             const char *path, const json_t *body)
 {
     AUTO_FREE char *text = json_dumps(body, JSON_COMPACT);
-    struct connector_request request = {method, arena_strdup(&plan->arena, path),
-                                        arena_strdup_or_null(&plan->arena, text),
-                                        connector_failure_count(c) > 0};
+    struct connector_request request = {
+        method, path == NULL ? "/connectors" : arena_printf(&plan->arena, "%s%s", c->path, path),
+        arena_strdup_or_null(&plan->arena, text), CONNECTOR_HAS_FAILED(c)};
     const struct connector_request *shown = plan->previewed != NULL ? plan->previewed->data : NULL;
     plan->data = arena_dup(&plan->arena, &request, sizeof request);
     plan->possible = plan->needs_verification = true;
@@ -351,16 +276,12 @@ void connector_format_row(const struct action_row *row, char out[TEXT_MAX])
     }
 }
 
-static void mask_response(struct admin_request *r, const void *body)
+static void mask_response(struct admin_request *r, const void *response)
 {
-    const struct rest_response *response = body;
-    const struct action *const *a = r->data;
-    if (response->error != ERR_NONE && connector_error(response) != response->message) {
-        err_set(&r->message, "Kafka Connect returned HTTP %d: %s", response->status,
-                connector_scrub(&r->arena, (*a)->spec.queried, connector_error(response)));
-    } else if (response->body != NULL) {
+    const struct connector *c = (*(const struct action *const *)r->data)->spec.queried;
+    if (r->result.code != KAFKA_NONE) {
         err_set(&r->message, "%s",
-                connector_scrub(&r->arena, (*a)->spec.queried, response->message));
+                CONNECTOR_SCRUB(&r->arena, c, connect_parse_error(&r->arena, response)));
     }
 }
 
@@ -382,38 +303,29 @@ const char *connector_advice(int16_t status)
                : "Nothing was changed.";
 }
 
-/* Compares the connector's instance and its tasks with `state`, and explains the result in `why`.
- */
+/* Compares the connector and its tasks with `state`, and explains the result in `why`. */
 static enum connector_progress check_status(const struct connector *c,
                                             const struct connector_args *args, const char *state,
                                             char why[TEXT_MAX])
 {
-    LOCAL_ARENA(arena);
-    const json_t *tasks = json_object_get(c->status, "tasks");
-    bool is_running = str_equal(state, "RUNNING");
-    enum connector_progress progress =
-        is_running && json_array_size(tasks) == 0 ? CONNECTOR_IDLE : CONNECTOR_READY;
-    for (size_t i = args->has_task; i <= json_array_size(tasks); i++) {
-        const json_t *part =
-            i == 0 ? json_object_get(c->status, "connector") : json_array_get(tasks, i - 1);
-        json_int_t id = json_integer_value(json_object_get(part, "id"));
-        const char *name = i == 0 ? "the connector" : TEXT_FORMAT("task %lld", id);
-        const char *now = JSON_TEXT(part, "state");
-        bool has_failed = str_equal(now, "FAILED");
+    bool is_idle = str_equal(state, "RUNNING") && c->live.task_count == 0;
+    enum connector_progress progress = is_idle ? CONNECTOR_IDLE : CONNECTOR_READY;
+    for (int i = args->has_task; i <= c->live.task_count; i++) {
+        const struct connect_status *s = i == 0 ? &c->live.status : &c->live.tasks[i - 1];
+        const char *name = i == 0 ? "the connector" : TEXT_FORMAT("task %d", (int)s->task);
+        const char *now = connect_state_names[s->state];
+        bool has_failed = s->state == CONNECT_FAILED;
         /* Pausing leaves a failed task as it is. */
-        if ((args->has_task && id != args->task) ||
+        if ((args->has_task && s->task != args->task) ||
             (has_failed && i > 0 && c->former != NULL && str_equal(args->state, "PAUSED"))) {
             continue;
         }
         if (has_failed) {
-            const char *trace = connector_scrub(&arena, c, JSON_TEXT(part, "trace"));
-            text_format(why, "%s has failed: %s", name,
-                        trace == NULL ? "the worker gives no cause"
-                                      : connect_root_cause(trace, TEXT_BUFFER));
+            text_format(why, "%s has failed: %s", name, s->cause != NULL ? s->cause : "no trace");
             return CONNECTOR_FAILING;
         }
         if (!connector_is_target_state(now) || (!args->has_task && !str_equal(now, state))) {
-            text_format(why, "%s is still %s", name, now == NULL ? "UNASSIGNED" : now);
+            text_format(why, "%s is still %s", name, now);
             progress = CONNECTOR_PENDING;
         }
     }
@@ -472,8 +384,9 @@ bool connector_verify(const struct action *a, UNUSED const struct model *m, char
     const struct connector *c = a->spec.queried;
     text_add(now, "%s", c->config == NULL ? "does not exist" : TEXT_SAFE(c->state));
     if (c->config != NULL) {
-        text_add(now, "; tasks: %d, of which %d running and %d failed", count_tasks(c, NULL),
-                 count_tasks(c, "RUNNING"), count_tasks(c, "FAILED"));
+        text_add(now, "; tasks: %d, of which %d running and %d failed", c->live.task_count,
+                 connector_count_tasks(&c->live, CONNECT_RUNNING),
+                 connector_count_tasks(&c->live, CONNECT_FAILED));
     }
     return a->sent_count > 0 && check_change(a, TEXT_BUFFER) != CONNECTOR_PENDING;
 }

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "console/actions/engine/action_rest.h"
+#include "console/cluster/responses/connect.h"
 #include "console/model/advice.h"
-#include "console/model/connector_secrets.h"
 
 #define CONNECTOR_STATE_ROW "(state)"
 
@@ -39,26 +39,25 @@ struct connector {
     const char *name;
     const char *path;
     const char *state;
+    struct model_connector live; /* Only its status and tasks. */
     bool is_sink;
     json_t *worker; /* From GET /. */
     json_t *config; /* NULL if the connector does not exist. */
-    json_t *status;
     json_t *values; /* What the rows are compared with: `config`, unless the kind replaces it. */
     json_t *former; /* The configs before and after the change. */
     json_t *wanted;
-    json_t *passwords;  /* Its keys are the settings of the type PASSWORD. */
+    json_t *types;      /* As in struct connector_secrets. */
     json_t *validation; /* The worker's verdict on `wanted`. */
     json_t *partitions; /* Maps each key of `values` to the partition in the worker's key order. */
-    const char *error;  /* Why a request of read_more() failed, unmasked; or NULL. */
+    const char *error;  /* Why the validation request failed, unmasked; or NULL. */
     void (*read_more)(struct action_query *q);
 };
 
 /* Tests for this console's mask, and for the asterisks that some servers return for a password. */
 bool connector_is_masked(const char *key, const char *value);
-/* Masks a message from the worker. */
-const char *connector_scrub(struct arena *arena, const struct connector *c, const char *text);
-/* Returns the unmasked cause of a failed request. It is complete, so no secret is cut in two. */
-const char *connector_error(const struct rest_response *response);
+#define CONNECTOR_SECRETS(c)                                                                       \
+    (&(struct connector_secrets){(c)->types, {(c)->config, (c)->wanted, (c)->former}})
+#define CONNECTOR_SCRUB(arena, c, text) connector_secret_scrub(arena, text, CONNECTOR_SECRETS(c))
 /* Returns a new JSON object that the query owns. */
 json_t *connector_new_object(struct action_query *q);
 /* Reads a JSON object or a properties file. The caller owns the result, which is NULL on error. */
@@ -71,11 +70,10 @@ void connector_query_with(struct action_query *q, void (*read_more)(struct actio
  * connector does not exist. */
 bool connector_plan_begin(struct action_plan *plan, const struct connector *c, const char *verb,
                           size_t rows, struct err_text *text);
-/* Adds a row with masked texts. Unless expected.key is NULL, the read-back waits for that value. */
-struct action_row *connector_plan_row(struct action_plan *plan, const struct connector *c,
-                                      const char *name, const char *from, const char *to,
-                                      struct connector_value expected);
-/* Makes the plan possible. Copies `path`, and `body`, which may be NULL. */
+/* Adds a row with masked texts. The read-back waits for `expected`, unless that is NULL. */
+void connector_plan_row(struct action_plan *plan, const struct connector *c, const char *name,
+                        const char *from, const char *to, const struct connector_value *expected);
+/* Completes the plan. `path` follows the connector's, or is NULL to create it. Copies `body`. */
 void connector_plan_request(struct action_plan *plan, const struct connector *c, const char *method,
                             const char *path, const json_t *body);
 /* Gives the reason why the plan is impossible, and evaluates to true. */
@@ -86,7 +84,7 @@ bool connector_restores(struct action_plan *plan, const struct action_row *row,
                         const char *current);
 /* Returns true for RUNNING, PAUSED and STOPPED, which a request can set. */
 bool connector_is_target_state(const char *state);
-int connector_failure_count(const struct connector *c);
+#define CONNECTOR_HAS_FAILED(c) (connector_worst_status(&(c)->live)->state == CONNECT_FAILED)
 
 /* Operations of struct action_ops. */
 enum err connector_set_id(struct action_spec *spec, const char *word, struct err_text *text);

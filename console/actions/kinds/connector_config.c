@@ -11,7 +11,8 @@ static enum err parse_settings(struct action_spec *spec, int first, json_t *conf
     for (int i = first; i < spec->arg_count; i++) {
         char *value = arena_strdup(&spec->arena, spec->args[i]);
         const char *key = strsep(&value, "=");
-        if (key[0] == '\0' || key[0] == '@' ||
+        /* In "password:c2VjcmV0==", the key would have the secret. */
+        if (key[0] == '\0' || key[0] == '@' || (value != NULL && strpbrk(key, ": ") != NULL) ||
             (value == NULL && spec->ops == &action_connector_create) ||
             json_object_set_new(config, key, value == NULL ? json_null() : json_string(value)) !=
                 0) {
@@ -102,9 +103,9 @@ static bool merge_settings(struct action_query *q, struct connector *c,
         const char *now = JSON_TEXT(c->config, v->key);
         bool is_masked = connector_is_masked(v->key, v->value);
         /* A value that was copied from this console's output stands for the current one. */
-        if (is_masked && !str_equal(v->value, connector_secret_mask(
-                                                  &q->arena, v->key, now,
-                                                  str_equal(v->value, CONNECTOR_SECRET_MASK)))) {
+        const char *shown = connector_secret_mask(&q->arena, v->key, now, NULL);
+        if (is_masked && !str_equal(v->value, shown) &&
+            (now == NULL || !str_equal(v->value, CONNECTOR_SECRET_MASK))) {
             return ERR_FAIL(&q->error, false,
                             "the value of %s is masked; give the secret itself, or a placeholder "
                             "such as ${file:PATH:KEY}",
@@ -135,14 +136,9 @@ static void read_validation(struct action_query *q, const struct rest_response *
     c->validation = json_object_get(r->body, "configs");
     if (r->error != ERR_NONE || !json_is_array(c->validation)) {
         c->error = r->error == ERR_NONE ? "its response lists no settings"
-                                        : arena_strdup(&q->arena, connector_error(r));
+                                        : connect_parse_error(&q->arena, r);
     }
-    JSON_FOR_EACH(entry, c->validation) {
-        const json_t *definition = json_object_get(entry, "definition");
-        if (str_equal(JSON_TEXT(definition, "type"), "PASSWORD")) {
-            json_object_set(c->passwords, JSON_TEXT(definition, "name"), json_true());
-        }
-    }
+    connect_parse_types(c->types, "", c->validation);
 }
 
 static void validate(struct action_query *q)
@@ -181,7 +177,7 @@ static bool list_errors(struct action_plan *plan, const struct connector *c)
     }
     if (c->error != NULL) {
         return CONNECTOR_REFUSE(plan, "The worker cannot validate the config: %s",
-                                connector_scrub(&plan->arena, c, c->error));
+                                CONNECTOR_SCRUB(&plan->arena, c, c->error));
     }
     JSON_FOR_EACH(entry, c->validation) {
         LOCAL_ARENA(scratch);
@@ -190,7 +186,7 @@ static bool list_errors(struct action_plan *plan, const struct connector *c)
         const char *name = JSON_TEXT(result, "name");
         if (error != NULL) {
             action_resource_row(plan, name == NULL ? "" : name, NULL, NULL)->skip_reason =
-                arena_strdup(&plan->arena, connector_scrub(&scratch, c, error));
+                arena_strdup(&plan->arena, CONNECTOR_SCRUB(&scratch, c, error));
         }
     }
     plan->change_count = 0;
@@ -202,8 +198,7 @@ static bool list_errors(struct action_plan *plan, const struct connector *c)
 static const char *masked_value(struct action_plan *plan, const struct connector *c,
                                 const json_t *config, const char *key)
 {
-    return connector_secret_mask(&plan->arena, key, JSON_TEXT(config, key),
-                                 json_object_get(c->passwords, key) != NULL);
+    return connector_secret_mask(&plan->arena, key, JSON_TEXT(config, key), CONNECTOR_SECRETS(c));
 }
 
 DEFINE_ORDER(compare_rows, struct action_row, strcmp(a->topic, b->topic))
@@ -219,11 +214,27 @@ static int list_changes(struct action_plan *plan, const struct connector *c)
         if (!json_equal(json_object_get(c->config, key), json_object_get(c->wanted, key))) {
             connector_plan_row(plan, c, key, masked_value(plan, c, c->config, key),
                                masked_value(plan, c, c->wanted, key),
-                               (struct connector_value){key, JSON_TEXT(c->wanted, key)});
+                               &(struct connector_value){key, JSON_TEXT(c->wanted, key)});
         }
     }
     ARRAY_SORT(plan->rows + first, plan->row_count - first, compare_rows);
     return ARRAY_SUM(int, row, plan->rows, plan->row_count, connector_row_is_masked(row));
+}
+
+/* Returns true if it has refused the plan. */
+static bool refuse_masks(struct action_plan *plan, const struct connector *c, json_t *body)
+{
+    JSON_FOR_EACH_KEY(key, body) {
+        const char *value = JSON_TEXT(body, key);
+        bool is_password =
+            connector_secret_classify(CONNECTOR_SECRETS(c), key) == CONNECTOR_PASSWORD;
+        if (value == NULL ? body == c->wanted
+                          : connector_is_masked(is_password ? "password" : key, value)) {
+            return CONNECTOR_REFUSE(
+                plan, "The request would set %s to a mask or to null. Give its value.", key);
+        }
+    }
+    return false;
 }
 
 static size_t max_rows(const struct connector *c)
@@ -241,13 +252,13 @@ static bool plan_create(struct action_plan *plan, const struct action_spec *spec
         return CONNECTOR_REFUSE(
             plan, "Connector %s already exists; connector alter-config changes it.", c->id);
     }
-    if (!list_errors(plan, c)) {
+    if (!list_errors(plan, c) && !refuse_masks(plan, c, c->wanted)) {
         /* Workers before 3.7 do not know initial_state. */
         json_auto_t *body = json_pack("{ss sO ss*}", "name", c->name, "config", c->wanted,
                                       "initial_state", str_equal(state, "RUNNING") ? NULL : state);
-        connector_plan_row(plan, c, CONNECTOR_STATE_ROW, NULL, state, (struct connector_value){0});
+        connector_plan_row(plan, c, CONNECTOR_STATE_ROW, NULL, state, NULL);
         list_changes(plan, c);
-        connector_plan_request(plan, c, "POST", "/connectors", body);
+        connector_plan_request(plan, c, "POST", NULL, body);
     }
     return true;
 }
@@ -283,14 +294,8 @@ static bool plan_alter(struct action_plan *plan, const struct action_spec *spec,
         json_object_set(patch, row->topic, wanted != NULL ? wanted : json_null());
     }
     json_t *body = supports_patch(c) ? patch : c->wanted;
-    JSON_FOR_EACH_KEY(key, body) {
-        const json_t *value = json_object_get(body, key);
-        const char *type = json_object_get(c->passwords, key) != NULL ? "password" : key;
-        if (connector_is_masked(type, json_string_value(value)) ||
-            (body != patch && json_is_null(value))) {
-            return CONNECTOR_REFUSE(
-                plan, "The request would set %s to a mask or to null. Give its value.", key);
-        }
+    if (refuse_masks(plan, c, body)) {
+        return true;
     }
     plan->irreversible =
         secret_count == plan->row_count ? "the journal does not keep secrets" : NULL;
@@ -300,8 +305,7 @@ static bool plan_alter(struct action_plan *plan, const struct action_spec *spec,
              secret_count > 0 && plan->irreversible == NULL
                  ? " An undo will leave out the settings with secrets."
                  : "");
-    connector_plan_request(plan, c, body == patch ? "PATCH" : "PUT",
-                           arena_printf(&plan->arena, "%s/config", c->path), body);
+    connector_plan_request(plan, c, body == patch ? "PATCH" : "PUT", "/config", body);
     return true;
 }
 
@@ -320,7 +324,7 @@ static bool plan_delete(struct action_plan *plan, const struct action_spec *spec
             return true;
         }
     }
-    connector_plan_row(plan, c, CONNECTOR_STATE_ROW, c->state, NULL, (struct connector_value){0});
+    connector_plan_row(plan, c, CONNECTOR_STATE_ROW, c->state, NULL, NULL);
     text_add(plan->notice,
              "The offsets remain, and a new connector of this name continues from them.");
     if (list_changes(plan, c) > 0) {
@@ -328,7 +332,7 @@ static bool plan_delete(struct action_plan *plan, const struct action_spec *spec
         snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", c->name);
         text_add(plan->notice, "%s", spec->undo ? " The secrets may have changed since." : "");
     }
-    connector_plan_request(plan, c, "DELETE", c->path, NULL);
+    connector_plan_request(plan, c, "DELETE", "", NULL);
     return true;
 }
 

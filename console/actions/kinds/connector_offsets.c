@@ -119,12 +119,9 @@ static void read_offsets(struct action_query *q, const struct rest_response *r, 
         json_object_set_new(c->values, v.key, json_string(v.value));
     }
     if (!is_valid) {
-        c->error = r->error == ERR_NONE ? "the response is malformed"
-                                        : arena_strdup(&q->arena, connector_error(r));
-    }
-    /* Before the change, the plan reports it, because the passwords may not be known yet. */
-    if (!is_valid && q->action->sent_count > 0) {
-        err_set(&q->error, "%s", connector_scrub(&q->arena, c, c->error));
+        const char *error =
+            r->error == ERR_NONE ? "the response is malformed" : connect_parse_error(&q->arena, r);
+        err_set(&q->error, "cannot read the offsets: %s", CONNECTOR_SCRUB(&q->arena, c, error));
     }
 }
 
@@ -201,16 +198,9 @@ static bool refuse_sink_offset(struct action_plan *plan, const struct connector 
                             offset, v->key, p->log_start_offset, p->high_watermark);
 }
 
-/* An offset such as {"resume_token": ...} is a position, but a URL in it may have credentials. */
-static const char *mask_urls(struct action_plan *plan, const char *text)
-{
-    return text != NULL && strstr(text, "://") != NULL
-               ? connector_secret_mask(&plan->arena, "", text, false)
-               : text;
-}
+#define MASKED_OFFSET(plan, text) connector_secret_mask(&(plan)->arena, "", text, NULL)
 
-/* Plans the normalized change `v`. `given` is its partition as the operator or the journal has it.
- */
+/* Plans the normalized change `v`. `given` is its partition as it was typed or journaled. */
 static void add_change(struct action_plan *plan, const struct connector *c, const char *given,
                        struct connector_value v, json_t *list)
 {
@@ -221,7 +211,7 @@ static void add_change(struct action_plan *plan, const struct connector *c, cons
     const char *name = c->is_sink ? v.key : listed != NULL ? listed : given;
     if (!c->is_sink && listed != NULL && now == NULL) {
         /* The task wrote the keys in another order. GET would even show the ineffective change. */
-        action_leave_out(plan, mask_urls(plan, name), -1,
+        action_leave_out(plan, MASKED_OFFSET(plan, name), -1,
                          "the worker cannot reach this offset, so the task would not see a change");
     } else if (!str_equal(now, v.value)) {
         json_t *partition =
@@ -232,8 +222,8 @@ static void add_change(struct action_plan *plan, const struct connector *c, cons
             c->is_sink && v.value != NULL ? TEXT_FORMAT("{\"kafka_offset\":%s}", v.value) : v.value;
         json_array_append_new(list, json_pack("{so so?}", "partition", partition, "offset",
                                               json_loads(offset, JSON_ALLOW_NUL, NULL)));
-        connector_plan_row(plan, c, mask_urls(plan, name), mask_urls(plan, now),
-                           mask_urls(plan, v.value), v);
+        connector_plan_row(plan, c, MASKED_OFFSET(plan, name), MASKED_OFFSET(plan, now),
+                           MASKED_OFFSET(plan, v.value), &v);
     }
 }
 
@@ -277,10 +267,6 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
                               (size_t)count + json_object_size(c->partitions), text)) {
         return false;
     }
-    if (c->error != NULL) {
-        return CONNECTOR_REFUSE(plan, "Cannot read the offsets: %s",
-                                connector_scrub(&plan->arena, c, c->error));
-    }
     /* A failed connector can stay FAILED after a stop; the worker then checks the state. */
     if (!str_equal(c->state, "STOPPED") && !str_equal(c->state, "FAILED")) {
         return CONNECTOR_REFUSE(
@@ -314,12 +300,12 @@ static bool plan_offsets(struct action_plan *plan, const struct action_spec *spe
     }
     if (ARRAY_ANY(row, plan->rows, plan->row_count, connector_row_is_masked(row))) {
         plan->irreversible = "the offsets have secrets, which the journal does not keep";
+        snprintf(plan->confirm_name, sizeof plan->confirm_name, "%s", c->name);
     }
     /* DELETE would also hide the partitions that were left out. */
     json_auto_t *body =
         resets && plan->omission_count == 0 ? NULL : json_pack("{sO}", "offsets", list);
-    connector_plan_request(plan, c, body == NULL ? "DELETE" : "PATCH",
-                           arena_printf(&plan->arena, "%s/offsets", c->path), body);
+    connector_plan_request(plan, c, body == NULL ? "DELETE" : "PATCH", "/offsets", body);
     return true;
 }
 

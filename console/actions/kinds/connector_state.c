@@ -18,8 +18,7 @@ static bool plan_restart(struct action_plan *plan, const struct action_spec *spe
 {
     const struct connector_args *args = spec->data;
     const struct connector *c = spec->queried;
-    const json_t *tasks = json_object_get(c->status, "tasks");
-    if (!connector_plan_begin(plan, c, "Restart", json_array_size(tasks) + 1, text)) {
+    if (!connector_plan_begin(plan, c, "Restart", (size_t)c->live.task_count + 1, text)) {
         return false;
     }
     if (str_equal(c->state, "STOPPED")) {
@@ -29,15 +28,13 @@ static bool plan_restart(struct action_plan *plan, const struct action_spec *spe
             ADVICE_NAME(c->id));
     }
     if (!args->has_task && (!args->only_failed || str_equal(c->state, "FAILED"))) {
-        connector_plan_row(plan, c, "connector", c->state, "restarted",
-                           (struct connector_value){0});
+        connector_plan_row(plan, c, "connector", c->state, "restart", NULL);
     }
-    for (size_t i = 0; i < json_array_size(tasks); i++) {
-        json_int_t id = json_integer_value(json_object_get(json_array_get(tasks, i), "id"));
-        const char *state = JSON_TEXT(json_array_get(tasks, i), "state");
-        if (args->has_task ? id == args->task : !args->only_failed || str_equal(state, "FAILED")) {
-            connector_plan_row(plan, c, TEXT_FORMAT("task %lld", id), state, "restarted",
-                               (struct connector_value){0});
+    FOR_EACH(t, c->live.tasks, c->live.task_count) {
+        if (args->has_task ? t->task == args->task
+                           : !args->only_failed || t->state == CONNECT_FAILED) {
+            connector_plan_row(plan, c, TEXT_FORMAT("task %d", (int)t->task),
+                               connect_state_names[t->state], "restart", NULL);
         }
     }
     if (plan->row_count == 0) {
@@ -46,12 +43,23 @@ static bool plan_restart(struct action_plan *plan, const struct action_spec *spe
                    ? CONNECTOR_REFUSE(plan, "Nothing to do: nothing has failed.")
                    : CONNECTOR_REFUSE(plan, "The connector has no task %d.", (int)args->task);
     }
-    const char *path =
-        args->has_task ? arena_printf(&plan->arena, "%s/tasks/%d/restart", c->path, (int)args->task)
-                       : arena_printf(&plan->arena, "%s/restart?includeTasks=true&onlyFailed=%s",
-                                      c->path, args->only_failed ? "true" : "false");
+    const char *path = args->has_task      ? TEXT_FORMAT("/tasks/%d/restart", (int)args->task)
+                       : args->only_failed ? "/restart?includeTasks=true&onlyFailed=true"
+                                           : "/restart?includeTasks=true";
     connector_plan_request(plan, c, "POST", path, NULL);
     return true;
+}
+
+/* A restart is certain only if the task's own worker has answered, or the states have changed. */
+static void report_restart(const struct action *a, char headline[TEXT_MAX])
+{
+    const struct connector_args *args = a->spec.data;
+    text_add(headline,
+             args->has_task || args->only_failed
+                 ? "Done: %s."
+                 : "Requested: %s. Kafka Connect does not confirm a restart, and lists the tasks "
+                   "of a dead worker as running for some minutes.",
+             a->plan.title);
 }
 
 static enum err parse_state(struct action_spec *spec, UNUSED struct err_text *text)
@@ -85,7 +93,7 @@ static bool plan_state(struct action_plan *plan, const struct action_spec *spec,
         return true;
     }
     if (str_equal(c->state, state)) {
-        plan->already_applied = !str_equal(state, "RUNNING") || connector_failure_count(c) == 0;
+        plan->already_applied = !str_equal(state, "RUNNING") || !CONNECTOR_HAS_FAILED(c);
         return plan->already_applied
                    ? CONNECTOR_REFUSE(plan, "Nothing to do: the connector is already %s.", c->state)
                    : CONNECTOR_REFUSE(plan,
@@ -95,15 +103,15 @@ static bool plan_state(struct action_plan *plan, const struct action_spec *spec,
     }
     plan->irreversible =
         connector_is_target_state(c->state) ? NULL : "no request sets the current state";
-    connector_plan_row(plan, c, CONNECTOR_STATE_ROW, c->state, state, (struct connector_value){0});
-    connector_plan_request(plan, c, "PUT", arena_printf(&plan->arena, "%s/%s", c->path, verb),
-                           NULL);
+    connector_plan_row(plan, c, CONNECTOR_STATE_ROW, c->state, state, NULL);
+    connector_plan_request(plan, c, "PUT", TEXT_FORMAT("/%s", verb), NULL);
     return true;
 }
 
 const struct action_ops action_connector_restart = {
-    CONNECTOR_OPS("restart"), .parse = parse_restart, .query = connector_query,
-    .plan = plan_restart, .irreversible = "a restart cannot be reversed"};
+    CONNECTOR_OPS("restart"), .parse = parse_restart,
+    .query = connector_query, .plan = plan_restart,
+    .done = report_restart,   .irreversible = "a restart cannot be reversed"};
 ACTION_REGISTER(action_connector_restart);
 
 #define STATE_OPS                                                                                  \

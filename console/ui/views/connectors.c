@@ -131,11 +131,8 @@ static void load_connector(struct view *v)
                   TEXT_FORMAT("%s, lag %s", c->group, text_group_digits(lag.text)));
     }
     FOR_EACH(t, c->topics, c->topic_count) {
-        add_lines(v,
-                  t > c->topics      ? ""
-                  : c->group != NULL ? "reads"
-                                     : "writes",
-                  STYLE_NORMAL, t->name);
+        const char *verb = c->group != NULL ? "reads" : "writes";
+        add_lines(v, t == c->topics ? verb : "", STYLE_NORMAL, t->name);
     }
     FOR_EACH(s, c->config, c->config_count) {
         LOCAL_ARENA(arena);

@@ -265,9 +265,8 @@ static void summarize(const struct model_group *g, struct cell *line)
     struct cell lag = {0};
     cell_value(&lag, UNIT_COUNT, totals_group_lag(g));
     text_add(line->text, ", lag %s", text_group_digits(lag.text));
-    if (g->muted) {
-        text_add(line->text, ", muted");
-    }
+    text_add(line->text, "%s%s", g->muted ? ", muted" : "",
+             g->connector == NULL ? "" : TEXT_FORMAT(", connector %s", g->connector));
     if (g->commit_interval_ms >= 1000) {
         text_add(line->text, ", commits every %s", TEXT_AGE(g->commit_interval_ms + 500));
     }

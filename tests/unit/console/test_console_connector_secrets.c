@@ -32,31 +32,65 @@ static void test_masks_values(UNUSED void **state)
         {"url", "x://h:1;user=a@b;Password={c@;d};e=f", "x://h:1;user=a@b;Password={[hidden]};e=f"},
         {"url", "jdbc:oracle:thin:u/p@h:1", "jdbc:oracle:thin:u/[hidden]@h:1"},
         {"headers", "Authorization: Bearer x,A: b", "Authorization: [hidden],A: b"},
+        {"", "{\"resume_token\":\"x\"}"},
         {"body", "{\"api_key\": \"x\"}", "{\"api_key\": \"[hidden]\"}"},
         {"", "a.BadTokenException: expired\n\tat a.B.c(Token.java:12)"},
     };
     LOCAL_ARENA(arena);
     for (size_t i = 0; i < ARRAY_LENGTH(cases); i++) {
-        const char *masked = connector_secret_mask(&arena, cases[i][0], cases[i][1], false);
+        const char *masked = connector_secret_mask(&arena, cases[i][0], cases[i][1], NULL);
         assert_string_equal(masked, cases[i][cases[i][2] != NULL ? 2 : 1]);
         assert_int_equal(masked == cases[i][1], cases[i][2] == NULL);
     }
-    assert_string_equal(connector_secret_mask(&arena, "salt", "x", true), "[hidden]");
 }
 
 static void test_scrubs_messages(UNUSED void **state)
 {
     LOCAL_ARENA(arena);
-    json_auto_t *config = json_pack("{ss ss ss}", "salt", "in", "url", "x://u:tiger@h", "a", "for");
-    json_auto_t *passwords = json_pack("{sb}", "salt", true);
-    assert_string_equal(connector_secret_scrub(&arena, "invalid 'in' for tiger", config, passwords),
-                        "invalid '[hidden]' for [hidden]");
-    assert_null(connector_secret_scrub(&arena, NULL, config, NULL));
+    json_auto_t *config =
+        json_pack("{ss ss ss ss ss ss}", "connector.class", "P", "salt", " in ", "url",
+                  "x://u:tiger@h", "a", "for", "pwd", "abcdefgh", "token", "abcdefgh-2");
+    json_auto_t *types = json_pack("{s{sb}}", "P", "salt", true);
+    struct connector_secrets s = {types, {config}};
+    assert_string_equal(connector_secret_scrub(&arena, "abcdefgh-2: invalid 'in' for tiger", &s),
+                        "[hidden]: invalid '[hidden]' for [hidden]");
+    assert_null(connector_secret_scrub(&arena, NULL, &s));
+}
+
+static void test_classifies_settings(UNUSED void **state)
+{
+    static const struct {
+        const char *key, *value;
+        enum connector_secrecy secrecy;
+    } cases[] = {
+        {"connector.class", " P ", CONNECTOR_PLAIN},
+        {"salt", "x", CONNECTOR_PASSWORD},
+        {"transforms.a.type", "P", CONNECTOR_PLAIN},
+        {"transforms.a.salt", "x", CONNECTOR_PASSWORD},
+        {"transforms.a.target.type", "unix", CONNECTOR_PLAIN},
+        {"transforms.a.target.unit", "x", CONNECTOR_PLAIN},
+        {"transforms.b.c.type", "P", CONNECTOR_PLAIN},
+        {"transforms.b.c.salt", "x", CONNECTOR_PASSWORD},
+        {"transforms.removed.salt", "x", CONNECTOR_UNTYPED},
+        {"key.converter", "Absent", CONNECTOR_PLAIN},
+        {"key.converter.pin", "x", CONNECTOR_UNTYPED},
+        {"value.converter.schemas.enable", "false", CONNECTOR_PLAIN},
+    };
+    json_auto_t *config = json_object();
+    json_auto_t *types = json_pack("{s{sb}}", "P", "salt", true);
+    FOR_EACH(c, cases, ARRAY_LENGTH(cases)) {
+        json_object_set_new(config, c->key, json_string(c->value));
+        assert_int_equal(
+            connector_secret_classify(&(struct connector_secrets){types, {config}}, c->key),
+            c->secrecy);
+    }
+    assert_true(json_is_null(json_object_get(types, "Absent")));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_masks_values),
+                                       cmocka_unit_test(test_classifies_settings),
                                        cmocka_unit_test(test_scrubs_messages)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
